@@ -76,12 +76,12 @@ man: ## Write pages for man(1) into .build/man
 e2e: dependencies ## Test the hooks in a cluster: a scripted one, or make e2e KUBECONFIG=FILE
 	@scripts/quietly build-demo swift build $(OPTIMISED) --product demo
 	@HOOK_EXECUTABLES="$(CURDIR)/.build/release" KUBECONFIG="$(KUBECONFIG)" \
-	  WEBHOOK_HOST="$(WEBHOOK_HOST)" "$$(scripts/python-environment)" -B Tests/EndToEnd/run.py
+	  WEBHOOK_HOST="$(WEBHOOK_HOST)" "$$(scripts/python-environment)" -B Tests/Hooks/EndToEnd/run.py
 
 .PHONY: e2e-kubernetes
 e2e-kubernetes: dependencies ## The same with Kubernetes' own API server and controllers, started on this machine
 	@scripts/install-programs kube-apiserver kube-controller-manager
-	@"$$(scripts/python-environment)" -B Tests/EndToEnd/control_plane.py $(MAKE) --no-print-directory e2e
+	@"$$(scripts/python-environment)" -B Tests/Hooks/EndToEnd/control_plane.py $(MAKE) --no-print-directory e2e
 
 .PHONY: docs
 docs: dependencies ## Write the reference of the library modules (DocC) into .build/documentation

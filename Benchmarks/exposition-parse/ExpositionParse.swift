@@ -1,5 +1,5 @@
 import Glibc
-import PrometheusText
+import Prometheus
 
 /// Parses a file again and again on one thread, and tells the rate in time of that thread's CPU:
 /// `exposition-parse FILE [SECONDS]`.

@@ -8,7 +8,7 @@ import shutil
 import sys
 import threading
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "EndToEnd"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "Hooks/EndToEnd"))
 
 from api import MERGE, Api
 from servers import ScriptedServer

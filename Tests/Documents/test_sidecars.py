@@ -42,8 +42,8 @@ class Sidecars(unittest.TestCase):
         follow(self, "cluster/applications/chrome-devtools-protocol-server/README.md", SITE, replaced={
             "//browsers:": "//127.0.0.1:", "https://example.com": "http://127.0.0.1:8000"
         }, left_out={
-            "js": "no Puppeteer is packaged; Tests/ChromiumClients has its sequence of commands",
-            "python <<'END'\nbrowser =": "lines of a program that Tests/ChromiumClients has as a whole",
+            "js": "no Puppeteer is packaged; Tests/ChromiumServer/Clients has its sequence of commands",
+            "python <<'END'\nbrowser =": "lines of a program that Tests/ChromiumServer/Clients has as a whole",
         }, changing={r"[\d.]+\d": "<version>"})
 
 

@@ -72,7 +72,7 @@ def _pods(root, hooks: list):
         yield f"a mirror Pod with {names}", {"metadata": {"annotations": {**guard, MIRROR: "x"}}, "spec": spec}
         yield f"a Pod with {names}: True", {
             "metadata": {"annotations": {key: "True" for key in guard}}, "spec": spec}
-    for path in sorted((root / "Tests/AdmissionReviewTests/Fixtures").glob("**/*.json")):
+    for path in sorted((root / "Tests/Hooks/KubernetesTests/Fixtures").glob("**/*.json")):
         try:
             request = json.loads(path.read_text())["request"]
         except (ValueError, KeyError, TypeError, UnicodeDecodeError):

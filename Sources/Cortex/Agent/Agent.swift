@@ -1,5 +1,5 @@
+package import LLMProtocols
 package import Logging
-package import OpenAIWire
 
 /// Answers with tools: a model is asked, what it calls is done, and it is asked again with the results,
 /// until it calls nothing more.

@@ -1,4 +1,4 @@
-package import OpenAIWire
+package import LLMProtocols
 
 /// The model that thinks for an agent.
 package protocol AgentModel: Sendable {

@@ -1,9 +1,8 @@
-import HTTPUpstream
+import HTTPClient
+import JSON
+import LLMProtocols
 package import NIOCore
 import NIOHTTP1
-import OpenAIWire
-import JSON
-import ServerSentEvents
 
 /// One question, and its answer as it comes.
 package struct Chat {

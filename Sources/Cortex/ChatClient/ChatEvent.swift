@@ -1,6 +1,5 @@
 import JSON
-import OpenAIWire
-import ServerSentEvents
+import LLMProtocols
 
 /// What one element of an answer is to a reader.
 enum ChatEvent: Hashable {

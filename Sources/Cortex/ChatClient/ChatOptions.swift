@@ -1,5 +1,5 @@
 package import ArgumentParser
-import HTTPUpstream
+import HTTPClient
 package import ServiceKit
 
 /// What is asked of a server, and which.

@@ -1,8 +1,8 @@
+import HTTPClient
 import JSON
 import NIOCore
 import NIOHTTP1
 import ServiceKit
-import HTTPUpstream
 
 /// The request that a chat sends, once or until it has the whole answer.
 struct ChatRequest: Sendable {

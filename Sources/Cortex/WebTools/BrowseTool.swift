@@ -1,8 +1,7 @@
-package import AgentTools
+package import Agent
 import ChromeDevTools
 package import JSON
 import Synchronization
-import WebAccess
 
 /// `browse`: a page that stays open from call to call, for what has to be clicked or filled in.
 package final class BrowseTool: AgentTool {

@@ -1,6 +1,5 @@
-import AgentTools
+import Agent
 import ChromeDevTools
-import WebAccess
 
 /// A page as a browser shows it.
 struct PageText: Sendable {

@@ -1,10 +1,7 @@
-import AgentTools
+import Agent
 package import ChromeDevTools
-import IPAddresses
-package import GuardedLookups
+package import Core
 package import NIOCore
-import Observed
-import WebAccess
 
 /// The browser of one answer of an agent: begun when a tool first needs it, and gone with the answer.
 package final class BrowserVisit: Sendable {

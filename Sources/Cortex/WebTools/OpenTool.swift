@@ -1,10 +1,7 @@
-package import AgentTools
+package import Agent
 import ChromeDevTools
 package import JSON
 import NIOHTTP1
-package import Openers
-package import WebAccess
-import WebReading
 
 /// `open_url`: reads what is behind an address, the best way that there is: through the API of a service
 /// that has one, in a browser where that is a page, and otherwise as it comes.

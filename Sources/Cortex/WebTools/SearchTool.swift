@@ -1,9 +1,9 @@
-package import AgentTools
-package import HTTPUpstream
+package import Agent
+import Core
+package import HTTPClient
 package import JSON
 import NIOCore
 import NIOHTTP1
-import URIEncoding
 
 /// `web_search`, through a server of the operator's that speaks as SearXNG does
 /// (https://docs.searxng.org/dev/search_api.html). Its format `json` has to be allowed there.

@@ -1,4 +1,4 @@
-import Observed
+import Core
 
 /// Runs a few at a time, in any order.
 final class Turns: Sendable {

@@ -1,5 +1,5 @@
 import ArgumentParser
-import CortexChat
+import ChatClient
 import NIOPosix
 import ServiceKit
 

@@ -1,6 +1,7 @@
 import ArgumentParser
-import CortexGateway
+import Gateway
 import NIOPosix
+import OTLP
 import ServiceKit
 
 struct Serve: AsyncParsableCommand {

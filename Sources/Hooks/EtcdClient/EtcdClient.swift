@@ -1,4 +1,4 @@
-import EventLoops
+import Core
 import GRPCCore
 package import Logging
 package import NIOCore

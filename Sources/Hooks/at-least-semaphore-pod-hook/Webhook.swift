@@ -2,6 +2,7 @@ import ArgumentParser
 import Coordination
 import Logging
 import NIOPosix
+import OTLP
 import PodHook
 import ServiceKit
 

@@ -1,6 +1,7 @@
 import ArgumentParser
 import Coordination
 import NIOPosix
+import OTLP
 import PodHook
 import ServiceKit
 

@@ -1,7 +1,8 @@
 import ArgumentParser
 import Glibc
-import KeyValueHTTP
+import KeyValueServer
 import NIOPosix
+import OTLP
 import ObjectStore
 import ServiceKit
 

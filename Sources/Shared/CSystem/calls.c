@@ -1,5 +1,5 @@
 #define _GNU_SOURCE
-#include "CLinux.h"
+#include "CSystem.h"
 
 #include <fcntl.h>
 #include <sys/stat.h>

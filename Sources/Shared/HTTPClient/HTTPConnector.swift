@@ -1,4 +1,3 @@
-import HTTPProxies
 import NIOCore
 import NIOHTTP1
 import NIOPosix

@@ -1,5 +1,5 @@
+import Core
 import NIOCore
-import URIEncoding
 
 /// A server: scheme, host and port, as the authority of an address names it.
 package struct HTTPOrigin: Sendable, Hashable, CustomStringConvertible {

@@ -1,4 +1,4 @@
-import EventLoops
+import Core
 package import NIOCore
 import NIOPosix
 package import NIOSSL

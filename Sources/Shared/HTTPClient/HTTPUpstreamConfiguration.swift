@@ -1,5 +1,3 @@
-package import HTTPProxies
-
 /// Which server, over how many connections, and how long to wait for it.
 package struct HTTPUpstreamConfiguration: Sendable {
   package var origin: HTTPOrigin

@@ -1,3 +1,5 @@
+package import ServiceKit
+
 /// Where traces go, from the environment variables of OpenTelemetry.
 ///
 /// | variable | meaning |

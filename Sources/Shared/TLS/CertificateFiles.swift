@@ -1,4 +1,5 @@
 import NIOSSL
+import ServiceKit
 
 /// A certificate and its key in a directory, as Kubernetes mounts a TLS Secret.
 struct CertificateFiles: Sendable {

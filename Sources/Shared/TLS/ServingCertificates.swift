@@ -1,8 +1,10 @@
-package import CoreMetrics
+import CoreMetrics
 import Glibc
 package import Logging
 import NIOCertificateReloading
+package import NIOCore
 package import NIOSSL
+package import ServiceKit
 import ServiceLifecycle
 import Synchronization
 
@@ -22,7 +24,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     var expiry = 0
   }
 
-  static let helps = [
+  private static let helps = [
     "certificate_expiry_timestamp_seconds":
       "When the certificate in use expires, in seconds since 1970.",
     "certificate_reloads_total": "Certificates taken over from files that had changed.",
@@ -46,12 +48,13 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   ///     `certificate_reload_failures_total`.
   package init(
     directory: String, interval: Duration = .seconds(2),
-    metrics: any MetricsFactory = MetricsSystem.factory, logger: Logger
+    metrics: PrometheusRegistry, logger: Logger
   ) throws(FatalError) {
     let files = CertificateFiles(directory: directory)
     self.files = files
     self.interval = interval
     self.logger = logger
+    for (name, help) in Self.helps { metrics.describe(name, help: help) }
     expiryGauge = Gauge(label: "certificate_expiry_timestamp_seconds", factory: metrics)
     reloads = Counter(label: "certificate_reloads_total", factory: metrics)
     failures = Counter(label: "certificate_reload_failures_total", factory: metrics)
@@ -103,6 +106,25 @@ package final class ServingCertificates: Service, CustomStringConvertible {
       configuration.certificateVerification = .noHostnameVerification
     }
     return configuration
+  }
+
+  /// Returns a factory of TLS handlers for a `MonitorServer`, with the newest certificate.
+  ///
+  /// - Parameters:
+  ///   - server: The name of the server, for the error message.
+  ///   - clientCAFile: If set, clients must present a certificate that one of its CAs has signed.
+  package func handlerFactory(
+    server: String, clientCAFile: String? = nil
+  ) throws(FatalError) -> MonitorServer.TLSHandlerFactory {
+    let configuration = try serverConfiguration(clientCAFile: clientCAFile)
+    do {
+      let context = try NIOSSLContext(configuration: configuration)
+      return { NIOSSLServerHandler(context: context) }
+    } catch {
+      throw FatalError(
+        "the \(server) server cannot use its TLS configuration: \(error)", code: .certificates,
+        cause: error)
+    }
   }
 
   /// Watches the files until graceful shutdown or cancellation.

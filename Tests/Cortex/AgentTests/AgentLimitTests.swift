@@ -1,7 +1,6 @@
 import Agent
-import AgentTools
 import JSON
-import OpenAIWire
+import LLMProtocols
 import Testing
 
 struct AgentLimitTests {

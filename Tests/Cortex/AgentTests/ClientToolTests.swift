@@ -1,7 +1,6 @@
 import Agent
-import AgentTools
 import JSON
-import OpenAIWire
+import LLMProtocols
 import Testing
 
 /// Tools of the client beside those of the server.

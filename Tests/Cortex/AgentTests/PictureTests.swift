@@ -1,7 +1,6 @@
 import Agent
-import AgentTools
 import JSON
-import OpenAIWire
+import LLMProtocols
 import Testing
 
 /// Pictures that tools show: not every model takes them, and only a user's message can have them.

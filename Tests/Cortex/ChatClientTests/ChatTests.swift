@@ -1,12 +1,12 @@
 import LocalServers
 import NIOCore
 import NIOPosix
-import ScriptedServers
 import ServiceKit
 import Synchronization
+import TestSupport
 import Testing
 
-@testable import CortexChat
+@testable import ChatClient
 
 @Suite struct ChatTests {
   /// What a person would have seen.

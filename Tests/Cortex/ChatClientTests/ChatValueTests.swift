@@ -1,9 +1,9 @@
 import ArgumentParser
-import ServerSentEvents
+import LLMProtocols
 import ServiceKit
 import Testing
 
-@testable import CortexChat
+@testable import ChatClient
 
 @Suite struct ChatValueTests {
   private func events(_ data: String) -> [ChatEvent] {

@@ -22,7 +22,7 @@ from steps import PATIENCE, Gate
 
 # The clients of the tests heed these, and nothing here is to go through a proxy.
 os.environ["NO_PROXY"] = os.environ["no_proxy"] = "*"
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 SERVER = os.environ.get("CORTEX_API") or str(ROOT / ".build/release/cortex-api")
 REDIS = os.environ.get("REDIS_SERVER", "redis-server")
 # With CORTEX_DIRECT=1 clients meet the provider itself: what tests say of them has to hold there.

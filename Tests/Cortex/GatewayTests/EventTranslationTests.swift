@@ -1,9 +1,7 @@
-import AnthropicMessages
-import OpenAIWire
-import ServerSentEvents
+import LLMProtocols
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct EventTranslationTests {
   private static func chunk(_ content: String) -> String {

@@ -1,8 +1,8 @@
-import OpenAIWire
+import LLMProtocols
 import Synchronization
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct LiveFeedTests {
   private func text(_ part: LiveFeed.Part) -> String {

@@ -1,8 +1,8 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct ModelsPageTests {
   private static let all = ["a", "b", "c", "d", "e"].enumerated().map {

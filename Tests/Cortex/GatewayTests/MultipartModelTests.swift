@@ -1,7 +1,7 @@
-import OpenAIWire
+import LLMProtocols
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct MultipartModelTests {
   private func form(_ parts: [(head: String, content: String)], end: String = "--b--\r\n")

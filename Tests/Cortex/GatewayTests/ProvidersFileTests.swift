@@ -1,7 +1,7 @@
 import ServiceKit
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct ProvidersFileTests {
   private func read(

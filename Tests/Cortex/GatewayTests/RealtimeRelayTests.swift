@@ -1,10 +1,10 @@
+import LLMProtocols
 import NIOCore
 import NIOEmbedded
-import OpenAIWire
 import Testing
-import WebSocketFrames
+import WebSocket
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct RealtimeRelayTests {
   /// A session whose two sides a test plays.

@@ -1,10 +1,10 @@
+import LLMProtocols
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
 import Testing
-import WebSocketFrames
+import WebSocket
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct RealtimeValueTests {
   @Test func theQueryNamesTheModel() throws {

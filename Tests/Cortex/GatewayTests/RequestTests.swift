@@ -1,10 +1,9 @@
-import GatewayKeys
 import NIOHTTP1
 import NIOPosix
 import ServiceKit
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct RequestTests {
   @Test(arguments: [

@@ -1,8 +1,8 @@
-import HTTPServing
-import OpenAIWire
+import HTTPServer
+import LLMProtocols
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct StreamBreakTests {
   @Test(arguments: [

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct UnattendedStreamsTests {
   @Test func eachUserHasSomeOfThem() {

@@ -1,8 +1,8 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct UncountedAnswerTests {
   private func usage(

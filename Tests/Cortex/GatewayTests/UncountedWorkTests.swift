@@ -1,7 +1,7 @@
 import NIOHTTP1
 import Testing
 
-@testable import CortexGateway
+@testable import Gateway
 
 @Suite struct UncountedWorkTests {
   @Test(arguments: [

@@ -1,5 +1,6 @@
 import LocalServers
 import Synchronization
+import TestSupport
 import Testing
 
 @testable import ResumableStreams
@@ -24,7 +25,7 @@ import Testing
       func pass(_ duration: Duration) async throws {
         let end = clock.now + duration
         while clock.now < end {
-          try await eventually("the reader waits") { store.statistics.waitingReaders == 1 }
+          try await waitUntil("the reader waits") { store.statistics.waitingReaders == 1 }
           clock.advance(by: .seconds(4))
         }
       }
@@ -61,7 +62,7 @@ import Testing
       #expect(try await streams.texts(after: writer.startID) == ["one"])
       clock.advance(by: .seconds(1))
       #expect(try await streams.refusal(of: id) == .gone)
-      try await eventually("nothing is left") {
+      try await waitUntil("nothing is left") {
         clock.advance(by: .seconds(1))
         return store.statistics.bytes == 0
       }
@@ -143,7 +144,7 @@ import Testing
           return number
         }
       }
-      try await eventually("all wait") { waiters.count == 100 }
+      try await waitUntil("all wait") { waiters.count == 100 }
       waiters.expire(at: .seconds(10))
       waiters.wake(name, upTo: 21)
       var woken: [Int] = []

@@ -1,6 +1,6 @@
+import Core
 import LocalServers
-import Observed
-import SeededRandomness
+import TestSupport
 import Testing
 
 @testable import ResumableStreams
@@ -164,10 +164,10 @@ import Testing
       let writer = sides.writing.begin(owner: "ann")
       writer.append("one")
       async let texts = sides.reading.texts(after: writer.startID)
-      try await eventually("the reader waits") { sides.reading.statistics.waitingReaders == 1 }
+      try await waitUntil("the reader waits") { sides.reading.statistics.waitingReaders == 1 }
       try await Task.sleep(for: .seconds(2))
       writer.append("two")
-      try await eventually("the reader waits") { sides.reading.statistics.waitingReaders == 1 }
+      try await waitUntil("the reader waits") { sides.reading.statistics.waitingReaders == 1 }
       writer.finish()
       #expect(try await texts == ["one", "two"])
     }
@@ -182,12 +182,12 @@ import Testing
       let reader = Task {
         try await sides.reading.events(after: id, owner: "ann").failure()
       }
-      try await eventually("the reader waits") { sides.reading.statistics.waitingReaders == 1 }
+      try await waitUntil("the reader waits") { sides.reading.statistics.waitingReaders == 1 }
       reader.cancel()
       let end = await reader.result
       // The deadline around it may be the first to notice.
       if case .success(let end) = end { #expect(end.error == .cancelled) }
-      try await eventually("nobody waits") { sides.reading.statistics.waitingReaders == 0 }
+      try await waitUntil("nobody waits") { sides.reading.statistics.waitingReaders == 0 }
       writer.finish()
     }
   }
@@ -197,12 +197,12 @@ import Testing
     try await withSides(setting) { sides in
       let writer = sides.writing.begin(owner: "ann")
       writer.append("one")
-      try await eventually("nobody has read for a while") {
+      try await waitUntil("nobody has read for a while") {
         writer.timeSinceReader > .milliseconds(500)
       }
       let start = writer.startID
       let silence = writer.timeSinceReader
-      try await eventually("the reader is noticed") {
+      try await waitUntil("the reader is noticed") {
         _ = try await sides.reading.events(after: start, owner: "ann")
         writer.append("another")
         return writer.timeSinceReader < silence

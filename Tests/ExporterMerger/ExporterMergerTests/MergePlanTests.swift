@@ -1,5 +1,5 @@
 import ExporterMerger
-import PrometheusText
+import Prometheus
 import Testing
 
 @Suite struct MergePlanTests {

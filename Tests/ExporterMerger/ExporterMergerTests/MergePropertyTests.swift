@@ -1,6 +1,6 @@
 import ExporterMerger
-import PrometheusText
-import SeededRandomness
+import Prometheus
+import TestSupport
 import Testing
 
 /// What holds of every answer, whatever the sources say.

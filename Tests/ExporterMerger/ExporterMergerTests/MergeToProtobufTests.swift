@@ -1,5 +1,5 @@
 import ExporterMerger
-import PrometheusText
+import Prometheus
 import Testing
 
 /// What becomes of families whose answer is protobuf, or that come as that.

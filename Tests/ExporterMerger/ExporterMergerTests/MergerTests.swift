@@ -1,6 +1,6 @@
 import ExporterMerger
 import Logging
-import PrometheusText
+import Prometheus
 import Synchronization
 import Testing
 

@@ -1,7 +1,8 @@
 import LocalServers
 import NIOCore
 import NIOHTTP1
-import PrometheusText
+import Prometheus
+import TestSupport
 import Testing
 
 @Suite struct MergerFaultTests {

@@ -1,6 +1,7 @@
 import LocalServers
 import NIOHTTP1
-import PrometheusText
+import Prometheus
+import TestSupport
 import Testing
 
 @Suite struct MergerFormatTests {

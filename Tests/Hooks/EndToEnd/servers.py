@@ -16,7 +16,7 @@ import urllib.request
 
 # The webhooks and the API server are beside us, whatever proxy there is.
 os.environ["NO_PROXY"] = os.environ["no_proxy"] = "*"
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 sys.path.insert(1, str(ROOT / "scripts"))
 PROGRAMS = pathlib.Path(os.environ.get("HOOK_EXECUTABLES") or ROOT / ".build/release")
 REDIS = os.environ.get("REDIS_SERVER", "redis-server")

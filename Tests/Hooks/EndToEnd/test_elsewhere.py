@@ -27,7 +27,7 @@ class Elsewhere(unittest.TestCase):
         return found
 
     def run_tests(self, *modules):
-        tests = Process(sys.executable, "-B", ROOT / "Tests/EndToEnd/run.py", *modules,
+        tests = Process(sys.executable, "-B", ROOT / "Tests/Hooks/EndToEnd/run.py", *modules,
                         environment={"KUBECONFIG": str(self.server.kubeconfig)})
         self.addCleanup(tests.stop)
         return tests

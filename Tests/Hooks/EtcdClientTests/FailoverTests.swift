@@ -1,5 +1,6 @@
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct FailoverTests {
@@ -31,7 +32,7 @@ import Testing
         case .killed: try await servers[index].restart()
         case .paused: try servers[index].resume()
         }
-        try await eventually("the member is found well") { client.failingMembers.isEmpty }
+        try await waitUntil("the member is found well") { client.failingMembers.isEmpty }
         #expect(try await client.value("during/19") == "1")
       }
     }
@@ -62,7 +63,7 @@ import Testing
         #expect(error?.mayHaveRun == true)
         #expect(Set(error?.failures.map(\.member) ?? []).count == 3, "\(error as Any)")
         try servers[1].resume()
-        try await eventually("a majority serves again") {
+        try await waitUntil("a majority serves again") {
           (try? await client.get("key", timeout: .seconds(2))) != nil
         }
       }

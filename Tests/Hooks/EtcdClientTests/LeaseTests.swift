@@ -1,5 +1,6 @@
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct LeaseTests {
@@ -65,7 +66,7 @@ import Testing
     try await withCluster(1) { _, client in
       let grant = try await client.grantLease(ttl: .seconds(4), timeout: patience)
       try await client.put("short", "", lease: grant.lease)
-      try await eventually("the key is gone") { try await client.value("short") == nil }
+      try await waitUntil("the key is gone") { try await client.value("short") == nil }
       #expect(try await client.keepAlive(grant.lease, timeout: patience).ttl == nil)
     }
   }

@@ -14,21 +14,14 @@ import Testing
 enum EtcdVersion: CaseIterable, CustomTestStringConvertible {
   /// Debian's.
   case v3_4
-  /// The one that `ETCD_3_5_SERVER` names, as `scripts/run-tests` does.
+  /// The one in `.build/tools`.
   case v3_5
 
   var testDescription: String { "\(self)" }
 
   func settings(certificates: TestCertificates? = nil) throws -> EtcdServer.Settings {
     var settings = EtcdServer.Settings(certificates: certificates)
-    if self == .v3_5 {
-      guard let path = getenv("ETCD_3_5_SERVER") else {
-        throw LocalServersError(
-          .missingExecutable,
-          "tests need etcd 3.5: run scripts/run-tests, or set ETCD_3_5_SERVER to its path")
-      }
-      settings.executable = String(cString: path)
-    }
+    if self == .v3_5 { settings.executable = Repository.tool("etcd-3.5") }
     return settings
   }
 }
@@ -66,15 +59,6 @@ func withCluster<Result: Sendable>(
 ) async throws -> Result {
   try await withEtcdServers(count: count, settings: version.settings()) { servers in
     try await withClient(servers, configure: configure) { try await body(servers, $0) }
-  }
-}
-
-/// Waits for what gives no event, by looking again and again; at most a minute.
-func eventually(
-  _ expectation: String, _ condition: @escaping @Sendable () async throws -> Bool
-) async throws {
-  try await withDeadline(.seconds(60), expectation) {
-    while try await !condition() { try await Task.sleep(for: .milliseconds(5)) }
   }
 }
 

@@ -1,6 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// What the commands say and with which code they end.
@@ -173,7 +174,7 @@ import Testing
       let port = try FreePort.next()
       let process = try await processes.start(
         LocalProcess.Command(
-          name: "sidecar", executable: HookExecutables.built()[.exactlyOne],
+          name: "sidecar", executable: HookExecutables.built[.exactlyOne],
           arguments: [
             "sidecar", "ns/key", "token", "--redis-addresses", redis.address, "--probe-address",
             "127.0.0.1:\(port)", "--shared-directory", processes.newDirectory("shared"),

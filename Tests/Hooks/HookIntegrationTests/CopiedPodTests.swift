@@ -1,6 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// Pods that come with a sidecar: copies, forgeries and the second call for one request.

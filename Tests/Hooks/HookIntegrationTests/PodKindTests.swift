@@ -1,6 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// Pods that are not like most: on the host's network, with two hooks, without a gate, late.

@@ -3,6 +3,7 @@ import Glibc
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// Redis over TLS and with a password.
@@ -32,7 +33,7 @@ import Testing
     try await withRedis { processes, certificates, address in
       let hook = try await HookProcess.start(
         HookProcess.Settings(
-          executable: HookExecutables.built()[.exactlyOne], certificates: certificates,
+          executable: HookExecutables.built[.exactlyOne], certificates: certificates,
           redisAddresses: [address],
           arguments: ["--redis-ca-file", certificates.authorityPath],
           environment: ["REDIS_PASSWORD": Self.password]),
@@ -71,7 +72,7 @@ import Testing
       }
       let hook = try await HookProcess.start(
         HookProcess.Settings(
-          executable: HookExecutables.built()[.exactlyOne], certificates: certificates,
+          executable: HookExecutables.built[.exactlyOne], certificates: certificates,
           redisAddresses: [address],
           arguments: ["--redis-ca-file", certificates.authorityPath],
           environment: ["REDIS_PASSWORD": wrong]),

@@ -1,10 +1,11 @@
 import AsyncHTTPClient
+import Core
 import Glibc
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
-import Observed
 
 /// The serving certificate changes while the webhook serves.
 @Suite(.serialized) struct WebhookCertificateTests {
@@ -50,7 +51,7 @@ import Observed
     // The last one of two equal options counts.
     try await HookProcess.start(
       HookProcess.Settings(
-        executable: HookExecutables.built()[.exactlyOne], certificates: certificates,
+        executable: HookExecutables.built[.exactlyOne], certificates: certificates,
         redisAddresses: ["127.0.0.1:1"],
         arguments: ["--lock-mode", "memory"] + (directory.map { ["--certDir", $0] } ?? [])),
       in: processes)

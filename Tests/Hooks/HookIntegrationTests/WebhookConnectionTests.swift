@@ -4,6 +4,7 @@ import LocalKubelet
 import LocalServers
 import NIOHTTP1
 import NIOSSL
+import TestSupport
 import Testing
 
 /// Connections to the webhook: kept, slow, HTTP/2, mutual TLS.
@@ -19,7 +20,7 @@ import Testing
       let certificates = try TestCertificates(directory: processes.newDirectory("certificates"))
       let hook = try await HookProcess.start(
         HookProcess.Settings(
-          executable: HookExecutables.built()[.exactlyOne], certificates: certificates,
+          executable: HookExecutables.built[.exactlyOne], certificates: certificates,
           redisAddresses: ["127.0.0.1:1"], arguments: ["--lock-mode", "memory"] + arguments,
           environment: environment),
         in: processes)

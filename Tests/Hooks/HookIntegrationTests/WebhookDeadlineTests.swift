@@ -3,6 +3,7 @@ import JSON
 import LocalKubelet
 import LocalServers
 import NIOCore
+import TestSupport
 import Testing
 
 /// The API server's deadline, while Redis servers stand still.

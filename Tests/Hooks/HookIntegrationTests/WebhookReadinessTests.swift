@@ -3,6 +3,7 @@ import JSON
 import LocalKubelet
 import LocalServers
 import NIOHTTP1
+import TestSupport
 import Testing
 
 /// Probes, metrics and logs of the webhook.
@@ -18,7 +19,7 @@ import Testing
       let certificates = try TestCertificates(directory: processes.newDirectory("certificates"))
       let hook = try await HookProcess.start(
         HookProcess.Settings(
-          executable: HookExecutables.built()[.exactlyOne], certificates: certificates,
+          executable: HookExecutables.built[.exactlyOne], certificates: certificates,
           redisAddresses: redis.map(\.address)),
         awaitReady: false, in: processes)
       let unready = try await eventually("readiness is told") { await readiness(hook) }
@@ -55,7 +56,7 @@ import Testing
         "http://127.0.0.1:\(cluster.hook.metricsPort)/metrics")
       #expect(reply.headers.first(name: "content-type")?.hasPrefix("text/plain") == true)
       let metrics = try Exposition(reply.text)
-      try metrics.expectReference(of: "exactly-one-pod-hook")
+      #expect(try metrics.undocumentedMetrics(of: "exactly-one-pod-hook") == [])
       for (name, kind) in [
         ("admissions_total", "counter"), ("admission_duration_seconds", "histogram"),
         ("admission_malformed_requests_total", "counter"), ("lock_store_errors_total", "counter"),
@@ -80,7 +81,7 @@ import Testing
     let port = try #require(pod.probePorts.values.first)
     let reply = try await HTTPClient.shared.get("http://127.0.0.1:\(port)/metrics")
     let metrics = try Exposition(reply.text)
-    try metrics.expectReference(of: "exactly-one-pod-hook")
+    #expect(try metrics.undocumentedMetrics(of: "exactly-one-pod-hook") == [])
     #expect(metrics.samples["lock_held"] == 1)
     #expect(metrics.samples["lock_acquired_total"] == 1)
     for name in [

@@ -1,9 +1,10 @@
 import AsyncHTTPClient
+import Core
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
-import Observed
 
 /// The webhook is told to stop while it is busy.
 @Suite(.serialized) struct WebhookShutdownTests {

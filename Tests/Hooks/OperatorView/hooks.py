@@ -17,7 +17,7 @@ from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 DIRECTORY = pathlib.Path(os.environ.get("HOOKS") or ROOT / ".build/release")
 # What a busy machine may take before a test calls it a failure.
 PATIENCE = 30

@@ -2,6 +2,7 @@ import AsyncHTTPClient
 import Glibc
 import LocalServers
 import NIOHTTP1
+import TestSupport
 import Testing
 
 /// Who may do what.

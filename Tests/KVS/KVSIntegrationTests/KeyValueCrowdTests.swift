@@ -2,9 +2,9 @@ import AsyncHTTPClient
 import Glibc
 import LocalServers
 import NIOCore
-import NIOPosix
 import NIOHTTP1
-import SeededRandomness
+import NIOPosix
+import TestSupport
 import Testing
 
 /// Clients that are many, slow, or both.

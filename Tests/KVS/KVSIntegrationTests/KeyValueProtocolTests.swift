@@ -1,5 +1,6 @@
 import LocalServers
 import NIOHTTP1
+import TestSupport
 import Testing
 
 /// Bytes that no ordinary client sends, and clients that go away.

@@ -2,6 +2,7 @@ import AsyncHTTPClient
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 /// http-kvs is told to stop while it is busy.

@@ -1,10 +1,10 @@
 import AsyncHTTPClient
+import Core
 import JSON
 import LocalServers
 import NIOCore
 import NIOHTTP1
-import Observed
-import SeededRandomness
+import TestSupport
 import Testing
 
 /// The table of requests and answers, over real connections.

@@ -1,6 +1,6 @@
 """Runs the Pods of a rendering and says, a line each, what their manifest says and the programs do not do.
 
-kubectl kustomize cluster/manifests/http-kvs/overlays/dev | .build/venv/bin/python Tests/RenderedPods/check.py
+kubectl kustomize cluster/manifests/http-kvs/overlays/dev | .build/venv/bin/python Tests/Manifests/RenderedPods/check.py
 """
 
 import contextlib
@@ -61,7 +61,7 @@ def check_metrics(annotations):
 
 @functools.cache
 def described_metrics():
-    pages = pathlib.Path(__file__).parents[2].glob("docs/reference/*.md")
+    pages = pathlib.Path(__file__).parents[3].glob("docs/reference/*.md")
     return {name for page in pages for name in re.findall(r"^\| `([a-z0-9_:]+)", page.read_text("utf-8"), re.M)}
 
 

@@ -13,7 +13,7 @@ import signal
 import sys
 import tempfile
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "ChromiumClients"))
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "ChromiumServer/Clients"))
 from namespaces import NEWNS, NEWUSER, call  # noqa: E402
 
 USER = 65532

@@ -11,8 +11,8 @@ import subprocess
 import sys
 import tempfile
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
-for folder in ("scripts", "Tests/CortexClients", "Tests/ChromiumClients"):
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+for folder in ("scripts", "Tests/Cortex/Clients", "Tests/ChromiumServer/Clients"):
     sys.path.append(str(ROOT / folder))
 
 from manifest_checks import documents  # noqa: E402
@@ -85,7 +85,7 @@ class Surroundings:
         import boto3  # Takes long, and few need it.
 
         key, secret = BROUGHT["http-kvs-s3"].values()
-        server = self.run(sys.executable, "-B", ROOT / "scripts/s3_server.py", port, key, secret,
+        server = self.run(sys.executable, "-B", ROOT / "Tests/Support/python/s3_server.py", port, key, secret,
                           environment={**os.environ, "S3_IGNORE_SUBDOMAIN_BUCKETNAME": "true"})
         until(lambda: server.check() or "ready" in server.text, "the S3 server is ready")
         # In the cluster a Job does it, with a program of others.

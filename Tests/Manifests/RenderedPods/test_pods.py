@@ -8,7 +8,7 @@ import sys
 import unittest
 
 FOLDER = pathlib.Path(__file__).resolve().parent
-sys.path.append(str(FOLDER.parent.parent / "scripts"))
+sys.path.append(str(FOLDER.parents[2] / "scripts"))
 
 from manifest_checks_tests.renderings import ROOT, change, rendered  # noqa: E402
 

@@ -11,7 +11,7 @@ import tempfile
 import time
 import urllib.request
 
-ROOT = pathlib.Path(__file__).resolve().parent.parent.parent
+ROOT = pathlib.Path(__file__).resolve().parents[3]
 PROXY = os.environ.get("REDIS_PROXY") or str(ROOT / ".build/release/redis-proxy")
 REDIS = os.environ.get("REDIS_SERVER", "redis-server")
 

@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 import Testing
 
 @testable import RedisProxy

@@ -1,6 +1,6 @@
 import ArgumentParser
 import NIOCore
-import RedisClient
+import Redis
 import ServiceKit
 import Testing
 

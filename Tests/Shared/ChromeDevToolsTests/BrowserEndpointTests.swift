@@ -1,10 +1,10 @@
+import Core
 import LocalServers
 import NIOHTTP1
 import NIOPosix
-import Observed
-import ScriptedServers
+import TestSupport
 import Testing
-import WebSocketClient
+import WebSocket
 
 @testable import ChromeDevTools
 

@@ -1,10 +1,10 @@
+import Core
 import JSON
 import LocalServers
 import NIOPosix
-import Observed
-import ScriptedServers
+import TestSupport
 import Testing
-import WebSocketClient
+import WebSocket
 
 @testable import ChromeDevTools
 

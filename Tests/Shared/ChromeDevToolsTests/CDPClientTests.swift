@@ -1,14 +1,13 @@
+import Core
 import JSON
 import LocalServers
 import NIOCore
 import NIOPosix
-import Observed
-import ScriptedServers
+import TestSupport
 import Testing
-import WebSocketClient
+import WebSocket
 
 @testable import ChromeDevTools
-import Observed
 
 @Suite struct CDPClientTests {
   @Test func repliesFindTheirCommandsInWhateverOrderTheyCome() async throws {

@@ -3,7 +3,7 @@ import JSON
 import LocalServers
 import NIOPosix
 import Testing
-import WebSocketClient
+import WebSocket
 
 @Suite struct ChromiumTests {
   @Test func commandsAndEventsOfARealBrowser() async throws {

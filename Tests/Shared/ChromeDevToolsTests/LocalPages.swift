@@ -1,7 +1,7 @@
 import ChromeDevTools
 import LocalServers
 import NIOPosix
-import ScriptedServers
+import TestSupport
 
 /// What a server answers for a path.
 struct LocalPage: Sendable {

@@ -2,9 +2,9 @@ import ChromeDevTools
 import JSON
 import LocalServers
 import NIOPosix
-import ScriptedServers
+import TestSupport
 import Testing
-import WebSocketClient
+import WebSocket
 
 @Suite struct PageTests {
   @Test func scriptsReturnValuesAndErrors() async throws {

@@ -1,8 +1,8 @@
 import JSON
 import LocalServers
 import NIOPosix
-import ScriptedServers
-import WebSocketClient
+import TestSupport
+import WebSocket
 
 @testable import ChromeDevTools
 

@@ -1,5 +1,5 @@
-import EventLoops
-import HTTPUpstream
+import Core
+import HTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix

@@ -1,10 +1,9 @@
-import HTTPProxies
-import HTTPUpstream
+import HTTPClient
 import LocalServers
 import NIOCore
 import NIOHTTP1
 import NIOSSL
-import ScriptedServers
+import TestSupport
 import Testing
 
 @Suite("Upstream: through a proxy")

@@ -1,4 +1,4 @@
-import HTTPUpstream
+import HTTPClient
 import LocalServers
 import NIOCore
 import NIOHTTP1

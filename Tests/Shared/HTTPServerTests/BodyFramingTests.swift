@@ -1,10 +1,10 @@
+import Core
 import LocalServers
 import NIOCore
 import NIOHTTP1
 import Testing
 
-@testable import HTTPServing
-import Observed
+@testable import HTTPServer
 
 /// What stands between the bytes of a body.
 @Suite struct BodyFramingTests {

@@ -1,10 +1,10 @@
+import Core
 import LocalServers
 import NIOCore
 import NIOHTTP1
-import Observed
 import Testing
 
-@testable import HTTPServing
+@testable import HTTPServer
 
 /// Answers that take their time, and clients that do not wait for them.
 @Suite struct LongAnswerTests {

@@ -1,7 +1,7 @@
-import HTTPServing
+import Core
+import HTTPServer
 import NIOCore
 import NIOHTTP1
-import Observed
 import Testing
 
 /// The forms that the target of a request may have (RFC 9112, section 3.2).

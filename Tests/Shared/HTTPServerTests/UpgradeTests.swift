@@ -1,10 +1,10 @@
+import Core
 import LocalServers
 import NIOCore
 import NIOHTTP1
-import Observed
 import Testing
 
-@testable import HTTPServing
+@testable import HTTPServer
 
 /// Connections that stop speaking HTTP.
 @Suite struct UpgradeTests {

@@ -1,5 +1,5 @@
 import JSON
-import SeededRandomness
+import TestSupport
 import Testing
 
 /// Random values and random damage, the same in every run.

@@ -1,5 +1,5 @@
 import JSON
-import SeededRandomness
+import TestSupport
 import Testing
 
 @Suite struct JSONObjectEditsTests {

@@ -1,5 +1,5 @@
-import PrometheusText
-import SeededRandomness
+import Prometheus
+import TestSupport
 import Testing
 
 /// What is well-formed, or nearly, and made to harm.

@@ -1,4 +1,4 @@
-import PrometheusText
+import Prometheus
 import Testing
 
 /// An invalid native histogram would cost a scraper the whole answer.

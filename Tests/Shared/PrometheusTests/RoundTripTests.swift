@@ -1,5 +1,5 @@
-import PrometheusText
-import SeededRandomness
+import Prometheus
+import TestSupport
 import Testing
 
 @Suite struct RoundTripTests {

@@ -1,7 +1,7 @@
-import AdmissionReview
 import AsyncHTTPClient
 import FoundationEssentials
 package import JSON
+import Kubernetes
 import NIOCore
 import NIOHTTP1
 

@@ -1,6 +1,6 @@
+import Core
 import JSON
 import LocalServers
-import Observed
 
 extension RunningPod {
   func startApplication(_ container: ContainerSpec) async {

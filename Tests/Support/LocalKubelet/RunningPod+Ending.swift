@@ -1,6 +1,6 @@
+import Core
 import JSON
 package import LocalServers
-import Observed
 
 extension RunningPod {
   /// Deletes the Pod as a kubelet does: SIGTERM to the applications (and to a sidecar that is an

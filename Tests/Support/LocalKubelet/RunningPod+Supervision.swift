@@ -1,6 +1,6 @@
+import Core
 import JSON
 import LocalServers
-import Observed
 
 extension RunningPod {
   /// Runs the containers until the Pod stops, as a kubelet does.

@@ -1,6 +1,6 @@
+import Core
 package import JSON
 import LocalServers
-import Observed
 
 /// A Pod on a node of its own: real sidecar processes, applications behind their gate.
 ///

@@ -1,5 +1,5 @@
+import Core
 import LocalServers
-import Observed
 
 /// What a controller keeps alive: at most one Pod of a Deployment or Job, created again and again
 /// while admission refuses it.

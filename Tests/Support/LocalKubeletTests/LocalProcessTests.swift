@@ -1,7 +1,7 @@
+import Core
 import Glibc
 import LocalServers
 import Testing
-import Observed
 
 @Suite struct LocalProcessTests {
   private func shell(_ script: String, name: String = "shell") -> LocalProcess.Command {

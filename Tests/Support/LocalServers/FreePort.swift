@@ -1,21 +1,28 @@
 import Glibc
 import Synchronization
 
-/// TCP ports that nobody on this machine uses.
+/// Allocates TCP ports for test servers.
 ///
-/// They lie below the range from which the system takes the ports of outgoing connections, so none
-/// is snatched by one. Another process may still take a port between choice and use: servers that
-/// find theirs taken are started again with the next. The tests in Python have the ports above.
+/// Ports come from the range in the variable `TEST_PORTS`, such as `12000-14499`. The test runner
+/// gives concurrent jobs disjoint ranges. All lie below the kernel's ephemeral ports, so no outgoing
+/// connection takes a port between its allocation and its use.
 package enum FreePort {
-  private static let given = Mutex<Set<Int>>([])
+  private static let range: ClosedRange<Int> = {
+    let text = getenv("TEST_PORTS").map { String(cString: $0) } ?? ""
+    let bounds = text.split(separator: "-").compactMap { Int($0) }
+    return bounds.count == 2 && bounds[0] <= bounds[1] ? bounds[0]...bounds[1] : 12_000...23_999
+  }()
 
-  /// A port free on all addresses, not given before by this process.
+  private static let unused = Mutex(range.shuffled())
+
+  /// Returns a port that is free on all addresses and that this process has not returned before.
+  ///
+  /// - Throws: ``LocalServersError`` if the range is exhausted.
   package static func next() throws -> Int {
-    for _ in 0..<1000 {
-      let port = Int.random(in: 10_240..<24_000)
-      if given.withLock({ $0.insert(port).inserted }), isFree(port) { return port }
+    while let port = unused.withLock({ $0.popLast() }) {
+      if isFree(port) { return port }
     }
-    throw LocalServersError(.system, "no free TCP port was found between 10240 and 24000")
+    throw LocalServersError(.system, "all TCP ports in \(range) have been used")
   }
 
   private static func isFree(_ port: Int) -> Bool {

@@ -1,5 +1,5 @@
+import Core
 import Glibc
-import Observed
 import Subprocess
 import SystemPackage
 

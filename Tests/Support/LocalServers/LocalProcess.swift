@@ -1,4 +1,4 @@
-import Observed
+import Core
 
 /// A child process with everything that a test does to one: watch it, signal it, await its end.
 ///

@@ -1,5 +1,5 @@
+import Core
 import Glibc
-import Observed
 import Synchronization
 
 /// The processes of a scope, and a temporary directory for their files.
@@ -81,7 +81,7 @@ private func isRoomy(_ path: String) -> Bool {
 
 private func makeTemporaryDirectory() throws -> String {
   let parent =
-    getenv("TMPDIR").map { String(cString: $0) } ?? (isRoomy("/dev/shm") ? "/dev/shm" : "/tmp")
+    isRoomy("/dev/shm") ? "/dev/shm" : getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
   var template = Array("\(parent)/hippocampus-XXXXXX".utf8CString)
   guard mkdtemp(&template) != nil else {
     throw LocalServersError(

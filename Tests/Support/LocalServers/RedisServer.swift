@@ -25,14 +25,14 @@ package final class RedisServer: Sendable {
         executable ?? getenv("REDIS_SERVER").map { String(cString: $0) } ?? "redis-server"
     }
 
-    /// Redis 6.2, the oldest that is supported: the one that `REDIS_6_SERVER` names, as
-    /// `scripts/run-tests` does.
-    package static func redis6(arguments: [String] = []) throws -> Settings {
-      guard let path = getenv("REDIS_6_SERVER") else {
-        throw LocalServersError(
-          .missingExecutable, "set REDIS_6_SERVER to the path of a redis-server 6.2")
-      }
-      return Settings(arguments: arguments, executable: String(cString: path))
+    /// Settings for Redis 6.2, the oldest supported version.
+    package static func redis6(arguments: [String] = []) -> Settings {
+      Settings(arguments: arguments, executable: Repository.tool("redis-6-server"))
+    }
+
+    /// Settings for Redis 8, the current version.
+    package static func redis8(arguments: [String] = []) -> Settings {
+      Settings(arguments: arguments, executable: Repository.tool("redis-8-server"))
     }
   }
 

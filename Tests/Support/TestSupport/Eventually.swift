@@ -1,11 +1,14 @@
 import LocalServers
 
-/// Looks again and again until `check` makes something of what it sees: for what gives no event.
+/// Polls `check` until it returns a value, and returns that value.
 ///
-/// Throws ``LocalServersError`` (`deadline`) when that takes longer than `limit`.
+/// Use it for state that has no event to await.
+///
+/// - Parameter limit: The time after which the wait counts as a hang. It is not a speed limit.
+/// - Throws: `LocalServersError` after `limit`, or the first error that `check` throws.
 @discardableResult
-func eventually<Value: Sendable>(
-  _ expectation: String, within limit: Duration = .seconds(30),
+package func eventually<Value: Sendable>(
+  _ expectation: String, within limit: Duration = .seconds(120),
   _ check: @escaping @Sendable () async throws -> Value?
 ) async throws -> Value {
   try await withDeadline(limit, expectation) {
@@ -14,4 +17,13 @@ func eventually<Value: Sendable>(
       try await Task.sleep(for: .milliseconds(20))
     }
   }
+}
+
+/// Polls `condition` until it is true.
+///
+/// - Throws: `LocalServersError` after two minutes, or the first error that `condition` throws.
+package func waitUntil(
+  _ expectation: String, _ condition: @escaping @Sendable () async throws -> Bool
+) async throws {
+  try await eventually(expectation) { try await condition() ? true : nil }
 }

@@ -1,15 +1,18 @@
+import FoundationEssentials
+import LocalServers
+
 /// The text format of Prometheus, read strictly.
-struct Exposition {
+package struct Exposition {
   struct Malformed: Error {
     let line: String
   }
 
   /// Kinds by family name.
-  private(set) var kinds: [String: String] = [:]
+  package private(set) var kinds: [String: String] = [:]
   /// Values by name and labels as written.
-  private(set) var samples: [String: Double] = [:]
+  package private(set) var samples: [String: Double] = [:]
 
-  init(_ text: String) throws {
+  package init(_ text: String) throws {
     for line in text.split(separator: "\n") {
       if line.hasPrefix("# TYPE ") {
         let words = line.split(separator: " ")
@@ -42,10 +45,34 @@ struct Exposition {
   }
 
   /// The sum of the samples of a name whose labels contain `label`.
-  func sum(_ name: String, _ label: String = "") -> Double {
+  package func sum(_ name: String, _ label: String = "") -> Double {
     samples.reduce(0) { sum, sample in
       let isMeant = sample.key == name || sample.key.hasPrefix("\(name){")
       return isMeant && sample.key.contains(label) ? sum + sample.value : sum
+    }
+  }
+
+  /// Lists the metrics whose name, type or labels are missing from a program's page in
+  /// `docs/reference`.
+  ///
+  /// To add a metric there, describe it in the component's README and run `make reference`.
+  package func undocumentedMetrics(of program: String) throws -> [String] {
+    let page = "\(Repository.root)/docs/reference/\(program).md"
+    let text = try String(contentsOfFile: page, encoding: .utf8)
+    var documented: [Substring: (kind: Substring, labels: Set<Substring>)] = [:]
+    for row in text.matches(of: #/(?m)^\| `([a-z_]+)(?:\{([^}]*)\})?` \| ([a-z]+) \|/#) {
+      documented[row.1] = (row.3, Set(row.2?.split(separator: ",") ?? []))
+    }
+    return kinds.flatMap { name, kind in
+      guard let metric = documented[name[...]], metric.kind == kind else {
+        return ["\(name) (\(kind))"]
+      }
+      let prefixes = ["{", "_bucket{", "_sum{", "_count{"].map { name + $0 }
+      return samples.keys.filter { series in
+        guard prefixes.contains(where: series.hasPrefix) else { return false }
+        let labels = series.matches(of: #/([a-z_]+)="/#).map(\.1).filter { $0 != "le" }
+        return !metric.labels.isSuperset(of: labels)
+      }
     }
   }
 }

@@ -1,9 +1,7 @@
-import Deadlines
-import ProcessTrees
+import Core
 import Glibc
 import NIOCore
 import NIOPosix
-import Observed
 import ServiceKit
 import Subprocess
 import SystemPackage

@@ -1,6 +1,5 @@
+import Core
 import Glibc
-import Observed
-import ProcessTrees
 
 /// One browser: its processes, its profile, and where it speaks.
 ///

@@ -1,8 +1,8 @@
-import Deadlines
 import ChromeDevTools
+import Core
 import JSON
 import NIOCore
-import WebSocketClient
+import WebSocket
 
 /// How this process speaks with a browser itself, beside its clients.
 struct BrowserControl: Sendable {

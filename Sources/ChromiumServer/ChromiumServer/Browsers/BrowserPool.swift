@@ -1,9 +1,8 @@
-import Metrics
+import Core
 import CoreMetrics
-import ProcessTrees
 import Logging
+import Metrics
 import NIOCore
-import Observed
 import ServiceKit
 import ServiceLifecycle
 import Synchronization

@@ -1,5 +1,3 @@
-import ProcessTrees
-
 /// How Chromium is started: headless, with a profile of its own, and with no way into any network
 /// but the one that it is given.
 struct ChromiumCommand: Sendable {

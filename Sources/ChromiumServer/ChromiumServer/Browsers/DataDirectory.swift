@@ -1,6 +1,5 @@
 import Glibc
 import NIOPosix
-import ProcessTrees
 package import ServiceKit
 
 /// Where browsers live: the only place that is written to.

@@ -1,4 +1,4 @@
-import CLinux
+import CSystem
 import Glibc
 
 /// What browsers use for pages that several of their processes see.

@@ -1,5 +1,5 @@
+package import Core
 import Glibc
-package import GuardedLookups
 package import Logging
 package import NIOCore
 import NIOPosix

@@ -1,5 +1,5 @@
+import Core
 import Glibc
-import IPAddresses
 import NIOCore
 import NIOPosix
 

@@ -1,4 +1,4 @@
-import IPAddresses
+import Core
 import NIOCore
 
 /// What a client of SOCKS version 5 says before bytes flow (RFC 1928).

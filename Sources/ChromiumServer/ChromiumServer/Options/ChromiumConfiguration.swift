@@ -1,4 +1,4 @@
-import IPAddresses
+import Core
 package import Logging
 import ServiceKit
 

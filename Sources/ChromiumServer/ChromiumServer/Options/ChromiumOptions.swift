@@ -1,5 +1,5 @@
 package import ArgumentParser
-import IPAddresses
+import Core
 package import ServiceKit
 
 /// The options of the server, apart from the log's.

@@ -1,4 +1,4 @@
-import Deadlines
+import Core
 import CoreMetrics
 import Logging
 import ServiceKit

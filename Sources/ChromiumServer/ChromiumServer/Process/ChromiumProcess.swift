@@ -1,11 +1,8 @@
-import FilteringProxy
-import GuardedLookups
-import HTTPServing
-import IPAddresses
+import Core
+import HTTPServer
 import Logging
 import Metrics
 package import NIOCore
-import Observed
 package import ServiceKit
 import ServiceLifecycle
 

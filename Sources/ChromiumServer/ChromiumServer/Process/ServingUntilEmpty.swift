@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 import ServiceKit
 import ServiceLifecycle
 

@@ -1,4 +1,4 @@
-import CLinux
+import CSystem
 import Glibc
 
 /// All processes that descend from those that were started with a mark in their environment.

@@ -1,5 +1,5 @@
 import NIOCore
-import WebSocketFrames
+import WebSocket
 
 /// What comes from a client, on its way to the browser: each message is looked at before the browser
 /// gets it.

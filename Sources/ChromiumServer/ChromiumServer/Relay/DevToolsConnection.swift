@@ -1,5 +1,5 @@
 import NIOCore
-import WebSocketClient
+import WebSocket
 
 /// Opens connections to a browser of this machine, up to where frames begin.
 enum DevToolsConnection {

@@ -1,6 +1,6 @@
 import JSON
 import NIOCore
-import WebSocketFrames
+import WebSocket
 
 /// What comes from a browser that is shared, on its way to a client: nothing of other clients.
 ///

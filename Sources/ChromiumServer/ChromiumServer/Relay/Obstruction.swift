@@ -1,5 +1,5 @@
 import NIOCore
-import WebSocketRelays
+import WebSocket
 
 /// Counts the time for which a client of a shared browser keeps others waiting: a page that one of
 /// them opens stands still until the connections of all have let it go.

@@ -1,7 +1,6 @@
-import Observed
+import Core
 import NIOCore
-import WebSocketFrames
-import WebSocketRelays
+import WebSocket
 
 /// A client's connection and the browser's connection that belongs to it.
 ///

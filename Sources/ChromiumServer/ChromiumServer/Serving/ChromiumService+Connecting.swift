@@ -1,10 +1,9 @@
+import Core
 import CoreMetrics
-import HTTPServing
+import HTTPServer
 import NIOCore
 import NIOHTTP1
-import Observed
-import WebSocketClient
-import WebSocketFrames
+import WebSocket
 
 extension ChromiumService {
   /// Where a WebSocket leads.

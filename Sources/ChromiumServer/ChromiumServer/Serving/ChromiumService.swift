@@ -1,11 +1,10 @@
-import Deadlines
-import Observed
-import HTTPServing
+import Core
+import HTTPServer
 import Logging
 import NIOCore
 import NIOHTTP1
 import ServiceKit
-import WebSocketFrames
+import WebSocket
 
 /// What clients ask for over HTTP: which browser there is, where to connect to it, and pages.
 ///

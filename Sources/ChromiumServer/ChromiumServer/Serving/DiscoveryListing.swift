@@ -1,5 +1,5 @@
+import Core
 import JSON
-import URIEncoding
 
 /// What `/json` and its kin say, as Chromium says it, with addresses that lead here.
 struct DiscoveryListing {

@@ -1,7 +1,7 @@
 import AsyncHTTPClient
+import Core
 import NIOCore
 import NIOHTTP1
-import Observed
 
 /// `/json/protocol`: which commands and events browsers know. All are alike, so one is asked once.
 final class ProtocolDescription: Sendable {

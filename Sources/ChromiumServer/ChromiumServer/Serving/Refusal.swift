@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 import NIOHTTP1
 
 /// An answer that gives a client nothing, and says why.

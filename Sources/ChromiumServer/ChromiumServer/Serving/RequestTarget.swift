@@ -1,4 +1,4 @@
-import URIEncoding
+import Core
 
 /// What a request asks for.
 struct RequestTarget: Hashable {

@@ -1,4 +1,4 @@
-import Observed
+import Core
 
 /// What a session has of a browser.
 struct Lodging: Sendable {

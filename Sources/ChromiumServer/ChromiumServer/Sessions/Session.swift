@@ -1,4 +1,4 @@
-import Observed
+import Core
 import Synchronization
 
 /// A browser, or a context of one, that is lent to a client, and the client's connections to it.

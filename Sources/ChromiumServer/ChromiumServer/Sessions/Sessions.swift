@@ -1,8 +1,7 @@
-import Deadlines
-import Metrics
+import Core
 import CoreMetrics
 import Logging
-import Observed
+import Metrics
 import ServiceLifecycle
 import Synchronization
 

@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// A message of a conversation, as the provider gets it.
 struct AgentMessage: Sendable {

@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// What the model is told: the client's messages, and behind them what has happened since.
 struct Conversation: Sendable {

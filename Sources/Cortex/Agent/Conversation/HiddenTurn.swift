@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// What an agent has done before it left the rest to the tools of its client.
 ///

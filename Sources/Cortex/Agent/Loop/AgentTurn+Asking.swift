@@ -1,6 +1,6 @@
 import FoundationEssentials
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 extension AgentTurn {
   /// One round of the model; what it says goes to the audience at once, unless that wants JSON: then what

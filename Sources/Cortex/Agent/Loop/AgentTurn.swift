@@ -1,8 +1,7 @@
-import AgentTools
 import FoundationEssentials
 import JSON
+import LLMProtocols
 import Logging
-import OpenAIWire
 
 /// One answer of an agent, from the client's request to the end or to calls of the client's own tools.
 struct AgentTurn<Model: AgentModel>: Sendable {

@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// Makes one stream of all that the model says in its rounds: one id, one name of the model, one role,
 /// one end.

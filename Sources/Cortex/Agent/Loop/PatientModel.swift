@@ -1,4 +1,4 @@
-import OpenAIWire
+import LLMProtocols
 
 /// A model that is asked again when it has no time now and says when it will.
 struct PatientModel<Model: AgentModel>: AgentModel {

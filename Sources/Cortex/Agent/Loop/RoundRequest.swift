@@ -1,6 +1,5 @@
-import AgentTools
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// What the model is asked in each round: the client's request, but for what an agent decides.
 struct RoundRequest: Sendable {

@@ -1,4 +1,4 @@
-package import OpenAIWire
+package import LLMProtocols
 import Synchronization
 
 /// What an agent has spent so far, in all its rounds. May be read at any time, from any task.

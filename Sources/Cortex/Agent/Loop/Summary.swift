@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// Makes a conversation shorter that the model cannot read at once any more.
 ///

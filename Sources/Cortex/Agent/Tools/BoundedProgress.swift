@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 import Synchronization
 
 /// What a tool says while it runs, as far as anybody wants to know: some tools are servers of strangers.

@@ -1,4 +1,3 @@
-import AgentTools
 import JSON
 
 /// Results that are used again for the same call.

@@ -1,7 +1,6 @@
-import AgentTools
 import FoundationEssentials
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// How the results of tools are told to the model.
 enum ResultMessages {

@@ -1,4 +1,3 @@
-package import AgentTools
 import JSON
 
 /// The tools that the server has, by their names.

@@ -1,8 +1,7 @@
-import AgentTools
-import Deadlines
+import Core
 import JSON
+import LLMProtocols
 import Logging
-import OpenAIWire
 
 /// Runs what a model has called in one round: side by side, each with an end, and every failure as words
 /// for the model.

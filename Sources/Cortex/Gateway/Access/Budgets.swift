@@ -1,9 +1,8 @@
 import CoreMetrics
+import LLMProtocols
 import Logging
 import Metrics
-import OpenAIWire
 import Synchronization
-import TokenBudgets
 
 /// What each user may spend.
 ///

@@ -1,5 +1,3 @@
-import GatewayKeys
-
 /// Who asks.
 struct Caller: Sendable {
   /// For metrics, and as whose a stream can be resumed.

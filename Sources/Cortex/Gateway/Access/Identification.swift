@@ -1,7 +1,6 @@
-import GatewayKeys
 import Glibc
+import LLMProtocols
 import NIOHTTP1
-import OpenAIWire
 import ServiceKit
 
 /// Finds out who asks: by what the mesh in front says, or by a key.

@@ -1,7 +1,6 @@
-import HTTPUpstream
-import Openers
+import HTTPClient
 import ServiceKit
-import WebAccess
+import WebTools
 
 /// As whom agents read pages of services; services without an account are read as any other page.
 struct AgentAccounts: Sendable {

@@ -1,6 +1,5 @@
 import Agent
-import OpenAIWire
-import ServerSentEvents
+import LLMProtocols
 import WebTools
 
 /// The events of an agent's answer, and its browser beside it as long as that takes.

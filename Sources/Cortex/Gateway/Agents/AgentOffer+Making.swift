@@ -1,15 +1,10 @@
 import Agent
-import AgentTools
 import ChromeDevTools
-import GuardedLookups
-import HTTPProxies
-import HTTPUpstream
-import IPAddresses
+import Core
+import HTTPClient
 import Logging
-import MCPClient
 import NIOCore
 import ServiceKit
-import WebAccess
 import WebTools
 
 extension AgentOffer {

@@ -1,7 +1,6 @@
 import Agent
-import AgentTools
 import ChromeDevTools
-import GuardedLookups
+import Core
 import NIOCore
 import WebTools
 

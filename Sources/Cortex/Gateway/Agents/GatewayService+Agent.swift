@@ -1,10 +1,9 @@
 import Agent
-import CircuitBreakers
-import HTTPServing
+import HTTPServer
 import JSON
+import LLMProtocols
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
 
 extension GatewayService {
   /// Whether an agent is to answer (`Cortex-Mode: true`).

@@ -1,11 +1,9 @@
 import Agent
-import CircuitBreakers
-import HTTPUpstream
+import HTTPClient
 import JSON
+import LLMProtocols
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
-import ServerSentEvents
 
 /// The model of an agent: one of the providers' that the client has named.
 struct ProviderModel: AgentModel {

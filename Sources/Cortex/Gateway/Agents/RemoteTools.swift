@@ -1,9 +1,9 @@
-import AgentTools
-import Deadlines
+import Agent
+import Core
 import Logging
-import MCPClient
 import ServiceLifecycle
 import Synchronization
+import WebTools
 
 /// The tools of remote servers, as far as those can be asked.
 final class RemoteTools: Service {

@@ -1,8 +1,7 @@
 import Agent
 import Crypto
 import NIOCore
-import RESP
-import RedisClient
+import Redis
 import Synchronization
 
 /// What an agent keeps, where others may look: nothing in it can be read or recognised without the secret

@@ -1,9 +1,9 @@
-import HTTPServing
-import HTTPUpstream
+import Core
+import HTTPClient
+import HTTPServer
 import JSON
+import LLMProtocols
 import NIOCore
-import OpenAIWire
-import URIEncoding
 
 extension GatewayService {
   /// `GET /v1/models` and `/v1/models/{id}` for clients of Anthropic's API: the provider's models

@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 import ServiceKit
 
 /// Models as Anthropic's API lists them: the newest first.

@@ -1,5 +1,5 @@
-import OpenAIWire
-import URIEncoding
+import Core
+import LLMProtocols
 
 /// Which page of the list of models a client of Anthropic's API wants
 /// (https://platform.claude.com/docs/en/api/models/list).

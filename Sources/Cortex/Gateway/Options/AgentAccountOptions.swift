@@ -1,7 +1,6 @@
 package import ArgumentParser
-import Openers
 import ServiceKit
-import WebAccess
+import WebTools
 
 /// As whom agents read pages of services: they see what these accounts see, whoever asks.
 package struct AgentAccountOptions: ParsableArguments {

@@ -1,8 +1,8 @@
 import Agent
-import HTTPUpstream
-import IPAddresses
-import MCPClient
+import Core
+import HTTPClient
 import ServiceKit
+import WebTools
 
 /// What agents have, and how far they go.
 struct AgentConfiguration: Sendable {

@@ -1,9 +1,9 @@
 import Agent
 package import ArgumentParser
-import HTTPUpstream
-import IPAddresses
-import MCPClient
+import Core
+import HTTPClient
 import ServiceKit
+import WebTools
 
 /// What agents have and may do (`Cortex-Mode: true`).
 package struct AgentOptions: ParsableArguments {

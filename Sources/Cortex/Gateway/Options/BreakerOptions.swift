@@ -1,5 +1,4 @@
 package import ArgumentParser
-import CircuitBreakers
 import ServiceKit
 
 /// When `service_tier: flex` is not asked for any more, for a while.

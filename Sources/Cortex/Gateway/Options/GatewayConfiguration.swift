@@ -1,7 +1,5 @@
-import CircuitBreakers
-import GatewayKeys
-import HTTPProxies
-import RedisClient
+import HTTPClient
+import Redis
 import ResumableStreams
 import ServiceKit
 

@@ -1,6 +1,5 @@
 package import ArgumentParser
-import HTTPProxies
-import HTTPUpstream
+import HTTPClient
 import ServiceKit
 
 /// Where answers come from.

@@ -1,4 +1,3 @@
-import CircuitBreakers
 import CoreMetrics
 import Metrics
 import ResumableStreams

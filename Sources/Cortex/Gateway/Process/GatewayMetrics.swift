@@ -1,7 +1,7 @@
 import CoreMetrics
+import LLMProtocols
 import Metrics
 import NIOHTTP1
-import OpenAIWire
 import Synchronization
 
 /// What the gateway counts, by the names of OpenTelemetry's conventions for generative AI where

@@ -1,13 +1,11 @@
-import CircuitBreakers
-import GatewayKeys
-import HTTPServing
+import HTTPServer
 import Logging
 package import NIOCore
 import NIOHTTP1
+import OTLP
 import ResumableStreams
 package import ServiceKit
 import ServiceLifecycle
-import TokenBudgets
 
 /// cortex-api, assembled: providers, the server in front of them, metrics and probes beside.
 package struct GatewayProcess: Sendable {

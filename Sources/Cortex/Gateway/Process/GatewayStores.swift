@@ -1,11 +1,9 @@
-import CircuitBreakers
-import EventLoops
+import Core
 import Logging
 import NIOCore
-import RedisClient
+import Redis
 import ResumableStreams
 import ServiceKit
-import TokenBudgets
 
 /// What replicas share, on Redis; or, of a gateway that is alone, in memory.
 struct GatewayStores: Sendable {

@@ -1,10 +1,9 @@
-import HTTPServing
+import HTTPServer
+import LLMProtocols
 import Logging
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
-import WebSocketClient
-import WebSocketFrames
+import WebSocket
 
 extension GatewayService {
   /// `GET /v1/realtime` as a WebSocket: passed on both ways, until one side ends it.

@@ -1,7 +1,7 @@
-import HTTPUpstream
+import HTTPClient
 import NIOCore
 import NIOHTTP1
-import WebSocketClient
+import WebSocket
 
 extension Provider {
   private static let handshakeTimeout = Duration.seconds(15)

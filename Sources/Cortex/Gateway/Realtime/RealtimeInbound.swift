@@ -1,5 +1,5 @@
 import NIOCore
-import WebSocketFrames
+import WebSocket
 
 /// What comes from one side of a realtime session.
 struct RealtimeInbound {

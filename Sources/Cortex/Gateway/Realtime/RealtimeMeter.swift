@@ -1,6 +1,6 @@
+import LLMProtocols
 import NIOCore
-import OpenAIWire
-import WebSocketFrames
+import WebSocket
 
 /// Adds up what the events of a realtime session say of its cost. Of each message it keeps a bounded
 /// part, until that is whole.

@@ -1,5 +1,5 @@
-import OpenAIWire
-import URIEncoding
+import Core
+import LLMProtocols
 
 /// What the target of a realtime session says: which model, and what only the provider understands.
 struct RealtimeQuery {

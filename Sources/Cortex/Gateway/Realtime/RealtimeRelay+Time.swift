@@ -1,6 +1,5 @@
 import NIOCore
-import WebSocketFrames
-import WebSocketRelays
+import WebSocket
 
 /// Nobody waits for ever: neither for a sign of life, nor for room.
 extension RealtimeRelay {

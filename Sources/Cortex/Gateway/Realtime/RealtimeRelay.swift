@@ -1,7 +1,6 @@
+import LLMProtocols
 import NIOCore
-import OpenAIWire
-import WebSocketFrames
-import WebSocketRelays
+import WebSocket
 
 /// A realtime session: a client's connection and the provider's that belongs to it.
 ///

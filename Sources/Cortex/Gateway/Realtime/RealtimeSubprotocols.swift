@@ -1,5 +1,5 @@
 import NIOHTTP1
-import WebSocketFrames
+import WebSocket
 
 /// What clients of realtime sessions say by the names of subprotocols, since browsers let them set
 /// no headers (https://platform.openai.com/docs/guides/realtime-websocket).

@@ -1,4 +1,4 @@
-import OpenAIWire
+import LLMProtocols
 
 /// Where the events of an answer come from.
 protocol AnswerSource: Sendable {

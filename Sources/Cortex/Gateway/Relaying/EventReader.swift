@@ -1,6 +1,5 @@
+import LLMProtocols
 import NIOCore
-import OpenAIWire
-import ServerSentEvents
 
 /// Takes the bytes of a provider apart.
 struct EventReader: Sendable {

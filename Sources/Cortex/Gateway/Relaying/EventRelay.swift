@@ -1,8 +1,7 @@
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 import NIOCore
-import OpenAIWire
-import ServerSentEvents
 
 /// Where the events of an answer go.
 protocol EventSink {

@@ -1,5 +1,4 @@
-import OpenAIWire
-import ServerSentEvents
+import LLMProtocols
 
 /// Makes the events of a provider those that a client gets, and counts what they cost.
 protocol EventTranslation: Sendable {

@@ -1,6 +1,4 @@
-import AnthropicMessages
-import OpenAIWire
-import ServerSentEvents
+import LLMProtocols
 
 /// Chunks of chat completions as the events of a Messages stream.
 struct MessagesEvents: EventTranslation {

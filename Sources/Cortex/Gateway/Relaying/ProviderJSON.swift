@@ -1,6 +1,6 @@
-import HTTPUpstream
+import HTTPClient
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// What a provider says in JSON and is read as a whole before it goes on.
 enum ProviderJSON {

@@ -1,5 +1,5 @@
-import HTTPServing
-import OpenAIWire
+import HTTPServer
+import LLMProtocols
 
 /// Why a streamed answer did not come to its end, for labels.
 enum StreamBreak: String, CaseIterable, Sendable {

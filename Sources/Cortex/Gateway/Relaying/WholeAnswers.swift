@@ -1,7 +1,7 @@
-import HTTPUpstream
+import Core
+import HTTPClient
+import LLMProtocols
 import NIOCore
-import Observed
-import OpenAIWire
 
 /// Reads answers that are looked into as a whole, a few long ones at a time: embeddings and pictures
 /// may have tens of megabytes each, and hundreds may come at once.

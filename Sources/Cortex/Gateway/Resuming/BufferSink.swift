@@ -1,6 +1,6 @@
+import LLMProtocols
 import NIOCore
 import ResumableStreams
-import ServerSentEvents
 
 /// The buffer, and the client if it is there.
 struct BufferSink: EventSink {

@@ -1,6 +1,5 @@
-import OpenAIWire
+import LLMProtocols
 import ResumableStreams
-import ServerSentEvents
 
 /// An answer that goes on whether or not its client is there, as long as one may come back.
 struct Generation<Source: AnswerSource>: Sendable {

@@ -1,4 +1,4 @@
-import EventLoops
+import Core
 import NIOCore
 
 /// The tasks of generations, which may outlive the connections of their clients.

@@ -1,5 +1,5 @@
-import Observed
-import OpenAIWire
+import Core
+import LLMProtocols
 import ResumableStreams
 import Synchronization
 

@@ -1,4 +1,4 @@
-import ServerSentEvents
+import LLMProtocols
 
 /// An event of a stream that can be resumed: what is kept of it, and how it is sent.
 enum ResumableEvent {

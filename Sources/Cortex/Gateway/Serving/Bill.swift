@@ -1,8 +1,6 @@
-import CircuitBreakers
-import HTTPServing
-import HTTPUpstream
-import OpenAIWire
-import TokenBudgets
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 
 /// What a request has cost, settled when its answer is over.
 struct Bill: Sendable {

@@ -1,4 +1,4 @@
-import OpenAIWire
+import LLMProtocols
 import Synchronization
 
 /// How many bytes of bodies the process holds for all its clients together.

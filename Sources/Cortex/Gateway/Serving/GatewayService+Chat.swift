@@ -1,11 +1,10 @@
-import CircuitBreakers
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
 import JSON
+import LLMProtocols
 import Logging
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
 import ServiceKit
 
 extension GatewayService {

@@ -1,9 +1,8 @@
-import AnthropicMessages
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
 
 extension GatewayService {
   /// `POST /v1/messages`: Anthropic's API in front of chat completions.

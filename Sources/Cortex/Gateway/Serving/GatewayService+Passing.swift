@@ -1,8 +1,8 @@
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
 
 extension GatewayService {
   /// Whatever else providers serve under `/v1/`: passed on with the server's key, both ways as it

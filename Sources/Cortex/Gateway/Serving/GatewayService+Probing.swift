@@ -1,5 +1,3 @@
-import CircuitBreakers
-
 /// What a probe of the breaker does beside its request.
 extension GatewayService {
   /// Runs a part of a request; as long as it takes, a probe keeps its place.

@@ -1,9 +1,8 @@
-import AnthropicMessages
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 import Logging
 import NIOCore
-import OpenAIWire
 
 extension GatewayService {
   /// Says what went wrong, as long as nothing of an answer was sent.

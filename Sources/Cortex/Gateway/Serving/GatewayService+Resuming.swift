@@ -1,10 +1,8 @@
-import AnthropicMessages
-import HTTPServing
+import HTTPServer
+import LLMProtocols
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
 import ResumableStreams
-import ServerSentEvents
 
 extension GatewayService {
   /// The rest of a stream, for a client that has lost its connection.

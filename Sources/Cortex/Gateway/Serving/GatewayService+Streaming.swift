@@ -1,7 +1,7 @@
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 import NIOCore
-import OpenAIWire
 import ResumableStreams
 
 extension GatewayService {

@@ -1,10 +1,10 @@
-import CircuitBreakers
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 import Logging
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
+import OTLP
 import ResumableStreams
 import ServiceKit
 

@@ -1,5 +1,5 @@
 import Glibc
-import OpenAIWire
+import LLMProtocols
 
 /// Finds the model in a form (RFC 7578), as requests about audio and images have it.
 enum MultipartModel {

@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// A request with a JSON body that nothing is known of but its model.
 struct PassedRequest {

@@ -1,4 +1,4 @@
-import URIEncoding
+import Core
 
 /// What a request's target names.
 enum RequestPath: Equatable {

@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// What an answer has cost that does not say so, or not in tokens.
 enum UncountedAnswer {

@@ -1,5 +1,5 @@
+import LLMProtocols
 import NIOHTTP1
-import OpenAIWire
 
 /// What a provider does for a client without this server seeing what it costs: work for later, and
 /// keys that it gives out for a client's own sessions.

@@ -1,7 +1,7 @@
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 import NIOHTTP1
-import OpenAIWire
 
 /// One request on its way through the gateway, and what became of it.
 struct Visit {

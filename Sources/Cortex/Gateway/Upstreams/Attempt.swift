@@ -1,5 +1,5 @@
-import HTTPUpstream
-import OpenAIWire
+import HTTPClient
+import LLMProtocols
 
 extension Providers {
   /// What came of asking all candidates, or those up to the first that answered for good.

@@ -1,9 +1,8 @@
-import HTTPProxies
-import HTTPUpstream
+import Core
+import HTTPClient
 import NIOCore
 import NIOHTTP1
 import ServiceKit
-import URIEncoding
 
 /// One provider, and the connections to it.
 final class Provider: Sendable {

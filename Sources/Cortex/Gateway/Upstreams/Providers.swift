@@ -1,9 +1,8 @@
-import CircuitBreakers
-import HTTPUpstream
+import HTTPClient
+import LLMProtocols
 import Logging
 import NIOCore
 import NIOHTTP1
-import OpenAIWire
 
 /// All providers, in the order in which they are tried.
 struct Providers: Sendable {

@@ -1,7 +1,6 @@
-import GatewayKeys
-import HTTPUpstream
+import HTTPClient
 import JSON
-import OpenAIWire
+import LLMProtocols
 import ServiceKit
 
 /// The file of `--upstreams`: several providers, in the order in which they are tried.

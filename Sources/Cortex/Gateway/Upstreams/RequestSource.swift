@@ -1,7 +1,7 @@
-import HTTPServing
-import HTTPUpstream
+import HTTPClient
+import HTTPServer
+import LLMProtocols
 import NIOCore
-import OpenAIWire
 
 /// The body of a client's request on its way to a provider, piece by piece.
 ///

@@ -1,5 +1,4 @@
 import JSON
-package import OpenAIWire
 
 /// An error in the shape of Anthropic's API.
 ///

@@ -1,6 +1,6 @@
 package import Logging
 package import NIOCore
-package import RedisClient
+package import Redis
 import Synchronization
 
 /// Streams on a Redis server, for all replicas that use it; with persistence they survive its

@@ -1,4 +1,4 @@
-import Observed
+import Core
 import Synchronization
 
 /// The writer's end of a stream whose entries go to Redis.

@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 /// What happens to a stream on Redis: each script is one atomic step. The time is the server's.
 ///

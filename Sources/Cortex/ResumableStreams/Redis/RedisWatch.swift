@@ -1,7 +1,6 @@
 import Logging
 import NIOCore
-import RESP
-import RedisClient
+import Redis
 import Synchronization
 
 /// Waits on Redis for the next entries of the streams that readers in this process wait for and that

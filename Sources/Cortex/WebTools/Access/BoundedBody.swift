@@ -1,5 +1,5 @@
 import Gzip
-import HTTPUpstream
+import HTTPClient
 import NIOCore
 
 /// Reads answers up to their limit, unpacked if they come as gzip.

@@ -1,7 +1,5 @@
-package import GuardedLookups
-package import HTTPProxies
-import HTTPUpstream
-import IPAddresses
+package import Core
+package import HTTPClient
 package import NIOCore
 import NIOHTTP1
 

@@ -1,5 +1,5 @@
-package import HTTPUpstream
-import URIEncoding
+import Core
+package import HTTPClient
 
 /// An address on the web: `http://` or `https://`, without user and fragment.
 package struct WebAddress: Sendable, Hashable, CustomStringConvertible {

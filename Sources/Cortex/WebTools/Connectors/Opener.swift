@@ -1,5 +1,4 @@
-package import AgentTools
-package import WebAccess
+package import Agent
 
 /// Reads what is behind addresses of one service, through the API of that service: pages for browsers
 /// ask for a login, or say less than the API does.

@@ -1,9 +1,8 @@
-import HTTPUpstream
+import Core
+import HTTPClient
 import JSON
 import NIOCore
 import NIOHTTP1
-import Observed
-import WebAccess
 
 extension MCPClient {
   private static let farewellLimit = TimeAmount.seconds(5)

@@ -1,10 +1,8 @@
-package import HTTPProxies
-package import HTTPUpstream
+import Core
+package import HTTPClient
 package import JSON
 package import NIOCore
-import Observed
 import Synchronization
-import WebAccess
 
 /// A client of one remote server of the Model Context Protocol, for any number of calls at once.
 ///

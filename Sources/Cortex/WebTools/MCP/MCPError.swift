@@ -1,5 +1,4 @@
-import HTTPUpstream
-import WebAccess
+import HTTPClient
 
 /// Why a server did not do what it was asked for.
 package struct MCPError: Error, Sendable, CustomStringConvertible {

@@ -1,5 +1,4 @@
 package import ServiceKit
-package import WebAccess
 
 /// A remote server of the Model Context Protocol (https://modelcontextprotocol.io/specification), and
 /// how much of anybody's time and memory it may take.

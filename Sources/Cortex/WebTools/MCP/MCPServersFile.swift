@@ -1,7 +1,6 @@
-import BoundedText
+import Core
 import JSON
 import ServiceKit
-import WebAccess
 
 /// The file of remote servers, in the shape that other clients have, too: an object `mcpServers` with an
 /// entry for each server, by its name. An entry has

@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 /// A text with `${NAME}` in it, for variables of the environment.
 enum VariableText {

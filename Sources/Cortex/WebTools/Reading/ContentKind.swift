@@ -1,5 +1,3 @@
-import WebAccess
-
 /// What a server has sent: as it says, unless it says nothing or the content cannot be that.
 enum ContentKind: Hashable {
   case html(isXML: Bool)

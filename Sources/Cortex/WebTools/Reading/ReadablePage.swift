@@ -1,5 +1,4 @@
-import BoundedText
-package import WebAccess
+import Core
 
 /// What a server has sent, as text that a language model reads well.
 ///

@@ -1,6 +1,6 @@
 import Gzip
 import NIOCore
-import PrometheusText
+import Prometheus
 
 /// An answer that is written piece by piece, as the scraper takes it.
 actor MergedAnswer {

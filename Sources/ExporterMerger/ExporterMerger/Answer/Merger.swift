@@ -1,5 +1,5 @@
 package import Logging
-package import PrometheusText
+package import Prometheus
 import ServiceKit
 
 /// Makes one answer of the metrics of all sources.

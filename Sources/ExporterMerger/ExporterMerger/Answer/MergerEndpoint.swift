@@ -1,9 +1,9 @@
 import Gzip
-package import HTTPServing
+package import HTTPServer
 package import Logging
 import NIOCore
 import NIOHTTP1
-import PrometheusText
+import Prometheus
 import Synchronization
 
 /// Answers `GET /metrics` and `GET /healthz`.

@@ -1,4 +1,4 @@
-import PrometheusText
+import Prometheus
 
 /// Samples of one input that are in a family, or would be.
 struct FamilyMember {

@@ -1,4 +1,4 @@
-import PrometheusText
+import Prometheus
 
 /// The families of an answer while they are put together, by the names that they will have.
 struct FamilyGroups {

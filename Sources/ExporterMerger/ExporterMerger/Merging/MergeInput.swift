@@ -1,4 +1,4 @@
-package import PrometheusText
+package import Prometheus
 
 /// The metrics of one source, on their way into an answer.
 package struct MergeInput: Sendable {

@@ -1,4 +1,4 @@
-package import PrometheusText
+package import Prometheus
 
 /// Which families an answer has, in order, and whose samples are in them.
 ///

@@ -1,4 +1,4 @@
-package import PrometheusText
+package import Prometheus
 import Synchronization
 
 /// What the merger says about its sources, in the same answer as their metrics.

@@ -1,5 +1,5 @@
 package import ArgumentParser
-import PrometheusText
+import Prometheus
 package import ServiceKit
 
 /// The options of the merger, apart from the log's.

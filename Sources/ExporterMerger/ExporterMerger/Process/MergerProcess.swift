@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 package import Logging
 import NIOPosix
 package import ServiceKit

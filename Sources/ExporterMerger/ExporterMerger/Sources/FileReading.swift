@@ -1,5 +1,5 @@
 import Glibc
-import PrometheusText
+import Prometheus
 
 /// Reads sources that are files.
 enum FileReading {

@@ -4,7 +4,7 @@ import Gzip
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import PrometheusText
+import Prometheus
 
 /// Reads sources as their addresses say: over HTTP, or from files.
 package struct NetworkReading: SourceReading {

@@ -1,4 +1,4 @@
-package import PrometheusText
+package import Prometheus
 
 /// What became of one source in one answer.
 package struct Scrape: Sendable {

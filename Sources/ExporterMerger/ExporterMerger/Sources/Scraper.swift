@@ -1,5 +1,5 @@
 import NIOCore
-import PrometheusText
+import Prometheus
 
 /// Asks all sources at once.
 package struct Scraper: Sendable {

@@ -1,5 +1,5 @@
+import Core
 import FoundationEssentials
-import URIEncoding
 
 /// Where the metrics of one exporter are.
 package enum SourceAddress: Hashable, Sendable {

@@ -1,5 +1,5 @@
 package import NIOCore
-package import PrometheusText
+package import Prometheus
 
 /// What a source is asked.
 package struct SourceRequest: Sendable {

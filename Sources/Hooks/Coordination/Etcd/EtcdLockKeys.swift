@@ -1,5 +1,5 @@
+import Core
 import EtcdClient
-import URIEncoding
 
 /// The names of a lock in etcd: those of etcd's own concurrency recipe
 /// (https://github.com/etcd-io/etcd/tree/main/client/v3/concurrency), so that `etcdctl lock

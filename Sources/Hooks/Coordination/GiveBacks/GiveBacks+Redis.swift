@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 import ServiceLifecycle
 
 extension GiveBacks {

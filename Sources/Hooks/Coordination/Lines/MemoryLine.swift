@@ -1,4 +1,4 @@
-import Observed
+import Core
 
 /// The line of those who wait for one key, as a value: the rules without a store.
 struct MemoryLine: Sendable {

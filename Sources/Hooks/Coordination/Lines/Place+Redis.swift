@@ -1,4 +1,4 @@
-import RESP
+import Redis
 
 extension Place {
   /// As scripts return it.

@@ -1,5 +1,4 @@
-import RESP
-import RedisClient
+import Redis
 
 extension RedisNode {
   /// One setting of the server; nil where the server does not allow to ask.

@@ -1,6 +1,5 @@
 import Metrics
-import RESP
-import RedisClient
+import Redis
 
 /// A Redis server as stores ask it: every answer is timed, every failure counted.
 struct RedisNode: Sendable {

@@ -1,5 +1,4 @@
-import RESP
-import RedisClient
+import Redis
 
 /// One of the independent Redis servers, in the words of locks.
 struct RedlockNode: Sendable {

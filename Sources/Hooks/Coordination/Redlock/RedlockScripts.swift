@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 /// What happens on one Redis server: each script is one atomic step.
 ///

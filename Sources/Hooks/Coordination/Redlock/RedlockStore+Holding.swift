@@ -1,5 +1,5 @@
 import Logging
-import RedisClient
+import Redis
 import Synchronization
 
 extension RedlockStore {

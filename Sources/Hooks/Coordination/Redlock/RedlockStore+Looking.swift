@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 extension RedlockStore {
   package func inspect(

@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 /// On several servers each has its own line. A waiter states to all of them the place that it was told
 /// first, so they come to the same order; until they have, who comes at the same moment may be mixed up.

@@ -1,7 +1,7 @@
-import EventLoops
+import Core
 package import Logging
 package import NIOCore
-package import RedisClient
+package import Redis
 import Synchronization
 
 /// Locks on N independent Redis servers: the Redlock algorithm

@@ -1,4 +1,4 @@
-import EventLoops
+import Core
 import GRPCNIOTransportHTTP2Posix
 import Logging
 import NIOCore

@@ -1,5 +1,5 @@
-import Deadlines
-import HTTPUpstream
+import Core
+import HTTPClient
 import JSON
 package import NIOCore
 import NIOHTTP1

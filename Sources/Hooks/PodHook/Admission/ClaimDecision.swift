@@ -1,6 +1,6 @@
-import AdmissionReview
 import Coordination
 import JSON
+import Kubernetes
 
 /// The decision about one guarded Pod whose annotations are in order.
 struct ClaimDecision {

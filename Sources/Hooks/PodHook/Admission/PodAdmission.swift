@@ -1,7 +1,7 @@
-package import AdmissionReview
-import BoundedText
 package import Coordination
+import Core
 import JSON
+package import Kubernetes
 
 /// Decides whether a Pod may be created, and what goes into it: the rules of the webhook, without
 /// HTTP.

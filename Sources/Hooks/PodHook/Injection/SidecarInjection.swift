@@ -1,6 +1,6 @@
-import AdmissionReview
 import Coordination
 import JSON
+import Kubernetes
 
 /// Puts the sidecar into a Pod: computes the smallest patch from the Pod as it was sent.
 struct SidecarInjection {

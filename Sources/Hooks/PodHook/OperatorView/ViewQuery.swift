@@ -1,4 +1,4 @@
-import URIEncoding
+import Core
 
 /// What of all keys somebody wants to see: `?key=`, `?filter=`, `?limit=`.
 package struct ViewQuery: Sendable, Hashable {

@@ -1,5 +1,5 @@
 package import ArgumentParser
-import KubernetesClient
+import Kubernetes
 package import ServiceKit
 
 /// The options of `webhook` that have to do with the cluster's API server.

@@ -1,7 +1,7 @@
 import Coordination
 import CoreMetrics
 import JSON
-import KubernetesClient
+import Kubernetes
 import Logging
 import ServiceLifecycle
 import Synchronization

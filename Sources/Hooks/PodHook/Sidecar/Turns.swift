@@ -1,5 +1,5 @@
 import Coordination
-import Observed
+import Core
 
 /// Tells one who waits that it may be its turn, so that a pause between two questions ends at once.
 struct Turns: Sendable {

@@ -1,5 +1,4 @@
 import Coordination
-import OperatorView
 
 /// Which Pods held what at one moment, so that the next one tells who has left.
 struct HolderList: Sendable {

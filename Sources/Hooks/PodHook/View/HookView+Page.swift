@@ -1,5 +1,4 @@
 import Coordination
-import OperatorView
 import ServiceKit
 
 extension HookView {

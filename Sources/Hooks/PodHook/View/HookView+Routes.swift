@@ -1,7 +1,6 @@
 import Coordination
 import JSON
 import NIOHTTP1
-import OperatorView
 import ServiceKit
 
 extension HookView {

@@ -1,5 +1,4 @@
 package import Coordination
-import OperatorView
 import ServiceKit
 import ServiceLifecycle
 

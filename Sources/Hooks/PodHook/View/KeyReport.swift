@@ -1,5 +1,4 @@
 import Coordination
-import OperatorView
 
 /// What the operator's view needs of a report.
 protocol KeyReport: Sendable {

@@ -1,7 +1,6 @@
-import AdmissionReview
-import BoundedText
 import Coordination
-import OperatorView
+import Core
+import Kubernetes
 import Synchronization
 
 /// The last things that happened to Pods, as this process saw them.

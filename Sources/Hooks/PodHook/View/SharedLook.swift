@@ -1,5 +1,5 @@
 import Coordination
-import Observed
+import Core
 import ServiceLifecycle
 
 /// One look at something slow for all who want to see it: never two at a time, never more than one a

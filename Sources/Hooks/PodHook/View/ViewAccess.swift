@@ -1,6 +1,6 @@
+import Core
 import NIOHTTP1
 import ServiceKit
-import URIEncoding
 
 /// Who may see the operator's view.
 package enum ViewAccess: String, CaseIterable, Sendable {

@@ -1,4 +1,4 @@
-import EventLoops
+import Core
 import HummingbirdCore
 import HummingbirdHTTP2
 import HummingbirdTLS
@@ -6,9 +6,9 @@ import Logging
 import NIOCore
 import NIOPosix
 import NIOSSL
-import Observed
 import ServiceKit
 import ServiceLifecycle
+import TLS
 
 /// Serves a ``WebhookEndpoint`` over TLS: HTTP/1.1 and, if asked for, HTTP/2.
 struct AdmissionServer: Service {

@@ -1,4 +1,4 @@
-import EventLoops
+import Core
 import HummingbirdCore
 import Logging
 import NIOCore

@@ -1,9 +1,9 @@
-import AdmissionReview
 import HTTPTypes
 import HummingbirdCore
+import Kubernetes
 import Logging
-import ServiceKit
 import ServiceContextModule
+import ServiceKit
 import Tracing
 
 extension WebhookEndpoint {

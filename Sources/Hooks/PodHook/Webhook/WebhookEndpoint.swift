@@ -1,10 +1,11 @@
-import AdmissionReview
 import Coordination
 import CoreMetrics
 import HTTPTypes
 import HummingbirdCore
+import Kubernetes
 import Logging
 import NIOCore
+import OTLP
 import ServiceKit
 
 /// `POST /mutate`: reads an AdmissionReview, asks for a verdict, writes the answer in time.

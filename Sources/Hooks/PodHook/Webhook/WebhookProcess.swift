@@ -2,6 +2,7 @@ package import Coordination
 import Logging
 package import ServiceKit
 package import ServiceLifecycle
+import TLS
 
 /// The webhook, assembled: admission over TLS, metrics, probes, and the store behind them.
 package struct WebhookProcess: Sendable {
@@ -22,14 +23,14 @@ package struct WebhookProcess: Sendable {
     let logger = telemetry.logger
     let stores = admission.claims.stores
     let certificates = try ServingCertificates(
-      directory: configuration.certificateDirectory, logger: logger)
+      directory: configuration.certificateDirectory, metrics: telemetry.registry, logger: logger)
     let readiness = Readiness(
       checks: [certificates.healthCheck]
         + stores.map { Self.storeCheck($0, time).healthCheck })
     var metricsRoutes = MonitorRoutes()
     metricsRoutes.addMetrics(telemetry.registry, readiness: readiness)
     let metricsTLS =
-      configuration.isMetricsSecure ? try certificates.serverConfiguration() : nil
+      configuration.isMetricsSecure ? try certificates.handlerFactory(server: "metrics") : nil
     let metrics = try MonitorServer(
       name: "metrics", address: configuration.metricsAddress, option: "metrics-bind-address",
       tls: metricsTLS, logger: logger, respond: metricsRoutes.respond)

@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 import NIOHTTP1
 
 /// Which pages of other origins may call from a browser (https://fetch.spec.whatwg.org/#http-cors-protocol).

@@ -1,8 +1,9 @@
 import Glibc
-import HTTPServing
+import HTTPServer
 import Logging
 package import NIOCore
 import NIOHTTP1
+import OTLP
 package import ObjectStore
 package import ServiceKit
 import ServiceLifecycle

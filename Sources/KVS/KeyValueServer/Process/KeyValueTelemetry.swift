@@ -1,5 +1,6 @@
 package import Logging
 import Metrics
+import OTLP
 package import ServiceKit
 
 /// Logs, metrics and traces of the process.

@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 import ObjectStore
 
 extension RequestFields {

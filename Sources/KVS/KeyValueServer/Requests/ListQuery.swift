@@ -1,5 +1,5 @@
+import Core
 import ObjectStore
-import URIEncoding
 
 /// Reads the query of a listing.
 enum ListQuery {

@@ -1,5 +1,5 @@
+import Core
 import ObjectStore
-import URIEncoding
 
 /// What a request is about.
 enum RequestTarget: Hashable {

@@ -1,5 +1,5 @@
 import CoreMetrics
-import HTTPServing
+import HTTPServer
 import Metrics
 import NIOHTTP1
 import ObjectStore

@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 import JSON
 import NIOCore
 import NIOHTTP1

@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 import NIOCore
 import NIOHTTP1
 import ObjectStore

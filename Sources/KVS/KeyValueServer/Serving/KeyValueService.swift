@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 import Logging
 import NIOCore
 import NIOHTTP1

@@ -1,6 +1,5 @@
 import NIOCore
-import RESP
-import RedisClient
+import Redis
 
 /// `CLIENT`, as far as it is about the client itself.
 extension ClientHandler {

@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// Commands from their arrival to the decision where they go.
 extension ClientHandler {

@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// The connection that is the client's own for a while, and what goes there.
 extension ClientHandler {

@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 extension ClientHandler {
   /// Takes replies of a connection, or a part of one.

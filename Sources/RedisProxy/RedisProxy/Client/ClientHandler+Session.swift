@@ -1,6 +1,5 @@
 import NIOCore
-import RESP
-import RedisClient
+import Redis
 
 /// What the proxy answers itself: commands about the client's own connection.
 extension ClientHandler {

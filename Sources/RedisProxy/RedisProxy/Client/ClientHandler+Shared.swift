@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// Commands on their way to shared connections.
 extension ClientHandler {

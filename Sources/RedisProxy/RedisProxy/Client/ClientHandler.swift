@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// One client: delimits its commands, sends each where it belongs, and gives the replies back in
 /// order.

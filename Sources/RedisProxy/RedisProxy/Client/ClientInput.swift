@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// What a client has sent and what has not gone on yet; finds the command at its front.
 ///

@@ -1,4 +1,4 @@
-import RESP
+import Redis
 
 extension CommandTable {
   /// The table of a server's answer to `COMMAND`

@@ -1,5 +1,5 @@
 import NIOCore
-import RedisClient
+import Redis
 package import ServiceKit
 
 extension ProxyOptions {

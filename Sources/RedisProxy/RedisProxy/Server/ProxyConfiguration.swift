@@ -1,5 +1,5 @@
 package import NIOCore
-package import RedisClient
+package import Redis
 package import ServiceKit
 
 /// What a proxy does, as its options say.

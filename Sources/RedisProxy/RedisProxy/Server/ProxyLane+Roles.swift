@@ -1,6 +1,6 @@
 import Logging
 import NIOCore
-import RESP
+import Redis
 
 /// Which server is what, and what becomes of connections when that changes.
 extension ProxyLane {

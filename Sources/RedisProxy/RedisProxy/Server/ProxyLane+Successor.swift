@@ -1,6 +1,6 @@
 import Logging
 import NIOCore
-import RESP
+import Redis
 
 /// A primary that stands still, and the server that has taken its place.
 ///

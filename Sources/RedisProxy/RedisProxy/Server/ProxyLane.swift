@@ -1,7 +1,7 @@
 import Logging
 import NIOCore
 import NIOPosix
-import RESP
+import Redis
 
 /// All that one event loop has: its clients, its connections, its table of commands, its counts.
 /// No command crosses from one event loop to another.

@@ -2,6 +2,7 @@ package import Logging
 import NIOHTTP1
 import NIOPosix
 package import ServiceKit
+import TLS
 
 /// All parts of a proxy's process.
 package struct ProxyProcess: Sendable {

@@ -1,5 +1,5 @@
 import NIOCore
-package import PrometheusText
+package import Prometheus
 
 extension ProxyServer {
   /// What the proxy counts, added up over its event loops.

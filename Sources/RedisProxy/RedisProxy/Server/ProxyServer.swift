@@ -2,8 +2,9 @@ package import Logging
 package import NIOCore
 import NIOPosix
 import NIOSSL
-import ServiceLifecycle
 package import ServiceKit
+import ServiceLifecycle
+import TLS
 
 /// Takes clients and serves them until a graceful shutdown.
 ///

@@ -1,7 +1,7 @@
 import Glibc
 import NIOCore
 import NIOPosix
-import RedisClient
+import Redis
 
 /// The addresses behind the configured names of a role, and what is known of each: those that failed
 /// lately come last.

@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// A question of the proxy to a server, on a connection that clients share, and its reply as far as
 /// it has come.

@@ -1,6 +1,6 @@
 import NIOCore
 import NIOPosix
-import RedisClient
+import Redis
 
 /// Keeps the addresses behind the names of a role up to date: one look-up per role at one time, and
 /// nobody waits for it longer than makes sense.

@@ -1,6 +1,6 @@
 import NIOCore
 import NIOSSL
-import RedisClient
+import Redis
 
 /// Connections to servers: names, addresses, TCP, TLS, greeting, role.
 extension ProxyLane {

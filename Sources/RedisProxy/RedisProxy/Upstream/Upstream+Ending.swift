@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// How a connection begins and ends.
 extension Upstream {

@@ -1,6 +1,6 @@
 import Logging
 import NIOCore
-import RESP
+import Redis
 
 /// Finds whose the received bytes are.
 extension Upstream {

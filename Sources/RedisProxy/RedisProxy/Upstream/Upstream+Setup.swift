@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// The first words on a new connection.
 extension Upstream {

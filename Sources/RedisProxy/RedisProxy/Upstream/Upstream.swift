@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// One connection to a server: takes commands of many clients, and hands each its replies.
 ///

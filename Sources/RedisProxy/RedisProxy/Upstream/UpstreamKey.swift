@@ -1,5 +1,4 @@
-import RESP
-import RedisClient
+import Redis
 
 /// Which of the real servers a connection goes to.
 enum UpstreamRole: Int, Hashable, Sendable, CaseIterable {

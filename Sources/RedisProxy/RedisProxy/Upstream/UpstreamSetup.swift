@@ -1,5 +1,4 @@
-import RESP
-import RedisClient
+import Redis
 
 /// What the server said on a new connection.
 struct Greeting: Sendable {

@@ -1,7 +1,7 @@
 import Glibc
 import NIOCore
 import NIOSSL
-import RedisClient
+import Redis
 import ServiceKit
 
 /// TLS to a server.

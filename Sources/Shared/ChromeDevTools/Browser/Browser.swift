@@ -1,6 +1,6 @@
 import JSON
 package import NIOCore
-import WebSocketClient
+import WebSocket
 
 /// What a new page is like.
 package struct PageOptions: Sendable {

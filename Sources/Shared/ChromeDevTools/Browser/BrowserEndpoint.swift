@@ -1,8 +1,8 @@
-import HTTPUpstream
+import HTTPClient
 import JSON
 import NIOCore
 import NIOHTTP1
-import WebSocketClient
+import WebSocket
 
 /// Where a browser is to be had.
 package struct BrowserEndpoint: Sendable, CustomStringConvertible {

@@ -1,6 +1,6 @@
 package import JSON
 package import NIOCore
-package import WebSocketClient
+package import WebSocket
 
 /// A connection to a browser, or to one of its pages, that speaks the Chrome DevTools Protocol
 /// (https://chromedevtools.github.io/devtools-protocol/).

@@ -1,5 +1,5 @@
 import JSON
-package import WebSocketClient
+package import WebSocket
 
 /// How a client of a browser behaves.
 package struct CDPConfiguration: Sendable {

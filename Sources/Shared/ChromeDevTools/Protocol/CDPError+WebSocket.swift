@@ -1,4 +1,4 @@
-import WebSocketClient
+import WebSocket
 
 extension WebSocketError {
   /// Whether the connection has ended, so that nothing more can be sent.

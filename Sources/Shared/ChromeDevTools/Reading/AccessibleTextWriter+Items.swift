@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 extension AccessibilityTree.Node {
   /// What can be used; said with its state and without what is in it.

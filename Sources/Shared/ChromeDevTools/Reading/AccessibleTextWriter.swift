@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 /// Writes a document's accessibility tree as text; see ``AccessibleText``.
 struct AccessibleTextWriter {

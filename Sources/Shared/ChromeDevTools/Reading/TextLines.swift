@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 /// Puts lines together, of pieces that follow each other, and not more of them than there is room for.
 struct TextLines {

@@ -1,4 +1,3 @@
-package import IPAddresses
 package import NIOCore
 
 /// Finds the addresses that may be reached of those that a name has.

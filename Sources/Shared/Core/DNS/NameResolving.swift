@@ -1,5 +1,4 @@
 import Glibc
-package import IPAddresses
 package import NIOCore
 import NIOPosix
 

@@ -1,5 +1,5 @@
+import Core
 import FoundationEssentials
-import URIEncoding
 
 /// An HTTP proxy that is asked for tunnels, and who it is asked as.
 package struct HTTPProxy: Sendable, Hashable, CustomStringConvertible {

@@ -1,5 +1,5 @@
+import Core
 package import NIOCore
-import URIEncoding
 
 /// Asks a proxy for a tunnel to a server (RFC 9110, section 9.3.6) before anything else is said.
 ///

@@ -1,5 +1,4 @@
-import IPAddresses
-import URIEncoding
+import Core
 
 /// Which servers are reached through a proxy: all but those of a list.
 ///

@@ -1,4 +1,4 @@
-import EventLoops
+import Core
 import Glibc
 package import Logging
 package import NIOCore

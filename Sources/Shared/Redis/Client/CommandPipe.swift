@@ -1,5 +1,4 @@
 import NIOCore
-import RESP
 import Synchronization
 
 /// The way of commands from any thread to the connection of the moment, which lives on one event

@@ -1,5 +1,4 @@
 import NIOCore
-import RESP
 
 /// A command that nobody has sent yet.
 struct QueuedCommand {

@@ -1,5 +1,3 @@
-import RESP
-
 /// The greeting on a new connection: protocol version, credentials, name and database.
 ///
 /// `HELLO 3 AUTH … SETNAME …` does most of it at once (https://redis.io/docs/latest/commands/hello).

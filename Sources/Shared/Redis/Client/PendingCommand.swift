@@ -1,5 +1,4 @@
 import NIOCore
-import RESP
 import Synchronization
 
 /// The promise of a reply to one command.

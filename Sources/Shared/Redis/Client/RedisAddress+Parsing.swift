@@ -1,5 +1,5 @@
+import Core
 import NIOCore
-import URIEncoding
 
 extension RedisAddress {
   /// Reads `host`, `host:port`, `[::1]:6379`, `redis://[[user]:password@]host[:port][/database]`

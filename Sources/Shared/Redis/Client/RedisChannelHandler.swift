@@ -1,5 +1,4 @@
 import NIOCore
-import RESP
 
 /// One connection: greets the server, then writes commands and hands replies to their callers.
 ///

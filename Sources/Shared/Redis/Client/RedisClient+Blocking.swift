@@ -1,5 +1,3 @@
-import RESP
-
 extension RedisClient {
   /// How long the server holds one `BLPOP` back.
   private static let blockingTime = 3

@@ -1,6 +1,5 @@
 package import Logging
 package import NIOCore
-package import RESP
 import ServiceLifecycle
 import Synchronization
 

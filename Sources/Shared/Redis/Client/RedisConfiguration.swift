@@ -1,5 +1,3 @@
-package import RESP
-
 /// How to reach one server and how much to ask of it at once.
 package struct RedisConfiguration: Sendable {
   package var address: RedisAddress

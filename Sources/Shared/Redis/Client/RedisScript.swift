@@ -1,6 +1,5 @@
 import Crypto
 import NIOCore
-package import RESP
 
 /// A Lua script with its digest and the start of its commands, encoded once.
 package struct RedisScript: Sendable {

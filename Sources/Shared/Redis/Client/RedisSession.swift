@@ -1,5 +1,4 @@
 import NIOCore
-import RESP
 
 /// A connection that has been greeted and is in use.
 struct RedisSession: Sendable {

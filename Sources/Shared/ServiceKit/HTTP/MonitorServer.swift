@@ -2,7 +2,6 @@ package import Logging
 package import NIOCore
 import NIOHTTP1
 import NIOPosix
-package import NIOSSL
 import ServiceLifecycle
 
 /// A small HTTP/1.1 server for probes, metrics and other short answers.
@@ -37,12 +36,15 @@ package final class MonitorServer: Service, CustomStringConvertible {
     var requestBytes: Int { headerBytes + bodyBytes + 64 * 1024 }
   }
 
+  /// Makes the TLS handler of one connection. The `TLS` module provides one.
+  package typealias TLSHandlerFactory = @Sendable () -> any ChannelHandler
+
   /// Where the server listens; port 0 has become the port that the kernel chose.
   package var address: ListenAddress { socket.address }
 
   private let name: String
   private let socket: ListenSocket
-  private let tls: NIOSSLContext?
+  private let tls: TLSHandlerFactory?
   private let limits: Limits
   private let group: any EventLoopGroup
   private let logger: Logger
@@ -54,9 +56,9 @@ package final class MonitorServer: Service, CustomStringConvertible {
   /// - Parameters:
   ///   - name: what it serves, for logs: "probes".
   ///   - option: the command-line option that names the address, for messages.
-  ///   - tls: a server's configuration, see ``ServingCertificates``; `nil`: plain HTTP.
+  ///   - tls: terminates TLS on each connection; `nil` serves plain HTTP.
   package init(
-    name: String, address: ListenAddress, option: String? = nil, tls: TLSConfiguration? = nil,
+    name: String, address: ListenAddress, option: String? = nil, tls: TLSHandlerFactory? = nil,
     limits: Limits = Limits(),
     eventLoopGroup: any EventLoopGroup = MultiThreadedEventLoopGroup.singleton, logger: Logger,
     respond: @escaping Responder
@@ -66,13 +68,7 @@ package final class MonitorServer: Service, CustomStringConvertible {
     self.group = eventLoopGroup
     self.logger = logger
     self.respond = respond
-    do {
-      self.tls = try tls.map { try NIOSSLContext(configuration: $0) }
-    } catch {
-      throw FatalError(
-        "the \(name) server cannot use its TLS configuration: \(error)", code: .certificates,
-        cause: error)
-    }
+    self.tls = tls
     self.socket = try ListenSocket(address, option: option)
   }
 
@@ -116,7 +112,7 @@ package final class MonitorServer: Service, CustomStringConvertible {
     channel.closeFuture.whenComplete { [connections] _ in connections.remove(channel) }
     let pipeline = channel.pipeline.syncOperations
     let budget = ByteBudget(limits.requestBytes)
-    if let tls { try pipeline.addHandler(NIOSSLServerHandler(context: tls)) }
+    if let tls { try pipeline.addHandler(tls()) }
     try pipeline.addHandler(ByteBudgetHandler(budget))
     var decoding = NIOHTTPDecoderLimitConfiguration()
     decoding.maxHeaderFieldSize = limits.headerBytes

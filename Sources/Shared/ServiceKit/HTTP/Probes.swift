@@ -1,5 +1,5 @@
 import NIOHTTP1
-package import PrometheusText
+package import Prometheus
 
 extension MonitorRoutes {
   /// Adds `/healthz`: 200 while all checks are healthy, else 503 and the first reason.

@@ -1,4 +1,4 @@
-import CLinux
+import CSystem
 
 /// Where memory for large buffers comes from.
 package enum LargeAllocations {

@@ -1,5 +1,5 @@
-import Deadlines
-import PrometheusText
+import Core
+import Prometheus
 
 extension Readiness {
   /// What a readiness probe would be told now: `process_ready`.

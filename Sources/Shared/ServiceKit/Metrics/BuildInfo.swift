@@ -1,4 +1,4 @@
-package import PrometheusText
+package import Prometheus
 
 /// Which program a process runs, as a metric that others are joined with.
 ///

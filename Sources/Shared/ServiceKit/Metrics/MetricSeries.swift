@@ -1,4 +1,4 @@
-import PrometheusText
+import Prometheus
 
 /// All series of one metric in the registry.
 struct MetricSeries {

@@ -1,5 +1,5 @@
 import Glibc
-package import PrometheusText
+package import Prometheus
 
 /// What the kernel says about this process, read when it is asked for.
 ///

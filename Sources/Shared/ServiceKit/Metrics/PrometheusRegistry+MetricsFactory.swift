@@ -1,5 +1,5 @@
 package import CoreMetrics
-import PrometheusText
+import Prometheus
 
 extension PrometheusRegistry: MetricsFactory {
   package func makeCounter(

@@ -1,4 +1,4 @@
-package import PrometheusText
+package import Prometheus
 import Synchronization
 
 /// All metrics of a process, for Prometheus to scrape and for swift-metrics to fill.
@@ -44,7 +44,6 @@ package final class PrometheusRegistry: Sendable {
     describe(
       Self.dropped.text, help: "Requests for series beyond the limit of their metric, by metric.")
     describe(Self.conflicts.text, help: "Requests for a metric of another kind, by metric.")
-    for (name, help) in ServingCertificates.helps { describe(name, help: help) }
   }
 
   /// Says what a metric means and, for histograms, how it is cut.

@@ -1,11 +1,11 @@
-import CLinux
+import CSystem
 
 /// What tells one version of a file from the next, also when a link on its path has been changed.
-struct FileStamp: Hashable, Sendable {
+package struct FileStamp: Hashable, Sendable {
   private var numbers: [Int64] = []
 
   /// - Returns: nil if there is no such file.
-  init?(_ path: String) {
+  package init?(_ path: String) {
     var stamp = linux_stamp()
     guard linux_stamp_of(path, &stamp) == 0 else { return nil }
     numbers = [

@@ -1,4 +1,4 @@
-import URIEncoding
+import Core
 
 extension OptionReader {
   /// Reads the first of some environment variables that is set.

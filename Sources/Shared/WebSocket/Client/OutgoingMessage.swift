@@ -1,6 +1,5 @@
 import NIOCore
 import Synchronization
-import WebSocketFrames
 
 /// A message on its way out, and the task that waits for that.
 ///

@@ -1,5 +1,4 @@
 import NIOCore
-import WebSocketFrames
 
 /// Makes messages of the bytes of one direction.
 struct WebSocketAssembler: Sendable {

@@ -1,5 +1,4 @@
 import NIOCore
-import WebSocketFrames
 
 extension WebSocketChannelHandler {
   func submit(_ message: OutgoingMessage) {

@@ -1,5 +1,4 @@
 import NIOCore
-import WebSocketFrames
 
 /// A connection on its event loop: handshake, frames in and out, keep-alive, close.
 final class WebSocketChannelHandler: ChannelInboundHandler {

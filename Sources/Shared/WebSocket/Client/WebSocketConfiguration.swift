@@ -1,7 +1,6 @@
-package import HTTPProxies
+package import HTTPClient
 package import NIOHTTP1
 package import NIOSSL
-import WebSocketFrames
 
 /// What a connection needs to know beside its address.
 package struct WebSocketConfiguration: Sendable {

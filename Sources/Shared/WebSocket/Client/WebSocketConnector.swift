@@ -1,4 +1,4 @@
-import HTTPProxies
+import HTTPClient
 import NIOCore
 import NIOPosix
 import NIOSSL

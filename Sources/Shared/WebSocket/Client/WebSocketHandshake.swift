@@ -1,6 +1,5 @@
 import NIOCore
 import NIOHTTP1
-import WebSocketFrames
 
 /// The client's side of the opening handshake (RFC 6455, section 4.1).
 struct WebSocketHandshake: Sendable {

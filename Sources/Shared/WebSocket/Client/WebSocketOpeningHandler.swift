@@ -1,5 +1,4 @@
 import NIOCore
-import WebSocketFrames
 
 /// Begins a connection and steps aside: whoever takes its place gets what came behind the answer.
 final class WebSocketOpeningHandler: ChannelInboundHandler, RemovableChannelHandler {

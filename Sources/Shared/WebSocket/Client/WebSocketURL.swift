@@ -1,4 +1,4 @@
-import URIEncoding
+import Core
 
 /// Where a WebSocket server is: `ws://host:port/path?query` or `wss://…`.
 package struct WebSocketURL: Sendable, Hashable, CustomStringConvertible {

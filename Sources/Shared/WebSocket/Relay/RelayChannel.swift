@@ -1,5 +1,4 @@
 package import NIOCore
-package import WebSocketFrames
 
 /// One of the two channels of a relay.
 package final class RelayChannel: ChannelDuplexHandler {

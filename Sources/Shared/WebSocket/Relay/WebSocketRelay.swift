@@ -1,5 +1,4 @@
 package import NIOCore
-package import WebSocketFrames
 
 /// A client's connection and the one to a server that belongs to it: what comes at one side goes on
 /// at the other, frame by frame.

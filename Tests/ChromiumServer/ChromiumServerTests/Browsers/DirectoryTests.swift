@@ -1,6 +1,5 @@
 import Glibc
 import LocalServers
-import ProcessTrees
 import ServiceKit
 import Testing
 

@@ -1,9 +1,9 @@
-import FilteringProxy
+import ChromiumServer
+import Core
 import LocalServers
 import NIOCore
+import TestSupport
 import Testing
-import Observed
-import ScriptedServers
 
 @Suite struct FilteringProxyTests {
   @Test func whatIsAllowedIsReachedByAddressAndByName() async throws {

@@ -1,9 +1,9 @@
-import IPAddresses
+import Core
 import NIOCore
-import SeededRandomness
+import TestSupport
 import Testing
 
-@testable import FilteringProxy
+@testable import ChromiumServer
 
 @Suite struct SOCKSMessageTests {
   private func request(_ bytes: [UInt8]) throws(SOCKSFault) -> SOCKSDestination? {

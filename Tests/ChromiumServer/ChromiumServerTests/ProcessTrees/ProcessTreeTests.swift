@@ -1,6 +1,6 @@
+import ChromiumServer
 import Glibc
 import LocalServers
-import ProcessTrees
 import Testing
 
 @Suite struct ProcessTreeTests {

@@ -1,6 +1,6 @@
 import NIOCore
 import Testing
-import WebSocketFrames
+import WebSocket
 
 @testable import ChromiumServer
 

@@ -1,7 +1,7 @@
 import JSON
 import NIOCore
 import Testing
-import WebSocketFrames
+import WebSocket
 
 @testable import ChromiumServer
 

@@ -1,6 +1,6 @@
 import Agent
 import JSON
-import OpenAIWire
+import LLMProtocols
 
 /// An audience that keeps what it gets, and puts it together as clients do.
 struct Listener: AgentAudience {

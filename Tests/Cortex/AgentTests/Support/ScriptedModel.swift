@@ -1,6 +1,6 @@
 import Agent
 import JSON
-import OpenAIWire
+import LLMProtocols
 import Synchronization
 
 /// A model that says what a test wants, one answer after the other, and remembers what it was asked.

@@ -1,8 +1,7 @@
 import Agent
-import AgentTools
 import JSON
+import LLMProtocols
 import Logging
-import OpenAIWire
 
 /// A tool that does what a test wants.
 struct TestTool: AgentTool {

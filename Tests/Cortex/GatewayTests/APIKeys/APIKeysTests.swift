@@ -1,6 +1,6 @@
 import Testing
 
-@testable import GatewayKeys
+@testable import Gateway
 
 @Suite struct APIKeysTests {
   // printf %s sk-reader | sha256sum

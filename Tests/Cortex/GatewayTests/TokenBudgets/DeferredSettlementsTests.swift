@@ -1,10 +1,10 @@
+import Core
 import LocalServers
 import Logging
-import Observed
 import ServiceLifecycle
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 @Suite(.timeLimit(.minutes(2))) struct DeferredSettlementsTests {
   private let limit = TokenLimit(tokens: 1_000_000, interval: .seconds(3600))

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 @Suite struct RateLimitHeadersTests {
   private let limit = TokenLimit(tokens: 100_000, interval: .seconds(3600))

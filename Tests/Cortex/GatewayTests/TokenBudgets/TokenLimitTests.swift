@@ -1,6 +1,6 @@
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 @Suite struct TokenLimitTests {
   @Test(

@@ -1,7 +1,6 @@
-import AnthropicMessages
 import JSON
-import OpenAIWire
-import SeededRandomness
+import LLMProtocols
+import TestSupport
 import Testing
 
 @Suite struct MessagesRequestTests {
@@ -19,7 +18,7 @@ import Testing
   // What the SDK sends.
 
   @Test func plain() throws {
-    let request = try MessagesRequest(parsing: Fixture.bytes("plain"))
+    let request = try MessagesRequest(parsing: AnthropicFixture.bytes("plain"))
     #expect(request.model == "claude-sonnet-4-5")
     #expect(request.maximumOutputTokens == 100)
     #expect(request.stopSequences == ["END"])
@@ -34,7 +33,7 @@ import Testing
 
   @Test func images() throws {
     let body = try JSONValue(
-      parsing: MessagesRequest(parsing: Fixture.bytes("image")).chatCompletionsBody())
+      parsing: MessagesRequest(parsing: AnthropicFixture.bytes("image")).chatCompletionsBody())
     let parts = try #require(body["messages"]?.array?.first?["content"]?.array)
     #expect(parts.count == 3)
     #expect(
@@ -44,7 +43,7 @@ import Testing
   }
 
   @Test func toolsTheirCallsAndTheirResults() throws {
-    let request = try MessagesRequest(parsing: Fixture.bytes("tools"))
+    let request = try MessagesRequest(parsing: AnthropicFixture.bytes("tools"))
     #expect(request.isStreaming)
     #expect(request.showsThinking)
     let body = try JSONValue(parsing: request.chatCompletionsBody())
@@ -87,7 +86,7 @@ import Testing
 
   @Test func documentsAndStructuredOutput() throws {
     let body = try JSONValue(
-      parsing: MessagesRequest(parsing: Fixture.bytes("documents")).chatCompletionsBody())
+      parsing: MessagesRequest(parsing: AnthropicFixture.bytes("documents")).chatCompletionsBody())
     #expect(
       try body["messages"]?.array?.first?["content"]
         == value(
@@ -237,11 +236,11 @@ import Testing
   }
 
   @Test func tokensAreEstimatedInAdvance() throws {
-    let counted = try JSONValue(parsing: MessagesRequest.countTokens(Fixture.bytes("image")))
+    let counted = try JSONValue(parsing: MessagesRequest.countTokens(AnthropicFixture.bytes("image")))
     let tokens = try #require(counted["input_tokens"]?.integer)
     #expect((2000...2100).contains(tokens))
     #expect(
-      try MessagesRequest(parsing: Fixture.bytes("image")).estimatedPromptTokens == tokens)
+      try MessagesRequest(parsing: AnthropicFixture.bytes("image")).estimatedPromptTokens == tokens)
     let body = #"{"model":"m","system":"12345678","messages":[{"role":"user","content":"1234"}]}"#
     #expect(text(try MessagesRequest.countTokens(bytes(body))) == #"{"input_tokens":7}"#)
     #expect(throws: APIError.self) { try MessagesRequest.countTokens(bytes("{}")) }
@@ -263,7 +262,7 @@ import Testing
 
   @Test func damageNeverCrashes() throws {
     var random = SeededRandom(seed: 6)
-    let original = try Fixture.bytes("tools")
+    let original = try AnthropicFixture.bytes("tools")
     var read = 0
     for _ in 0..<3000 {
       var body = original

@@ -1,8 +1,6 @@
-import AnthropicMessages
 import JSON
-import OpenAIWire
-import SeededRandomness
-import ServerSentEvents
+import LLMProtocols
+import TestSupport
 import Testing
 
 /// Generated streams of a provider, cut anywhere, become streams that a strict reader accepts and

@@ -1,6 +1,5 @@
-import AnthropicMessages
 import JSON
-import OpenAIWire
+import LLMProtocols
 import Testing
 
 /// OpenAI's limit is 64 bytes.

@@ -1,6 +1,6 @@
 import JSON
-import OpenAIWire
-import SeededRandomness
+import LLMProtocols
+import TestSupport
 import Testing
 
 @Suite struct CompletionAccumulatorTests {

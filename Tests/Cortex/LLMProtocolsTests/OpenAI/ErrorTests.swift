@@ -1,5 +1,5 @@
 import JSON
-import OpenAIWire
+import LLMProtocols
 import Testing
 
 @Suite struct ErrorTests {

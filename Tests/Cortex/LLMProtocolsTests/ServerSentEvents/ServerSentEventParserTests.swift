@@ -1,4 +1,4 @@
-import ServerSentEvents
+import LLMProtocols
 import Testing
 
 @Suite struct ServerSentEventParserTests {

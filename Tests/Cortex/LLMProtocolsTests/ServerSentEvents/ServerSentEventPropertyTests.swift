@@ -1,5 +1,5 @@
-import SeededRandomness
-import ServerSentEvents
+import LLMProtocols
+import TestSupport
 import Testing
 
 /// Random streams and random cuts, the same in every run.

@@ -1,8 +1,8 @@
+import Core
 import LocalServers
 import Logging
-import Observed
-import RESP
-import RedisClient
+import Redis
+import TestSupport
 import Testing
 
 @testable import ResumableStreams
@@ -85,7 +85,7 @@ import Testing
       #expect(try await streams.refusal(of: ids[9], owner: "bob") == .foreign)
       // Who has everything goes on.
       async let texts = streams.texts(after: ids[10])
-      try await eventually("the reader waits") { streams.statistics.waitingReaders == 1 }
+      try await waitUntil("the reader waits") { streams.statistics.waitingReaders == 1 }
       writer.append("event 11")
       writer.finish()
       #expect(try await texts == ["event 11"])
@@ -117,7 +117,7 @@ import Testing
       }
       #expect(store.outbox.bytes <= 101_000)
       #expect(store.statistics.lostEvents > 1000)
-      try await eventually("it is said") { !log.current.filter(Self.isAway).isEmpty }
+      try await waitUntil("it is said") { !log.current.filter(Self.isAway).isEmpty }
       guard case .unavailable = try await replicas[0].streams.refusal(of: last) else {
         Issue.record("a store that is away does not know")
         return
@@ -145,7 +145,7 @@ import Testing
       writer.append("event 1")
       try await replicas[0].waitUntilStored()
       async let texts = replicas[1].streams.texts(after: writer.startID)
-      try await eventually("the reader waits") {
+      try await waitUntil("the reader waits") {
         replicas[1].store.statistics.waitingReaders == 1
       }
       try await server.pause()
@@ -164,7 +164,7 @@ import Testing
       let writer = replicas[0].streams.begin(owner: "ann")
       async let texts = replicas[1].streams.texts(after: writer.startID)
       for number in 1...5 {
-        try await eventually("the reader waits") {
+        try await waitUntil("the reader waits") {
           replicas[1].store.statistics.waitingReaders == 1
         }
         try await replicas[0].client.ask("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")

@@ -1,7 +1,7 @@
+import Core
 import LocalServers
-import Observed
-import RESP
-import RedisClient
+import Redis
+import TestSupport
 import Testing
 
 @testable import ResumableStreams
@@ -87,7 +87,7 @@ import Testing
           group.addTask { try await replicas[1].streams.texts(after: start) }
         }
         for number in 1...3 {
-          try await eventually("all readers wait") {
+          try await waitUntil("all readers wait") {
             replicas[1].store.statistics.waitingReaders == 20
           }
           for writer in writers { writer.append("event \(number)") }
@@ -127,7 +127,7 @@ import Testing
       let start = writer.startID
       try await withThrowingTaskGroup(of: [String].self) { group in
         for _ in 0..<50 { group.addTask { try await replicas[1].streams.texts(after: start) } }
-        try await eventually("all readers wait") {
+        try await waitUntil("all readers wait") {
           replicas[1].store.statistics.waitingReaders == 50
         }
         try await replicas[1].client.ask("CONFIG", "RESETSTAT")

@@ -1,8 +1,8 @@
 import LocalServers
 import NIOCore
-import RESP
-import RedisClient
+import Redis
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @testable import ResumableStreams
@@ -51,7 +51,7 @@ import Testing
       let writer = replicas[0].streams.begin(owner: "ann")
       writer.append("one")
       async let texts = replicas[1].streams.texts(after: writer.startID)
-      try await eventually("the reader waits") {
+      try await waitUntil("the reader waits") {
         replicas[1].store.statistics.waitingReaders == 1
       }
       writer.append("two")
@@ -74,7 +74,7 @@ import Testing
       let id = writer.append("one")
       writer.finish()
       try await replicas[0].waitUntilStored()
-      try await eventually("nothing is left") {
+      try await waitUntil("nothing is left") {
         try await replicas[0].client.streamKeys().isEmpty
       }
       #expect(try await replicas[1].streams.refusal(of: id) == .gone)

@@ -4,15 +4,6 @@ import Testing
 
 @testable import ResumableStreams
 
-/// Waits for what gives no event, by looking again and again; at most a minute.
-func eventually(
-  _ expectation: String, _ condition: @escaping @Sendable () async throws -> Bool
-) async throws {
-  try await withDeadline(.seconds(60), expectation) {
-    while try await !condition() { try await Task.sleep(for: .milliseconds(5)) }
-  }
-}
-
 extension Logger {
   static var silent: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
 }

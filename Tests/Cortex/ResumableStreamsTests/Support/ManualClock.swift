@@ -1,4 +1,4 @@
-import Observed
+import Core
 import ResumableStreams
 
 /// Time that stands still until a test moves it.

@@ -1,8 +1,8 @@
 import LocalServers
 import Logging
 import NIOPosix
-import RESP
-import RedisClient
+import Redis
+import TestSupport
 
 @testable import ResumableStreams
 
@@ -36,7 +36,7 @@ struct Replica: Sendable {
 
   /// Returns once Redis has all that was appended to all streams.
   func waitUntilStored() async throws {
-    try await eventually("Redis has everything") { store.outbox.bytes == 0 }
+    try await waitUntil("Redis has everything") { store.outbox.bytes == 0 }
   }
 }
 

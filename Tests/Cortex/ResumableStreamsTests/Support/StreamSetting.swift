@@ -33,7 +33,7 @@ func withSides<Result: Sendable>(
       return try await body(Sides(writing: streams, reading: streams))
     }
   case .redis, .redis6:
-    let settings: RedisServer.Settings = setting == .redis6 ? try .redis6() : .init()
+    let settings: RedisServer.Settings = setting == .redis6 ? .redis6() : .init()
     return try await withReplicas(2, settings: settings, limits: limits) { _, replicas in
       try await body(Sides(writing: replicas[0].streams, reading: replicas[1].streams))
     }

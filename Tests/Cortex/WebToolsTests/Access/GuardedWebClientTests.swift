@@ -1,16 +1,13 @@
+import Core
 import Gzip
-import GuardedLookups
-import HTTPProxies
-import HTTPUpstream
-import IPAddresses
+import HTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import Observed
-import ScriptedServers
 import Synchronization
+import TestSupport
 import Testing
-import WebAccess
+import WebTools
 
 struct GuardedWebClientTests {
   /// 127.0.0.1 is where the tests' servers are, so that it counts as public here.

@@ -1,6 +1,5 @@
+import Core
 import Glibc
-import GuardedLookups
-import IPAddresses
 import NIOCore
 import NIOPosix
 import Testing

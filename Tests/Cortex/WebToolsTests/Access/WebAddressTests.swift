@@ -1,6 +1,6 @@
-import HTTPUpstream
+import HTTPClient
 import Testing
-import WebAccess
+import WebTools
 
 struct WebAddressTests {
   @Test(arguments: [

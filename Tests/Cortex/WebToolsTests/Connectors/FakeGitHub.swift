@@ -1,9 +1,8 @@
-import AgentTools
+import Agent
+import Core
 import JSON
 import NIOHTTP1
-import Openers
-import URIEncoding
-import WebAccess
+import WebTools
 
 /// GitHub's API for one repository, `o/r`, as strict as the real one with whoever asks.
 struct FakeGitHub: Sendable {

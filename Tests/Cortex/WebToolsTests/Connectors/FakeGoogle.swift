@@ -1,12 +1,11 @@
-import AgentTools
+import Agent
+import Core
 import Crypto
 import CryptoExtras
 import FoundationEssentials
 import JSON
 import NIOHTTP1
-import Observed
-import Openers
-import WebAccess
+import WebTools
 
 /// Google's servers for tokens, Drive and Sheets, as strict as the real ones. Its clock is the test's.
 final class FakeGoogle: Sendable {

@@ -1,8 +1,7 @@
-import AgentTools
+import Agent
 import JSON
 import NIOHTTP1
-import Openers
-import WebAccess
+import WebTools
 
 /// Slack's Web API for one workspace, as strict as the real one: refusals have status 200.
 struct FakeSlack: Sendable {

@@ -1,9 +1,8 @@
-import AgentTools
-import HTTPUpstream
+import Agent
+import HTTPClient
 import NIOHTTP1
-import Openers
 import Testing
-import WebAccess
+import WebTools
 
 @Suite struct GitHubDiscussionTests {
   private static func comment(_ id: Int) -> String {

@@ -1,6 +1,5 @@
-import Openers
 import Testing
-import WebAccess
+import WebTools
 
 @Suite struct GitHubFileTests {
   private let gitHub = FakeGitHub(

@@ -1,10 +1,9 @@
-import AgentTools
+import Agent
+import Core
 import JSON
 import NIOHTTP1
-import Observed
-import Openers
 import Testing
-import WebAccess
+import WebTools
 
 @Suite struct GoogleCredentialTests {
   private static let link = "https://docs.google.com/document/d/1AbCdEfGhIj"

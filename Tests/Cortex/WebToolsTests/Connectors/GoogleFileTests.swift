@@ -1,9 +1,8 @@
-import AgentTools
+import Agent
+import Core
 import NIOHTTP1
-import Observed
-import Openers
 import Testing
-import WebAccess
+import WebTools
 
 @Suite struct GoogleFileTests {
   private static let id = "1AbCdEfGhIjKlMn-_0"

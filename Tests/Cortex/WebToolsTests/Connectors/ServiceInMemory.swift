@@ -1,11 +1,9 @@
-import AgentTools
+import Agent
+import Core
 import JSON
 import NIOHTTP1
-import Observed
-import Openers
 import Testing
-import URIEncoding
-import WebAccess
+import WebTools
 
 /// Plays a service behind the protocol of clients: what is on the wire has tests of its own. Cuts
 /// answers as clients do.

@@ -1,8 +1,7 @@
-import AgentTools
+import Agent
 import NIOHTTP1
-import Openers
 import Testing
-import WebAccess
+import WebTools
 
 @Suite struct SlackTests {
   private static let address = "https://team.slack.com/archives/C1/p1800000000000100"

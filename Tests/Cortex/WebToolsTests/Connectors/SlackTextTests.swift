@@ -1,6 +1,6 @@
 import Testing
 
-@testable import Openers
+@testable import WebTools
 
 @Suite struct SlackTextTests {
   @Test(arguments: [

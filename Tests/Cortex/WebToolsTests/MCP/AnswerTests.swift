@@ -1,10 +1,9 @@
+import Core
 import JSON
-import Observed
-import ScriptedServers
-import SeededRandomness
+import TestSupport
 import Testing
 
-@testable import MCPClient
+@testable import WebTools
 
 @Suite struct AnswerTests {
   static let result = #"{"content":[{"type":"text","text":"done"}]}"#

@@ -1,9 +1,9 @@
+import Core
 import JSON
-import Observed
 import ServiceKit
 import Testing
 
-@testable import MCPClient
+@testable import WebTools
 
 @Suite struct SessionTests {
   @Test func beginsWithTheHandshakeAndSaysWhichSessionAfterIt() async throws {

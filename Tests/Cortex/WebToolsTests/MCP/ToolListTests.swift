@@ -1,8 +1,8 @@
-import AgentTools
+import Agent
 import JSON
 import Testing
 
-@testable import MCPClient
+@testable import WebTools
 
 /// What models are told of a server's tools, and by them.
 @Suite struct ToolListTests {

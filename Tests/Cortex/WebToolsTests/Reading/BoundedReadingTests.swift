@@ -1,6 +1,6 @@
-import SeededRandomness
+import TestSupport
 import Testing
-import WebReading
+import WebTools
 
 /// Whatever a page is, reading it costs no more than in proportion to its size.
 struct BoundedReadingTests {

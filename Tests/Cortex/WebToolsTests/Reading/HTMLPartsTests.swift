@@ -1,5 +1,5 @@
 import Testing
-import WebReading
+import WebTools
 
 struct HTMLPartsTests {
   private static let words = String(repeating: "Some words of the text. ", count: 20)

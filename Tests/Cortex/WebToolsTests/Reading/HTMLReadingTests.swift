@@ -1,5 +1,5 @@
 import Testing
-import WebReading
+import WebTools
 
 struct HTMLReadingTests {
   @Test func aPageReadsAsInABrowser() async throws {

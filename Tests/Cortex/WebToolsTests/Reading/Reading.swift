@@ -1,7 +1,6 @@
 import NIOHTTP1
 import Testing
-import WebAccess
-import WebReading
+import WebTools
 
 /// As a server at `https://example.test/a/b` would have sent it.
 func response(

@@ -1,5 +1,5 @@
 import ExporterMerger
-import PrometheusText
+import Prometheus
 import Testing
 
 typealias Merged = (text: String, conflicts: [MergeConflicts])

@@ -1,7 +1,8 @@
 import Coordination
+import Core
 import LocalServers
-import Observed
-import RESP
+import Redis
+import TestSupport
 import Testing
 
 @Suite(.sharedServers) struct LineTests {
@@ -43,7 +44,7 @@ import Testing
         try await store.leaveLine(key, waiters[place], deadline: later)
       }
     }
-    try await eventually("nobody is in line") {
+    try await waitUntil("nobody is in line") {
       try await store.inspect(key, podUID: nil, deadline: later).line.isEmpty
     }
   }
@@ -51,7 +52,7 @@ import Testing
   /// Brings a place, which a quorum gave, onto every server, as its waiter's next questions do.
   private func spread(_ waiter: Waiter, _ key: NamespacedKey) async throws {
     let store = try store(.threeServers)
-    try await eventually("every server knows \(waiter.id)") {
+    try await waitUntil("every server knows \(waiter.id)") {
       _ = try await store.ask(key, waiter)
       return try await servers(knowing: waiter, key) == 3
     }
@@ -102,7 +103,7 @@ import Testing
     _ = try await store.ask(key, second, expecting: 0)
     _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
     // Who is not heard of any more is in nobody's way after a few seconds, and not before.
-    try await eventually("a newcomer gets the lock") {
+    try await waitUntil("a newcomer gets the lock") {
       try await store.acquire(key, as: .pod("new"), ttl: .seconds(300), deadline: later).lease
         != nil
     }

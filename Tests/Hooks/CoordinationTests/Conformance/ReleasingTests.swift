@@ -1,4 +1,5 @@
 import Coordination
+import TestSupport
 import Testing
 
 @Suite(.sharedServers) struct ReleasingTests {
@@ -39,7 +40,7 @@ import Testing
     store.giveBack(other, token: kept.token, podUID: "u2")
     store.giveBack(other, token: lease.token, podUID: "u1")
     store.giveBack(key, token: lease.token, podUID: "u1")
-    try await eventually("the lock is free") { try await store.isFree(key) }
+    try await waitUntil("the lock is free") { try await store.isFree(key) }
     #expect(try await store.isHeld(other, by: kept.token))
   }
 

@@ -1,6 +1,7 @@
 import Coordination
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdFaultTests {
@@ -91,7 +92,7 @@ import Testing
       let error = try await storeError { try await task.value }
       #expect(error.kind == .cancelled)
       try servers[0].resume()
-      try await eventually("the lock is granted") {
+      try await waitUntil("the lock is granted") {
         try await store.acquire(key, as: .pod("b"), ttl: .seconds(300), deadline: later)
           .lease != nil
       }

@@ -1,5 +1,5 @@
 import LocalServers
-import SeededRandomness
+import TestSupport
 import Testing
 
 @testable import Coordination

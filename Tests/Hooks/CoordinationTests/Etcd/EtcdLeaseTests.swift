@@ -1,5 +1,6 @@
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @testable import Coordination
@@ -18,7 +19,7 @@ import Testing
         key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
       let extended = try #require(next.lease)
       #expect(extended.validUntil > lease.validUntil)
-      try await eventually("the lock frees itself") { try await store.isFree(key) }
+      try await waitUntil("the lock frees itself") { try await store.isFree(key) }
       #expect(time.now >= extended.validUntil)
       #expect(try await store.extend(key, lease.token, as: .pod("a", uid: "u1")).isNotHeld)
     }
@@ -61,7 +62,7 @@ import Testing
       #expect(short.lease?.fencingToken == lease.fencingToken)
       let owner = try await store.inspect(key, podUID: nil, deadline: later).owner
       #expect(try #require(owner?.timeLeft) <= .seconds(20))
-      try await eventually("the old lease is gone") {
+      try await waitUntil("the old lease is gone") {
         try await servers[0].etcdctl("lease", "list").count == 2
       }
       // Another process, such as a sidecar that was restarted, goes on with it.
@@ -84,7 +85,7 @@ import Testing
       #expect(try await store.inspect(key, podUID: "u1", deadline: later).isOpened)
       try await store.forgetOpened(key, podUID: "u1", deadline: later)
       #expect(try await !store.inspect(key, podUID: "u1", deadline: later).isOpened)
-      try await eventually("nothing is left") {
+      try await waitUntil("nothing is left") {
         try await servers[0].etcdctl("get", "--prefix", "").isEmpty
       }
     }
@@ -102,7 +103,7 @@ import Testing
       }
       #expect(error.kind == .noQuorum)
       try servers[0].resume()
-      try await eventually("the lock is granted") {
+      try await waitUntil("the lock is granted") {
         try await store.acquire(key, as: .pod("c"), ttl: .seconds(300), deadline: later)
           .lease != nil
       }

@@ -1,5 +1,6 @@
 import Coordination
 import LocalServers
+import TestSupport
 import Testing
 
 /// `etcdctl lock` contends for the same locks, by etcd's own implementation of the recipe.
@@ -11,7 +12,7 @@ import Testing
       let ours = try await store.take(key, as: .pod("a", uid: "u1"))
       let process = try await servers[0].startEtcdctl(["lock", "team/shared"])
       // Its key waits behind ours.
-      try await eventually("etcdctl contends") {
+      try await waitUntil("etcdctl contends") {
         try await servers[0].etcdctl("get", "--prefix", "--keys-only", "team/shared/")
           .filter { !$0.isEmpty }.count == 2
       }
@@ -32,7 +33,7 @@ import Testing
 
       process.signal(.interrupt)
       _ = try await process.waitForExit()
-      try await eventually("the lock is free") { try await store.isFree(key) }
+      try await waitUntil("the lock is free") { try await store.isFree(key) }
       #expect(try await store.take(key).fencingToken > snapshot.fencingToken)
     }
   }
@@ -49,7 +50,7 @@ import Testing
       let fencingToken = try await store.inspect(key, podUID: nil, deadline: later).fencingToken
       process.signal(.interrupt)
       _ = try await process.waitForExit()
-      try await eventually("the lock is granted") {
+      try await waitUntil("the lock is granted") {
         let next = try await store.acquire(
           key, as: .pod("a"), ttl: .seconds(60), deadline: later)
         guard let lease = next.lease else { return false }

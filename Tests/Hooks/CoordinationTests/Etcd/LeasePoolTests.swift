@@ -1,9 +1,9 @@
+import Core
 import EtcdClient
 import LocalServers
 import Testing
 
 @testable import Coordination
-import Observed
 
 @Suite struct LeasePoolTests {
   /// A pool whose clock moves on by `delay` while a lease is granted.

@@ -1,6 +1,6 @@
 import LocalServers
-import RESP
-import RedisClient
+import Redis
+import TestSupport
 import Testing
 
 /// What can happen to one server.
@@ -47,12 +47,12 @@ extension Cluster {
 
   func waitUntilConnected() async throws {
     for (number, store) in stores.enumerated() {
-      try await eventually("store \(number) reaches all servers") {
+      try await waitUntil("store \(number) reaches all servers") {
         await store.reachesAllServers()
       }
     }
     for client in direct {
-      try await eventually("\(client.address) answers") { (try? await client.ask("PING")) != nil }
+      try await waitUntil("\(client.address) answers") { (try? await client.ask("PING")) != nil }
     }
   }
 }

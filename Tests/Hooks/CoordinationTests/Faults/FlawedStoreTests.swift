@@ -1,7 +1,7 @@
 import Coordination
 import LocalServers
 import LockHistories
-import SeededRandomness
+import TestSupport
 import Testing
 
 /// The checker is of use: it reports stores that are broken on purpose, and not the one that is not.
@@ -11,7 +11,7 @@ import Testing
   @Test(arguments: FlawedStore.Flaw.allCases)
   func aMistakeIsReported(flaw: FlawedStore.Flaw) async throws {
     try await withWorkers(flaw) { register in
-      try await eventually("two holders at once are reported") {
+      try await waitUntil("two holders at once are reported") {
         let kinds = Set(register.history.findings(Self.bound).map(\.kind))
         // Servers that do not know of each other count for themselves. Once one is ahead, each holder
         // of the other has too small a token from the start, and none is overtaken while it holds.
@@ -22,7 +22,7 @@ import Testing
 
   @Test func withoutAMistakeNothingIsReported() async throws {
     try await withWorkers(nil) { register in
-      try await eventually("many have held the lock, and some wrote too late") {
+      try await waitUntil("many have held the lock, and some wrote too late") {
         register.history.runs.count >= 30 && register.refused > 0
       }
       #expect(register.history.findings(Self.bound).isEmpty)

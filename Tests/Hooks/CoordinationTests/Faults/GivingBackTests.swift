@@ -1,8 +1,8 @@
 import Coordination
 import LocalServers
-import RESP
-import RedisClient
+import Redis
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 /// What was half-taken goes back: after a cancellation, over a restart, during a shutdown.
@@ -61,7 +61,7 @@ import Testing
     try await withCluster(1, settings: .init(appendOnly: true)) { cluster in
       let lease = try await cluster.store.take(key)
       try await cluster.servers[0].kill()
-      try await eventually("the connection is gone") {
+      try await waitUntil("the connection is gone") {
         (try? await cluster.store.check(deadline: time.now + .seconds(20))) == nil
       }
       cluster.store.giveBack(key, token: lease.token, podUID: nil)
@@ -92,13 +92,13 @@ import Testing
       try await withThrowingTaskGroup(of: Void.self) { group in
         defer { group.cancelAll() }
         group.addTask { try await blocking.run() }
-        try await eventually("the second client is connected") { blocking.isConnected }
+        try await waitUntil("the second client is connected") { blocking.isConnected }
         try await redis.ask("CONFIG", "SET", "lua-time-limit", "1")
         // Until a release came in while the script ran: which is first, nothing tells.
-        try await eventually("a release was refused") {
+        try await waitUntil("a release was refused") {
           let lease = try await cluster.store.take(key)
           async let script = try? blocking.ask("EVAL", "while true do end", "0")
-          try await eventually("the server refuses") { (try? await redis.ask("PING")) == nil }
+          try await waitUntil("the server refuses") { (try? await redis.ask("PING")) == nil }
           cluster.store.giveBack(key, token: lease.token, podUID: nil)
           for _ in 0..<50 { _ = try? await cluster.store.check(deadline: later) }
           try await redis.ask("SCRIPT", "KILL")

@@ -1,6 +1,7 @@
 import Coordination
 import LocalServers
-import RESP
+import Redis
+import TestSupport
 import Testing
 
 /// Too few servers answer: an error in time, and nothing stays taken.
@@ -75,7 +76,7 @@ import Testing
       for server in cluster.servers { server.resume() }
       // Every server runs what was sent, the release last.
       for redis in cluster.direct {
-        try await eventually("the server took and gave back") {
+        try await waitUntil("the server took and gave back") {
           let wasTaken = try await redis.ask("GET", "_fence/\(key)").integer == 1
           let isFree = try await redis.ask("EXISTS", key.description).integer == 0
           return wasTaken && isFree

@@ -1,6 +1,7 @@
 import Coordination
 import LocalServers
-import RESP
+import Redis
+import TestSupport
 import Testing
 
 /// One of three servers is in trouble: no decision changes.
@@ -80,7 +81,7 @@ import Testing
           #expect(result.owner?.record.token == lease.token)
         }
         // The vote that a contender had there is given back.
-        try await eventually("the empty server is free again") {
+        try await waitUntil("the empty server is free again") {
           try await cluster.values(of: key)[node] == nil
         }
         let next = try await cluster.store.extend(

@@ -1,9 +1,9 @@
 import Coordination
+import Core
 import LocalServers
-import RESP
-import SeededRandomness
+import Redis
+import TestSupport
 import Testing
-import Observed
 
 /// Holders that do anything, servers that fail at any moment, one at a time: as the holders see it,
 /// no two leases overlap, and fencing tokens grow.
@@ -169,12 +169,12 @@ import Observed
       return next != nil && values.allSatisfy { $0?.hasPrefix(lease.token.text) == true }
         && counters.allSatisfy { $0 >= Int64(lease.fencingToken) }
     }
-    try await eventually("all servers have the lock", isEverywhere)
+    try await waitUntil("all servers have the lock", isEverywhere)
     try await cluster.servers[node].restart(empty: true)
     try await cluster.waitUntilConnected()
-    try await eventually("all servers have the lock again", isEverywhere)
+    try await waitUntil("all servers have the lock again", isEverywhere)
     diary.update { $0.ended(lease.token) }
-    try await eventually("the guardian lets go") {
+    try await waitUntil("the guardian lets go") {
       let answer = try? await store.release(
         key, token: lease.token, podUID: "guardian", deadline: later)
       return answer != nil

@@ -1,5 +1,5 @@
 import Coordination
-import SeededRandomness
+import TestSupport
 import Testing
 
 @Suite struct LockValueTests {

@@ -1,7 +1,7 @@
 import Coordination
+import Core
 import LocalServers
 import Testing
-import Observed
 
 @Suite struct ContentionTests {
   private static let key = NamespacedKey(namespace: "team", key: "contended")

@@ -1,8 +1,7 @@
 import Coordination
 import LocalServers
-import RESP
-import RedisClient
-import SeededRandomness
+import Redis
+import TestSupport
 import Testing
 
 /// Fencing tokens grow from holder to holder, whatever the counters of the servers are.
@@ -104,7 +103,7 @@ import Testing
         #expect(try await extend() != nil)
         try await cluster.servers[round % 3].restart(empty: true)
         #expect(try await cluster.direct[round % 3].exists(key) == false)
-        try await eventually("the lock is back on every server") {
+        try await waitUntil("the lock is back on every server") {
           #expect(try await extend()?.fencingToken == lease.fencingToken)
           return try await cluster.values(of: key).allSatisfy { $0 != nil }
         }
@@ -130,7 +129,7 @@ import Testing
 extension RedisClient {
   /// Once the server, which may just have started, answers.
   func exists(_ key: NamespacedKey) async throws -> Bool {
-    try await eventually("the server answers") { (try? await self.ask("PING")) != nil }
+    try await waitUntil("the server answers") { (try? await self.ask("PING")) != nil }
     return try await ask("EXISTS", key.description).integer == 1
   }
 }

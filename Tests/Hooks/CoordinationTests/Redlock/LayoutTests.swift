@@ -1,6 +1,7 @@
 import Coordination
 import LocalServers
-import RESP
+import Redis
+import TestSupport
 import Testing
 
 /// What lies in Redis: the layout that other installs and implementations share.
@@ -97,7 +98,7 @@ import Testing
     #expect(
       Set(error.failures.map(\.member)) == Set(cluster.servers[..<2].map(\.address)))
     #expect(error.failures.allSatisfy { $0.reason.contains("WRONGTYPE") })
-    try await eventually("the third server has nothing") {
+    try await waitUntil("the third server has nothing") {
       try await cluster.direct[2].ask("EXISTS", key.description).integer == 0
     }
     // One such server of three does not matter.

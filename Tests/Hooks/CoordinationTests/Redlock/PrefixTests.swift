@@ -1,5 +1,5 @@
 import Coordination
-import RESP
+import Redis
 import Testing
 
 @Suite struct PrefixTests {

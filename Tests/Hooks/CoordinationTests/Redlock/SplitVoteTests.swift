@@ -1,6 +1,7 @@
 import Coordination
 import LocalServers
-import RESP
+import Redis
+import TestSupport
 import Testing
 
 @Suite struct SplitVoteTests {
@@ -26,7 +27,7 @@ import Testing
       }
       #expect(error.kind == .contended)
       #expect(error.failures.isEmpty)
-      try await eventually("the third server has nothing") {
+      try await waitUntil("the third server has nothing") {
         try await cluster.direct[2].ask("EXISTS", key.description).integer == 0
       }
       // Nobody's for certain: shown as free, and not for extending.

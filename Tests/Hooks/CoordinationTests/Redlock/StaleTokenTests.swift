@@ -1,6 +1,6 @@
 import LocalServers
-import RESP
-import RedisClient
+import Redis
+import TestSupport
 import Testing
 
 @testable import Coordination
@@ -106,7 +106,7 @@ import Testing
     try await withRedisServers(count: 3) { servers in
       try await withStores(on: servers, clock: clock) { cluster in
         let lease = try await take(cluster)
-        try await eventually("every server has the lock") {
+        try await waitUntil("every server has the lock") {
           _ = try await extend(cluster, lease)
           return try await cluster.values(of: key).allSatisfy { $0 != nil }
         }

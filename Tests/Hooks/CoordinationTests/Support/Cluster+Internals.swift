@@ -1,5 +1,4 @@
-import RESP
-import RedisClient
+import Redis
 
 @testable import Coordination
 

@@ -2,8 +2,8 @@ import Coordination
 import LocalServers
 import Logging
 import NIOPosix
-import RESP
-import RedisClient
+import Redis
+import TestSupport
 
 /// Redis servers, lock stores on them, and a client for each server to look behind the stores.
 struct Cluster: Sendable {
@@ -44,7 +44,7 @@ func withStores<Result: Sendable>(
     defer { group.cancelAll() }
     for client in direct { group.addTask { try await client.run() } }
     for store in stores { group.addTask { try await store.run() } }
-    try await eventually("all stores are connected to all servers") {
+    try await waitUntil("all stores are connected to all servers") {
       (sets.flatMap(\.self) + direct).allSatisfy(\.isConnected)
     }
     for client in direct { try await client.loadScripts() }
@@ -122,7 +122,7 @@ extension Cluster {
     _ lease: LockLease, _ key: NamespacedKey, of holder: Holder = .pod("a", uid: "u1")
   ) async throws {
     let store = store
-    try await eventually("every server has \(key)") {
+    try await waitUntil("every server has \(key)") {
       let next = try await store.extend(
         key, lease.token, as: holder, knowing: lease.fencingToken)
       let values = try await self.values(of: key)
@@ -133,7 +133,7 @@ extension Cluster {
 
   /// Returns once no server has the lock, not even half.
   func waitUntilNothingIsLeft(of key: NamespacedKey) async throws {
-    try await eventually("nothing is left of \(key) on any server") {
+    try await waitUntil("nothing is left of \(key) on any server") {
       let values = try? await self.values(of: key)
       return values?.allSatisfy { $0 == nil } == true
     }

@@ -2,15 +2,6 @@ import Coordination
 import LocalServers
 import Testing
 
-/// Waits for what gives no event, by looking again and again; at most a minute.
-func eventually(
-  _ expectation: String, _ condition: @escaping @Sendable () async throws -> Bool
-) async throws {
-  try await withDeadline(.seconds(60), expectation) {
-    while try await !condition() { try await Task.sleep(for: .milliseconds(5)) }
-  }
-}
-
 /// The clock of the stores under test.
 let time = SystemTime()
 

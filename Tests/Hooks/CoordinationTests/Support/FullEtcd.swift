@@ -1,4 +1,5 @@
 import LocalServers
+import TestSupport
 
 extension EtcdServer.Settings {
   static let smallQuota = Self(arguments: ["--quota-backend-bytes", "200000"])
@@ -7,7 +8,7 @@ extension EtcdServer.Settings {
 extension EtcdServer {
   /// Writes until a small quota is used up, and the alarm is raised.
   func fillUp() async throws {
-    try await eventually("etcd is full") {
+    try await waitUntil("etcd is full") {
       _ = try? await self.etcdctl("put", "filler", String(repeating: "x", count: 100_000))
       return try await self.etcdctl("alarm", "list").contains { $0.contains("NOSPACE") }
     }

@@ -1,6 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// The whole life of a permit on an etcd cluster of three, from admission to its end, with real

@@ -1,8 +1,9 @@
+import Core
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
-import Observed
 
 /// This hook beside another implementation, on one store without a prefix: a rolling replacement.
 @Suite(

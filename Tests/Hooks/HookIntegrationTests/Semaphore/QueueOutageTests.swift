@@ -1,6 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 private let staleSeconds = 8

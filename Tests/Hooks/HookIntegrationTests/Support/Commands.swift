@@ -20,7 +20,7 @@ extension LocalProcesses {
   ) async throws -> FinishedCommand {
     let process = try await start(
       LocalProcess.Command(
-        name: arguments.joined(separator: " "), executable: HookExecutables.built()[program],
+        name: arguments.joined(separator: " "), executable: HookExecutables.built[program],
         arguments: arguments, environment: environment))
     let status = try await withDeadline(limit, "\(arguments) ends") {
       try await process.waitForExit()

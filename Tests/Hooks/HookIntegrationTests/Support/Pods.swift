@@ -1,5 +1,6 @@
 import JSON
 import LocalKubelet
+import TestSupport
 
 /// The annotations' names.
 func annotation(_ short: String, variant: String? = nil) -> String {

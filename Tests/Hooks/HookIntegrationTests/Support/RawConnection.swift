@@ -1,8 +1,8 @@
+import Core
 import LocalServers
 import NIOCore
 import NIOPosix
 import NIOSSL
-import Observed
 
 /// A TLS connection on which a test writes its own bytes.
 struct RawConnection: Sendable {

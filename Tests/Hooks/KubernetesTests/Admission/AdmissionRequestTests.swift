@@ -1,6 +1,6 @@
-import AdmissionReview
 import Foundation
 import JSON
+import Kubernetes
 import Testing
 
 /// What a real API server sent (Kubernetes 1.36), and damage to it.

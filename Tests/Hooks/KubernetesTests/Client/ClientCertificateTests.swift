@@ -1,12 +1,12 @@
-import HTTPUpstream
+import HTTPClient
 import LocalServers
 import NIOCore
 import NIOPosix
 import NIOSSL
-import ScriptedServers
+import TestSupport
 import Testing
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 @Suite("Kubernetes: client certificates")
 struct ClientCertificateTests {

@@ -1,8 +1,8 @@
 import FoundationEssentials
-import HTTPUpstream
+import HTTPClient
 import Testing
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 @Suite("Kubernetes: access")
 struct KubeconfigTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 @Suite("Kubernetes: Pods")
 struct KubernetesPodTests {

@@ -1,7 +1,7 @@
 import JSON
 import Testing
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 @Suite("Kubernetes: YAML of kubeconfig files")
 struct PlainYAMLTests {

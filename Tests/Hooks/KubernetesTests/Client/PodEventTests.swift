@@ -2,7 +2,7 @@ import JSON
 import Logging
 import Testing
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 @Suite("Kubernetes: reported events")
 struct PodEventTests {

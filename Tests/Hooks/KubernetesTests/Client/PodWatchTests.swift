@@ -1,8 +1,8 @@
+import Core
 import Logging
-import Observed
 import Testing
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 @Suite("Kubernetes: following Pods")
 struct PodWatchTests {

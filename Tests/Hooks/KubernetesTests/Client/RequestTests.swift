@@ -2,7 +2,7 @@ import JSON
 import Synchronization
 import Testing
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 @Suite("Kubernetes: requests")
 struct RequestTests {

@@ -1,7 +1,7 @@
-import SeededRandomness
+import TestSupport
 import Testing
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 @Suite("Kubernetes: events of a watch")
 struct WatchEventTests {

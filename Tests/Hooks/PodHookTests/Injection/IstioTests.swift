@@ -1,5 +1,5 @@
-import AdmissionReview
 import JSON
+import Kubernetes
 import PodHook
 import Testing
 

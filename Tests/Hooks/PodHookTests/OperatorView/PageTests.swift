@@ -2,7 +2,7 @@ import Crypto
 import Foundation
 import Testing
 
-@testable import OperatorView
+@testable import PodHook
 
 @Suite struct PageTests {
   private static let now = 1_795_251_600

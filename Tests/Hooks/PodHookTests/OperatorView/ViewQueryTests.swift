@@ -1,6 +1,6 @@
 import Testing
 
-@testable import OperatorView
+@testable import PodHook
 
 @Suite struct ViewQueryTests {
   @Test func readsKeyFilterAndLimit() throws {

@@ -1,6 +1,6 @@
 import Foundation
 import Logging
-import RedisClient
+import Redis
 import ServiceKit
 import Testing
 

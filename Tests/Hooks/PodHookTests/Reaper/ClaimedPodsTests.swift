@@ -1,7 +1,7 @@
 import Coordination
+import Core
 import CoreMetrics
 import Logging
-import Observed
 import ServiceLifecycle
 import Testing
 

@@ -1,5 +1,5 @@
 import JSON
-import KubernetesClient
+import Kubernetes
 import LocalServers
 import Testing
 

@@ -1,5 +1,5 @@
 import Coordination
-import KubernetesClient
+import Kubernetes
 import Testing
 
 @testable import PodHook

@@ -1,7 +1,7 @@
 import Coordination
-import KubernetesClient
+import Core
+import Kubernetes
 import Logging
-import Observed
 import Testing
 
 @testable import PodHook

@@ -1,4 +1,4 @@
-import KubernetesClient
+import Kubernetes
 import Testing
 
 @testable import PodHook

@@ -6,7 +6,7 @@ import NIOHTTP1
 import NIOPosix
 import ServiceKit
 
-@testable import KubernetesClient
+@testable import Kubernetes
 @testable import PodHook
 
 /// A real API server and the reaper beside it; the test plays users and kubelets.

@@ -1,6 +1,6 @@
-import AdmissionReview
 import Foundation
 import JSON
+import Kubernetes
 
 /// AdmissionReviews: recorded ones, and such as tests need.
 enum Reviews {
@@ -8,7 +8,7 @@ enum Reviews {
   static func recorded(_ name: String) throws -> JSONValue {
     let folder = URL(filePath: #filePath).deletingLastPathComponent().deletingLastPathComponent()
     let file = folder.deletingLastPathComponent()
-      .appending(path: "AdmissionReviewTests/Fixtures/\(name).json")
+      .appending(path: "KubernetesTests/Fixtures/\(name).json")
     return try JSONValue(parsing: Array(Data(contentsOf: file)))
   }
 

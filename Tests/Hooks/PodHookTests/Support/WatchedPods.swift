@@ -1,6 +1,6 @@
 import Coordination
 import JSON
-import KubernetesClient
+import Kubernetes
 
 @testable import PodHook
 

@@ -1,4 +1,4 @@
-import Observed
+import Core
 import ServiceLifecycle
 import Testing
 

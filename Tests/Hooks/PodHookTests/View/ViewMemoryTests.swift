@@ -1,5 +1,4 @@
-import AdmissionReview
-import OperatorView
+import Kubernetes
 import Testing
 
 @testable import PodHook

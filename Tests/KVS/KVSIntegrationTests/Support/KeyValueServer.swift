@@ -1,9 +1,9 @@
 import AsyncHTTPClient
 import Glibc
-import LocalKubelet
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 
 /// The real http-kvs on this machine.
 struct KeyValueServer: Sendable {
@@ -34,7 +34,7 @@ struct KeyValueServer: Sendable {
   func metrics() async throws -> Exposition {
     let metrics = try Exposition(
       try await HTTPClient.shared.get("http://127.0.0.1:\(monitorPort)/metrics").text)
-    try metrics.expectReference(of: "http-kvs")
+    #expect(try metrics.undocumentedMetrics(of: "http-kvs") == [])
     return metrics
   }
 
@@ -79,13 +79,7 @@ extension LocalProcesses {
 }
 
 extension KeyValueServer {
-  /// Beside the hooks.
-  static var executable: String {
-    get throws {
-      let hook = try HookExecutables.built()[.exactlyOne]
-      return hook.prefix(upTo: hook.lastIndex(of: "/") ?? hook.startIndex) + "/http-kvs"
-    }
-  }
+  static let executable = "\(Repository.programs)/http-kvs"
 }
 
 /// Runs `body` with an http-kvs of its own.

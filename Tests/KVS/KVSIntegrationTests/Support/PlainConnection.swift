@@ -1,7 +1,7 @@
+import Core
 import LocalServers
 import NIOCore
 import NIOPosix
-import Observed
 
 /// A TCP connection on which a test writes its own bytes.
 struct PlainConnection: Sendable {

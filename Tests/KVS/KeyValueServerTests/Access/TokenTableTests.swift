@@ -1,6 +1,6 @@
 import Testing
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 @Suite struct TokenTableTests {
   private func table(_ text: String) throws -> TokenTable {

@@ -3,7 +3,7 @@ import ObjectStore
 import ServiceKit
 import Testing
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 @Suite struct ServingOptionsTests {
   private struct Command: ParsableCommand {

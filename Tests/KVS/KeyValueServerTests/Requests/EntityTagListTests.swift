@@ -1,7 +1,7 @@
 import ObjectStore
 import Testing
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 @Suite struct EntityTagListTests {
   private func tags(_ texts: String...) throws -> ETagCondition {

@@ -2,7 +2,7 @@ import NIOHTTP1
 import ObjectStore
 import Testing
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 @Suite struct ListQueryTests {
   @Test func parametersAreDecodedAsThoseOfForms() throws {

@@ -2,7 +2,7 @@ import NIOHTTP1
 import ObjectStore
 import Testing
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 @Suite struct RequestFieldsTests {
   private func fields(_ headers: HTTPHeaders) throws -> RequestFields { try RequestFields(headers) }

@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import LocalServers
 import Logging
@@ -5,8 +6,7 @@ import ObjectStore
 import ServiceKit
 import Testing
 
-@testable import KeyValueHTTP
-import Observed
+@testable import KeyValueServer
 
 /// What the log says of requests.
 @Suite struct JournalTests {

@@ -1,10 +1,10 @@
+import Core
 import Logging
 import ObjectStore
-import Observed
 import ServiceKit
 import Testing
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 @Suite struct StoreCheckTests {
   private let lines = Observed<[String]>([])

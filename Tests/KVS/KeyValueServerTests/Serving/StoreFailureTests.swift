@@ -1,7 +1,7 @@
 import ObjectStore
 import Testing
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 /// What clients see when the store fails.
 @Suite struct StoreFailureTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 @Suite struct ContentSnifferTests {
   @Test(arguments: [

@@ -1,11 +1,11 @@
-import HTTPServing
+import HTTPServer
 import Logging
 import NIOCore
 import NIOPosix
 import ObjectStore
 import ServiceKit
 
-@testable import KeyValueHTTP
+@testable import KeyValueServer
 
 /// What a service answers to these bytes, up to the end of the connection.
 ///

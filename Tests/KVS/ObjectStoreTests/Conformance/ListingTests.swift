@@ -1,5 +1,5 @@
 import ObjectStore
-import SeededRandomness
+import TestSupport
 import Testing
 
 @Suite("Object stores: listing")

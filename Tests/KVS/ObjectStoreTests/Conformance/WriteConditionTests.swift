@@ -1,7 +1,7 @@
 import NIOCore
 import ObjectStore
-import SeededRandomness
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Object stores: conditions of writes")

@@ -1,6 +1,6 @@
 import Glibc
 import LocalServers
-import SeededRandomness
+import TestSupport
 import Testing
 
 @testable import ObjectStore

@@ -37,7 +37,7 @@ struct FileStoreFullTests {
       let worker = try await processes.start(
         LocalProcess.Command(
           name: "crowd", executable: "sh",
-          arguments: ["-c", script, try FileStoreProcess.executable(), directory]))
+          arguments: ["-c", script, FileStoreProcess.executable, directory]))
       #expect(try await worker.waitForExit() == .exited(0), "\(worker.output)")
       #expect(worker.output.contains("refused: full"), "\(worker.output)")
     }
@@ -61,7 +61,7 @@ struct FileStoreFullTests {
       let worker = try await processes.start(
         LocalProcess.Command(
           name: "restart", executable: "sh",
-          arguments: ["-c", script, try FileStoreProcess.executable(), directory]))
+          arguments: ["-c", script, FileStoreProcess.executable, directory]))
       #expect(try await worker.waitForExit() == .exited(0), "\(worker.output)")
     }
   }

@@ -1,9 +1,9 @@
+import Core
 import LocalServers
 import NIOHTTP1
 import Testing
 
 @testable import ObjectStore
-import Observed
 
 @Suite("S3: expired values go")
 struct SweepTests {

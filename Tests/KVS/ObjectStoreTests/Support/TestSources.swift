@@ -1,6 +1,6 @@
 import NIOCore
 import ObjectStore
-import SeededRandomness
+import TestSupport
 
 /// A body of some pieces.
 final class PiecesSource: ObjectSource {

@@ -1,8 +1,7 @@
 import Logging
 import NIOCore
 import NIOEmbedded
-import RESP
-import RedisClient
+import Redis
 
 @testable import RedisProxy
 

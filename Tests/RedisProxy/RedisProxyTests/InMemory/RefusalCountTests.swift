@@ -1,5 +1,5 @@
 import NIOCore
-import PrometheusText
+import Prometheus
 import Testing
 
 @testable import RedisProxy

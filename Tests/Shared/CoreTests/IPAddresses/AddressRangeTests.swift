@@ -1,4 +1,4 @@
-import IPAddresses
+import Core
 import Testing
 
 @Suite struct AddressRangeTests {

@@ -1,5 +1,5 @@
+import Core
 import Testing
-import URIEncoding
 
 @Suite struct PercentEncodingTests {
   @Test func whatWasEncodedIsDecodedToTheSame() {

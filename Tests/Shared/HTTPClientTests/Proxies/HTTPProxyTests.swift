@@ -1,6 +1,6 @@
 import Testing
 
-@testable import HTTPProxies
+@testable import HTTPClient
 
 @Suite struct HTTPProxyTests {
   @Test(arguments: [

@@ -2,7 +2,7 @@ import NIOCore
 import NIOEmbedded
 import Testing
 
-@testable import HTTPProxies
+@testable import HTTPClient
 
 @Suite struct HTTPProxyTunnelTests {
   /// What comes behind the tunnel.

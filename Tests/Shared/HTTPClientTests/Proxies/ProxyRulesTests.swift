@@ -1,6 +1,6 @@
 import Testing
 
-@testable import HTTPProxies
+@testable import HTTPClient
 
 /// As curl reads `NO_PROXY` (https://curl.se/libcurl/c/CURLOPT_NOPROXY.html).
 @Suite struct ProxyRulesTests {

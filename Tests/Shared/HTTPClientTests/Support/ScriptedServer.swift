@@ -1,8 +1,8 @@
 import Glibc
 import NIOCore
 import NIOSSL
-import ScriptedServers
 import Synchronization
+import TestSupport
 
 /// A server on this machine that does on each connection what a test says, byte by byte.
 final class ScriptedServer: Sendable {

@@ -1,5 +1,5 @@
 import Glibc
-import HTTPUpstream
+import HTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix

@@ -1,8 +1,8 @@
+import Core
 import Glibc
 import LocalServers
 import NIOCore
 import NIOPosix
-import Observed
 
 /// A connection on which a test writes its own bytes, and reads when it wants to.
 struct TestClient: Sendable {

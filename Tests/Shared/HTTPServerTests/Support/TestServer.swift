@@ -1,3 +1,4 @@
+import Core
 import Glibc
 import Logging
 import NIOCore
@@ -5,9 +6,8 @@ import NIOHTTP1
 import NIOPosix
 import ServiceLifecycle
 
-@testable import HTTPServing
+@testable import HTTPServer
 @testable import LocalServers
-import Observed
 
 /// A server of a test, on a port of its own.
 struct TestServer: Sendable {

@@ -1,5 +1,5 @@
 import Foundation
-import PrometheusText
+import Prometheus
 import Testing
 
 /// An exposition in a file beside the tests.

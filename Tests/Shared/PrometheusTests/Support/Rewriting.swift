@@ -1,4 +1,4 @@
-import PrometheusText
+import Prometheus
 
 /// Reads an exposition and writes it again, family by family in the order in which they came.
 func rewrite(

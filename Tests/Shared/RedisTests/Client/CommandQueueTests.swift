@@ -1,8 +1,7 @@
 import NIOCore
-import RESP
 import Testing
 
-@testable import RedisClient
+@testable import Redis
 
 @Suite struct CommandQueueTests {
   private let failure = RedisError(.notConnected, address: "host:1", "connection refused")

@@ -1,8 +1,7 @@
 import NIOCore
-import RESP
 import Testing
 
-@testable import RedisClient
+@testable import Redis
 
 @Suite struct ConnectionSetupTests {
   private let secret = RedisCredentials(username: "alice", password: "se cret")

@@ -1,9 +1,8 @@
 import NIOCore
 import NIOEmbedded
-import RESP
 import Testing
 
-@testable import RedisClient
+@testable import Redis
 
 /// A client's connection without a socket, on a clock that stands still until told otherwise.
 final class FakeConnection: Sendable {

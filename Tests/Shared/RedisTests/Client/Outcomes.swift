@@ -1,7 +1,6 @@
-import RESP
 import Synchronization
 
-@testable import RedisClient
+@testable import Redis
 
 /// How commands ended, in that order.
 final class Outcomes: Sendable {

@@ -2,8 +2,7 @@ import LocalServers
 import Logging
 import NIOCore
 import NIOPosix
-import RESP
-import RedisClient
+import Redis
 
 /// Runs `body` with a client that is connected, or trying to be, until `body` returns.
 func withClient<Result: Sendable>(

@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 import Testing
 
 @Suite struct RedisAddressTests {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import RedisClient
+@testable import Redis
 
 @Suite struct RedisBackoffTests {
   /// Always the same bits.

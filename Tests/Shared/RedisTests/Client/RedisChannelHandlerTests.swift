@@ -1,9 +1,8 @@
 import NIOCore
 import NIOEmbedded
-import RESP
 import Testing
 
-@testable import RedisClient
+@testable import Redis
 
 @Suite(.timeLimit(.minutes(2))) struct RedisChannelHandlerTests {
   @Test func repliesGoToTheirCommandsInOrder() async throws {

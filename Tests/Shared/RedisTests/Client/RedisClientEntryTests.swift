@@ -1,7 +1,6 @@
 import LocalServers
 import NIOCore
-import RESP
-import RedisClient
+import Redis
 import Testing
 
 /// Who may enter: passwords, ACL users and old servers.

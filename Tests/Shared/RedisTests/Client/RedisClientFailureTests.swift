@@ -1,8 +1,7 @@
 import LocalServers
 import NIOCore
 import NIOPosix
-import RESP
-import RedisClient
+import Redis
 import ServiceLifecycle
 import Testing
 

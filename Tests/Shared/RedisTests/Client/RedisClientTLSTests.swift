@@ -1,6 +1,5 @@
 import LocalServers
-import RESP
-import RedisClient
+import Redis
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct RedisClientTLSTests {

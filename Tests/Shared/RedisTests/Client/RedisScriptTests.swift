@@ -1,6 +1,5 @@
 import NIOCore
-import RESP
-import RedisClient
+import Redis
 import Testing
 
 @Suite struct RedisScriptTests {

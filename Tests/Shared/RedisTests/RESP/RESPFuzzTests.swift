@@ -1,6 +1,6 @@
 import NIOCore
-import RESP
-import SeededRandomness
+import Redis
+import TestSupport
 import Testing
 
 @Suite struct RESPFuzzTests {

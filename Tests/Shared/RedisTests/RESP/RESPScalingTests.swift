@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 import Testing
 
 /// Work that grew with the square of the size would take these tests minutes.

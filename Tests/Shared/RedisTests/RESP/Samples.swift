@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 import Testing
 
 /// Bytes on the wire, the value that they are, and how the encoder spells that value.

@@ -1,5 +1,5 @@
 import NIOCore
-import RESP
+import Redis
 
 /// Everything in `bytes`, given to the parser in one piece.
 func parseAll(

@@ -4,6 +4,7 @@ import Metrics
 import NIOCore
 import NIOSSL
 import ServiceKit
+import TLS
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ServingCertificatesTests {
@@ -52,7 +53,7 @@ import Testing
     }
   }
 
-  private func server(_ tls: TLSConfiguration) throws -> MonitorServer {
+  private func server(_ tls: @escaping MonitorServer.TLSHandlerFactory) throws -> MonitorServer {
     try MonitorServer(
       name: "test", address: .tcp(host: "127.0.0.1", port: 0), tls: tls, logger: .silent
     ) { _ in .text("secure") }
@@ -72,7 +73,7 @@ import Testing
       symlink("..data/tls.key", directory + "/tls.key")
 
       let certificates = try load(directory)
-      let server = try server(try certificates.serverConfiguration())
+      let server = try server(try certificates.handlerFactory(server: "test"))
       #expect(exposes("certificate_expiry_timestamp_seconds 4000000000"))
       try await withServices(certificates, server) {
         let oldAnswer = try await get(server, trusting: old)
@@ -99,7 +100,7 @@ import Testing
       let new = try TestCertificate(name: "new")
       try old.write(to: directory)
       let certificates = try load(directory)
-      let server = try server(try certificates.serverConfiguration())
+      let server = try server(try certificates.handlerFactory(server: "test"))
       try await withServices(certificates, server) {
         try write(new.key, to: directory + "/tls.key")
         let first = await lines.first(1)
@@ -137,7 +138,7 @@ import Testing
       try write(client.certificate, to: directory + "/ca.crt")
       let certificates = try load(directory)
       let server = try server(
-        try certificates.serverConfiguration(clientCAFile: directory + "/ca.crt"))
+        try certificates.handlerFactory(server: "test", clientCAFile: directory + "/ca.crt"))
       try await withServices(server) {
         let servingAnswer = try await get(server, trusting: serving, as: client)
         #expect(servingAnswer == "secure\n")

@@ -1,4 +1,4 @@
-import PrometheusText
+import Prometheus
 import Testing
 
 @testable import ServiceKit

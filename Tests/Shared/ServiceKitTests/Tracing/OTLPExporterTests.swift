@@ -1,5 +1,6 @@
 import Metrics
 import NIOHTTP1
+import OTLP
 import ServiceKit
 import Testing
 import Tracing

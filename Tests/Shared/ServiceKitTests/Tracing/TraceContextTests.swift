@@ -1,4 +1,5 @@
 import NIOHTTP1
+import OTLP
 import ServiceKit
 import Testing
 import Tracing

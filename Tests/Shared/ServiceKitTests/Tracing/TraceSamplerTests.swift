@@ -1,5 +1,6 @@
 import Testing
 
+@testable import OTLP
 @testable import ServiceKit
 
 @Suite struct TraceSamplerTests {

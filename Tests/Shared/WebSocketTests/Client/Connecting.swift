@@ -1,10 +1,9 @@
 import LocalServers
 import NIOCore
 import NIOPosix
-import ScriptedServers
-import WebSocketFrames
+import TestSupport
 
-@testable import WebSocketClient
+@testable import WebSocket
 
 /// Runs `body` with a connection to a server that does what `script` says.
 func withConnection<Result: Sendable>(

@@ -1,8 +1,7 @@
 import NIOCore
 import Testing
-import WebSocketFrames
 
-@testable import WebSocketClient
+@testable import WebSocket
 
 @Suite struct WebSocketAssemblerTests {
   private typealias Output = WebSocketAssembler.Output

@@ -2,11 +2,10 @@ import LocalServers
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import ScriptedServers
+import TestSupport
 import Testing
-import WebSocketFrames
 
-@testable import WebSocketClient
+@testable import WebSocket
 
 @Suite struct WebSocketChannelTests {
   /// Keeps all it gets, until the connection ends.

@@ -1,13 +1,12 @@
+import Core
 import LocalServers
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import ScriptedServers
+import TestSupport
 import Testing
-import WebSocketFrames
 
-@testable import WebSocketClient
-import Observed
+@testable import WebSocket
 
 /// Servers that do not do what they should.
 @Suite struct WebSocketFaultTests {

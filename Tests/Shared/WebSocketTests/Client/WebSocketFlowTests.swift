@@ -1,13 +1,12 @@
+import Core
 import LocalServers
 import NIOCore
 import NIOPosix
 import NIOSSL
-import ScriptedServers
+import TestSupport
 import Testing
-import WebSocketFrames
 
-@testable import WebSocketClient
-import Observed
+@testable import WebSocket
 
 /// Who waits for whom, and for how long.
 @Suite struct WebSocketFlowTests {

@@ -1,9 +1,8 @@
 import NIOCore
 import NIOHTTP1
 import Testing
-import WebSocketFrames
 
-@testable import WebSocketClient
+@testable import WebSocket
 
 @Suite struct WebSocketHandshakeTests {
   private static let key = "dGhlIHNhbXBsZSBub25jZQ=="

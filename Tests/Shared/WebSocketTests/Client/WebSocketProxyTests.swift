@@ -1,12 +1,12 @@
-import HTTPProxies
+import HTTPClient
 import LocalServers
 import NIOCore
 import NIOPosix
 import NIOSSL
-import ScriptedServers
+import TestSupport
 import Testing
 
-@testable import WebSocketClient
+@testable import WebSocket
 
 @Suite struct WebSocketProxyTests {
   @Test func aServerWithTLSIsReachedThroughATunnel() async throws {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import WebSocketClient
+@testable import WebSocket
 
 @Suite struct WebSocketURLTests {
   @Test func addressesAreReadAsTheyAreMeant() throws {

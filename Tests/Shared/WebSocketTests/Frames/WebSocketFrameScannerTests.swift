@@ -3,7 +3,7 @@ import NIOEmbedded
 import NIOWebSocket
 import Testing
 
-@testable import WebSocketFrames
+@testable import WebSocket
 
 @Suite struct WebSocketFrameScannerTests {
   private typealias Opcode = WebSocketFrames.WebSocketOpcode

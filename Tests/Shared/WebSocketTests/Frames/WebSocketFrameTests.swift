@@ -2,7 +2,7 @@ import NIOCore
 import NIOWebSocket
 import Testing
 
-@testable import WebSocketFrames
+@testable import WebSocket
 
 @Suite struct WebSocketFrameTests {
   private static let key = WebSocketMaskKey(0x37fa_213d)

@@ -1,7 +1,7 @@
 import NIOCore
 import NIOHTTP1
 import Testing
-import WebSocketFrames
+import WebSocket
 
 @Suite struct WebSocketOfferTests {
   private static let good: HTTPHeaders = [

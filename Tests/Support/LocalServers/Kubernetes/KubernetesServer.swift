@@ -21,9 +21,9 @@ extension LocalProcesses {
     let kubeconfig = try newDirectory("kubernetes") + "/kubeconfig"
     let process = try await start(
       LocalProcess.Command(
-        name: "kubernetes", executable: ScriptFiles.python(unless: "KUBERNETES_SERVER_PYTHON"),
-        arguments: [ScriptFiles.path("kubernetes_server"), "--kubeconfig", kubeconfig] + arguments,
-        environment: ["PYTHONDONTWRITEBYTECODE": "1"], installHint: ScriptFiles.installHint))
+        name: "kubernetes", executable: Repository.python,
+        arguments: [Repository.pythonScript("kubernetes_server"), "--kubeconfig", kubeconfig] + arguments,
+        environment: ["PYTHONDONTWRITEBYTECODE": "1"], installHint: Repository.installHint))
     try await withDeadline(.seconds(90), "the Kubernetes API server is ready") {
       try await process.line(containing: "ready")
     }

@@ -2,7 +2,7 @@ import Glibc
 import Synchronization
 
 /// A server of S3 on 127.0.0.1 with data of its own, in memory: moto, behind a front that verifies
-/// every signature and makes conditional writes atomic (`scripts/s3_server.py`).
+/// every signature and makes conditional writes atomic (`Tests/Support/python/s3_server.py`).
 package final class S3Server: Sendable {
   package static let accessKeyID = "AKIDTEST"
   package static let secretAccessKey = "test/secret+key"
@@ -51,7 +51,7 @@ package final class S3Server: Sendable {
       LocalProcess.Command(
         name: "boto3", executable: Self.python,
         arguments: ["-c", preamble + script] + arguments, environment: environment,
-        installHint: ScriptFiles.installHint))
+        installHint: Repository.installHint))
     guard try await process.waitForExit() == .exited(0) else {
       throw LocalServersError(.ended, "boto3: \(process.output.joined(separator: "\n"))")
     }
@@ -69,7 +69,7 @@ package final class S3Server: Sendable {
     return "bucket-\(number)"
   }
 
-  fileprivate static var python: String { ScriptFiles.python(unless: "S3_SERVER_PYTHON") }
+  fileprivate static var python: String { Repository.python }
 }
 
 extension LocalProcesses {
@@ -92,10 +92,10 @@ extension LocalProcesses {
         LocalProcess.Command(
           name: "s3", executable: S3Server.python,
           arguments: [
-            ScriptFiles.path("s3_server.py"), String(port), S3Server.accessKeyID,
+            Repository.pythonScript("s3_server.py"), String(port), S3Server.accessKeyID,
             S3Server.secretAccessKey,
           ] + (sessionToken.map { [$0] } ?? []),
-          environment: ["PYTHONDONTWRITEBYTECODE": "1"], installHint: ScriptFiles.installHint))
+          environment: ["PYTHONDONTWRITEBYTECODE": "1"], installHint: Repository.installHint))
       do {
         try await withDeadline(.seconds(90), "the S3 server is ready") {
           try await process.line(containing: "ready")

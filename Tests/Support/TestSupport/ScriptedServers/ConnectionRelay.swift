@@ -1,6 +1,6 @@
+import Core
 import NIOCore
 import NIOPosix
-import Observed
 
 /// Stands between clients and a server of this machine, so that a test can do to their connections
 /// what a network does.

@@ -1,5 +1,5 @@
 package import NIOCore
-package import WebSocketFrames
+package import WebSocket
 
 extension ScriptedConnection {
   /// A frame that a client has sent.

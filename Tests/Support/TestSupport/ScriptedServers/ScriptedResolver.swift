@@ -1,7 +1,5 @@
-import GuardedLookups
-package import IPAddresses
+package import Core
 package import NIOCore
-package import Observed
 
 /// Names whose addresses a test chooses: each answer is used once, the last one for ever.
 package struct ScriptedResolver: NameResolving {

@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 /// The rules of ``Circuit`` in one atomic step each, by the clock of the server.
 ///

@@ -1,5 +1,4 @@
-import RESP
-package import RedisClient
+package import Redis
 
 /// A circuit on a Redis server, for all who name it alike.
 ///

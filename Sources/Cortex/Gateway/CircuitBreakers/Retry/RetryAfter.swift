@@ -1,4 +1,4 @@
-import HTTPServing
+import HTTPServer
 
 /// What a server says of when to come back.
 package enum RetryAfter {

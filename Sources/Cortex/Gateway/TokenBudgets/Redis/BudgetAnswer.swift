@@ -1,4 +1,4 @@
-import RESP
+import Redis
 
 /// What the scripts say; see ``BudgetScripts``.
 struct BudgetAnswer: Sendable {

@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 extension BudgetError {
   /// With these Redis refuses a command, or a script at its first write: nothing ran.

@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 /// What happens in Redis: each script is one atomic step, by the rules of ``TokenWindow``, and costs
 /// the same however many requests there were. The time is always the server's.

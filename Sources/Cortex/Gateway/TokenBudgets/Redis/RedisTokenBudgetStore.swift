@@ -1,6 +1,5 @@
-package import EventLoops
-import RESP
-package import RedisClient
+package import Core
+package import Redis
 
 /// Budgets on one Redis server (6 or later), which all replicas share.
 ///

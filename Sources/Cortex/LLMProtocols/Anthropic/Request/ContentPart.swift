@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// A piece of a message as chat completions know it.
 enum ContentPart {

@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// Reads content: a string or a list of blocks.
 struct ContentTranslator {

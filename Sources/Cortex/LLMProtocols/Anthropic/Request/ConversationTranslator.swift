@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// Writes the `messages` of a chat completions request.
 ///

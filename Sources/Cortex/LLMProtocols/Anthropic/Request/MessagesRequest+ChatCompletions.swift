@@ -1,5 +1,4 @@
 import JSON
-package import OpenAIWire
 
 extension MessagesRequest {
   /// The same request for `/v1/chat/completions`.

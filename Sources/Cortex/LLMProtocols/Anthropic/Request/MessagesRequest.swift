@@ -1,5 +1,4 @@
 package import JSON
-package import OpenAIWire
 
 /// A request to Anthropic's `/v1/messages`, checked as far as translating it needs.
 ///

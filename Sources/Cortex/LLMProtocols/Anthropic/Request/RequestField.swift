@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// A value of a Messages request together with its path, which errors name as Anthropic's API does:
 /// `messages.0.content.1.source`.

@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// Writes `tools`, `tool_choice` and `parallel_tool_calls` of a chat completions request.
 struct ToolTranslator {

@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// The content blocks of a whole answer, in the order in which a stream would have them: thinking,
 /// text, tools.

@@ -1,5 +1,4 @@
 import JSON
-package import OpenAIWire
 
 /// A whole answer of a chat completions API as an answer of the Messages API.
 package struct MessagesResponse: Sendable {

@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// Why an answer ended, in Anthropic's words.
 enum StopReason: Sendable, Hashable {

@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 extension TokenUsage {
   /// Writes `usage` as Anthropic counts it: there, input does not include what was read from a cache

@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// Tells which call of a stream a delta is about.
 ///

@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// One block of a streamed message: open, or waiting for its turn.
 struct ContentBlock: Sendable {

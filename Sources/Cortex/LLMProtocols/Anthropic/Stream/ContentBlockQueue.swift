@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// The blocks of a streamed message, one after another as Anthropic's clients expect them, also when
 /// the provider sends the deltas of several calls interleaved.

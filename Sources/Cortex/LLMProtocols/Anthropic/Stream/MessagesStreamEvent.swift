@@ -1,5 +1,4 @@
 import JSON
-import OpenAIWire
 
 /// One event of a stream of the Messages API.
 ///

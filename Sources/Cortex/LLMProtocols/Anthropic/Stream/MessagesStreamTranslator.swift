@@ -1,5 +1,4 @@
 import JSON
-package import OpenAIWire
 
 /// Turns the chunks of a chat completions stream into the events of a Messages stream.
 ///

@@ -1,9 +1,7 @@
-import AgentTools
-import BoundedText
+import Agent
+import Core
 import JSON
 import NIOHTTP1
-import URIEncoding
-import WebAccess
 
 /// GitHub's REST API (https://docs.github.com/rest).
 struct GitHubAPI: Sendable {

@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 import JSON
 
 /// Files that a commit or a pull request changes.

@@ -1,8 +1,6 @@
-import AgentTools
-import BoundedText
+import Agent
+import Core
 import JSON
-import URIEncoding
-import WebAccess
 
 extension GitHubOpener {
   /// A path in one state of a repository.

@@ -1,7 +1,6 @@
-import AgentTools
-import BoundedText
+import Agent
+import Core
 import JSON
-import URIEncoding
 
 extension GitHubOpener {
   func readCommit(_ hash: String, of repository: GitHubRepository) async throws -> String {

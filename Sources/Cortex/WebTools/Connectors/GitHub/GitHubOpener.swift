@@ -1,6 +1,5 @@
-package import AgentTools
-package import HTTPUpstream
-package import WebAccess
+package import Agent
+package import HTTPClient
 
 /// Reads repositories, files, issues, pull requests, commits, releases and gists.
 ///

@@ -1,6 +1,5 @@
-import HTTPUpstream
-import URIEncoding
-import WebAccess
+import Core
+import HTTPClient
 
 /// A repository of GitHub.
 struct GitHubRepository: Hashable, CustomStringConvertible {

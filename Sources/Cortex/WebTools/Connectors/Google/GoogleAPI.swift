@@ -1,8 +1,7 @@
-import AgentTools
-import BoundedText
+import Agent
+import Core
 import JSON
 import NIOHTTP1
-import WebAccess
 
 /// Google's APIs for Drive (https://developers.google.com/workspace/drive/api/reference/rest/v3) and
 /// Sheets (https://developers.google.com/workspace/sheets/api/reference/rest).

@@ -1,5 +1,4 @@
 import JSON
-import WebAccess
 
 /// As whom Google is asked.
 package enum GoogleCredentials: Sendable {

@@ -1,6 +1,5 @@
-import BoundedText
+import Core
 import JSON
-import WebAccess
 
 extension GoogleOpener {
   /// The most that are read of a spreadsheet.

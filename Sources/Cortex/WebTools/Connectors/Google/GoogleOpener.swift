@@ -1,8 +1,7 @@
-package import AgentTools
-import BoundedText
-import HTTPUpstream
+package import Agent
+import Core
+import HTTPClient
 import JSON
-package import WebAccess
 
 /// Reads documents, spreadsheets, presentations, other files and folders of Google Drive.
 ///

@@ -1,5 +1,4 @@
-import HTTPUpstream
-import WebAccess
+import HTTPClient
 
 /// A file or a folder of Google Drive, as its address names it.
 struct GooglePage: Hashable {

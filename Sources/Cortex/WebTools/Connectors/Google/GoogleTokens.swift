@@ -1,8 +1,7 @@
-import AgentTools
-import BoundedText
+import Agent
+import Core
 import JSON
 import NIOHTTP1
-import WebAccess
 
 /// Access tokens: asked for when one is needed, once for all who wait, and kept until a minute before
 /// they end.

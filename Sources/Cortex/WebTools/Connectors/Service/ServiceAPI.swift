@@ -1,8 +1,7 @@
-import AgentTools
+import Agent
+import Core
 import JSON
 import NIOHTTP1
-import URIEncoding
-import WebAccess
 
 /// Asks the API of a service, and says in words for a model what went wrong.
 struct ServiceAPI: Sendable {

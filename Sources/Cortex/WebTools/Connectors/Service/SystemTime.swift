@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 import Glibc
 
 /// Seconds since 1970.

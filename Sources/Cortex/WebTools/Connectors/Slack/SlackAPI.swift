@@ -1,9 +1,8 @@
-import AgentTools
-import BoundedText
-import HTTPUpstream
+import Agent
+import Core
+import HTTPClient
 import JSON
 import NIOHTTP1
-import WebAccess
 
 /// Slack's Web API (https://docs.slack.dev/apis/web-api).
 struct SlackAPI: Sendable {

@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 import JSON
 
 /// A message (https://docs.slack.dev/reference/events/message).

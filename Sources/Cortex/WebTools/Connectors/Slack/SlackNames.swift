@@ -1,5 +1,5 @@
-import AgentTools
-import BoundedText
+import Agent
+import Core
 import JSON
 
 /// The names of users by their IDs. People seldom change them, so they are kept.

@@ -1,8 +1,7 @@
-package import AgentTools
-import BoundedText
-package import HTTPUpstream
+package import Agent
+import Core
+package import HTTPClient
 import JSON
-package import WebAccess
 
 /// Reads messages with their threads, and files, from public channels only: whoever asks the agent
 /// may not be in a private one that the bot is in.

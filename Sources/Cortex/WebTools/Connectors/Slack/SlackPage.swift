@@ -1,6 +1,5 @@
-import HTTPUpstream
-import URIEncoding
-import WebAccess
+import Core
+import HTTPClient
 
 /// What an address of Slack stands for.
 enum SlackPage: Hashable {

@@ -1,4 +1,4 @@
-import AgentTools
+import Agent
 
 /// What a model can take of a file.
 enum FileContents: Hashable {

@@ -1,5 +1,4 @@
-import AgentTools
-import WebAccess
+import Agent
 
 /// A file that a service has sent.
 struct OpenedFile {

@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 extension StringProtocol {
   /// At most `limit` bytes of UTF-8, and a note of how much was left out.

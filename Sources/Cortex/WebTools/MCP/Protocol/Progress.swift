@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 import JSON
 
 /// How far a server is with a request

@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 import JSON
 
 /// A message of JSON-RPC 2.0 that a server has sent (https://www.jsonrpc.org/specification).

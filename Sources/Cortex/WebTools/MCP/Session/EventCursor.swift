@@ -1,5 +1,5 @@
+import LLMProtocols
 import NIOCore
-import ServerSentEvents
 
 /// How far a stream of events was read, to go on from there when its connection breaks.
 struct EventCursor: Sendable {

@@ -1,10 +1,9 @@
-import BoundedText
-import HTTPUpstream
+import Core
+import HTTPClient
 import JSON
+import LLMProtocols
 import NIOCore
 import NIOHTTP1
-import ServerSentEvents
-import WebAccess
 
 /// One request, and all that the server sends until its answer.
 struct MCPExchange: Sendable {

@@ -1,6 +1,5 @@
-import BoundedText
+import Core
 import JSON
-import WebAccess
 
 /// What a server and this client have agreed on.
 struct MCPSession: Sendable {

@@ -1,9 +1,8 @@
-import HTTPUpstream
+import HTTPClient
 import JSON
 import NIOCore
 import NIOHTTP1
 import ServiceKit
-import WebAccess
 
 /// Sends messages to a server, each as a request of HTTP, with what has to be in its head
 /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/transports).

@@ -1,4 +1,4 @@
-package import AgentTools
+package import Agent
 package import JSON
 import ServiceKit
 

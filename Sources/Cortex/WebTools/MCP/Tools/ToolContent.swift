@@ -1,5 +1,5 @@
-import AgentTools
-import BoundedText
+import Agent
+import Core
 import FoundationEssentials
 import JSON
 

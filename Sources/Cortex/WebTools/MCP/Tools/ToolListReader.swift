@@ -1,5 +1,5 @@
-import AgentTools
-import BoundedText
+import Agent
+import Core
 import JSON
 
 /// Makes tools of what a server says of them.

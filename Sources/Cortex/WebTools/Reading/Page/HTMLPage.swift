@@ -1,5 +1,3 @@
-import WebAccess
-
 /// A page of HTML as text; see ``ReadablePage``.
 struct HTMLPage {
   let title: String

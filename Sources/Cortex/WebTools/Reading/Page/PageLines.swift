@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 /// Puts lines together, not more of them than there is room for.
 ///

@@ -1,5 +1,3 @@
-import WebAccess
-
 /// Says where links lead.
 struct PageLinks {
   private let page: WebAddress

@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 /// Looks over a page before it is written: what is it called, where is most of its text, which tables
 /// have data in them.

@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 /// Signs around text. They are not there if the text is not.
 struct TextBracket {

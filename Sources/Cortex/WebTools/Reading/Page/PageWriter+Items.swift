@@ -1,4 +1,4 @@
-import BoundedText
+import Core
 
 /// What a list has to choose from.
 struct Choices {

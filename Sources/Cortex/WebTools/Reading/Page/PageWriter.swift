@@ -1,5 +1,3 @@
-import WebAccess
-
 /// Writes a page as text that is close to Markdown, as `AccessibleText` of a browser's pages is.
 struct PageWriter: PageVisitor {
   /// What was begun with an element.

@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 extension RedisSemaphoreScripts {
   /// Buries what stale holders had. Also takes heartbeats that lie in the future, as a client with a

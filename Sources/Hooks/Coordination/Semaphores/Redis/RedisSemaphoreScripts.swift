@@ -1,4 +1,4 @@
-import RedisClient
+import Redis
 
 /// What happens on the queue Redis: each script is one atomic step, and costs the same for any
 /// length while there is nothing to reclaim, fill or trim. The time is always the server's.

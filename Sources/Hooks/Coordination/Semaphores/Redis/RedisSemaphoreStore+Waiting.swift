@@ -1,6 +1,5 @@
-import EventLoops
-import RESP
-import RedisClient
+import Core
+import Redis
 
 extension RedisSemaphoreStore {
   package func joinLine(

@@ -1,8 +1,7 @@
-import EventLoops
+import Core
 package import Logging
 package import NIOCore
-package import RedisClient
-import RESP
+package import Redis
 
 /// Permits on one Redis server, in a layout that other implementations share
 /// (``RedisSemaphoreKeys``).

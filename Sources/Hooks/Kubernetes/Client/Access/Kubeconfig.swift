@@ -1,4 +1,4 @@
-import HTTPUpstream
+import HTTPClient
 import JSON
 
 /// What kubeconfig files say together

@@ -1,4 +1,4 @@
-package import HTTPUpstream
+package import HTTPClient
 
 /// Reads a file that is known to be small; its errors are shown to people as they are.
 package typealias FileReader = @Sendable (_ path: String) throws -> [UInt8]

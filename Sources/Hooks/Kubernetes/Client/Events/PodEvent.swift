@@ -1,6 +1,6 @@
+import Core
 import JSON
 import NIOHTTP1
-import URIEncoding
 
 /// What people see of a Pod with `kubectl describe`.
 package struct PodEvent: Sendable, Hashable {

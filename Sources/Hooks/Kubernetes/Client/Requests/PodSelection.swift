@@ -1,4 +1,4 @@
-import URIEncoding
+import Core
 
 /// Pods with a label, of one namespace or of all.
 package struct PodSelection: Sendable, Hashable {

@@ -1,4 +1,4 @@
-import HTTPUpstream
+import HTTPClient
 import JSON
 package import Logging
 import NIOCore

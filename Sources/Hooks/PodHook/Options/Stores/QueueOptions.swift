@@ -1,5 +1,5 @@
 package import ArgumentParser
-import RedisClient
+import Redis
 package import ServiceKit
 
 /// Where the permits live: the options that every command of the semaphore hook has.

@@ -1,5 +1,5 @@
 package import ArgumentParser
-import RedisClient
+import Redis
 import ServiceKit
 
 /// How to reach Redis.

@@ -1,6 +1,6 @@
 import Logging
 import NIOCore
-import RedisClient
+import Redis
 import ServiceKit
 
 /// The Redis servers of a process and how they let it in.

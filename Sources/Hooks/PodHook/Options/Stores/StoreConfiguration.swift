@@ -2,7 +2,7 @@ package import Coordination
 import EtcdClient
 package import Logging
 package import NIOCore
-import RedisClient
+import Redis
 import ServiceKit
 
 /// Where the locks live, and how to reach that.

@@ -1,6 +1,6 @@
 import EtcdClient
 import Logging
-import RedisClient
+import Redis
 
 extension RedisSettings {
   /// Says at start what will not work later.

@@ -1,5 +1,5 @@
 import Coordination
-import KubernetesClient
+import Kubernetes
 import Logging
 import ServiceLifecycle
 import Synchronization

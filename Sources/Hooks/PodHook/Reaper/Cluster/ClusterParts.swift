@@ -1,5 +1,5 @@
 package import Coordination
-import KubernetesClient
+import Kubernetes
 import Logging
 import NIOPosix
 import ServiceKit

@@ -1,5 +1,5 @@
 import Coordination
-import KubernetesClient
+import Kubernetes
 
 /// What Pods hold in a store, for somebody who knows that they have stopped.
 protocol Holdings: Sendable {

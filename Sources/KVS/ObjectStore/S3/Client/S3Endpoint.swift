@@ -1,5 +1,5 @@
-import HTTPUpstream
-import URIEncoding
+import Core
+import HTTPClient
 
 /// Where a bucket is, and how its objects are named there.
 struct S3Endpoint: Sendable {

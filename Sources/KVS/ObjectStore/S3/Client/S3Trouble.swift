@@ -1,4 +1,4 @@
-import HTTPUpstream
+import HTTPClient
 
 /// An attempt that did not get an answer that counts.
 struct S3Trouble: Error {

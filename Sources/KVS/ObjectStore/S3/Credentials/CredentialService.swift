@@ -1,4 +1,4 @@
-import HTTPUpstream
+import HTTPClient
 import JSON
 import NIOCore
 import NIOHTTP1

@@ -1,7 +1,7 @@
-import HTTPUpstream
+import Core
+import HTTPClient
 import NIOCore
 import NIOHTTP1
-import URIEncoding
 
 /// The role of the machine, from the instance metadata service, version 2.
 ///

@@ -1,4 +1,4 @@
-import URIEncoding
+import Core
 
 /// A page of `ListObjectsV2`, read as it comes in.
 ///

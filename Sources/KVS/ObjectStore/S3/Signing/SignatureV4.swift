@@ -1,5 +1,5 @@
+import Core
 import Crypto
-import URIEncoding
 
 /// Signature version 4 of AWS, pure: the time is a parameter.
 ///

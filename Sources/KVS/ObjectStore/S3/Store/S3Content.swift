@@ -1,4 +1,4 @@
-import HTTPUpstream
+import HTTPClient
 import NIOCore
 
 /// The bytes of an object, which are asked for again from where their connection broke.

@@ -1,5 +1,5 @@
+import HTTPClient
 import NIOCore
-import HTTPUpstream
 import NIOHTTP1
 
 extension S3ObjectStore {

@@ -1,4 +1,4 @@
-import HTTPUpstream
+import HTTPClient
 import NIOHTTP1
 
 /// An object as S3 has it, with what this store writes beside the value.

@@ -1,9 +1,7 @@
-import FilteringProxy
-import GuardedLookups
-import IPAddresses
+import ChromiumServer
+import Core
 import Logging
 import NIOPosix
-import Observed
 
 /// Runs `body` with a proxy that lets 127.0.0.2 through, beside public addresses.
 func withProxy<Result: Sendable>(

@@ -1,8 +1,7 @@
-import IPAddresses
+import Core
 import LocalServers
 import NIOCore
 import NIOPosix
-import Observed
 
 /// A client that says byte by byte what a test wants.
 struct SOCKSClient: Sendable {

@@ -1,8 +1,8 @@
+import Core
 import LocalServers
-import Observed
 import Testing
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 @Suite(.timeLimit(.minutes(2))) struct CircuitBreakerTests {
   private let time = TestTime()

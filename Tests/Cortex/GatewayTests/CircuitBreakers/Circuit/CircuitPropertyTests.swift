@@ -1,6 +1,6 @@
 import Testing
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 @Suite struct CircuitPropertyTests {
   @Test(arguments: 1...8 as ClosedRange<UInt64>) func doesWhatTheModelDoes(part: UInt64) {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 @Suite final class CircuitTests {
   private static let kind = CallKind(model: "m", effort: "high")

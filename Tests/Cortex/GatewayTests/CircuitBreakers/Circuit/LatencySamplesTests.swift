@@ -1,6 +1,6 @@
 import Testing
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 @Suite final class LatencySamplesTests {
   private var rules = CircuitRules()

@@ -1,9 +1,9 @@
-import RESP
-import SeededRandomness
+import Redis
 import Synchronization
+import TestSupport
 import Testing
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 /// The script in Redis and the value go the same way.
 @Suite(.timeLimit(.minutes(5))) struct CircuitAgreementTests {

@@ -1,7 +1,8 @@
 import LocalServers
+import TestSupport
 import Testing
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 @Suite(.timeLimit(.minutes(5))) struct CircuitOutageTests {
   @Test func aServerThatIsGoneOrPausedHoldsNobodyUp() async throws {
@@ -11,7 +12,7 @@ import Testing
         store: RedisCircuitStore(client: redis.clients[0], name: "flex"),
         timeout: .milliseconds(100), retryDelay: .milliseconds(50), logger: logs.logger)
       // On a busy machine even the first may be late: until it knows the server.
-      try await eventually("the server knows of a failure") {
+      try await waitUntil("the server knows of a failure") {
         guard let ticket = await breaker.admit().ticket, ticket.sharedEra != nil else {
           return false
         }
@@ -24,17 +25,17 @@ import Testing
       }
       #expect(logs.all.contains { $0.hasPrefix("warning: circuit breaker goes on without") })
       redis.server.resume()
-      try await eventually("it is shared again") {
+      try await waitUntil("it is shared again") {
         await breaker.admit().ticket?.sharedEra != nil
       }
 
       try await redis.server.kill()
-      try await eventually("it goes on alone") {
+      try await waitUntil("it goes on alone") {
         let admission = await breaker.admit()
         return admission.ticket.map { $0.sharedEra == nil } ?? true
       }
       try await redis.server.restart()
-      try await eventually("it is shared again") {
+      try await waitUntil("it is shared again") {
         await breaker.admit().ticket?.sharedEra != nil
       }
       #expect(logs.all.last == "info: circuit breaker is shared again")
@@ -49,7 +50,7 @@ import Testing
       try await breaker.fail(times: 3)
       #expect(await breaker.look() == .open)
       try await redis.server.restart(empty: true)
-      try await eventually("the restarted server is asked") {
+      try await waitUntil("the restarted server is asked") {
         await breaker.admit().ticket?.sharedEra != nil
       }
       #expect(breaker.state == .closed)

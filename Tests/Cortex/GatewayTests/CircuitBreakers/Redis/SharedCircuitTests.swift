@@ -1,11 +1,11 @@
 import LocalServers
 import Logging
-import RESP
-import RedisClient
+import Redis
 import Synchronization
+import TestSupport
 import Testing
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 @Suite(.timeLimit(.minutes(5))) struct SharedCircuitTests {
   private let success = Circuit.Outcome.success(CallKind(model: "m"), latency: .milliseconds(100))
@@ -59,7 +59,7 @@ import Testing
       rules.probeLease = .seconds(3600)
       let breakers = redis.clients.map { breaker($0, rules) }
       try await breakers[0].fail(times: 3)
-      try await eventually("it is half-open") { await breakers[1].look() == .halfOpen }
+      try await waitUntil("it is half-open") { await breakers[1].look() == .halfOpen }
       let tickets = await probes(breakers)
       #expect(tickets.map(\.isProbe) == [true])
     }
@@ -73,13 +73,13 @@ import Testing
       let (dead, other) = (breaker(redis.clients[0], rules), breaker(redis.clients[1], rules))
       try await dead.fail(times: 3)
       let first = Mutex<CircuitBreaker.Ticket?>(nil)
-      try await eventually("there is a probe") {
+      try await waitUntil("there is a probe") {
         let ticket = await dead.admit().ticket
         first.withLock { $0 = ticket }
         return ticket?.isProbe == true
       }
       let second = Mutex<CircuitBreaker.Ticket?>(nil)
-      try await eventually("its place is free") {
+      try await waitUntil("its place is free") {
         let ticket = await other.admit().ticket
         second.withLock { $0 = ticket }
         return ticket?.isProbe == true
@@ -122,14 +122,5 @@ import Testing
         .settle(era: 0, .failure), CircuitRules(), timeout: .seconds(60))
       #expect(answer.verdict == .yes && answer.state == .closed)
     }
-  }
-}
-
-/// Waits for what gives no event, by looking again and again; at most a minute.
-func eventually(
-  _ expectation: String, _ condition: @escaping @Sendable () async throws -> Bool
-) async throws {
-  try await withDeadline(.seconds(60), expectation) {
-    while try await !condition() { try await Task.sleep(for: .milliseconds(5)) }
   }
 }

@@ -1,7 +1,7 @@
-import SeededRandomness
+import TestSupport
 import Testing
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 @Suite final class RetryBudgetTests {
   private var random = SeededRandom(seed: 1)

@@ -1,4 +1,4 @@
-import CircuitBreakers
+import Gateway
 import Testing
 
 extension CircuitBreaker {

@@ -1,4 +1,4 @@
-@testable import CircuitBreakers
+@testable import Gateway
 
 /// The rules once more, as plainly as can be: the whole history is kept, and looked at again for
 /// each question. For time that goes forward.

@@ -1,8 +1,7 @@
 import LocalServers
 import Logging
 import NIOPosix
-import RESP
-import RedisClient
+import Redis
 
 /// A Redis server and clients of it, each with a connection of its own.
 struct CircuitRedis: Sendable {
@@ -27,7 +26,7 @@ enum RedisKind: String, CaseIterable {
   case installed
 
   var settings: RedisServer.Settings {
-    get throws { self == .oldest ? try .redis6() : .init() }
+    get throws { self == .oldest ? .redis6() : .init() }
   }
 }
 

@@ -1,6 +1,6 @@
-import SeededRandomness
+import TestSupport
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 /// A random course of questions: calls that end in order or not, twice or never, and time that
 /// passes, or jumps.

@@ -1,7 +1,7 @@
-import Observed
+import Core
 import Synchronization
 
-@testable import CircuitBreakers
+@testable import Gateway
 
 /// A shared circuit in memory, which a test can take away.
 final class MemoryCircuitStore: CircuitStore {

@@ -1,6 +1,6 @@
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 /// What every store promises of admitting and settling.
 @Suite(.sharedServers, .timeLimit(.minutes(5))) struct AdmittingTests {

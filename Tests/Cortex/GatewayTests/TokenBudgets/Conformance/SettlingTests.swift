@@ -1,6 +1,6 @@
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 @Suite(.sharedServers, .timeLimit(.minutes(5))) struct SettlingTests {
   private let limit = TokenLimit(tokens: 100, interval: .seconds(3600))

@@ -1,7 +1,7 @@
-import SeededRandomness
+import TestSupport
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 @Suite struct DueQueueTests {
   @Test(arguments: 1...20 as ClosedRange<UInt64>)

@@ -1,7 +1,7 @@
-import SeededRandomness
+import TestSupport
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 /// The store in memory beside a model that counts token by token.
 @Suite struct ExactWindowTests {

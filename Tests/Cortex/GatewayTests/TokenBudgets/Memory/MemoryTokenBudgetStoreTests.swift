@@ -1,6 +1,6 @@
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 @Suite struct MemoryTokenBudgetStoreTests {
   private let limit = TokenLimit(tokens: 100, interval: .seconds(60))

@@ -1,10 +1,9 @@
+import Core
 import LocalServers
-import Observed
-import RESP
-import RedisClient
+import Redis
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 /// A server that stands still runs what it was sent when it goes on, though nobody waits for it.
 @Suite(.timeLimit(.minutes(5))) struct LateAdmissionTests {

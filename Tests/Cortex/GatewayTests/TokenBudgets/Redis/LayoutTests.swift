@@ -1,9 +1,8 @@
 import LocalServers
-import RESP
-import RedisClient
+import Redis
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 /// What lies in Redis.
 @Suite(.sharedServers, .timeLimit(.minutes(5))) struct LayoutTests {

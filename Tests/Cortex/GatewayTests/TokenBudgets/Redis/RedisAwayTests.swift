@@ -1,9 +1,8 @@
 import LocalServers
-import RESP
-import RedisClient
+import Redis
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 @Suite(.timeLimit(.minutes(5))) struct RedisAwayTests {
   private let limit = TokenLimit(tokens: 1000, interval: .seconds(3600))

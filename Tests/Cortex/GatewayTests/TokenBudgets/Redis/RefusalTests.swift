@@ -1,9 +1,8 @@
 import LocalServers
-import RESP
-import RedisClient
+import Redis
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 /// A server that is there and runs nothing.
 @Suite(.sharedServers, .serialized, .timeLimit(.minutes(5))) struct RefusalTests {

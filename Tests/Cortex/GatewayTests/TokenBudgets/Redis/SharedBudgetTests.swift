@@ -1,8 +1,8 @@
 import LocalServers
-import RedisClient
+import Redis
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 /// Replicas that share a server, by the server's own clock.
 @Suite(.timeLimit(.minutes(5))) struct SharedBudgetTests {

@@ -1,4 +1,4 @@
-@testable import TokenBudgets
+@testable import Gateway
 
 /// One user's budget, counted token by token and without thought for cost.
 struct ExactModel {

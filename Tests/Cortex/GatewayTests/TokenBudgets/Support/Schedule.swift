@@ -1,6 +1,6 @@
-import SeededRandomness
+import TestSupport
 
-@testable import TokenBudgets
+@testable import Gateway
 
 /// What happens to a store, at random.
 struct Schedule {

@@ -1,9 +1,8 @@
-import EventLoops
+import Core
 import LocalServers
 import Logging
 import NIOPosix
-import RESP
-import RedisClient
+import Redis
 import Testing
 
 /// The kinds of stores that have to obey the same rules.

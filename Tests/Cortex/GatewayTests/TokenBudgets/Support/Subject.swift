@@ -1,9 +1,9 @@
-import EventLoops
+import Core
 import LocalServers
-import RedisClient
+import Redis
 import Testing
 
-@testable import TokenBudgets
+@testable import Gateway
 
 /// A store whose time a test moves.
 struct Subject: Sendable {

@@ -1,7 +1,6 @@
 import JSON
-import OpenAIWire
-import SeededRandomness
-import ServerSentEvents
+import LLMProtocols
+import TestSupport
 
 /// A random stream of a chat completions provider, and what it says.
 struct UpstreamStream {

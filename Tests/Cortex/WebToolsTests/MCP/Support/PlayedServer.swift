@@ -1,11 +1,11 @@
-import HTTPUpstream
+import Core
+import HTTPClient
 import JSON
-@testable import MCPClient
 import NIOCore
 import NIOPosix
-import Observed
-import ScriptedServers
-import WebAccess
+import TestSupport
+
+@testable import WebTools
 
 /// A server of the protocol whose side a test plays. What the test leaves, it answers as a server with
 /// a session does.

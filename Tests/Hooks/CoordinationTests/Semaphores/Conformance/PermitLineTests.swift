@@ -1,6 +1,6 @@
 import Coordination
+import Core
 import LocalServers
-import Observed
 import Testing
 
 @Suite(.sharedQueues) struct PermitLineTests {

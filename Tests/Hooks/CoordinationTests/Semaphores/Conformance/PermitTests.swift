@@ -1,4 +1,5 @@
 import Coordination
+import TestSupport
 import Testing
 
 @Suite(.sharedQueues) struct PermitTests {
@@ -98,7 +99,7 @@ import Testing
     store.giveBack(key, token: .uuid(), podUID: "u2")
     store.giveBack(key, token: token, podUID: "u1")
     store.giveBack(key, token: token, podUID: "u1")
-    try await eventually("the permit is free") { try await !store.isInFlight(key, token) }
+    try await waitUntil("the permit is free") { try await !store.isInFlight(key, token) }
     let next = try #require(try await store.pop(key, 2))
     #expect(try await store.counts(key).numbers == [2, 0, 2])
     #expect(try await store.isInFlight(key, kept))

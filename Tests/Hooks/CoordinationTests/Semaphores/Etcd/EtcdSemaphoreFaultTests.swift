@@ -1,6 +1,7 @@
 import Coordination
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreFaultTests {
@@ -75,7 +76,7 @@ import Testing
     _ length: Int, _ store: EtcdSemaphoreStore, keeping kept: [Token: String]
   ) async throws {
     let key = key
-    try await eventually("all others are free") {
+    try await waitUntil("all others are free") {
       for (token, uid) in kept {
         let beat = try await store.heartbeat(key, token, as: .pod("p", uid: uid))
         #expect(beat == .alive)
@@ -142,7 +143,7 @@ import Testing
         }
         try servers[0].resume()
       }
-      try await eventually("all are free") {
+      try await waitUntil("all are free") {
         try await store.counts(key).numbers == [20, 20, 0]
       }
       #expect(try await store.settle(key, 20).reclaimed == 0)

@@ -1,5 +1,6 @@
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @testable import Coordination
@@ -72,7 +73,7 @@ import Testing
             == "hooks/_semaphore/team/a%2Fb")
         #expect(try await servers[0].names("").count == 4)
         // The permit's, and one for the record and the queue.
-        try await eventually("two leases") { try await servers[0].leases().count == 2 }
+        try await waitUntil("two leases") { try await servers[0].leases().count == 2 }
         // Another prefix is another store.
         try await withEtcdSemaphores(on: servers) { others in
           let numbers = try await others[0].counts(key).numbers

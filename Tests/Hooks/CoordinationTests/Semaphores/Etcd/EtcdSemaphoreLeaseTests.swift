@@ -1,6 +1,7 @@
 import Coordination
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreLeaseTests {
@@ -56,7 +57,7 @@ import Testing
       }
       #expect(Set(try await server.leases()) == leases)
       #expect(try await stores[1].release(key, first, "u1"))
-      try await eventually("its lease is gone") {
+      try await waitUntil("its lease is gone") {
         try await server.leases().count == leases.count - 1
       }
       #expect(try await stores[0].isInFlight(key, second))
@@ -71,7 +72,7 @@ import Testing
       let before = try await servers[0].leases()
       #expect(try await stores[1].heartbeat(key, token, as: holder) == .alive)
       let (server, count) = (servers[0], before.count)
-      try await eventually("the lease of before is gone") {
+      try await waitUntil("the lease of before is gone") {
         let now = try await server.leases()
         return now.count == count && now != before
       }

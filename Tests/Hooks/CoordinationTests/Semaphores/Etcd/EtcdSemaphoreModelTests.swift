@@ -1,7 +1,7 @@
 import Coordination
 import EtcdClient
 import LocalServers
-import SeededRandomness
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreModelTests {
@@ -99,7 +99,7 @@ import Testing
           }
         }
       }
-      try await eventually("all are free") {
+      try await waitUntil("all are free") {
         try await stores[1].settle(key, most).numbers == [most, most, 0]
       }
       #expect(try await stores[2].permits(key).isEmpty)

@@ -1,6 +1,7 @@
 import Coordination
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 /// Several replicas of a webhook whose locks and permits are in the same etcd.
@@ -37,7 +38,7 @@ import Testing
       #expect(try await replicas[0].take(key, 100).counts?.numbers == [100, 0, 100])
       #expect(try await stores[1].counts(key).numbers == [100, 0, 100])
       // Nothing is left of the lock.
-      try await eventually("the lock is free") { try await servers[0].names("team/").isEmpty }
+      try await waitUntil("the lock is free") { try await servers[0].names("team/").isEmpty }
     }
   }
 

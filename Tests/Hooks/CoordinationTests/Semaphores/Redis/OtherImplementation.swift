@@ -1,5 +1,5 @@
 import Coordination
-import RESP
+import Redis
 
 /// Another implementation of the same layout, played with the commands that it sends: it puts the
 /// same value back that it took, uses its own clock, and writes whole seconds.

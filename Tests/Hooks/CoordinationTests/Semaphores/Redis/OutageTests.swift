@@ -1,4 +1,5 @@
 import LocalServers
+import TestSupport
 import Testing
 
 @testable import Coordination
@@ -36,7 +37,7 @@ import Testing
       try await queue.server.restart()
       let key = key
       // The first that is answered.
-      try await eventually("the store answers") {
+      try await waitUntil("the store answers") {
         guard let counts = try? await store.settle(key, 1) else { return false }
         #expect(counts.numbers == [1, 0, 1])
         return true
@@ -75,7 +76,7 @@ import Testing
       try await makeStale(token, queue)
       try await queue.restart()
       let key = key
-      try await eventually("the permit is free again") {
+      try await waitUntil("the permit is free again") {
         try await store.settle(key, 1).queue == 1
       }
     }

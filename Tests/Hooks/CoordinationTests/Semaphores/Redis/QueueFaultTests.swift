@@ -2,9 +2,9 @@ import Coordination
 import LocalServers
 import Logging
 import NIOPosix
-import RESP
-import RedisClient
+import Redis
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @Suite(.serialized) struct QueueFaultTests {
@@ -17,7 +17,7 @@ import Testing
 
   private func waitUntilAllAreFree(_ queue: QueueRedis, of length: Int) async throws {
     let key = key
-    try await eventually("all permits are free") { try await queue.numbers(key) == [length, 0] }
+    try await waitUntil("all permits are free") { try await queue.numbers(key) == [length, 0] }
   }
 
   @Test func aServerThatIsKilledForgetsNothingItAnswered() async throws {
@@ -59,11 +59,11 @@ import Testing
     try await withQueue(stores: [.commandTimeout(.milliseconds(300))]) { queue in
       let store = queue.store
       let key = key
-      try await eventually("the queue is settled") {
+      try await waitUntil("the queue is settled") {
         (try? await store.settle(key, 5))?.numbers == [5, 5, 0]
       }
       // Otherwise the late pops would end in NOSCRIPT, and take nothing.
-      try await eventually("the server knows the script") {
+      try await waitUntil("the server knows the script") {
         guard let token = try? await store.pop(key, 5) else { return false }
         store.giveBack(key, token: token, podUID: nil)
         return true
@@ -107,7 +107,7 @@ import Testing
     try await withQueue(settings: .init(appendOnly: true)) { queue in
       let token = try await queue.store.permit(key, of: 3)
       try await queue.server.kill()
-      try await eventually("the connection is gone") {
+      try await waitUntil("the connection is gone") {
         (try? await queue.store.check(deadline: time.now + .seconds(20))) == nil
       }
       queue.store.giveBack(key, token: token, podUID: nil)
@@ -167,7 +167,7 @@ extension QueueRedis {
   /// Returns once everybody is connected again.
   func restart() async throws {
     try await server.restart()
-    try await eventually("all are connected again") {
+    try await waitUntil("all are connected again") {
       guard (try? await direct.ask("PING")) != nil else { return false }
       return (try? await store.check(deadline: later)) != nil
     }

@@ -1,7 +1,7 @@
 import Coordination
 import LocalServers
-import RESP
-import SeededRandomness
+import Redis
+import TestSupport
 import Testing
 
 /// What lies in Redis: the layout that other installs and implementations share.

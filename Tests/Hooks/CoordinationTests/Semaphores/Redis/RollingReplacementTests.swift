@@ -1,5 +1,5 @@
 import Coordination
-import RESP
+import Redis
 import Testing
 
 /// This implementation and another one at work on the same keys.

@@ -1,6 +1,6 @@
 import Coordination
-import RESP
-import SeededRandomness
+import Redis
+import TestSupport
 import Testing
 
 /// Random operations: what Redis does is what the rules in memory do, and no order of anything gives
@@ -137,7 +137,7 @@ import Testing
       }
     }
     try await subject.pass(store.staleAfter * 1.1, key)
-    try await eventually("what was given back is free") {
+    try await waitUntil("what was given back is free") {
       try await store.settle(key, length).numbers == [length, length, 0]
     }
     #expect(try await store.permits(key).isEmpty)

@@ -1,6 +1,6 @@
 import Coordination
+import Core
 import LocalServers
-import Observed
 
 /// A store in memory that settles only while its gate is open, and notes what it was asked.
 final class GatedStore: SemaphoreStore {

@@ -2,8 +2,8 @@ import Coordination
 import LocalServers
 import Logging
 import NIOPosix
-import RESP
-import RedisClient
+import Redis
+import TestSupport
 
 /// A queue Redis, permit stores on it, and a client to look behind the stores.
 struct QueueRedis: Sendable {
@@ -42,7 +42,7 @@ func withQueueStores<Result: Sendable>(
     group.addTask { try await direct.run() }
     for store in stores { group.addTask { try await store.run() } }
     let queue = QueueRedis(server: server, stores: stores, direct: direct)
-    try await eventually("all stores are connected") {
+    try await waitUntil("all stores are connected") {
       (clients + [direct]).allSatisfy(\.isConnected)
     }
     return try await body(queue)

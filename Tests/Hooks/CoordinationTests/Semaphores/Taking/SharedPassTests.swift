@@ -1,8 +1,9 @@
+import Core
 import LocalServers
+import TestSupport
 import Testing
 
 @testable import Coordination
-import Observed
 
 /// Callers that come at the same time in one process.
 @Suite struct SharedPassTests {
@@ -15,7 +16,7 @@ import Observed
 
   private func follow(_ count: Int) async throws {
     let (semaphore, key) = (semaphore, key)
-    try await eventually("\(count) callers wait") { semaphore.passes.followers(of: key) == count }
+    try await waitUntil("\(count) callers wait") { semaphore.passes.followers(of: key) == count }
   }
 
   private func asked(_ count: Int) async throws {

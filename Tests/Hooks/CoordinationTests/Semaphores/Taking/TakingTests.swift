@@ -1,7 +1,8 @@
 import Coordination
+import Core
 import LocalServers
+import TestSupport
 import Testing
-import Observed
 
 /// Several replicas of a webhook, each with connections of its own.
 @Suite(.serialized) struct TakingTests {
@@ -197,7 +198,7 @@ import Observed
         let errors = results.compactMap(\.error)
         #expect(errors.contains { $0.description.contains(server.address) })
         server.resume()
-        try await eventually("all is free again") {
+        try await waitUntil("all is free again") {
           let taken = await replicas[0].result(key, 5, deadline: time.now + .seconds(20)).token
           guard let taken else { return false }
           guard try await queue.store.release(key, taken) else { return false }
@@ -223,7 +224,7 @@ import Observed
         }
       }
       for replica in replicas { #expect(try await replica.take(key, 1000).token != nil) }
-      try await eventually("all others are free") {
+      try await waitUntil("all others are free") {
         try await queue.store.counts(key).numbers == [1000, 998, 2]
       }
       try await cluster.waitUntilNothingIsLeft(of: key)

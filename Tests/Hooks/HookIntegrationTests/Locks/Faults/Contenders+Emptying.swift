@@ -1,5 +1,6 @@
 import LocalKubelet
 import LocalServers
+import TestSupport
 
 extension Contenders {
   /// Loses all data of one Redis server while a Pod that nobody harms has the lock and its number on

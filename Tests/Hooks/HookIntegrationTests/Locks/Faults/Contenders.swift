@@ -1,8 +1,8 @@
+import Core
 import LocalKubelet
 import LocalServers
 import LockHistories
-import Observed
-import SeededRandomness
+import TestSupport
 
 /// Controllers that each want one Pod to run, all of one key. Their Pods write a register that the
 /// fencing token guards, hold the lock for a moment and end.

@@ -1,8 +1,7 @@
 import LocalKubelet
 import LocalServers
 import LockHistories
-import ScriptedServers
-import SeededRandomness
+import TestSupport
 import Testing
 
 /// Of the Pods that share a key at most one runs, whatever fails: Pods, nodes, sidecars, webhooks, the

@@ -1,7 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
-import ScriptedServers
+import TestSupport
 import Testing
 
 /// The holder's node loses the store, which everybody else still reaches.

@@ -1,6 +1,6 @@
 import LocalKubelet
 import LocalServers
-import ScriptedServers
+import TestSupport
 
 /// A server of a store, whichever it is.
 protocol StoreMember: Sendable {

@@ -1,8 +1,8 @@
+import Core
 import JSON
 import LocalKubelet
 import LocalServers
-import Observed
-import SeededRandomness
+import TestSupport
 
 /// Controllers that each want one Pod to run, all of one semaphore, and the Pods that they made.
 final class Crowd: Sendable {

@@ -1,6 +1,6 @@
 import LocalKubelet
 import LocalServers
-import SeededRandomness
+import TestSupport
 
 /// What may happen to a cluster, drawn from a seed.
 struct Mischief: Sendable {

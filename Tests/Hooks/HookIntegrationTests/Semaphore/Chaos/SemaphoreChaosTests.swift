@@ -1,6 +1,6 @@
 import LocalKubelet
 import LocalServers
-import SeededRandomness
+import TestSupport
 import Testing
 
 /// Pods, nodes, sidecars, webhooks and the queue's Redis die, freeze and come back at random.

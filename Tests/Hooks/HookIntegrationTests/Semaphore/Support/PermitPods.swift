@@ -1,6 +1,7 @@
 import AsyncHTTPClient
 import JSON
 import LocalKubelet
+import TestSupport
 import Testing
 
 /// The annotations' names.
@@ -49,7 +50,7 @@ extension RunningPod {
     let port = try #require(probePorts.values.first)
     let page = try await HTTPClient.shared.get("http://127.0.0.1:\(port)/metrics")
     let metrics = try Exposition(page.text)
-    try metrics.expectReference(of: "at-least-semaphore-pod-hook")
+    #expect(try metrics.undocumentedMetrics(of: "at-least-semaphore-pod-hook") == [])
     return metrics.sum(name)
   }
 

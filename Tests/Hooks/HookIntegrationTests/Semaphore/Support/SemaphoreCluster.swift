@@ -1,6 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 extension LocalCluster.Settings {
@@ -127,7 +128,7 @@ extension LocalCluster {
       try await client.get("http://127.0.0.1:\(hook.metricsPort)/metrics").text
     }
     let metrics = try Exposition(text)
-    try metrics.expectReference(of: "at-least-semaphore-pod-hook")
+    #expect(try metrics.undocumentedMetrics(of: "at-least-semaphore-pod-hook") == [])
     let series = metrics.samples.first {
       $0.key.hasPrefix("\(name){") && $0.key.contains("key=\"\(key)\"")
     }

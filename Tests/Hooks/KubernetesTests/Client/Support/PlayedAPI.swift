@@ -1,9 +1,9 @@
-import HTTPUpstream
-import KubernetesClient
+import Core
+import HTTPClient
+import Kubernetes
 import NIOCore
 import NIOPosix
-import Observed
-import ScriptedServers
+import TestSupport
 
 /// An API server that gives prepared answers, in the order in which it is asked.
 final class PlayedAPI: Sendable {

@@ -1,4 +1,4 @@
-import KubernetesClient
+import Kubernetes
 import Synchronization
 
 /// A clock on which only sleeping takes time.

@@ -1,6 +1,6 @@
 import JSON
 
-@testable import KubernetesClient
+@testable import Kubernetes
 
 /// Pods and events as the API server writes them.
 enum Pods {

@@ -1,6 +1,6 @@
-import AdmissionReview
 import Coordination
 import JSON
+import Kubernetes
 import PodHook
 import Testing
 

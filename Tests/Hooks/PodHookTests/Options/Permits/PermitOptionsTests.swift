@@ -1,5 +1,5 @@
 import Coordination
-import RedisClient
+import Redis
 import ServiceKit
 import Testing
 

@@ -1,7 +1,7 @@
-import AdmissionReview
 import Coordination
 import JSON
-import RedisClient
+import Kubernetes
+import Redis
 import ServiceKit
 import Testing
 

@@ -1,8 +1,8 @@
-import AdmissionReview
 import Coordination
 import JSON
+import Kubernetes
 import Logging
-import RedisClient
+import Redis
 import ServiceKit
 import Testing
 

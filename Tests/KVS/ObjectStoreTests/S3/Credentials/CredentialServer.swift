@@ -1,7 +1,7 @@
 import NIOCore
 import NIOHTTP1
-import ScriptedServers
 import Synchronization
+import TestSupport
 
 /// A service on this machine that answers short requests as a test says.
 final class CredentialServer: Sendable {

@@ -1,10 +1,10 @@
+import Core
 import Glibc
 import LocalServers
-import SeededRandomness
+import TestSupport
 import Testing
 
 @testable import ObjectStore
-import URIEncoding
 
 @Suite("S3: signatures, beside botocore's")
 struct IndependentSignatureTests {

@@ -1,7 +1,7 @@
+import Core
 import Testing
 
 @testable import ObjectStore
-import URIEncoding
 
 /// Requests with the signatures that AWS publishes for them.
 @Suite("S3: published signatures")

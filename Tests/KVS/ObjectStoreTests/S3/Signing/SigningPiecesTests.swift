@@ -1,8 +1,8 @@
-import SeededRandomness
+import Core
+import TestSupport
 import Testing
 
 @testable import ObjectStore
-import URIEncoding
 
 @Suite("S3: what signatures are made of")
 struct SigningPiecesTests {

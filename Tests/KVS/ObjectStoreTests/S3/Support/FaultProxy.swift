@@ -1,9 +1,9 @@
-import HTTPUpstream
+import HTTPClient
 import NIOCore
 import NIOHTTP1
 import NIOPosix
-import ScriptedServers
 import Synchronization
+import TestSupport
 
 /// What a test does to one request on its way to S3, or to its answer.
 enum Fault: Sendable {

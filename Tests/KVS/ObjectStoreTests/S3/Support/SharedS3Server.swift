@@ -1,8 +1,8 @@
+import Core
 import LocalServers
 import Logging
 import NIOPosix
 import ObjectStore
-import Observed
 
 /// One server of S3 for all tests of this process, each with a bucket of its own.
 enum SharedS3Server {
