@@ -3,7 +3,6 @@
 import contextlib
 import os
 import pathlib
-import random
 import signal
 import socket
 import subprocess
@@ -11,37 +10,19 @@ import tempfile
 import time
 import urllib.request
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-PROXY = os.environ.get("REDIS_PROXY") or str(ROOT / ".build/release/redis-proxy")
+from testbed import PROGRAMS, ROOT, TIMEOUT, eventually, free_port
+
 REDIS = os.environ.get("REDIS_SERVER", "redis-server")
+REDIS_8 = ROOT / ".build/tools/redis-8-server"
+
+# Metrics of the proxy.
+CLIENTS = 'tcp_connections{peer="client"}'
+PRIMARY_CONNECTIONS = 'tcp_connections{peer="primary"}'
+REPLICA_CONNECTIONS = 'tcp_connections{peer="replica"}'
+CONNECTS = "redis_connects_total"
 
 
-# Each once, and none that suites beside this one use: a port is chosen long before it is bound.
-PORTS = random.sample(range(27_000, 30_000), 2000)
-
-
-def free_port():
-    """Below those that the system gives to outgoing connections: none of them takes it meanwhile."""
-    while True:
-        with contextlib.suppress(OSError), socket.socket() as listener:
-            port = PORTS.pop()
-            listener.bind(("", port))
-            return port
-
-
-def until(condition, what, limit=60):
-    """Waits for a condition that raises or is false until it holds."""
-    end = time.monotonic() + limit
-    while True:
-        with contextlib.suppress(OSError, Lost):
-            if result := condition():
-                return result
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {limit} s: {what}")
-        time.sleep(0.02)
-
-
-class Lost(Exception):
+class Lost(ConnectionError):
     """The connection ended."""
 
 
@@ -64,20 +45,32 @@ class Process:
 
 
 class Redis(Process):
-    def __init__(self, *arguments, port=None, directory=None, host="127.0.0.1"):
+    def __init__(self, *arguments, port=None, directory=None, host="127.0.0.1", executable=REDIS):
         self.host = host
         self.port = port or free_port()
         self.arguments = arguments
         self.directory = directory or tempfile.mkdtemp()
+        # Redis checks the timeouts of blocked clients `hz` times a second.
         super().__init__(
-            REDIS, "--port", self.port, "--bind", host, "--save", "", "--dir", self.directory,
+            executable, "--port", self.port, "--bind", host, "--save", "", "--dir", self.directory,
             "--enable-debug-command", "yes", "--repl-diskless-sync-delay", "0",
-            "--repl-diskless-load", "disabled", *arguments)
-        until(lambda: not self("PING").startswith(b"-LOADING"), "redis answers")
+            "--repl-diskless-load", "disabled", "--hz", "50", *arguments)
+        eventually(lambda: not self("PING").startswith(b"-LOADING"), "redis answers")
 
     def __call__(self, *words):
         with Raw(self.port, host=self.host) as client:
             return client(*words)
+
+    def wait_for_blocked_clients(self, count):
+        eventually(lambda: b"blocked_clients:%d\r" % count in self("INFO", "clients"),
+                   f"{count} clients are blocked")
+
+    def wait_for_replicas(self, count):
+        """Returns once `count` replicas have applied all earlier writes."""
+        with Raw(self.port, host=self.host) as client:
+            # WAIT covers only what precedes this connection's last replicated command.
+            client("PUBLISH", "replication-barrier", "")
+            assert client("WAIT", count, 0) == b":%d\r\n" % count
 
     def pause(self):
         self.signal(signal.SIGSTOP)
@@ -87,20 +80,39 @@ class Redis(Process):
 
 
 class Proxy(Process):
+    """The proxy, with timeouts too long to fire unless `arguments` override them."""
+
     def __init__(self, primary, *arguments, reader=None, local=None):
         self.port, self.monitor = free_port(), free_port()
         words = [
-            PROXY, "--local-address", local or f"127.0.0.1:{self.port}", "--monitor-address",
-            f"127.0.0.1:{self.monitor}", "--lameduck", "0s", "--remote-address",
+            PROGRAMS / "redis-proxy", "--local-address", local or f"127.0.0.1:{self.port}",
+            "--monitor-address", f"127.0.0.1:{self.monitor}", "--lameduck", "0s",
+            "--connect-timeout", "1h", "--termination-grace-period", "5m", "--remote-address",
             primary if isinstance(primary, str) else f"127.0.0.1:{primary.port}"]
         if reader:
             words += ["--reader-routing", "--reader-remote-address",
                       reader if isinstance(reader, str) else f"127.0.0.1:{reader.port}"]
         self.path = tempfile.mktemp(suffix=".log")
         super().__init__(*words, *arguments, log=self.path)
-        if not local:
-            until(lambda: socket.create_connection(("127.0.0.1", self.port)).close() or True,
-                  "the proxy listens")
+        # The client port is bound before the monitor responds. Probing it would count as a client.
+        eventually(self.metrics, "the proxy listens")
+
+    def wait_for_metrics(self, condition, description):
+        """Polls until `condition` accepts the metrics, slowly because rendering them is expensive."""
+        eventually(lambda: condition(self.metrics()) or time.sleep(0.1), description)
+
+    def wait_for_metric(self, name, value):
+        self.wait_for_metrics(lambda metrics: metrics[name] == value, f"{name} is {value}")
+
+    def wait_until_idle(self):
+        """Returns once the shared connection is open and the one for the command table is closed."""
+        self.wait_for_metrics(
+            lambda metrics: metrics[CONNECTS] >= 2 and metrics[PRIMARY_CONNECTIONS] == 1,
+            "the proxy has read the command table")
+
+    def has_left_a_silent_server(self):
+        """Whether a server was stalled for so long that the proxy rightly stopped using it."""
+        return "does not answer" in pathlib.Path(self.path).read_text()
 
     def memory(self, what="VmRSS"):
         """In KiB."""
@@ -117,8 +129,8 @@ class Proxy(Process):
 class Raw:
     """A connection that sends bytes and hands each reply back as the bytes that it is."""
 
-    def __init__(self, port, timeout=10, host="127.0.0.1"):
-        self.socket = socket.create_connection((host, port), timeout)
+    def __init__(self, port, host="127.0.0.1"):
+        self.socket = socket.create_connection((host, port), TIMEOUT)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
         self.buffer = b""
 
@@ -183,7 +195,7 @@ class Raw:
         try:
             while True:
                 self.receive()
-        except (Lost, ConnectionError):
+        except ConnectionError:
             return True
         except TimeoutError:
             return False
@@ -200,7 +212,7 @@ class Stack(contextlib.ExitStack):
         primary = self.start(Redis())
         others = [self.start(Redis("--replicaof", "127.0.0.1", primary.port))
                   for _ in range(replicas)]
-        until(lambda: primary("WAIT", replicas, 100) == b":%d\r\n" % replicas, "replicas follow")
         for other in others:
-            until(lambda: b"connected" in other("ROLE"), "the link is up")
+            eventually(lambda: b"connected" in other("ROLE"), "the link is up")
+        primary.wait_for_replicas(replicas)
         return primary, others

@@ -8,26 +8,18 @@ import unittest
 
 import redis
 
-from servers import Proxy, Raw, Stack, until
+from servers import CONNECTS, REDIS_8, REPLICA_CONNECTIONS, Proxy, Raw, Redis, Stack
+from testbed import TIMEOUT, eventually, size
 
 
-class Clients(unittest.TestCase):
-    @classmethod
-    def setUpClass(cls):
-        cls.stack = Stack()
-        cls.primary, cls.replicas = cls.stack.replicated()
-        cls.proxy = cls.stack.start(
-            Proxy(cls.primary, "--read-your-writes", "5s", reader=cls.replicas[0]))
-
-    @classmethod
-    def tearDownClass(cls):
-        cls.stack.close()
+class RedisPyTests:
+    """Tests with redis-py. A subclass provides `primary`, `replicas` and `proxy`."""
 
     def setUp(self):
         self.primary("FLUSHALL")
 
     def connect(self, protocol, **options):
-        client = redis.Redis(port=self.proxy.port, protocol=protocol, socket_timeout=10, **options)
+        client = redis.Redis(port=self.proxy.port, protocol=protocol, socket_timeout=TIMEOUT, **options)
         self.addCleanup(client.close)
         return client
 
@@ -51,12 +43,13 @@ class Clients(unittest.TestCase):
             self.assertEqual(client.object("encoding", "a"), "embstr")
 
     def test_pipelines_and_transactions(self):
+        count = size(500, 5000)
         for client in self.each(decode_responses=True):
             with client.pipeline(transaction=False) as pipe:
-                for number in range(5000):
+                for number in range(count):
                     pipe.set(f"k{number}", number).get(f"k{number}")
                 replies = pipe.execute()
-            self.assertEqual(replies[1::2], [str(n) for n in range(5000)])
+            self.assertEqual(replies[1::2], [str(n) for n in range(count)])
             with client.pipeline() as pipe:
                 pipe.incr("n").incr("n")
                 self.assertEqual(pipe.execute(), [1, 2])
@@ -78,31 +71,31 @@ class Clients(unittest.TestCase):
             with client.pubsub() as pubsub:
                 pubsub.subscribe("c")
                 pubsub.psubscribe("p*")
-                self.assertEqual(pubsub.get_message(timeout=5)["type"], "subscribe")
-                self.assertEqual(pubsub.get_message(timeout=5)["type"], "psubscribe")
+                self.assertEqual(pubsub.get_message(timeout=TIMEOUT)["type"], "subscribe")
+                self.assertEqual(pubsub.get_message(timeout=TIMEOUT)["type"], "psubscribe")
                 self.assertEqual(client.publish("c", "one"), 1)
-                self.assertEqual(pubsub.get_message(timeout=5)["data"], "one")
+                self.assertEqual(pubsub.get_message(timeout=TIMEOUT)["data"], "one")
                 client.publish("p1", "two")
-                self.assertEqual(pubsub.get_message(timeout=5)["channel"], "p1")
+                self.assertEqual(pubsub.get_message(timeout=TIMEOUT)["channel"], "p1")
                 pubsub.unsubscribe("c")
-                self.assertEqual(pubsub.get_message(timeout=5)["type"], "unsubscribe")
+                self.assertEqual(pubsub.get_message(timeout=TIMEOUT)["type"], "unsubscribe")
                 self.assertTrue(client.ping())
 
     def test_blocking(self):
         for client in self.each(decode_responses=True):
             self.assertIsNone(client.blpop("q", timeout=0.05))
             popped = []
-            waiter = threading.Thread(target=lambda: popped.append(self.connect(2).blpop("q", 10)))
+            waiter = threading.Thread(target=lambda: popped.append(self.connect(2).blpop("q", 0)))
             waiter.start()
-            until(lambda: b"blocked_clients:1" in self.primary("INFO", "clients"), "it blocks")
+            self.primary.wait_for_blocked_clients(1)
             # Others go on meanwhile.
             self.assertTrue(client.set("other", 1))
             client.rpush("q", "x")
-            waiter.join(10)
+            waiter.join()
             self.assertEqual([tuple(pair) for pair in popped], [(b"q", b"x")])
             client.xadd("x", {"a": 1}, id="1-1")
             self.assertTrue(client.xread({"x": "0"}, block=1000))
-            self.assertEqual(client.wait(2, 5000), 2)
+            self.assertEqual(client.wait(len(self.replicas), 0), len(self.replicas))
 
     def test_scripts(self):
         for client in self.each(decode_responses=True):
@@ -116,7 +109,7 @@ class Clients(unittest.TestCase):
         for client in self.each(decode_responses=True, db=3, client_name="me"):
             client.set("only-here", 1)
             # Other connections may read from a replica.
-            self.assertEqual(client.wait(2, 5000), 2)
+            self.assertEqual(client.wait(len(self.replicas), 0), len(self.replicas))
             self.assertEqual(client.client_getname(), "me")
             self.assertIsNone(self.connect(2).get("only-here"))
             self.assertEqual(self.connect(2, db=3).get("only-here"), b"1")
@@ -132,70 +125,45 @@ class Clients(unittest.TestCase):
         client.set("tracked", 1)
         self.assertEqual(raw.reply(), b">2\r\n$10\r\ninvalidate\r\n*1\r\n$7\r\ntracked\r\n")
 
-    def test_big_values(self):
-        size = 100 << 20
-        raw = Raw(self.proxy.port, timeout=60)
-        raw.socket.sendall(b"*3\r\n$3\r\nSET\r\n$3\r\nbig\r\n$%d\r\n" % size)
-        piece = bytes(1 << 20)
-        for _ in range(size >> 20):
-            raw.socket.sendall(piece)
-        raw.socket.sendall(b"\r\n" + Raw.encode("STRLEN", "big") + Raw.encode("GET", "big"))
-        self.assertEqual(raw.reply(), b"+OK\r\n")
-        self.assertEqual(raw.reply(), b":%d\r\n" % size)
-        self.assertEqual(len(raw.reply()), size + len(b"$104857600\r\n") + 2)
-        with open(f"/proc/{self.proxy.process.pid}/status") as status:
-            peak = next(int(line.split()[1]) for line in status if line.startswith("VmHWM"))
-        self.assertLess(peak, 150 << 10)
-        raw("DEL", "big")
 
-    def test_a_client_that_does_not_read_holds_nobody_up(self):
-        with Raw(self.primary.port) as writer:
-            writer("SET", "large", b"x" * (30 << 20))
-            self.assertEqual(writer("WAIT", 2, 30000), b":2\r\n")
-        slow = Raw(self.proxy.port)
-        for _ in range(5):
-            slow.send("GET", "large")
-        time.sleep(0.5)
-        with open(f"/proc/{self.proxy.process.pid}/status") as status:
-            memory = next(int(line.split()[1]) for line in status if line.startswith("VmRSS"))
-        self.assertLess(memory, 150 << 10)
-        other = Raw(self.proxy.port)
-        self.assertEqual(other("PING"), b"+PONG\r\n")
-        for _ in range(5):
-            self.assertEqual(len(slow.reply()), (30 << 20) + 13)
-        self.assertEqual(slow("PING"), b"+PONG\r\n")
+class Redis8(RedisPyTests, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        stack = cls.enterClassContext(Stack())
+        cls.primary, cls.replicas = stack.start(Redis(executable=REDIS_8)), []
+        cls.proxy = stack.start(Proxy(cls.primary))
 
-    def test_who_waits_behind_a_client_that_does_not_read_is_served_in_the_end(self):
-        with Raw(self.primary.port) as writer:
-            writer("SET", "large", b"x" * (30 << 20))
-        slow = Raw(self.proxy.port)
-        slow("SET", "a", 1)
-        others = [Raw(self.proxy.port) for _ in range(20)]
-        slow.socket.sendall(Raw.encode("GET", "large") * 5)
-        for other in others:
-            other.send("INCR", "n")
-        for other in others:
-            self.assertTrue(other.reply().startswith(b":"))
-            other.socket.close()
-        slow.socket.close()
+    def test_the_server_is_redis_8(self):
+        self.assertRegex(self.connect(3).info("server")["redis_version"], r"^8\.")
+
+
+class Clients(RedisPyTests, unittest.TestCase):
+    @classmethod
+    def setUpClass(cls):
+        cls.stack = cls.enterClassContext(Stack())
+        cls.primary, cls.replicas = cls.stack.replicated(1)
+        cls.proxy = cls.stack.start(
+            Proxy(cls.primary, "--read-your-writes", "1h", reader=cls.replicas[0]))
 
     def test_command_line(self):
         def cli(*words, stdin=None):
             return subprocess.run(
                 ["redis-cli", "-p", str(self.proxy.port), *words], input=stdin, text=True,
-                capture_output=True, timeout=30, check=True).stdout
+                capture_output=True, timeout=TIMEOUT, check=True).stdout
         self.assertEqual(cli("SET", "a", "1"), "OK\n")
         self.assertEqual(cli("-3", "HELLO").splitlines()[0], "server redis")
         self.assertEqual(cli(stdin="MULTI\nINCR a\nEXEC\n"), "OK\nQUEUED\n2\n")
         self.assertIn("PONG", cli("--raw", "PING"))
-        mass = "".join(f"*3\r\n$3\r\nSET\r\n$6\r\nm{n:05}\r\n$1\r\n1\r\n" for n in range(20000))
-        self.assertIn("replies: 20000", cli("--pipe", stdin=mass))
+        count = size(2000, 20000)
+        mass = "".join(f"*3\r\n$3\r\nSET\r\n$6\r\nm{n:05}\r\n$1\r\n1\r\n" for n in range(count))
+        self.assertIn(f"replies: {count}", cli("--pipe", "--pipe-timeout", "0", stdin=mass))
         self.assertIn("master", cli("INFO", "replication"))
 
     def test_benchmark(self):
         output = subprocess.run(
-            ["redis-benchmark", "-p", str(self.proxy.port), "-n", "2000", "-P", "16", "-q"],
-            capture_output=True, text=True, timeout=120, check=True)
+            ["redis-benchmark", "-p", str(self.proxy.port), "-n", size("64", "2000"),
+             "-c", size("4", "50"), "-P", "16", "-q"],
+            capture_output=True, text=True, timeout=TIMEOUT, check=True)
         self.assertNotIn("ERR", output.stdout + output.stderr)
         self.assertIn("MSET", output.stdout)
 
@@ -238,42 +206,110 @@ class Clients(unittest.TestCase):
         self.assertTrue(raw.is_closed())
 
     def test_a_slow_reader_gets_all_before_its_connection_ends(self):
-        with Raw(self.primary.port) as writer:
-            writer("SET", "large", b"x" * 6_000_000)
-            self.assertEqual(writer("WAIT", 2, 30000), b":2\r\n")
+        self.primary("SET", "large", b"x" * 6_000_000)
+        self.primary.wait_for_replicas(1)
         for end in (lambda raw: raw.send("QUIT"), lambda raw: raw.socket.shutdown(socket.SHUT_WR)):
             raw = Raw(self.proxy.port)
             raw.send("GET", "large")
             end(raw)
-            time.sleep(0.5)
+            time.sleep(0.5)  # Makes this client a slow reader.
             self.assertEqual(len(raw.reply()), 6_000_012)
             if end is not None and raw.buffer:
                 self.assertEqual(raw.reply(), b"+OK\r\n")
             self.assertTrue(raw.is_closed())
 
+    def test_replies_that_come_early_keep_nobody_waiting(self):
+        self.primary("SET", "seven", b"x" * 700_000)
+        self.primary.wait_for_replicas(1)
+        proxy = self.stack.start(Proxy(self.primary, reader=self.replicas[0]))
+        proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
+        raw = Raw(proxy.port)
+        read, slow = Raw.encode("GET", "seven"), Raw.encode("DEBUG", "SLEEP", "0.3")
+        raw.socket.sendall(slow + read + slow + read * 3)
+        for length in (5, 700_011, 5, 700_011, 700_011, 700_011):
+            self.assertEqual(len(raw.reply()), length)
+        raw.socket.close()
+
+    def test_reads_go_to_replicas(self):
+        raw = Raw(self.proxy.port)
+        name = 'redis_commands_total{cmd="strlen",upstream="%s"}'
+        before = self.proxy.metrics().get(name % "replica", 0)
+        # Reads go to the primary until the proxy has a connection to the replica.
+        eventually(lambda: raw("STRLEN", "a") and self.proxy.metrics().get(name % "replica") == before + 1,
+                   "a read goes to the replica")
+        raw("SET", "a", "x")
+        primary = self.proxy.metrics().get(name % "primary", 0)
+        self.assertEqual(raw("STRLEN", "a"), b":1\r\n")
+        self.assertEqual(self.proxy.metrics()[name % "primary"], primary + 1)
+
+
+class Isolation(unittest.TestCase):
+    """One client costs little memory and does not affect others. Each test has a new proxy."""
+
+    @classmethod
+    def setUpClass(cls):
+        cls.primary = cls.enterClassContext(Stack()).start(Redis())
+
+    def setUp(self):
+        self.primary("FLUSHALL")
+        self.proxy = self.enterContext(Stack()).start(Proxy(self.primary))
+        self.proxy.wait_until_idle()
+        self.initial_memory = self.proxy.memory("VmHWM")
+
+    def assert_little_memory_was_used(self):
+        self.assertLess(self.proxy.memory("VmHWM"), self.initial_memory + (20 << 10))
+
+    def test_big_values(self):
+        length = size(40, 100) << 20
+        raw = Raw(self.proxy.port)
+        self.assertEqual(raw("SET", "big", bytes(length)), b"+OK\r\n")
+        self.assertEqual(raw("STRLEN", "big"), b":%d\r\n" % length)
+        self.assertEqual(len(raw("GET", "big")), len(b"$%d\r\n" % length) + length + 2)
+        self.assert_little_memory_was_used()
+
     def test_a_long_pipeline_needs_no_memory(self):
-        proxy = self.stack.start(Proxy(self.primary))
-        raw = Raw(proxy.port, timeout=60)
-        raw("PING")
-        before = proxy.memory()
+        raw = Raw(self.proxy.port)
         one = Raw.encode("SET", "k", b"v" * 9000)
         sender = threading.Thread(target=lambda: raw.socket.sendall(one * 3000))
         sender.start()
         for _ in range(3000):
             self.assertEqual(raw.reply(), b"+OK\r\n")
-        sender.join(60)
-        self.assertLess(proxy.memory("VmHWM"), before + (20 << 10))
-        raw.socket.close()
+        sender.join()
+        self.assert_little_memory_was_used()
+
+    def test_a_client_that_does_not_read_holds_nobody_up(self):
+        length = size(10, 30) << 20
+        self.primary("SET", "large", b"x" * length)
+        connects = self.proxy.metrics()[CONNECTS]
+        slow = Raw(self.proxy.port)
+        slow.socket.sendall(Raw.encode("GET", "large") * 5)
+        self.proxy.wait_for_metrics(
+            lambda metrics: metrics[CONNECTS] > connects, "the proxy replaces the stalled connection")
+        self.assertEqual(Raw(self.proxy.port)("PING"), b"+PONG\r\n")
+        for _ in range(5):
+            self.assertEqual(len(slow.reply()), length + 13)
+        self.assertEqual(slow("PING"), b"+PONG\r\n")
+        self.assert_little_memory_was_used()
+
+    def test_who_waits_behind_a_client_that_does_not_read_is_served_in_the_end(self):
+        self.primary("SET", "large", b"x" * (size(10, 30) << 20))
+        slow = Raw(self.proxy.port)
+        slow("SET", "a", 1)
+        others = [Raw(self.proxy.port) for _ in range(20)]
+        slow.socket.sendall(Raw.encode("GET", "large") * 5)
+        for other in others:
+            other.send("INCR", "n")
+        for other in others:
+            self.assertTrue(other.reply().startswith(b":"))
 
     def test_what_a_client_does_to_its_connection_reaches_no_other(self):
-        other = Raw(self.proxy.port, timeout=5)
+        other = Raw(self.proxy.port)
         other("PING")
-        connects = "redis_connects_total"
-        before = self.proxy.metrics()[connects]
+        before = self.proxy.metrics()[CONNECTS]
         with Raw(self.proxy.port) as raw:
             raw.socket.sendall(b"POST / HTTP/1.1\r\nHost: x\r\n\r\n")
             self.assertTrue(raw.is_closed())
-        self.assertEqual(self.proxy.metrics()[connects], before)
+        self.assertEqual(self.proxy.metrics()[CONNECTS], before)
         with Raw(self.proxy.port) as raw:
             raw.send("XREAD", *["COUNT", 1] * 4, "BLOCK", 0, "STREAMS", "s", "$")
             self.assertEqual(other("SET", "b", 1), b"+OK\r\n")
@@ -286,31 +322,3 @@ class Clients(unittest.TestCase):
             self.assertEqual(raw("EXEC")[:4], b"*1\r\n")
         with Raw(self.proxy.port) as raw:
             self.assertIn(b"-ERR redis-proxy", raw("CLIENT", "KILL", "ID", raw("CLIENT", "ID")[1:-2]))
-
-    def test_replies_that_come_early_keep_nobody_waiting(self):
-        with Raw(self.primary.port) as writer:
-            writer("SET", "seven", b"x" * 700_000)
-            self.assertEqual(writer("WAIT", 2, 30000), b":2\r\n")
-        proxy = self.stack.start(Proxy(self.primary, reader=self.replicas[0]))
-        raw = Raw(proxy.port)
-        until(lambda: raw("STRLEN", "seven") == b":700000\r\n", "the replica has it")
-        read, slow = Raw.encode("GET", "seven"), Raw.encode("DEBUG", "SLEEP", "0.3")
-        raw.socket.sendall(slow + read + slow + read * 3)
-        for size in (5, 700_011, 5, 700_011, 700_011, 700_011):
-            self.assertEqual(len(raw.reply()), size)
-        raw.socket.close()
-
-    def test_reads_go_to_replicas(self):
-        raw = Raw(self.proxy.port)
-        name = 'redis_commands_total{cmd="strlen",upstream="%s"}'
-        before = self.proxy.metrics().get(name % "replica", 0)
-        raw("STRLEN", "a")
-        self.assertEqual(self.proxy.metrics()[name % "replica"], before + 1)
-        raw("SET", "a", "x")
-        primary = self.proxy.metrics().get(name % "primary", 0)
-        self.assertEqual(raw("STRLEN", "a"), b":1\r\n")
-        self.assertEqual(self.proxy.metrics()[name % "primary"], primary + 1)
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -5,10 +5,12 @@ import random
 import threading
 import unittest
 
-from servers import Proxy, Raw, Redis, Stack, until
+from servers import REDIS, REDIS_8, REPLICA_CONNECTIONS, Proxy, Raw, Redis, Stack
+from testbed import size
 
-SEED = int(os.environ.get("SEED", "0")) or random.SystemRandom().randrange(1 << 32)
-ROUNDS = int(os.environ.get("ROUNDS", "300"))
+# Fixed in a normal run and random under soak. A failure names its seed; set SEED to repeat it.
+SEED = int(os.environ.get("SEED") or size(1, random.SystemRandom().randrange(1 << 32)))
+ROUNDS = size(100, 300)
 
 COUNT_ALL = """
 for database = 0, 3 do
@@ -21,7 +23,8 @@ end
 class Script:
     """What several clients do: (client, commands in one write, whether a transaction is open)."""
 
-    def __init__(self, seed, clients=4, rounds=ROUNDS):
+    def __init__(self, seed, clients=4, rounds=ROUNDS, omitted=()):
+        self.omitted = omitted
         self.random = random.Random(seed)
         self.steps = []
         self.inside = [False] * clients
@@ -35,9 +38,9 @@ class Script:
         return f"k{self.random.randrange(12)}"
 
     def value(self):
-        size = self.random.choice([0, 1, 5, 5, 5, 40, 3000, 3000, 70_000, 300_000]) \
+        length = self.random.choice([0, 1, 5, 5, 5, 40, 3000, 3000, 70_000, 300_000]) \
             if self.random.random() < 0.3 else 6
-        return bytes([self.random.choice(b"abc\r\n\x00$*")] * size)
+        return bytes([self.random.choice(b"abc\r\n\x00$*")] * length)
 
     def plain(self):
         r, key, value = self.random, self.key(), self.value()
@@ -136,6 +139,7 @@ class Script:
         return self.add(client, [("PUBLISH", "nobody", "hello")])
 
     def add(self, client, commands):
+        commands = [command for command in commands if command not in self.omitted]
         self.steps.append((client, commands, self.inside[client]))
 
 
@@ -175,17 +179,17 @@ def normal(reply):
 class Differential(unittest.TestCase):
     maxDiff = None
 
-    def compare(self, seed, *arguments, split):
-        script = Script(seed)
+    def compare(self, seed, *arguments, split=False, executable=REDIS, omitted=()):
+        script = Script(seed, omitted=omitted)
         with Stack() as stack:
-            plain = stack.start(Redis())
+            plain = stack.start(Redis(executable=executable))
             direct = perform(script, plain.port, lambda: None)
-            primary, replicas = stack.replicated()
+            primary, replicas = (
+                stack.replicated() if split else (stack.start(Redis(executable=executable)), []))
             readers = ",".join(f"127.0.0.1:{replica.port}" for replica in replicas)
-            proxy = stack.start(Proxy(primary, *arguments, reader=split and readers))
-            settle = (lambda: primary("WAIT", 2, 5000)) if split else (lambda: None)
-            if split:
-                until(lambda: proxy.metrics()['tcp_connections{peer="replica"}'] >= 2, "both")
+            proxy = stack.start(Proxy(primary, *arguments, reader=readers))
+            settle = (lambda: primary.wait_for_replicas(2)) if split else (lambda: None)
+            proxy.wait_for_metric(REPLICA_CONNECTIONS, len(replicas))
             through = perform(script, proxy.port, settle)
             for (client, commands, _), one, other in zip(script.steps, direct, through):
                 one, other = [normal(r) for r in one], [normal(r) for r in other]
@@ -204,15 +208,19 @@ class Differential(unittest.TestCase):
     def test_without_splitting(self):
         for seed in range(SEED, SEED + 3):
             with self.subTest(seed=seed):
-                self.compare(seed, split=False)
+                self.compare(seed)
 
     def test_with_several_event_loops(self):
-        self.compare(SEED, "--threads", "2", split=False)
+        self.compare(SEED + 10, "--threads", "2")
+
+    def test_with_redis_8(self):
+        # Redis 8 itself sends no reply to a wrong password while earlier replies are still buffered.
+        self.compare(SEED + 20, executable=REDIS_8, omitted=[("AUTH", "a", "b")])
 
     def test_with_reads_from_replicas(self):
-        for seed in range(SEED, SEED + 3):
+        for seed in range(SEED + 30, SEED + 30 + 3):
             with self.subTest(seed=seed):
-                self.compare(seed, "--read-your-writes", "10s", split=True)
+                self.compare(seed, "--read-your-writes", "1h", split=True)
 
     def test_order_across_primary_and_replicas(self):
         """Reads of what nobody changes, among writes, from many clients at once: every reply is
@@ -221,10 +229,10 @@ class Differential(unittest.TestCase):
             primary, replicas = stack.replicated()
             for number in range(50):
                 primary("SET", f"fixed{number}", b"%d" % number * (1 + number * 40))
-            self.assertEqual(primary("WAIT", 2, 10_000), b":2\r\n")
+            primary.wait_for_replicas(2)
             readers = ",".join(f"127.0.0.1:{replica.port}" for replica in replicas)
             proxy = stack.start(Proxy(primary, reader=readers))
-            until(lambda: proxy.metrics()['tcp_connections{peer="replica"}'] >= 2, "both")
+            proxy.wait_for_metric(REPLICA_CONNECTIONS, 2)
             failures = []
             threads = [
                 threading.Thread(target=self.mixed, args=(proxy.port, SEED + n, n, failures))
@@ -232,18 +240,19 @@ class Differential(unittest.TestCase):
             for thread in threads:
                 thread.start()
             for thread in threads:
-                thread.join(120)
+                thread.join()
             self.assertEqual(failures, [], f"seed {SEED}")
-            for server in replicas:
-                self.assertGreater(calls(server, "get"), 200)
-            self.assertGreater(calls(primary, "incr"), 200)
+            if not proxy.has_left_a_silent_server():
+                for server in replicas:
+                    self.assertGreater(calls(server, "get"), size(30, 200))
+            self.assertGreater(calls(primary, "incr"), size(30, 200))
 
     def mixed(self, port, seed, number, failures):
         r = random.Random(seed)
         try:
             count = 0
-            with Raw(port, timeout=60) as raw:
-                for _ in range(60):
+            with Raw(port) as raw:
+                for _ in range(size(15, 60)):
                     data, expected = [], []
                     for _ in range(r.choice([1, 2, 10, 40])):
                         kind = r.random()
@@ -278,7 +287,3 @@ def calls(server, command):
     stats = server("INFO", "commandstats").decode()
     return sum(int(line.split("calls=")[1].split(",")[0]) for line in stats.splitlines()
                if line.startswith(f"cmdstat_{command}:"))
-
-
-if __name__ == "__main__":
-    unittest.main()

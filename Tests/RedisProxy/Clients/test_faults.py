@@ -8,7 +8,8 @@ import threading
 import time
 import unittest
 
-from servers import Lost, Proxy, Raw, Redis, Stack, free_port, until
+from servers import REPLICA_CONNECTIONS, Proxy, Raw, Redis, Stack
+from testbed import TIMEOUT, eventually, free_port, size
 
 
 class Counting(threading.Thread):
@@ -26,11 +27,12 @@ class Counting(threading.Thread):
         raw = None
         while self.going:
             try:
-                raw = raw or Raw(self.port, timeout=30)
+                raw = raw or Raw(self.port)
                 reply = raw("INCR", self.key)
-            except (Lost, OSError):
+            except OSError:
                 self.unknown += 1
                 raw = None
+                time.sleep(0.01)
                 continue
             if reply.startswith(b":"):
                 self.acknowledged += 1
@@ -43,13 +45,25 @@ class Counting(threading.Thread):
 
     def finish(self):
         self.going = False
-        self.join(60)
+        self.join()
+
+
+def wait_for_progress(counters):
+    """Returns once each client has had more increments acknowledged."""
+    targets = [counter.acknowledged + size(10, 100) for counter in counters]
+    eventually(lambda: all(c.acknowledged >= n for c, n in zip(counters, targets)), "clients count")
 
 
 class Faults(unittest.TestCase):
     def setUp(self):
         self.stack = Stack()
         self.addCleanup(self.stack.close)
+
+    def start_counting(self, proxy):
+        counters = [Counting(proxy.port) for _ in range(size(4, 8))]
+        for counter in counters:
+            self.addCleanup(setattr, counter, "going", False)
+        return counters
 
     def check(self, counters, redis):
         for counter in counters:
@@ -65,9 +79,9 @@ class Faults(unittest.TestCase):
     def test_the_primary_is_paused(self):
         redis = self.stack.start(Redis())
         proxy = self.stack.start(Proxy(redis))
-        counters = [Counting(proxy.port) for _ in range(8)]
+        counters = self.start_counting(proxy)
         for _ in range(3):
-            until(lambda: all(c.acknowledged > 100 for c in counters), "counting")
+            wait_for_progress(counters)
             redis.pause()
             time.sleep(0.3)
             redis.resume()
@@ -77,15 +91,13 @@ class Faults(unittest.TestCase):
     def test_the_primary_is_killed_and_comes_back(self):
         redis = self.stack.start(Redis("--appendonly", "yes", "--appendfsync", "always"))
         proxy = self.stack.start(Proxy(redis))
-        counters = [Counting(proxy.port) for _ in range(8)]
+        counters = self.start_counting(proxy)
         for _ in range(3):
-            before = sum(c.acknowledged for c in counters)
-            until(lambda: sum(c.acknowledged for c in counters) > before + 200, "counting")
+            wait_for_progress(counters)
             redis.stop()
             redis = self.stack.start(
                 Redis(*redis.arguments, port=redis.port, directory=redis.directory))
-        before = sum(c.acknowledged for c in counters)
-        until(lambda: sum(c.acknowledged for c in counters) > before + 200, "counting again")
+        wait_for_progress(counters)
         self.check(counters, redis)
 
     def test_roles_change(self):
@@ -95,16 +107,15 @@ class Faults(unittest.TestCase):
         gate = Gate(first.port)
         self.addCleanup(gate.close)
         proxy = self.stack.start(Proxy(f"127.0.0.1:{gate.port}"))
-        counters = [Counting(proxy.port) for _ in range(8)]
-        until(lambda: all(c.acknowledged > 50 for c in counters), "counting")
-        first("CLIENT", "PAUSE", 10_000, "WRITE")
-        until(lambda: first("DEBUG", "DIGEST") == second("DEBUG", "DIGEST"), "the replica has all")
+        counters = self.start_counting(proxy)
+        wait_for_progress(counters)
+        first("CLIENT", "PAUSE", 3_600_000, "WRITE")
+        eventually(lambda: first("DEBUG", "DIGEST") == second("DEBUG", "DIGEST"), "the replica has all")
         second("REPLICAOF", "NO", "ONE")
         gate.target = second.port
         first("REPLICAOF", "127.0.0.1", second.port)
         first("CLIENT", "UNPAUSE")
-        before = sum(c.acknowledged for c in counters)
-        until(lambda: sum(c.acknowledged for c in counters) > before + 200, "counting again")
+        wait_for_progress(counters)
         self.check(counters, second)
         self.assertGreaterEqual(proxy.metrics()["redis_role_lookups_total"], 1)
 
@@ -112,7 +123,8 @@ class Faults(unittest.TestCase):
         primary, replicas = self.stack.replicated(1)
         proxy = self.stack.start(Proxy(primary, reader=replicas[0]))
         primary("SET", "a", 1)
-        until(lambda: replicas[0]("GET", "a") == b"$1\r\n1\r\n", "the replica has it")
+        eventually(lambda: replicas[0]("GET", "a") == b"$1\r\n1\r\n", "the replica has it")
+        proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
         raw = Raw(proxy.port)
         self.assertEqual(raw("GET", "a"), b"$1\r\n1\r\n")
         replicas[0].stop()
@@ -120,14 +132,14 @@ class Faults(unittest.TestCase):
             reply = raw("GET", "a")
             self.assertTrue(reply == b"$1\r\n1\r\n" or b"may have been executed" in reply)
             return reply == b"$1\r\n1\r\n" and proxy.metrics()["redis_replica_fallbacks_total"] > 0
-        until(reads, "reads go to the primary")
+        eventually(reads, "reads go to the primary")
         self.stack.start(Redis("--replicaof", "127.0.0.1", primary.port, port=replicas[0].port))
         name = 'redis_commands_total{cmd="get",upstream="replica"}'
-        before = proxy.metrics()[name]
-        def returns():
+        before = proxy.metrics().get(name, 0)
+        def returns(metrics):
             raw("GET", "a")
-            return proxy.metrics()[name] > before
-        until(returns, "reads go to the replica again")
+            return metrics.get(name, 0) > before
+        proxy.wait_for_metrics(returns, "reads go to the replica again")
 
     def test_a_transaction_is_cut_in_half(self):
         redis = self.stack.start(Redis("--appendonly", "yes", "--appendfsync", "always"))
@@ -138,7 +150,7 @@ class Faults(unittest.TestCase):
         redis.stop()
         redis = self.stack.start(Redis(*redis.arguments, port=redis.port, directory=redis.directory))
         # What follows must not run outside of the transaction.
-        with self.assertRaises((Lost, OSError)):
+        with self.assertRaises(ConnectionError):
             raw.send("SET", "b", "outside")
             raw.send("EXEC")
             while True:
@@ -149,12 +161,12 @@ class Faults(unittest.TestCase):
         redis = self.stack.start(Redis())
         proxy = self.stack.start(Proxy(redis, "--connect-timeout", "1s"))
         raw = Raw(proxy.port)
-        self.assertEqual(raw("PING"), b"+PONG\r\n")
+        eventually(lambda: raw("PING") == b"+PONG\r\n", "the proxy has connected")
         redis.stop()
-        until(lambda: b"was not sent" in raw("SET", "a", 1), "an error that says so")
+        eventually(lambda: b"was not sent" in raw("SET", "a", 1), "an error that says so")
         # Ready again once it is back, the client as before.
         self.stack.start(Redis(port=redis.port))
-        until(lambda: raw("PING") == b"+PONG\r\n", "it answers again")
+        eventually(lambda: raw("PING") == b"+PONG\r\n", "it answers again")
 
     def test_blocking_and_transactions_follow_a_failover(self):
         # Both servers are among the addresses of the primary all the time.
@@ -168,11 +180,11 @@ class Faults(unittest.TestCase):
         first("REPLICAOF", "127.0.0.1", second.port)
         self.assertIn(b"READONLY", other("SET", "a", 1))
         self.assertIn(b"EXECABORT", other("EXEC"))
-        until(lambda: raw("BLPOP", "none", "0.01") == b"*-1\r\n", "it blocks again")
+        eventually(lambda: raw("BLPOP", "none", "0.01") == b"*-1\r\n", "it blocks again")
         def transaction():
             other.socket.sendall(b"MULTI\r\nSET a 1\r\nEXEC\r\n")
             return [other.reply() for _ in range(3)][2] == b"*1\r\n+OK\r\n"
-        until(transaction, "a transaction takes place")
+        eventually(transaction, "a transaction takes place")
         # And stays so: no connection to the former primary is used again.
         for _ in range(20):
             self.assertEqual(raw("BLPOP", "none", "0.01"), b"*-1\r\n")
@@ -192,11 +204,11 @@ class Faults(unittest.TestCase):
         primary, replicas = self.stack.replicated(1)
         proxy = self.stack.start(Proxy(primary, reader=replicas[0]))
         raw = Raw(proxy.port)
-        until(lambda: proxy.metrics()['tcp_connections{peer="replica"}'] == 1, "it is there")
+        proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
         # It goes on answering with what it has.
         replicas[0]("REPLICAOF", "127.0.0.1", free_port())
         primary("SET", "a", "new")
-        until(lambda: raw("GET", "a") == b"$3\r\nnew\r\n", "reads go to the primary")
+        eventually(lambda: raw("GET", "a") == b"$3\r\nnew\r\n", "reads go to the primary")
 
     def test_a_server_that_is_gone_without_a_word(self):
         """A half-open connection: nothing comes back, not even an acknowledgement."""
@@ -204,12 +216,12 @@ class Faults(unittest.TestCase):
         gate = Gate(redis.port)
         self.addCleanup(gate.close)
         proxy = self.stack.start(Proxy(f"127.0.0.1:{gate.port}"))
-        raw, blocked = Raw(proxy.port, timeout=60), Raw(proxy.port, timeout=60)
+        raw, blocked = Raw(proxy.port), Raw(proxy.port)
         self.assertEqual(raw("SET", "a", 1), b"+OK\r\n")
         blocked.send("BLPOP", "q", 0)
-        until(lambda: b"blocked_clients:1" in redis("INFO", "clients"), "it blocks")
-        gate.fall_silent()
+        redis.wait_for_blocked_clients(1)
         begin = time.monotonic()
+        gate.fall_silent()
         self.assertIn(b"may have been executed", raw("SET", "a", 2))
         # Not at once, as it would be if the connection had been closed.
         self.assertGreater(time.monotonic() - begin, 5)
@@ -222,22 +234,21 @@ class Faults(unittest.TestCase):
         gate = Gate(redis.port)
         self.addCleanup(gate.close)
         proxy = self.stack.start(Proxy(f"127.0.0.1:{gate.port}"))
-        counters = [Counting(proxy.port) for _ in range(4)]
-        until(lambda: all(c.acknowledged > 50 for c in counters), "counting")
+        counters = self.start_counting(proxy)
+        wait_for_progress(counters)
         gate.cut()
-        before = sum(c.acknowledged for c in counters)
-        until(lambda: sum(c.acknowledged for c in counters) > before + 100, "counting again")
+        wait_for_progress(counters)
         self.check(counters, redis)
 
     def test_the_proxy_stops(self):
         redis = self.stack.start(Redis())
         proxy = self.stack.start(Proxy(redis))
-        counters = [Counting(proxy.port) for _ in range(8)]
-        until(lambda: all(c.acknowledged > 50 for c in counters), "counting")
+        counters = self.start_counting(proxy)
+        wait_for_progress(counters)
         idle = Raw(proxy.port)
         idle("PING")
         proxy.signal(signal.SIGTERM)
-        self.assertEqual(proxy.process.wait(15), 0)
+        self.assertEqual(proxy.process.wait(TIMEOUT), 0)
         self.assertTrue(idle.is_closed())
         self.check(counters, redis)
 
@@ -295,7 +306,3 @@ class Gate:
     def close(self):
         self.listener.close()
         self.cut()
-
-
-if __name__ == "__main__":
-    unittest.main()

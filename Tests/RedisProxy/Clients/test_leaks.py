@@ -4,29 +4,33 @@ import struct
 import socket
 import unittest
 
-from servers import Proxy, Raw, Redis, Stack, until
+from servers import CLIENTS, CONNECTS, PRIMARY_CONNECTIONS, Proxy, Raw, Redis, Stack
+from testbed import eventually, size
 
 
 class Leaks(unittest.TestCase):
-    def setUp(self):
-        self.stack = Stack()
-        self.addCleanup(self.stack.close)
-        self.redis = self.stack.start(Redis())
-        self.redis("ACL", "SETUSER", "alice", "on", ">secret", "~a*", "+@all")
-        self.redis("ACL", "SETUSER", "bob", "on", ">other", "~b*", "+@all")
-        self.proxy = self.stack.start(Proxy(self.redis))
+    @classmethod
+    def setUpClass(cls):
+        shared = cls.enterClassContext(Stack())
+        cls.redis = shared.start(Redis())
+        cls.proxy = shared.start(Proxy(cls.redis))
 
-    def connect(self):
-        raw = Raw(self.proxy.port)
-        self.addCleanup(raw.socket.close)
-        return raw
+    def setUp(self):
+        self.stack = self.enterContext(Stack())
+        self.proxy.wait_for_metric(CLIENTS, 0)
+        self.redis("FLUSHALL")
+        self.redis("ACL", "SETUSER", "alice", "on", "resetpass", ">secret", "~a*", "+@all")
+        self.redis("ACL", "SETUSER", "bob", "on", ">other", "~b*", "+@all")
+
+    def connect(self, proxy=None):
+        return self.enterContext(Raw((proxy or self.proxy).port))
 
     def die(self, raw):
         """Without a word: the other side gets a reset."""
         raw.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         raw.socket.close()
 
-    def others(self, count=20):
+    def others(self, count=size(5, 20)):
         """What many new clients find, both on shared connections and on their own."""
         for _ in range(count):
             raw = self.connect()
@@ -65,7 +69,7 @@ class Leaks(unittest.TestCase):
             raw("SUBSCRIBE", "c")
             raw("PSUBSCRIBE", "c*")
             self.die(raw)
-        until(lambda: self.redis("PUBLISH", "c", "x") == b":0\r\n", "the subscription is gone")
+        eventually(lambda: self.redis("PUBLISH", "c", "x") == b":0\r\n", "the subscription is gone")
         self.others()
 
     def test_monitoring(self):
@@ -77,9 +81,9 @@ class Leaks(unittest.TestCase):
     def test_blocked(self):
         raw = self.connect()
         raw.send("BLPOP", "q", 0)
-        until(lambda: b"blocked_clients:1" in self.redis("INFO", "clients"), "it blocks")
+        self.redis.wait_for_blocked_clients(1)
         self.die(raw)
-        until(lambda: b"blocked_clients:0" in self.redis("INFO", "clients"), "it blocks no more")
+        self.redis.wait_for_blocked_clients(0)
         self.redis("RPUSH", "q", "kept")
         self.assertEqual(self.redis("LRANGE", "q", 0, -1), b"*1\r\n$4\r\nkept\r\n")
         self.others()
@@ -135,8 +139,8 @@ class Leaks(unittest.TestCase):
         self.others()
 
     def test_with_replies_under_way(self):
-        self.redis("SET", "large", b"x" * 5_000_000)
-        for _ in range(5):
+        self.redis("SET", "large", b"x" * size(1_000_000, 5_000_000))
+        for _ in range(size(2, 5)):
             raw = self.connect()
             for _ in range(20):
                 raw.send("GET", "large")
@@ -162,16 +166,18 @@ class Leaks(unittest.TestCase):
                 raw.socket.sendall(Raw.encode("INCR", "n") + Raw.encode(*command))
                 raw.socket.close()
         self.others()
+        self.proxy.wait_for_metric(CLIENTS, 0)
+        self.redis.wait_for_blocked_clients(0)
         self.assertEqual(self.redis("RPUSH", "q", "kept"), b":1\r\n")
         self.assertEqual(self.redis("LLEN", "q"), b":1\r\n")
-        self.assertEqual(self.redis("PUBLISH", "c", "x"), b":0\r\n")
+        eventually(lambda: self.redis("PUBLISH", "c", "x") == b":0\r\n", "the subscription is gone")
 
     def test_dying_within_a_command_in_a_transaction(self):
         raw = self.connect()
         raw("MULTI")
         raw.socket.sendall(b"*2\r\n$3\r\nGE")
         raw.socket.close()
-        until(lambda: self.proxy.metrics()['tcp_connections{peer="client"}'] == 0, "it has left")
+        self.proxy.wait_for_metric(CLIENTS, 0)
         self.assertEqual(self.proxy.metrics()["redis_pinned_clients"], 0)
         self.others()
 
@@ -201,7 +207,7 @@ class Leaks(unittest.TestCase):
         self.assertEqual(raw.reply(), b"+RESET\r\n")
         raw.reply()
         self.assertEqual(raw("GET", "probe"), b"$1\r\n1\r\n")
-        until(lambda: self.redis("PUBLISH", "c", "x") == b":0\r\n", "the subscription is gone")
+        eventually(lambda: self.redis("PUBLISH", "c", "x") == b":0\r\n", "the subscription is gone")
         self.assertEqual(self.proxy.metrics()["redis_pinned_clients"], 0)
         self.others()
 
@@ -210,13 +216,16 @@ class Leaks(unittest.TestCase):
             Proxy(self.redis, "--max-idle-time", "1s", "--min-idle-connections", "1"))
         clients = [Raw(proxy.port) for _ in range(4)]
         for raw in clients:
-            raw.send("BLPOP", "none", "0.5")
+            raw.send("BLPOP", "q", 0)
+        self.redis.wait_for_blocked_clients(4)
+        self.redis("RPUSH", "q", *"xxxx")
         for raw in clients:
-            self.assertEqual(raw.reply(), b"*-1\r\n")
-        self.assertGreater(proxy.metrics()["redis_connects_total"], 4)
-        # The one that all share, and the one that is kept.
-        until(lambda: proxy.metrics()['tcp_connections{peer="primary"}'] == 2, "three are closed")
-        self.assertEqual(proxy.metrics()['tcp_idle_connections{peer="primary"}'], 1)
+            self.assertEqual(raw.reply(), b"*2\r\n$1\r\nq\r\n$1\r\nx\r\n")
+        # The shared connection and one idle connection remain.
+        idle = 'tcp_idle_connections{peer="primary"}'
+        proxy.wait_for_metrics(
+            lambda metrics: (metrics[PRIMARY_CONNECTIONS], metrics[idle]) == (2, 1), "three are closed")
+        self.assertGreater(proxy.metrics()[CONNECTS], 4)
         for raw in clients:
             self.assertEqual(raw("BLPOP", "none", "0.01"), b"*-1\r\n")
             raw.socket.close()
@@ -226,23 +235,22 @@ class Leaks(unittest.TestCase):
         proxy = self.stack.start(Proxy(self.redis, "--max-lifetime", "1s"))
         raw = Raw(proxy.port)
         raw("MULTI")
-        def renewed():
+        def renewed(metrics):
             self.assertEqual(raw("INCR", "n"), b"+QUEUED\r\n")
-            return proxy.metrics()["redis_connects_total"] > 4
-        until(renewed, "connections are renewed")
+            return metrics[CONNECTS] > 4
+        proxy.wait_for_metrics(renewed, "connections are renewed")
         self.assertIn(b":1\r\n", raw("EXEC"))
         self.assertEqual(raw("PING"), b"+PONG\r\n")
         raw.socket.close()
 
     def test_connections_are_used_again(self):
-        self.others(50)
-        connections = self.proxy.metrics()['tcp_connections{peer="primary"}']
-        self.assertLess(connections, 6)
-        until(lambda: self.proxy.metrics()['tcp_connections{peer="client"}'] == 0, "all have left")
+        self.proxy = self.stack.start(Proxy(self.redis))
+        self.others(size(20, 50))
+        self.assertLess(self.proxy.metrics()[PRIMARY_CONNECTIONS], 6)
+        self.proxy.wait_for_metric(CLIENTS, 0)
 
     def test_a_locked_server(self):
-        self.redis("CONFIG", "SET", "requirepass", "key")
-        proxy = self.stack.start(Proxy(self.redis))
+        proxy = self.stack.start(Proxy(self.stack.start(Redis("--requirepass", "key"))))
         with Raw(proxy.port) as raw:
             self.assertIn(b"-NOAUTH", raw("GET", "a"))
             self.assertIn(b"-NOAUTH", raw("HELLO", 3))
@@ -254,26 +262,26 @@ class Leaks(unittest.TestCase):
 
     def test_too_many_clients(self):
         proxy = self.stack.start(Proxy(self.redis, "--max-connections", "2", "--connect-timeout", "1s"))
-        first, second = Raw(proxy.port), Raw(proxy.port)
-        self.assertEqual((first("PING"), second("PING")), (b"+PONG\r\n", b"+PONG\r\n"))
+        for raw in self.connect(proxy), self.connect(proxy):
+            # The short timeout also applies to the proxy's own connection to Redis.
+            eventually(lambda: raw("PING") == b"+PONG\r\n", "the client is served")
         third = Raw(proxy.port)
         self.assertEqual(third.reply(), b"-ERR max number of clients reached\r\n")
         self.assertTrue(third.is_closed())
         refused = proxy.metrics()['redis_clients_refused_total{reason="client_limit"}']
         self.assertEqual(refused, 1)
-        third = Raw(proxy.port)
-        third.send("PING")
+
+    def test_a_waiting_client_is_admitted_when_another_leaves(self):
+        proxy = self.stack.start(Proxy(self.redis, "--max-connections", "1"))
+        first = self.connect(proxy)
+        self.assertEqual(first("PING"), b"+PONG\r\n")
+        second = self.connect(proxy)
+        second.send("PING")
         first.socket.close()
-        self.assertEqual(third.reply(), b"+PONG\r\n")
-        for raw in (second, third):
-            raw.socket.close()
+        self.assertEqual(second.reply(), b"+PONG\r\n")
 
     def test_replication_is_refused(self):
         raw = self.connect()
         for words in [("SYNC",), ("PSYNC", "?", -1), ("REPLCONF", "ACK", 1)]:
             self.assertTrue(raw(*words).startswith(b"-ERR redis-proxy"))
         self.assertEqual(raw("PING"), b"+PONG\r\n")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,7 +7,8 @@ import subprocess
 import tempfile
 import unittest
 
-from servers import Proxy, Raw, Redis, Stack, free_port, until
+from servers import Proxy, Raw, Redis, Stack
+from testbed import free_port
 
 
 def make_certificates(directory):
@@ -92,13 +93,8 @@ class Security(unittest.TestCase):
         redis = self.stack.start(Redis())
         path = tempfile.mktemp()
         self.stack.start(Proxy(redis, local=f"unix:{path}"))
-        until(lambda: pathlib.Path(path).exists(), "the socket is there")
         client = socket.socket(socket.AF_UNIX)
         client.connect(path)
         client.sendall(b"PING\r\n")
         self.assertEqual(client.recv(100), b"+PONG\r\n")
         client.close()
-
-
-if __name__ == "__main__":
-    unittest.main()
