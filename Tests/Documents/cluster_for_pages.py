@@ -1,24 +1,24 @@
-"""A cluster: the scripted API server with the kinds of others that the manifests need, nodes on which every Pod is
-ready at once, and cert-manager's part in the webhooks. $SCRATCH/kubeconfig is there when it serves."""
+"""Runs the cluster that pages are typed into, until SIGTERM. It writes $SCRATCH/kubeconfig when it is ready.
 
+The control plane is real. This script adds the custom resource definitions that the manifests need, reports every Pod
+as ready, and points the webhook configurations to the hooks that typed.sh starts.
+"""
+
+import contextlib
 import os
 import pathlib
 import re
-import shutil
-import sys
+import signal
 import threading
 
-sys.path.append(str(pathlib.Path(__file__).resolve().parent.parent / "Hooks/EndToEnd"))
-
-from api import MERGE, Api
-from servers import ScriptedServer
-
-from kubernetes_server.certificates import Authority, encoded
-from kubernetes_server.resources import DEFINITIONS, MUTATING, PODS
+from control_plane import ADMISSION, ControlPlane, ca_bundle, self_signed_certificate
+from testbed import eventually
 
 SCRATCH = pathlib.Path(os.environ["SCRATCH"])
-# Where typed.sh starts them.
-HOOKS = {"exactly-one-pod-hook": 9443, "at-least-semaphore-pod-hook": 9444}
+HOOK_PORTS = {"exactly-one-pod-hook": 9443, "at-least-semaphore-pod-hook": 9444}
+DEFINITIONS = "/apis/apiextensions.k8s.io/v1/customresourcedefinitions"
+WEBHOOKS = f"{ADMISSION}/mutatingwebhookconfigurations"
+CONTROLLERS = ("deployment", "job", "replicaset", "statefulset")
 KINDS = {
     "cert-manager.io/v1": "Certificate Issuer",
     "external-secrets.io/v1": "ExternalSecret SecretStore",
@@ -29,58 +29,55 @@ KINDS = {
 }
 
 
-def definitions():
+def define_kinds(cluster):
+    """Defines the kinds without schemas, and waits until discovery lists them."""
+    schema = {"openAPIV3Schema": {"type": "object", "x-kubernetes-preserve-unknown-fields": True}}
     for place, kinds in KINDS.items():
         group, version = place.split("/")
         for kind in kinds.split():
             plural = re.sub("([^aeiou])ys$", r"\1ies", f"{kind.lower()}s")
-            yield {"metadata": {"name": f"{plural}.{group}"}, "spec": {
-                "group": group, "scope": "Namespaced", "versions": [{"name": version, "served": True, "storage": True}],
-                "names": {"kind": kind, "plural": plural, "singular": kind.lower()}}}
+            cluster.create(DEFINITIONS, {"metadata": {"name": f"{plural}.{group}"}, "spec": {
+                "group": group, "scope": "Namespaced", "names": {"kind": kind, "plural": plural},
+                "versions": [{"name": version, "served": True, "storage": True, "schema": schema}]}})
+    for place, kinds in KINDS.items():
+        eventually(lambda: len(cluster.request("GET", f"/apis/{place}")[1]["resources"]) == len(kinds.split()),
+                   f"the API server serves {place}", ignoring=(KeyError, TypeError))
 
 
-def follow(api, resource, react):
-    """Tells of every object, and again when it changes."""
-    for event in api.stream(f"{resource.path}/{resource.plural}?watch=true"):
-        if event["type"] != "DELETED":
-            react(event["object"])
+def report_pods_ready(cluster):
+    for event in cluster.watch("/api/v1/pods"):
+        if event["type"] == "ADDED":
+            path = "/api/v1/namespaces/{namespace}/pods/{name}/status".format(**event["object"]["metadata"])
+            # Ready for a long time, so that no rollout waits for minReadySeconds.
+            cluster.request("PATCH", path, {"status": {"phase": "Running", "conditions": [
+                {"type": "Ready", "status": "True", "lastTransitionTime": "2020-01-01T00:00:00Z"}]}})
+
+
+def redirect_webhooks(cluster, certificate):
+    for event in cluster.watch(WEBHOOKS):
+        configuration = event["object"]
+        webhooks = [webhook for webhook in configuration["webhooks"] if "service" in webhook["clientConfig"]]
+        for webhook in webhooks:
+            service = webhook["clientConfig"]["service"]
+            webhook["timeoutSeconds"] = 30
+            webhook["clientConfig"] = {"url": f"https://127.0.0.1:{HOOK_PORTS[service['name']]}{service['path']}",
+                                       "caBundle": ca_bundle(certificate)}
+        if webhooks:
+            cluster.request("PUT", f"{WEBHOOKS}/{configuration['metadata']['name']}", configuration)
 
 
 def main():
-    server = ScriptedServer("--speed", "60", *(
-        f"--service={name}/{name}:443=127.0.0.1:{port}" for name, port in HOOKS.items()))
-    api = Api(server.kubeconfig)
-    authority = Authority("cert-manager")
-    authority.issue(SCRATCH, [f"{name}.{name}.svc" for name in HOOKS])
-
-    def create(path, content):
-        status, answer = api.ask("POST", path, content)
-        assert status == 201, answer
-
-    def start(pod):
-        if "conditions" not in pod.get("status", {}) and "deletionTimestamp" not in pod["metadata"]:
-            api.ask("PATCH", api.path("pods", pod["metadata"]["namespace"], pod["metadata"]["name"], "status"), {
-                "status": {"phase": "Running", "conditions": [{"type": "Ready", "status": "True"}]}}, MERGE)
-
-    def trust(configuration):
-        clients = [webhook["clientConfig"] for webhook in configuration["webhooks"]]
-        if any("caBundle" not in client for client in clients):
-            for client in clients:
-                client["caBundle"] = encoded(authority.certificate)
-            api.ask("PUT", f"{MUTATING.path}/{MUTATING.plural}/{configuration['metadata']['name']}", configuration)
-
-    for definition in definitions():
-        create(f"{DEFINITIONS.path}/{DEFINITIONS.plural}", definition)
-    create("/api/v1/nodes", {"metadata": {"name": "node-1"}, "status": {"nodeInfo": {"kubeletVersion": "v1.36.0"}}})
-    create("/apis/storage.k8s.io/v1/storageclasses", {"metadata": {"name": "standard"}, "provisioner": "example.test/a"})
-    parts = [threading.Thread(target=follow, args=each) for each in ((api, PODS, start), (api, MUTATING, trust))]
-    for part in parts:
-        part.start()
-    part = SCRATCH / "kubeconfig.part"
-    shutil.copyfile(server.kubeconfig, part)
-    part.rename(SCRATCH / "kubeconfig")
-    for part in parts:
-        part.join()
+    signal.signal(signal.SIGTERM, signal.default_int_handler)
+    with contextlib.suppress(KeyboardInterrupt), ControlPlane(CONTROLLERS) as cluster:
+        define_kinds(cluster)
+        cluster.create("/api/v1/nodes", {"metadata": {"name": "node-1"}})
+        cluster.create("/apis/storage.k8s.io/v1/storageclasses", {
+            "metadata": {"name": "standard"}, "provisioner": "example.test/a"})
+        certificate = self_signed_certificate(SCRATCH, "127.0.0.1")
+        threading.Thread(target=report_pods_ready, args=[cluster], daemon=True).start()
+        threading.Thread(target=redirect_webhooks, args=[cluster, certificate], daemon=True).start()
+        cluster.write_kubeconfig(SCRATCH / "kubeconfig")
+        signal.pause()
 
 
 if __name__ == "__main__":

@@ -1,6 +1,7 @@
 """What answers in the place of a model provider: `python model.py`, on port 11434. It says what the pages show."""
 
 import json
+import os
 import re
 import time
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -45,9 +46,9 @@ class Provider(BaseHTTPRequestHandler):
         common = about("chat.completion.chunk", model)
         for piece in re.findall(r"^|,| ?\w+|\.", text):
             self._event({**common, "choices": [{"index": 0, "delta": {"content": piece}, "finish_reason": None}]})
-            if piece == " two":
-                # Long enough for a client to leave in the middle.
-                time.sleep(6)
+            # A test holds the stream here until its client has disconnected.
+            while piece == " two" and os.path.exists(f"{os.environ['SCRATCH']}/hold"):
+                time.sleep(0.02)
         self._event({**common, "choices": [{"index": 0, "delta": {}, "finish_reason": "stop"}]})
         self._event({**common, "choices": [], "usage": usage})
         self.wfile.write(b"data: [DONE]\n\n")

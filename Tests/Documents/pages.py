@@ -1,6 +1,8 @@
 """What the pages of this repository tell people to type, typed by a shell."""
 
 import contextlib
+import fcntl
+import functools
 import os
 import pathlib
 import re
@@ -10,8 +12,9 @@ import tempfile
 import textwrap
 from dataclasses import dataclass
 
-ROOT = pathlib.Path(__file__).resolve().parents[2]
-# Seconds for a page, on a machine that has other work.
+from testbed import PROGRAMS, ROOT
+
+# Seconds after which a shell counts as hung.
 LIMIT = 400
 BLOCK = re.compile(r"^ *```(sh|console|python|js)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 # A command with its further lines, then what it prints.
@@ -22,6 +25,7 @@ CHANGING = {r"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+Z": "<time>", r"\b([0-9a-f]{32,}|[
 
 @dataclass
 class Command:
+    page: str
     line: int
     text: str
     # What the page shows of its output; None if it shows nothing.
@@ -37,11 +41,12 @@ def commands(page):
         if kind == "console":
             for prompt in PROMPT.finditer(body):
                 place = line + body.count("\n", 0, prompt.start())
-                yield Command(place, prompt[1].replace("\n> ", "\n"), prompt[2])
+                yield Command(page, place, prompt[1].replace("\n> ", "\n"), prompt[2])
         else:
-            yield Command(line, body.rstrip("\n") if kind == "sh" else f"{kind} <<'END'\n{body}END")
+            yield Command(page, line, body.rstrip("\n") if kind == "sh" else f"{kind} <<'END'\n{body}END")
 
 
+@functools.cache
 def alone():
     """What to put in front of a command, where the kernel allows that: its ports are nobody else's then, and all that
     it has started ends with it."""
@@ -53,22 +58,36 @@ def alone():
     return []
 
 
-def follow(test, page, before="", after="", replaced=None, left_out=None, changing=None):
-    """Types all commands of a page, in one shell and a network of its own, and compares what they print.
+@contextlib.contextmanager
+def fixed_ports():
+    """Pages use fixed ports. Without network namespaces, concurrent jobs take turns with a file lock."""
+    with open(ROOT / ".build/documents.lock", "w") as lock:
+        if not alone():
+            fcntl.flock(lock, fcntl.LOCK_EX)
+        yield
 
-    `before` and `after` are typed around them; typed.sh has what they can use. `replaced` has what is called otherwise
-    here, `left_out` how commands begin that cannot run here, with the reason.
+
+def follow(test, pages, before="", after="", replaced=None, left_out=None, changing=None):
+    """Types all commands of a page into one shell with its own network, and compares what they print.
+
+    - pages: a path, or a dictionary from several paths to the commands to type before each of them.
+    - before, after: commands to type first and last. They can use the functions of typed.sh.
+    - replaced: text in the commands, and what to type instead.
+    - left_out: the beginnings of commands that cannot run here, and the reasons.
+    - changing: patterns for output that differs between runs, and their placeholders.
     """
-    found, left_out = list(commands(page)), left_out or {}
+    preparations = {pages: ""} if isinstance(pages, str) else dict(pages)
+    names, left_out = ", ".join(preparations), left_out or {}
+    found = [command for page in preparations for command in commands(page)]
     for start in left_out:
-        test.assertTrue([each for each in found if each.text.startswith(start)], f"{page} has no command {start}")
+        test.assertTrue([each for each in found if each.text.startswith(start)], f"{names}: no command {start}")
     found = [each for each in found if not each.text.startswith(tuple(left_out))]
     script = ["set -eu", ". Tests/Documents/typed.sh", before]
     for number, command in enumerate(found):
         text = command.text
         for old, new in (replaced or {}).items():
             text = text.replace(old, new)
-        script.append(f"printf '\\n@@@ {number}\\n'")
+        script += [preparations.pop(command.page, ""), f"printf '\\n@@@ {number}\\n'"]
         # A console shows failures, too.
         script.append(text if command.printed is None else f"set +e\n{text}\nset -e")
     script += [f"printf '\\n@@@ {len(found)}\\n'", after]
@@ -76,26 +95,30 @@ def follow(test, page, before="", after="", replaced=None, left_out=None, changi
     status, *outputs = _typed("\n".join(script))
     if status != 0:
         last = found[len(outputs) - 2] if 2 <= len(outputs) <= len(found) + 1 else None
-        place = f"{page}:{last.line}: {last.text}" if last else f"{page}: before or after its commands"
+        place = f"{last.page}:{last.line}: {last.text}" if last else f"{names}: before or after its commands"
         test.fail(f"{place}\nended with {status}:\n{outputs[-1]}")
     for command, output in zip(found, outputs[1:]):
         if command.printed is not None:
-            with test.subTest(f"{page}:{command.line}: {command.text}"):
+            with test.subTest(f"{command.page}:{command.line}: {command.text}"):
                 _compare(test, command.printed, output, {**CHANGING, **(changing or {})})
 
 
 def _typed(script):
     """How the shell ended, and what it printed before the first command and after each."""
-    with tempfile.TemporaryDirectory(prefix="documents-") as folder, open(f"{folder}/output", "w+") as output:
+    with fixed_ports(), tempfile.TemporaryDirectory(prefix="documents-") as folder, \
+            open(f"{folder}/output", "w+") as output:
         # On a terminal curl shows no progress.
         pathlib.Path(folder, ".curlrc").write_text("silent\n")
-        environment = {**os.environ, "SCRATCH": folder, "CURL_HOME": folder, "HOME": folder}
+        environment = {**os.environ, "SCRATCH": folder, "CURL_HOME": folder, "HOME": folder,
+                       "PROGRAMS": str(PROGRAMS), "PYTHONPATH": str(ROOT / "Tests/Support/python")}
         shell = subprocess.Popen([*alone(), "bash", "-c", script], cwd=ROOT, env=environment,
                                  stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
-        with contextlib.suppress(subprocess.TimeoutExpired):
-            shell.wait(LIMIT)
-        with contextlib.suppress(ProcessLookupError):
-            os.killpg(shell.pid, signal.SIGKILL)
+        try:
+            with contextlib.suppress(subprocess.TimeoutExpired):
+                shell.wait(LIMIT)
+        finally:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(shell.pid, signal.SIGKILL)
         output.seek(0)
         return shell.wait(), *re.split(r"\n@@@ \d+\n", output.read())
 

@@ -3,19 +3,18 @@
 import pathlib
 import unittest
 
-from pages import ROOT, commands, follow
+from pages import commands, follow
+from testbed import ROOT
 
 FOLDERS = (ROOT, ROOT / "docs", ROOT / "cluster")
 
 
 class Readme(unittest.TestCase):
     def test_first_hour(self):
-        follow(self, "README.md", "mkdir -p .build/try", left_out={"git clone": "this is the clone"}, changing={
-            r"(blue|green)-[\w…-]+": r"\1-<pod>", r"\d+ s\b": "<seconds>"})
-
-    def test_reference(self):
-        follow(self, "docs/reference/README.md",
-               'fpath=("" "$SCRATCH"); mkdir -p ~/.config/fish/completions')
+        follow(self, "README.md", "rm -rf .build/try", replaced={
+            "git clone ": "# git clone ", "scripts/install ": "test -x scripts/install # ",
+            ".build/release/": '"$PROGRAMS"/',
+        }, changing={r"(blue|green)-[\w…-]+": r"\1-<pod>", r"\d+ s\b": "<seconds>"})
 
     def test_contributing(self):
         follow(self, "CONTRIBUTING.md", left_out={"kind ": "it takes Docker, and a while"})
@@ -26,7 +25,3 @@ class Readme(unittest.TestCase):
                  for page in (folder.glob("*.md") if folder == ROOT else folder.rglob("*.md"))}
         forgotten = {page for page in pages if list(commands(page)) and f'"{page}"' not in tests}
         self.assertEqual(forgotten, set())
-
-
-if __name__ == "__main__":
-    unittest.main()

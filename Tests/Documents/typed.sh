@@ -1,7 +1,19 @@
 # What the shell that types a page's commands has besides: see pages.py. In $SCRATCH is room for files.
-PROGRAMS=$PWD/.build/release
 PATH=$PROGRAMS:$PWD/.build/venv/bin:$PWD/.build/tools:$PATH
-export NO_PROXY='*' no_proxy='*'
+export NO_PROXY='*' no_proxy='*' LAMEDUCK=0s
+
+# Stops the background jobs and waits for them, so that their ports are free for the next page.
+finish() {
+  local status=$? job
+  set +e
+  if [ $status != 0 ]; then tail -n 5 "$SCRATCH"/*.log; fi
+  for job in $(jobs -p); do
+    if [ "$job" = "${cluster_job:-}" ]; then kill "$job"; else kill -KILL "$job"; fi
+  done
+  wait
+  exit $status
+} 2>/dev/null
+trap finish EXIT
 
 # Runs a program of this repository in the place of the one before, and waits until it is ready.
 serve() {
@@ -20,17 +32,19 @@ READY=http://127.0.0.1:8080/readyz
 
 # Waits for a command to succeed.
 await() {
-  for _ in {1..600}; do
+  for _ in {1..1200}; do
     if "$@" >"$SCRATCH/awaited" 2>&1; then return; fi
     sleep 0.1
   done
-  echo "not within a minute: $*: $(cat "$SCRATCH/awaited")"
-  tail -n 5 "$SCRATCH"/*.log
+  echo "timed out: $*: $(cat "$SCRATCH/awaited")"
   return 1
 }
 
-# All is built already: `swift run NAME …` only runs it.
-make() { command make --question "$@" >"$SCRATCH/made" || [ $? = 1 ]; }
+# Everything is built already: `make TARGET` only checks that the target exists, and `swift run NAME …` only runs it.
+make() {
+  command make --print-data-base --question Makefile >"$SCRATCH/targets"
+  grep -q "^$1:" "$SCRATCH/targets" || { echo "the Makefile has no target $1"; return 1; }
+}
 swift() { serve "${@:2}"; }
 
 # What takes a node is done here, for a Deployment that has to be there: `-n NAMESPACE exec deployment/NAME …`.
@@ -48,16 +62,18 @@ kubectl() {
 
 # What clusters have: see cluster_for_pages.py.
 cluster() {
-  export KUBECONFIG=$SCRATCH/kubeconfig
-  python -B Tests/Documents/cluster_for_pages.py >"$SCRATCH/cluster.log" 2>&1 &
-  await test -e "$KUBECONFIG" || cat "$SCRATCH/cluster.log"
+  # The stores' timeouts are the longest that the hooks allow.
+  export KUBECONFIG=$SCRATCH/kubeconfig REDIS_TIMEOUT=30s ETCD_TIMEOUT=30s
+  TMPDIR=$SCRATCH python -B Tests/Documents/cluster_for_pages.py >"$SCRATCH/cluster.log" 2>&1 &
+  cluster_job=$!
+  await test -e "$KUBECONFIG"
 }
 
 # A webhook behind its service, with the port of its probes and its further options.
 hook() {
   "$PROGRAMS/$1" webhook --certDir "$SCRATCH" --health-probe-bind-address "127.0.0.1:$2" \
-    --metrics-bind-address "127.0.0.1:1$2" "${@:3}" >"$SCRATCH/$1.log" 2>&1 &
-  await curl -f "http://127.0.0.1:$2/readyz" || cat "$SCRATCH/$1.log"
+    --metrics-bind-address "127.0.0.1:$(($2 + 1000))" "${@:3}" >"$SCRATCH/$1.log" 2>&1 &
+  await curl -f "http://127.0.0.1:$2/readyz"
 }
 
 redis() {

@@ -1,56 +1,66 @@
-"""Plain HTTP to the API server, with whatever credentials kubectl has: by way of `kubectl proxy`."""
+"""Plain HTTP to the API server through `kubectl proxy`, which supports every kind of credentials."""
 
+import contextlib
 import http.client
 import json
+import os
+import time
 from urllib.parse import quote, urlencode
 
-from servers import Process
+from control_plane import MERGE_PATCH
+from local_process import Process
+from testbed import TIMEOUT, eventually
 
-from kubernetes_server.resources import ALL
+GROUPS = {
+    "/api/v1": "configmaps events pods serviceaccounts",
+    "/apis/apps/v1": "deployments replicasets statefulsets",
+    "/apis/batch/v1": "cronjobs jobs",
+}
+PATHS = {plural: path for path, plurals in GROUPS.items() for plural in plurals.split()}
 
-PATHS = {resource.plural: resource.path for resource in reversed(ALL)}
-MERGE = "application/merge-patch+json"
+
+def poll(condition, description):
+    """Like `eventually`, but slower, because each attempt costs the API server CPU time."""
+    return eventually(lambda: condition() or time.sleep(0.1), description)
 
 
 class Api(Process):
     def __init__(self, kubeconfig):
-        super().__init__("kubectl", "proxy", "--port=0", environment={"KUBECONFIG": str(kubeconfig)})
-        said = "Starting to serve on "
-        self.await_ready(lambda: said in self.log.read_text(), "kubectl proxy serves")
-        self.address = self.log.read_text().partition(said)[2].split()[0]
+        super().__init__("kubectl", "proxy", "--port=0", environment={**os.environ, "KUBECONFIG": str(kubeconfig)})
+        banner = "Starting to serve on "
+        self.wait_until(lambda: banner in self.output, "kubectl proxy listens")
+        self.address = self.output.partition(banner)[2].split()[0]
 
-    def ask(self, method, path, content=None, kind="application/json"):
-        """Status and answer."""
-        connection = http.client.HTTPConnection(self.address, timeout=60)
-        try:
-            connection.request(method, path, json.dumps(content) if content is not None else None, {
-                "Content-Type": kind, "Accept": "application/json"})
-            answer = connection.getresponse()
-            return answer.status, json.loads(answer.read())
-        finally:
-            connection.close()
-
-    def stream(self, path):
-        """The events of a watch."""
-        connection = http.client.HTTPConnection(self.address, timeout=60)
-        try:
-            connection.request("GET", path, headers={"Accept": "application/json"})
-            for line in connection.getresponse():
-                yield json.loads(line)
-        finally:
-            connection.close()
+    def request(self, method, path, body=None):
+        """Returns the status and the JSON body. A PATCH is a merge patch."""
+        with contextlib.closing(http.client.HTTPConnection(self.address, timeout=TIMEOUT)) as connection:
+            connection.request(method, path, None if body is None else json.dumps(body), {
+                "Content-Type": MERGE_PATCH if method == "PATCH" else "application/json",
+                "Accept": "application/json"})
+            response = connection.getresponse()
+            return response.status, json.load(response)
 
     def items(self, plural, namespace, **query):
-        """Those that match labelSelector or fieldSelector."""
-        status, found = self.ask("GET", f"{self.path(plural, namespace)}?{urlencode(query)}")
+        """Lists the objects that match `labelSelector` or `fieldSelector`."""
+        status, found = self.request("GET", f"{self.path(plural, namespace)}?{urlencode(query)}")
         assert status == 200, found
         return found["items"]
 
     def read(self, plural, namespace, name):
-        """None if it is not there."""
-        status, found = self.ask("GET", self.path(plural, namespace, name))
+        """Returns an object, or None if it does not exist."""
+        status, found = self.request("GET", self.path(plural, namespace, name))
         assert status in (200, 404), found
         return found if status == 200 else None
+
+    def patch(self, plural, namespace, name, patch, *subresource):
+        status, found = self.request("PATCH", self.path(plural, namespace, name, *subresource), patch)
+        assert status == 200, found
+
+    def delete(self, plural, namespace, name, force=False):
+        """Starts the deletion of an object, if it exists, and of its dependents."""
+        status, found = self.request("DELETE", self.path(plural, namespace, name), {
+            "propagationPolicy": "Background", **({"gracePeriodSeconds": 0} if force else {})})
+        assert status in (200, 202, 404), found
 
     @staticmethod
     def path(plural, namespace, *more):

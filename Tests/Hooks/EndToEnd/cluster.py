@@ -1,4 +1,4 @@
-"""The cluster that the tests work in, by way of kubectl: a scripted one, or one that is there already."""
+"""The cluster that the tests use: a local control plane, or an existing cluster."""
 
 import functools
 import json
@@ -11,24 +11,21 @@ import subprocess
 import tempfile
 from urllib.parse import quote, urlsplit
 
-from api import MERGE, Api
-from servers import PATIENCE, ScriptedServer, until
-
-from kubernetes_server.resources import BINDINGS, MUTATING, POLICIES
+from api import PATHS, Api, poll
+from control_plane import ADMISSION, ControlPlane, write_kubeconfig
+from testbed import TIMEOUT, eventually
 
 MARK = "hippocampus.kaidotio.github.io/end-to-end"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
-
-
-def write_kubeconfig(path, name, token, cluster):
-    path.write_text(json.dumps({
-        "apiVersion": "v1", "kind": "Config", "current-context": name,
-        "contexts": [{"name": name, "context": {"cluster": name, "user": name}}],
-        "clusters": [{"name": name, "cluster": cluster}], "users": [{"name": name, "user": {"token": token}}]}))
+# What the tests create outside their namespaces, in the order of deletion.
+CLUSTER_RESOURCES = (
+    f"{ADMISSION}/mutatingwebhookconfigurations", f"{ADMISSION}/validatingadmissionpolicybindings",
+    f"{ADMISSION}/validatingadmissionpolicies", f"{RBAC}/clusterrolebindings", f"{RBAC}/clusterroles")
+CONTROLLERS = ("cronjob", "deployment", "garbagecollector", "job", "namespace", "replicaset", "statefulset")
 
 
 class Refused(Exception):
-    """kubectl failed; the text is what it said."""
+    """The API server or kubectl reported this error."""
 
 
 class Said(str):
@@ -38,32 +35,24 @@ class Said(str):
 class Cluster:
     """Everything that the tests make in it carries a random suffix, and goes at the end."""
 
-    def __init__(self, kubeconfig, server=None):
-        self.server = server
-        self.kubeconfig = kubeconfig
-        self.api = Api(kubeconfig)
+    def __init__(self, kubeconfig=None):
+        """Starts a local control plane unless there is a kubeconfig."""
+        self.control_plane = None if kubeconfig else ControlPlane(CONTROLLERS)
+        # Child processes have other working directories. KUBECONFIG may be a list.
+        self.kubeconfig = os.pathsep.join(
+            map(os.path.abspath, str(kubeconfig or self.control_plane.kubeconfig).split(os.pathsep)))
+        self.api = Api(self.kubeconfig)
         self.cache = tempfile.TemporaryDirectory(prefix="end-to-end-")
         self.has_controllers = True
         self.suffix = "".join(random.choices("bcdfghjklmnpqrstvwxz2456789", k=5))
         self.namespaces = [f"hippocampus-{name}-{self.suffix}" for name in ("one", "two")]
-
-    @classmethod
-    def scripted(cls, services):
-        """`services`: ports of this machine by "namespace/name:port"."""
-        arguments = [f"--service={name}=127.0.0.1:{port}" for name, port in services.items()]
-        server = ScriptedServer("--speed", "60", *arguments)
-        return cls(server.kubeconfig, server)
-
-    @property
-    def is_scripted(self):
-        return self.server is not None
 
     def kubectl(self, *words, content=None, namespace=None):
         """What it prints, with its warnings beside; throws Refused when it fails."""
         place = ("--namespace", namespace) if namespace else ()
         done = subprocess.run(
             ["kubectl", "--cache-dir", self.cache.name, *place, *map(str, words)], capture_output=True, text=True,
-            env={**os.environ, "KUBECONFIG": str(self.kubeconfig)}, timeout=PATIENCE, check=False,
+            env={**os.environ, "KUBECONFIG": str(self.kubeconfig)}, timeout=TIMEOUT, check=False,
             input=json.dumps(content) if content is not None else None)
         if done.returncode != 0:
             raise Refused(done.stderr.strip())
@@ -71,10 +60,18 @@ class Cluster:
         found.warnings = done.stderr
         return found
 
+    def create(self, content, namespace, dry_run=False):
+        """Creates an object and returns it as stored. Raises Refused if the API server rejects it."""
+        path = self.api.path(f"{content['kind'].lower()}s", namespace)
+        status, found = self.api.request(
+            "POST", f"{path}?fieldValidation=Strict{'&dryRun=All' if dry_run else ''}", content)
+        if status != 201:
+            raise Refused(f"{found.get('reason')}: {found['message']}")
+        return found
+
     def report(self, pod, namespace, status):
         """Says what a kubelet says of a Pod."""
-        code, answer = self.api.ask("PATCH", self.api.path("pods", namespace, pod, "status"), {"status": status}, MERGE)
-        assert code == 200, answer
+        self.api.patch("pods", namespace, pod, {"status": status}, "status")
 
     @functools.cached_property
     def _context(self):
@@ -85,12 +82,12 @@ class Cluster:
     @property
     def description(self):
         name, server = self._context
-        title = "a scripted cluster" if self.is_scripted else f"the cluster {name}"
+        title = "a local control plane" if self.control_plane else f"the cluster {name}"
         return f"{title} at {server}, namespaces {' and '.join(self.namespaces)}"
 
     def refuse_installed(self, hooks):
         """Other webhooks of the same hooks would have their say, too."""
-        _, found = self.api.ask("GET", f"{MUTATING.path}/{MUTATING.plural}")
+        _, found = self.api.request("GET", f"{ADMISSION}/mutatingwebhookconfigurations")
         for item in found["items"]:
             names = {webhook["name"] for webhook in item.get("webhooks") or []}
             for hook in hooks:
@@ -103,20 +100,18 @@ class Cluster:
         for name in self.namespaces:
             self.kubectl("create", "-f", "-", content={"apiVersion": "v1", "kind": "Namespace", "metadata": {
                 "name": name, "labels": {MARK: self.suffix}}})
-        _, self.version = self.api.ask("GET", "/version")
+        _, self.version = self.api.request("GET", "/version")
         try:
-            until(lambda: self.api.read("serviceaccounts", self.namespaces[0], "default"),
-                  "somebody makes service accounts", 10)
+            # Only an existing cluster can lack controllers.
+            eventually(lambda: all(self.api.read("serviceaccounts", name, "default") for name in self.namespaces),
+                       "the default service accounts exist", timeout=TIMEOUT if self.control_plane else 30)
         except AssertionError:
+            if self.control_plane:
+                raise
             self.has_controllers = False
             for name in self.namespaces:
                 # Without it some API servers refuse all Pods.
-                self.api.ask("POST", self.api.path("serviceaccounts", name), {"metadata": {"name": "default"}})
-
-    @functools.cached_property
-    def issues_tokens(self):
-        """To service accounts; the scripted API server knows one user only."""
-        return any(each["name"] == "serviceaccounts/token" for each in self.api.ask("GET", "/api/v1")[1]["resources"])
+                self.api.request("POST", self.api.path("serviceaccounts", name), {"metadata": {"name": "default"}})
 
     def service_account(self, name):
         """Makes one in the first namespace, and returns a kubeconfig with its rights."""
@@ -133,37 +128,35 @@ class Cluster:
 
     def clean(self):
         """Removes everything of ours: first what would have a say about the rest."""
-        paths = [f"{resource.path}/{resource.plural}" for resource in (MUTATING, BINDINGS, POLICIES)]
-        for path in [*paths, f"{RBAC}/clusterrolebindings", f"{RBAC}/clusterroles"]:
-            self.api.ask("DELETE", f"{path}?labelSelector={quote(MARK)}%3D{self.suffix}")
+        for path in CLUSTER_RESOURCES:
+            self.api.request("DELETE", f"{path}?labelSelector={quote(MARK)}%3D{self.suffix}")
         for name in self.namespaces:
-            self.api.ask("DELETE", f"/api/v1/namespaces/{name}")
-        until(lambda: all([self._is_gone(name) for name in self.namespaces]),
-              f"the namespaces {' and '.join(self.namespaces)} are gone: look what holds them", 120, 0.5)
+            self.api.request("DELETE", f"/api/v1/namespaces/{name}")
+        poll(lambda: all([self._is_gone(name) for name in self.namespaces]),
+              f"the namespaces {' and '.join(self.namespaces)} are gone: look what holds them")
 
     def _is_gone(self, name):
         """If not, does what it waits for: the part of kubelets, and of controllers where there are none."""
         path = f"/api/v1/namespaces/{name}"
-        status, found = self.api.ask("GET", path)
+        status, found = self.api.request("GET", path)
         if status == 404:
             return True
-        self.api.ask("DELETE", self.api.path("pods", name), {"gracePeriodSeconds": 0})
+        self.api.request("DELETE", self.api.path("pods", name), {"gracePeriodSeconds": 0})
         if not self.has_controllers:
-            for plural in ("configmaps", "cronjobs", "deployments", "events", "jobs", "leases", "replicasets",
-                           "serviceaccounts", "statefulsets"):
-                self.api.ask("DELETE", self.api.path(plural, name))
-            self.api.ask("PUT", f"{path}/finalize", {**found, "spec": {"finalizers": []}})
+            for plural in PATHS:
+                self.api.request("DELETE", self.api.path(plural, name))
+            self.api.request("PUT", f"{path}/finalize", {**found, "spec": {"finalizers": []}})
         return False
 
     def stop(self):
         self.api.stop()
         self.cache.cleanup()
-        if self.server:
-            self.server.stop()
+        if self.control_plane:
+            self.control_plane.stop()
 
     def webhook_host(self):
         """Under which name this machine is known to the API server: a guess from where that is."""
-        if self.is_scripted:
+        if self.control_plane:
             return "127.0.0.1"
         if os.environ.get("WEBHOOK_HOST"):
             return os.environ["WEBHOOK_HOST"]
@@ -180,7 +173,7 @@ class Cluster:
     @staticmethod
     def _gateway():
         done = subprocess.run(["docker", "network", "inspect", "kind"], capture_output=True, text=True,
-                              timeout=PATIENCE, check=False)
+                              timeout=TIMEOUT, check=False)
         gateways = [entry.get("Gateway", "") for network in json.loads(done.stdout or "[]")
                     for entry in network["IPAM"]["Config"]]
         found = next((gateway for gateway in gateways if "." in gateway), None)

@@ -9,9 +9,9 @@ import tempfile
 import yaml
 
 from cluster import MARK
-from servers import ROOT, Hook, Redis
-
-from kubernetes_server.certificates import Authority, encoded
+from control_plane import ca_bundle, self_signed_certificate
+from servers import Hook, Redis
+from testbed import ROOT, TIMEOUT
 
 NAMES = ("exactly-one-pod-hook", "at-least-semaphore-pod-hook")
 SERVER = re.compile(r"[\w.-]+\.svc\.cluster\.local:6379")
@@ -22,7 +22,7 @@ KINDS = ("ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding", "Mutat
 def rendered(name):
     """Objects by kind and name."""
     done = subprocess.run(["kubectl", "kustomize", ROOT / f"cluster/manifests/{name}/overlays/dev"],
-                          capture_output=True, text=True, timeout=60, check=False)
+                          capture_output=True, text=True, timeout=TIMEOUT, check=False)
     if done.returncode != 0:
         raise SystemExit(f"kubectl kustomize: {done.stderr}")
     return {(item["kind"], item["metadata"]["name"]): item for item in yaml.safe_load_all(done.stdout)}
@@ -41,28 +41,24 @@ class Installation:
         # By the address of which it takes the place.
         self.redis = {}
 
-    @property
-    def service(self):
-        return f"{self.name}/{self.name}:443"
-
     def start(self, cluster, host):
         self.cluster, self.host = cluster, host
-        self.authority = Authority(f"{self.name} end to end")
-        self.authority.issue(pathlib.Path(self.certificates.name), [host, f"{self.name}.{self.name}.svc"])
-        self.kubeconfig = cluster.kubeconfig
-        if cluster.issues_tokens:
-            self.kubeconfig = cluster.service_account(self.name)
-            self.apply("ClusterRole", "ClusterRoleBinding")
+        self.certificate = self_signed_certificate(pathlib.Path(self.certificates.name), host)
+        self.kubeconfig = cluster.service_account(self.name)
+        self.apply("ClusterRole", "ClusterRoleBinding")
         self.serve()
         self.apply()
 
-    def serve(self):
-        """Starts the webhook, again if it was stopped."""
+    def serve(self, redis_timeout="30s"):
+        """Starts or restarts the webhook, by default with the longest timeouts that it allows."""
+        if self.hook:
+            self.hook.stop()
         deployment = rendered(self.name)["Deployment", self.name]
         container = deployment["spec"]["template"]["spec"]["containers"][0]
         environment = {entry["name"]: SERVER.sub(self._redis, entry["value"]) for entry in container["env"]}
         # In place of what a kubelet mounts.
         environment["KUBECONFIG"] = str(self.kubeconfig)
+        environment |= {"REDIS_TIMEOUT": redis_timeout, "CLAIM_SECONDS": "3600"}
         listens = "127.0.0.1" if self.host.startswith("127.") else "0.0.0.0"
         self.hook = Hook(self.name, [
             *container["args"], "--host", listens, "--port", self.port, "--certDir", self.certificates.name],
@@ -74,8 +70,9 @@ class Installation:
         return f"127.0.0.1:{self.redis[address[0]].port}"
 
     def apply(self, *kinds):
-        for kind in kinds or KINDS:
-            self.cluster.kubectl("apply", "-f", "-", content=self._adapted(rendered(self.name)[kind, self.name]))
+        items = [self._adapted(rendered(self.name)[kind, self.name]) for kind in kinds or KINDS]
+        self.cluster.kubectl("apply", "--server-side", "--validate=false", "-f", "-",
+                             content={"apiVersion": "v1", "kind": "List", "items": items})
 
     def remove(self, kind):
         self.cluster.kubectl("delete", kind, self._title(self.name))
@@ -98,10 +95,11 @@ class Installation:
         for webhook in item.get("webhooks") or []:
             self._narrow(webhook)
             # What cert-manager would do.
-            webhook["clientConfig"]["caBundle"] = encoded(self.authority.certificate)
-            if not self.cluster.is_scripted:
-                path = webhook["clientConfig"].pop("service")["path"]
-                webhook["clientConfig"]["url"] = f"https://{self.host}:{self.port}{path}"
+            webhook["clientConfig"]["caBundle"] = ca_bundle(self.certificate)
+            path = webhook["clientConfig"].pop("service")["path"]
+            webhook["clientConfig"]["url"] = f"https://{self.host}:{self.port}{path}"
+            # The maximum that Kubernetes allows.
+            webhook["timeoutSeconds"] = 30
         if "matchConstraints" in spec:
             self._narrow(spec["matchConstraints"])
         return item
@@ -115,4 +113,3 @@ class Installation:
         for process in filter(None, (self.hook, *self.redis.values())):
             process.stop()
         self.certificates.cleanup()
-

@@ -7,7 +7,8 @@ import tempfile
 import urllib.error
 import urllib.request
 
-from servers import PROGRAMS, Process, free_port
+from local_process import Process
+from testbed import PROGRAMS, TIMEOUT, free_port
 
 FIELDS = {
     "metadata.name": lambda pod: pod["metadata"]["name"],
@@ -41,7 +42,7 @@ class Sidecar(Process):
 
     def is_open(self):
         """Whether the containers behind it may start."""
-        with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(self.gate, timeout=5) as answer:
+        with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(self.gate, timeout=TIMEOUT) as answer:
             return answer.status == 200
         return False
 
@@ -56,7 +57,7 @@ class RunningPod:
                 sidecar = Sidecar(pod, container)
                 self.sidecars.append(sidecar)
                 # The next one starts when this one's gate is open.
-                sidecar.await_ready(sidecar.is_open, f"{self.name}: the gate of {container['name']} opens")
+                sidecar.wait_until(sidecar.is_open, f"{self.name}: the gate of {container['name']} opens")
         self.report("Running", True)
 
     def report(self, phase, ready, **more):
@@ -84,13 +85,12 @@ class RunningPod:
 
     def remove(self):
         """The Pod goes at once, as when its kubelet has ended it, or when somebody forces it."""
-        self.cluster.kubectl("delete", "pod", self.name, "--force", "--grace-period=0", "--ignore-not-found",
-                             namespace=self.namespace)
+        self.cluster.api.delete("pods", self.namespace, self.name, force=True)
 
     def _release(self):
         for sidecar in reversed(self.sidecars):
-            code = sidecar.end()
-            assert code == 0, f"{self.name}: its sidecar ended with {code}\n{sidecar.log.read_text()}"
+            code = sidecar.terminate()
+            assert code == 0, f"{self.name}: its sidecar ended with {code}\n{sidecar.output}"
 
     def stop(self):
         """Everything is killed, and nobody is told."""

@@ -6,8 +6,8 @@ LOCK, SEMAPHORE = "exactly-one-pod-hook", "at-least-semaphore-pod-hook"
 
 
 def guards(hook, key, **more):
-    """Annotations; `length` says how many permits a semaphore has."""
-    settings = {hook.removesuffix("-hook"): "true", "key": key, "expiration": "30", **more}
+    """Annotations; `length` says how many permits a semaphore has. No lease expires during a test."""
+    settings = {hook.removesuffix("-hook"): "true", "key": key, "expiration": "3600", **more}
     return {f"{hook}.kaidotio.github.io/{name}": value for name, value in settings.items()}
 
 
@@ -38,6 +38,8 @@ def job(name, annotations):
             "spec": {"template": template(annotations, restartPolicy="Never")}}
 
 
-def cron_job(name, annotations, **spec):
+def cron_job(name, annotations):
+    """A suspended CronJob."""
     return {"apiVersion": "batch/v1", "kind": "CronJob", "metadata": {"name": name}, "spec": {
-        "schedule": "* * * * *", "jobTemplate": {"spec": job(name, annotations)["spec"]}, **spec}}
+        "schedule": "@yearly", "timeZone": "Etc/UTC", "suspend": True,
+        "jobTemplate": {"spec": job(name, annotations)["spec"]}}}

@@ -1,8 +1,9 @@
-"""`make e2e`: all of these tests, with the scripted API server or in the cluster that KUBECONFIG names.
+"""`make e2e`: runs the end-to-end tests in a local control plane, or in the cluster that KUBECONFIG names.
 
-Usage: run.py [MODULE…]; without one, all that make sense there. WEBHOOK_HOST is the name or address at which the API
-server reaches this machine, if the guess is wrong: the gateway of kind's network, host.minikube.internal, else the
-address from which this machine talks to the API server.
+Usage: run.py [CLASS…], for example `run.py Pods Outages`; the default is all of test_cluster.py.
+
+WEBHOOK_HOST is the name or address at which the API server reaches this machine. The default is the gateway of kind's
+network, host.minikube.internal, or the address from which this machine connects to the API server.
 """
 
 import os
@@ -15,28 +16,33 @@ KUBECONFIG = os.environ.pop("KUBECONFIG", "")
 if KUBECONFIG:
     os.environ["END_TO_END_KUBECONFIG"] = KUBECONFIG
 
-import stage
+sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "Support/python"))
 
-# These start API servers of their own.
-OF_SCRIPTED = ("test_scripted", "test_elsewhere")
+import stage  # noqa: E402
+from existing_cluster import ExistingCluster  # noqa: E402
+from test_cluster import CASES  # noqa: E402
+
 TAKES_A_KUBELET = ("what the containers of a Pod notice (gate, fence, restarts, probes): it takes a kubelet with the"
                    " hooks' images; `make demo` shows it on this machine")
 
 
 class Sentences(unittest.TextTestResult):
     def getDescription(self, test):
-        """test_pods.Pods.test_a_dry_run_takes_nothing is "Pods: a dry run takes nothing"."""
+        """bare_pods.Pods.test_a_dry_run_takes_nothing is "Pods: a dry run takes nothing"."""
         *_, group, name = test.id().split(".")
         if not name.startswith("test_"):
-            # A whole class: "setUpClass (test_pods.Pods)".
+            # A whole class: "setUpClass (bare_pods.Pods)".
             return name.strip(")")
         return f"{group}: {name.removeprefix('test_').replace('_', ' ')}"
 
 
 def main():
-    modules = sys.argv[1:] or sorted(path.stem for path in pathlib.Path(__file__).parent.glob("test_*.py"))
-    left_out = [name for name in modules if KUBECONFIG and name in OF_SCRIPTED]
-    tests = unittest.defaultTestLoader.loadTestsFromNames([name for name in modules if name not in left_out])
+    # ExistingCluster tests this command itself.
+    cases = {case.__name__: case for case in CASES if case is not ExistingCluster}
+    if unknown := set(sys.argv[1:]) - set(cases):
+        sys.exit(f"unknown tests: {', '.join(unknown)}; choose from {', '.join(cases)}")
+    tests = unittest.TestSuite(unittest.defaultTestLoader.loadTestsFromTestCase(case) for name, case in cases.items()
+                               if name in (sys.argv[1:] or cases))
     try:
         stage.shared()
         result = unittest.TextTestRunner(stream=sys.stdout, verbosity=2, resultclass=Sentences).run(tests)
@@ -45,8 +51,6 @@ def main():
     print("Not run:")
     for test, reason in result.skipped:
         print(f"- {result.getDescription(test)}: {reason}")
-    for name in left_out:
-        print(f"- {name}: it is about the scripted API server")
     print(f"- {TAKES_A_KUBELET}", flush=True)
     stage.shared().stop()
     sys.exit(not result.wasSuccessful())

@@ -2,17 +2,18 @@
 
 import atexit
 import functools
-import json
 import os
 import random
 import signal
+import time
 import unittest
 
+from api import poll
 from cluster import Cluster, Refused
 from installation import Installation
 from kubelet import RunningPod
 from manifests import LOCK, SEMAPHORE, guards, pod
-from servers import free_port, until
+from testbed import eventually, free_port
 
 # Set by run.py only: a KUBECONFIG that happens to be there is nobody's wish to test in that cluster.
 KUBECONFIG = os.environ.get("END_TO_END_KUBECONFIG")
@@ -21,41 +22,36 @@ KUBECONFIG = os.environ.get("END_TO_END_KUBECONFIG")
 class Stage:
     def __init__(self):
         self.hooks = {name: Installation(name, free_port()) for name in (LOCK, SEMAPHORE)}
-        self.cluster = Cluster(KUBECONFIG) if KUBECONFIG else Cluster.scripted(
-            {hook.service: hook.port for hook in self.hooks.values()})
+        self.cluster = Cluster(KUBECONFIG)
         # Who is told to end, as by the deadline of a test, cleans up like after Ctrl-C. A shell that starts this in
         # the background has SIGINT ignored.
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, signal.default_int_handler)
         atexit.register(self.stop)
-        self.refusal = "it admits Pods without asking"
         print(f"In {self.cluster.description}", flush=True)
         self.cluster.refuse_installed(list(self.hooks))
         self.cluster.prepare()
         host = self.cluster.webhook_host()
         for hook in self.hooks.values():
             hook.start(self.cluster, host)
+        for hook in self.hooks.values():
             try:
-                until(lambda: self.asks(hook), f"the API server asks {hook.name}")
-            except AssertionError as fault:
-                raise SystemExit(f"{fault}: {self.refusal}\nDoes it reach this machine as {host}? Else set WEBHOOK_HOST"
-                                 " to an address at which it does.") from fault
+                self.wait_for(hook)
+            except AssertionError as error:
+                raise SystemExit(f"{error}\nDoes the API server reach this machine as {host}? If not, set WEBHOOK_HOST"
+                                 " to an address at which it does.") from error
 
-    def asks(self, hook):
-        """Whether the API server does, which takes a moment after a change. A dry run takes nothing."""
+    def wait_for(self, hook):
+        """Waits until the API server calls the webhook successfully. A dry run claims nothing."""
         content = pod("first", guards(hook.name, "first", length="1"))
-        try:
-            return hook.sidecar in self.cluster.kubectl(
-                "create", "--dry-run=server", "--output=json", "-f", "-", content=content,
-                namespace=self.cluster.namespaces[0])
-        except Refused as refusal:
-            self.refusal = str(refusal)
-            return False
+        eventually(lambda: time.sleep(0.05) or hook.sidecar in str(
+            self.cluster.create(content, self.cluster.namespaces[0], dry_run=True)),
+            f"the API server calls {hook.name}", ignoring=Refused)
 
     def stop(self):
         atexit.unregister(self.stop)
         try:
-            if not self.cluster.is_scripted:
+            if not self.cluster.control_plane:
                 self.cluster.clean()
         finally:
             for each in [*self.hooks.values(), self.cluster]:
@@ -64,7 +60,11 @@ class Stage:
 
 @functools.cache
 def shared():
-    return Stage()
+    try:
+        return Stage()
+    except AssertionError as error:
+        # Ends the run; otherwise every test class would start another cluster.
+        raise SystemExit(str(error)) from error
 
 
 class Case(unittest.TestCase):
@@ -84,20 +84,18 @@ class Case(unittest.TestCase):
     def unique(self, name):
         return f"{name}-{''.join(random.choices('bcdfghjklmnpqrstvwxz', k=5))}"
 
-    def create(self, content, *words, namespace=None):
-        """Creates it as `kubectl create` does, and returns it as it is stored. It goes with the test."""
-        namespace, kind = namespace or self.home, content["kind"].lower()
-        found = self.cluster.kubectl("create", "--output=json", "-f", "-", *words, content=content, namespace=namespace)
-        found = json.loads(found)
-        self.addCleanup(self.cluster.kubectl, "delete", kind, found["metadata"]["name"], "--ignore-not-found",
-                        "--wait=false", *(("--force", "--grace-period=0") if kind == "pod" else ()),
-                        namespace=namespace)
+    def create(self, content, namespace=None, dry_run=False):
+        """Creates an object for the duration of the test, and returns it as stored."""
+        namespace, plural = namespace or self.home, f"{content['kind'].lower()}s"
+        found = self.cluster.create(content, namespace, dry_run)
+        if not dry_run:
+            self.addCleanup(self.api.delete, plural, namespace, found["metadata"]["name"], force=plural == "pods")
         return found
 
-    def refusal(self, content, *words, namespace=None):
-        """The words with which kubectl says no."""
+    def refusal(self, content, dry_run=False):
+        """Asserts that the API server rejects an object, and returns "REASON: MESSAGE"."""
         with self.assertRaises(Refused) as caught:
-            self.create(content, *words, namespace=namespace)
+            self.create(content, dry_run=dry_run)
         return str(caught.exception)
 
     def run_pod(self, found):
@@ -114,7 +112,7 @@ class Case(unittest.TestCase):
                 return None
             return sorted(items, key=lambda item: item["metadata"]["creationTimestamp"])
 
-        return until(found, f"{count} Pods with {selector}")
+        return poll(found, f"{count} Pods with {selector}")
 
     def event(self, about, text):
         """Waits for an event of an object whose name begins so, with the text in it, and returns what it says."""
@@ -122,4 +120,4 @@ class Case(unittest.TestCase):
             return next((item["message"] for item in self.api.items("events", self.home)
                          if item["involvedObject"]["name"].startswith(about) and text in item["message"]), None)
 
-        return until(found, f"an event of {about} says: {text}")
+        return poll(found, f"an event of {about} says: {text}")

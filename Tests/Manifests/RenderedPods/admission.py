@@ -11,6 +11,7 @@ import uuid
 from surroundings import ADDRESS, ROOT
 from manifest_checks import documents
 from pods import Wrong
+from testbed import TIMEOUT
 
 
 def admitted(webhook, pod, **changes):
@@ -22,6 +23,8 @@ def admitted(webhook, pod, **changes):
     target = webhook["webhooks"][0]["clientConfig"]["service"]
     example = ROOT / "cluster/applications" / target["name"] / "examples/deployment.yaml"
     metadata, spec = copy.deepcopy(documents.pod_template(documents.load(example)[0]))
+    # No lease expires while the Pod is checked.
+    metadata["annotations"][f"{target['name']}.kaidotio.github.io/expiration"] = "3600"
     subject = {"apiVersion": "v1", "kind": "Pod", "spec": {**spec, **changes},
                "metadata": {"name": "example", "namespace": "default", **metadata}}
     response = ask(webhook, target, pod, {
@@ -45,10 +48,10 @@ def ask(webhook, target, pod, request):
     host = f"{target['name']}.{target['namespace']}.svc"
     connection = http.client.HTTPSConnection(host)
     connection.sock = ssl.create_default_context(cadata=authority).wrap_socket(
-        socket.create_connection((ADDRESS, pod.containers[0].port(port)), webhook["webhooks"][0]["timeoutSeconds"]),
+        socket.create_connection((ADDRESS, pod.containers[0].port(port)), TIMEOUT),
         server_hostname=host)
     try:
-        connection.request("POST", target["path"], json.dumps({
+        connection.request("POST", f"{target['path']}?timeout=30s", json.dumps({
             "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request}),
             {"Content-Type": "application/json"})
         answer = connection.getresponse()

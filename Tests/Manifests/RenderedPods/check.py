@@ -16,7 +16,6 @@ import probes
 from admission import admitted
 from manifest_checks import documents
 from pods import Pod, Wrong, program
-from servers import get
 
 # Said of what the manifests do on purpose.
 EXPECTED = {
@@ -49,7 +48,7 @@ def check_metrics(annotations):
     if annotations.get("prometheus.io/scrape") == "true":
         url = f"http://{ADDRESS}:{annotations['prometheus.io/port']}{annotations.get('prometheus.io/path', '/metrics')}"
         try:
-            status, text = get(url)
+            status, text = probes.get(url)
         except OSError as error:
             raise Wrong(f"metrics at {url}: {error}") from None
         done = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, text=True, check=False)
@@ -67,7 +66,7 @@ def described_metrics():
 
 def check_log(container):
     """An address that leads nowhere need not make a program unready, but it says so."""
-    for line in container.process.text.splitlines():
+    for line in container.process.output.splitlines():
         with contextlib.suppress(ValueError):
             entry = json.loads(line)
             # What did not come "within" a time says only that this machine is busy.

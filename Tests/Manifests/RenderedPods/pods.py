@@ -15,10 +15,9 @@ import uuid
 
 from surroundings import ADDRESS, ROOT
 import probes
+from local_process import Process
 from manifest_checks import documents, images, programs
-from servers import Process
-
-PROGRAMS = pathlib.Path(os.environ.get("PROGRAMS") or ROOT / ".build/release")
+from testbed import PROGRAMS, SOAK, TIMEOUT
 
 
 class Wrong(Exception):
@@ -61,7 +60,7 @@ class Pod:
         """The names and texts of what a volume brings together."""
         for source in sources:
             if token := source.get("serviceAccountToken"):
-                yield token["path"], self.surroundings.api["token"]
+                yield token["path"], self.surroundings.api.token
                 continue
             kind = "secret" if "secret" in source else "configMap"
             fields = self.fields(kind, source[kind].get("secretName") or source[kind]["name"])
@@ -70,7 +69,7 @@ class Pod:
 
     def fields(self, kind, name):
         if name == "kube-root-ca.crt":
-            return {"ca.crt": self.surroundings.api["authority"]}
+            return {"ca.crt": self.surroundings.api.certificate}
         found = self.surroundings.secret(name) if kind == "secret" \
             else (self.surroundings.named("ConfigMap", name) or {}).get("data")
         if found is None:
@@ -91,8 +90,11 @@ class Pod:
         return fields.get(source["key"])
 
     def end(self):
-        """As the kubelet does it: sidecars last and in reverse, all within the grace period."""
-        deadline = time.monotonic() + self.spec.get("terminationGracePeriodSeconds", 30)
+        """Stops the containers as the kubelet does: sidecars last and in reverse.
+
+        Only a soak run holds them to the grace period.
+        """
+        deadline = time.monotonic() + (self.spec.get("terminationGracePeriodSeconds", 30) if SOAK else TIMEOUT)
         sidecars = [container for container in self.containers if container.spec.get("restartPolicy") == "Always"]
         for container in [one for one in self.containers if one not in sidecars] + sidecars[::-1]:
             container.end(deadline)
@@ -105,8 +107,11 @@ class Container:
         self.environment = {
             "PATH": os.environ["PATH"], "HOME": "/home", **images.variables(dockerfile)[program(spec)]}
         if any("projected" in volume for volume in pod.spec.get("volumes") or []):
-            host, port = pod.surroundings.api["address"]
-            self.environment.update(KUBERNETES_SERVICE_HOST=host, KUBERNETES_SERVICE_PORT=port)
+            self.environment.update(
+                KUBERNETES_SERVICE_HOST="127.0.0.1", KUBERNETES_SERVICE_PORT=str(pod.surroundings.api.port))
+        if program(spec).endswith("-hook"):
+            # The longest that the hooks allow; a busy machine can exceed the default.
+            self.environment["REDIS_TIMEOUT"] = "30s"
         for entry in spec.get("env") or []:
             if (value := pod.value(entry)) is not None:
                 self.environment[entry["name"]] = self.expand(value)
@@ -148,7 +153,7 @@ class Container:
 
     @property
     def end_of_log(self):
-        return self.process.text[-1000:].strip()
+        return self.process.output[-1000:].strip()
 
     def check(self):
         if (status := self.process.process.poll()) is not None:

@@ -1,16 +1,25 @@
 """What the kubelet looks at."""
 
 import socket
+import urllib.error
+import urllib.request
 
 from surroundings import ADDRESS
-from servers import get, until
+from testbed import TIMEOUT, eventually
 
-# What a busy machine may take until a container is well.
-PATIENCE = 40
+
+def get(url):
+    """Returns the status and the text of the response, whatever the status."""
+    try:
+        response = urllib.request.urlopen(url, timeout=TIMEOUT)
+    except urllib.error.HTTPError as error:
+        response = error
+    with response:
+        return response.status, response.read().decode()
 
 
 def connect(port, address=ADDRESS):
-    socket.create_connection((address, port), PATIENCE).close()
+    socket.create_connection((address, port), TIMEOUT).close()
 
 
 def check(spec, container):
@@ -18,7 +27,7 @@ def check(spec, container):
     for name in ("startupProbe", "readinessProbe", "livenessProbe"):
         if name in spec:
             try:
-                until(lambda: succeeds(spec[name], name, container), name, PATIENCE)
+                eventually(lambda: succeeds(spec[name], name, container), name)
             except AssertionError:
                 raise container.wrong(f"{name} still fails: {container.end_of_log}") from None
 
@@ -26,7 +35,7 @@ def check(spec, container):
 def succeeds(probe, name, container):
     container.check()
     if "exec" in probe:
-        return container.execute(probe["exec"], PATIENCE)
+        return container.execute(probe["exec"], TIMEOUT)
     if "tcpSocket" in probe:
         connect(container.port(probe["tcpSocket"]["port"]))
         return True

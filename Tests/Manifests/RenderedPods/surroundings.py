@@ -1,23 +1,22 @@
 """What a Pod finds around it: the names of its rendering, the stores behind them, and its secrets."""
 
-import base64
 import functools
 import json
 import os
 import pathlib
 import shutil
 import socket
-import subprocess
 import sys
 import tempfile
 
 ROOT = pathlib.Path(__file__).resolve().parents[3]
-for folder in ("scripts", "Tests/Cortex/Clients", "Tests/ChromiumServer/Clients"):
+for folder in ("scripts", "Tests/Support/python", "Tests/ChromiumServer/Clients"):
     sys.path.append(str(ROOT / folder))
 
+from control_plane import ControlPlane, self_signed_certificate  # noqa: E402
+from local_process import Process  # noqa: E402
 from manifest_checks import documents  # noqa: E402
 from namespaces import Names, Network  # noqa: E402
-from servers import REDIS, Process, until  # noqa: E402
 
 # The Pod's. The kubelet asks this one: what listens on a loopback address only is out of its reach.
 ADDRESS = "10.1.2.3"
@@ -77,8 +76,8 @@ class Surroundings:
         (source,) = [volume["configMap"] for volume in spec["volumes"] if "configMap" in volume]
         (folder / "redis.conf").write_text(
             self.named("ConfigMap", source["name"])["data"]["redis.conf"].replace("/data", str(folder)))
-        self.run(REDIS, folder / "redis.conf", "--port", port, "--bind", address)
-        until(lambda: socket.create_connection((address, port)).close() or True, "Redis listens")
+        server = self.run("redis-server", folder / "redis.conf", "--port", port, "--bind", address)
+        server.wait_until(lambda: socket.create_connection((address, port)).close() or True, "Redis listens")
         return address
 
     def s3(self, _, port):
@@ -87,7 +86,7 @@ class Surroundings:
         key, secret = BROUGHT["http-kvs-s3"].values()
         server = self.run(sys.executable, "-B", ROOT / "Tests/Support/python/s3_server.py", port, key, secret,
                           environment={**os.environ, "S3_IGNORE_SUBDOMAIN_BUCKETNAME": "true"})
-        until(lambda: server.check() or "ready" in server.text, "the S3 server is ready")
+        server.wait_until(lambda: "ready" in server.output, "the S3 server is ready")
         # In the cluster a Job does it, with a program of others.
         boto3.client("s3", "us-east-1", endpoint_url=f"http://127.0.0.1:{port}", aws_access_key_id=key,
                      aws_secret_access_key=secret).create_bucket(Bucket="http-kvs")
@@ -95,18 +94,8 @@ class Surroundings:
 
     @functools.cached_property
     def api(self):
-        """An API server: its address, its authority, and the token of a service account."""
-        folder = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
-        server = self.run(sys.executable, "-B", ROOT / "scripts/kubernetes_server",
-                          "--kubeconfig", folder / "kubeconfig")
-        until(lambda: server.check() or "ready" in server.text, "the API server is ready")
-        access = documents.parse((folder / "kubeconfig").read_text())[0]
-        cluster = access["clusters"][0]["cluster"]
-        return {
-            "address": cluster["server"].removeprefix("https://").split(":"),
-            "authority": base64.b64decode(cluster["certificate-authority-data"]).decode(),
-            "token": access["users"][0]["user"]["token"],
-        }
+        """A control plane, started for the first Pod that mounts a service account's token."""
+        return self.stack.enter_context(ControlPlane())
 
     def run(self, *command, environment=None):
         process = Process(*command, environment=environment)
@@ -130,10 +119,5 @@ class Surroundings:
 @functools.cache
 def certificate(*names):
     with tempfile.TemporaryDirectory() as folder:
-        key, chain = pathlib.Path(folder, "key"), pathlib.Path(folder, "chain")
-        subprocess.run(
-            ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
-             "-days", "1", "-subj", "/CN=test", "-addext",
-             f"subjectAltName={','.join(f'DNS:{name}' for name in names)}", "-keyout", key, "-out", chain],
-            check=True, capture_output=True)
-        return {"tls.key": key.read_text(), "tls.crt": chain.read_text(), "ca.crt": chain.read_text()}
+        chain = self_signed_certificate(pathlib.Path(folder), *names)
+        return {"tls.key": pathlib.Path(folder, "tls.key").read_text(), "tls.crt": chain, "ca.crt": chain}

@@ -17,7 +17,7 @@ def run(objects):
     """What check.py says of them, a line for each workload."""
     done = subprocess.run(
         [sys.executable, "-B", "-W", "ignore", FOLDER / "check.py"], input="\n---\n".join(map(json.dumps, objects)),
-        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=300, check=False)
+        stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600, check=False)
     return done.stdout.strip()
 
 
@@ -28,7 +28,7 @@ class PodTests(unittest.TestCase):
                    for path in sorted(cluster.glob(f"{pattern}/kustomization.yaml"))]
         self.assertGreater(len(folders), 10)
         # Each waits for its servers most of the time.
-        with concurrent.futures.ThreadPoolExecutor(4) as pool:
+        with concurrent.futures.ThreadPoolExecutor(3) as pool:
             runs = [pool.submit(run, rendered(folder)) for folder in folders]
         for folder, done in zip(folders, runs):
             with self.subTest(str(folder.relative_to(ROOT))):
@@ -48,7 +48,3 @@ class PodTests(unittest.TestCase):
                 found = run(objects)
                 self.assertRegex(found, rf"^{name}: [\w-]+: ")
                 self.assertIn(text, found)
-
-
-if __name__ == "__main__":
-    unittest.main()

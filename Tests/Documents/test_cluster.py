@@ -1,4 +1,4 @@
-"""The pages of the two hooks. The rights that they give a tenant are enough for its sidecars, and no more is asked."""
+"""The pages that need a cluster. Each test starts a control plane, so pages share a test where they can."""
 
 import unittest
 
@@ -47,10 +47,24 @@ export ETCD_USERNAME=team-a ETCD_PASSWORD=PASSWORD
 take_turns --log-level debug --lock-mode etcd %s
 if grep -i 'permission denied' "$SCRATCH"/{first,second}.log; then exit 1; fi
 """
+OPERATIONS = """
+redis
+cluster
+hook exactly-one-pod-hook 8085
+# The services behind the forwarded ports.
+python Tests/Documents/model.py &
+await curl -f http://127.0.0.1:11434/v1/models
+export STORE=memory: OPENAI_BASE_URL=http://127.0.0.1:11434/v1 TRUST_USER_HEADER=true
+# Repeats a dry run until the API server calls the webhook: here, its Pods can be ready before it is configured.
+until_injected() { cat >"$SCRATCH/pod"; await is_injected "$@"; }
+is_injected() { "$@" <"$SCRATCH/pod" | grep -x exactly-one-pod-sidecar; }
+"""
 BENCHMARKS = {"Benchmarks/": "`make bench` runs it"}
 
 
 class Hooks(unittest.TestCase):
+    """The permissions that the pages give a tenant are enough for its sidecars."""
+
     def test_exactly_one(self):
         follow(self, "cluster/applications/exactly-one-pod-hook/README.md", START + ETCD + "hook=exactly-one-pod-hook",
                after=REDIS + ROLES % "",
@@ -71,5 +85,24 @@ await holds 7004
                changing={r"\d in flight, \d free": "SOME in flight, OTHERS free"})
 
 
-if __name__ == "__main__":
-    unittest.main()
+class Operations(unittest.TestCase):
+    def test_install_and_operate(self):
+        follow(self, {
+            "docs/install.md": "",
+            "docs/upgrade.md": """
+kubectl -n $component set env deployment/$component FENCE=liveness
+kubectl -n $component rollout status deployment/$component
+kubectl apply -f cluster/applications/$component/examples/deployment.yaml
+""",
+            "docs/observability.md": "",
+            "docs/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
+        }, OPERATIONS, replaced={
+            "NAMESPACE patch deployment NAME": "default patch deployment blue",
+            "kubectl -n default create --dry-run": "until_injected kubectl -n default create --dry-run"})
+
+    def test_manifests(self):
+        follow(self, "cluster/manifests/README.md", OPERATIONS + """
+export OPENAI_API_KEY=sk-ours
+kubectl create namespace shop
+for name in http-kvs cortex-api; do kubectl apply -k cluster/manifests/$name/overlays/dev; done
+""")

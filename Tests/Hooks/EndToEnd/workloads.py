@@ -1,7 +1,9 @@
 """Pods that controllers make: who is admitted, who waits, who comes next."""
 
+import time
+
+from api import poll
 from manifests import LOCK, SEMAPHORE, cron_job, guards, job, workload
-from servers import until
 from stage import Case
 
 
@@ -11,16 +13,19 @@ class Workloads(Case):
     def job_pods(self, name, count=1):
         return self.pods(f"job-name={name}", count)
 
+    def wait_for_condition(self, plural, name, condition):
+        poll(lambda: any((found["type"], found["status"]) == (condition, "True")
+                         for found in self.api.read(plural, self.home, name)["status"].get("conditions", [])),
+             f"{name} is {condition}")
+
     def test_of_two_deployments_with_one_key_the_second_comes_next(self):
         annotations = guards(LOCK, self.unique("key"))
         blue, green = self.unique("blue"), self.unique("green")
         self.create(workload("Deployment", blue, annotations))
         running = self.run_pod(self.pods(f"app={blue}")[0])
-        self.cluster.kubectl("wait", "--for=condition=Available", f"deployment/{blue}", "--timeout=60s",
-                             namespace=self.home)
+        self.wait_for_condition("deployments", blue, "Available")
         self.create(workload("Deployment", green, annotations))
-        self.cluster.kubectl("wait", "--for=condition=ReplicaFailure", f"deployment/{green}", "--timeout=60s",
-                             namespace=self.home)
+        self.wait_for_condition("deployments", green, "ReplicaFailure")
         owner = self.api.items("replicasets", self.home, labelSelector=f"app={green}")[0]
         text = self.event(owner["metadata"]["name"], "lock already taken")
         self.assertIn(f'Error creating: admission webhook "{LOCK}.kaidotio.github.io" denied the request:', text)
@@ -37,7 +42,7 @@ class Workloads(Case):
         self.create(content)
         old = self.run_pod(self.pods(f"app={name}")[0])
         self.cluster.kubectl("set", "image", f"deployment/{name}", "app=example.test/app:2", namespace=self.home)
-        until(lambda: "deletionTimestamp" in self.api.read("pods", self.home, old.name)["metadata"],
+        poll(lambda: "deletionTimestamp" in self.api.read("pods", self.home, old.name)["metadata"],
               "the old Pod is deleted")
         old.end()
         found = self.pods(f"app={name}")[0]
@@ -49,7 +54,7 @@ class Workloads(Case):
         self.create(workload("Deployment", name, guards(LOCK, self.unique("key"))))
         old = self.run_pod(self.pods(f"app={name}")[0])
         self.cluster.kubectl("set", "image", f"deployment/{name}", "app=example.test/app:2", namespace=self.home)
-        new = until(lambda: next((found["metadata"]["name"] for found in self.api.items(
+        new = poll(lambda: next((found["metadata"]["name"] for found in self.api.items(
             "replicasets", self.home, labelSelector=f"app={name}")
             if found["metadata"]["name"] not in old.name), None), "there is a second ReplicaSet")
         self.assertIn("lock already taken", self.event(new, "denied the request"))
@@ -62,42 +67,35 @@ class Workloads(Case):
         self.create(job(names[1], annotations))
         self.event(names[1], "lock already taken")
         running.finish()
-        self.cluster.kubectl("wait", "--for=condition=Complete", f"job/{names[0]}", "--timeout=60s",
-                             namespace=self.home)
+        self.wait_for_condition("jobs", names[0], "Complete")
         self.run_pod(self.job_pods(names[1])[0]).finish()
-        self.cluster.kubectl("wait", "--for=condition=Complete", f"job/{names[1]}", "--timeout=60s",
-                             namespace=self.home)
+        self.wait_for_condition("jobs", names[1], "Complete")
 
-    def test_a_cron_job_does_not_overlap_with_itself(self):
-        name = self.unique("tick")
-        annotations = guards(LOCK, self.unique("key"))
-        content = cron_job(name, annotations)
-        # Its first Pod has to stay for a minute, which none does on a node that is not there.
-        content["spec"]["jobTemplate"]["spec"]["template"]["spec"].update(nodeName="", schedulerName="nobody")
-        self.create(content)
+    def test_a_cron_job_overlaps_neither_with_itself_nor_with_a_manual_run(self):
+        name, now = self.unique("backup"), time.time()
+        self.create(cron_job(name, guards(LOCK, self.unique("key"))))
+        # The controller catches up on a missed run at once, so the test need not wait for a full minute.
+        self.api.patch("cronjobs", self.home, name, {"status": {
+            "lastScheduleTime": time.strftime("%Y-%m-%dT%H:%M:%SZ", time.gmtime(now - 3600))}}, "status")
 
-        def jobs():
-            names = [item["metadata"]["name"] for item in self.api.items("jobs", self.home)]
-            return sum(each.startswith(f"{name}-") for each in names) > 1
+        def run_missed(minutes_ago):
+            """Returns the name of the Job, which the controller derives from the scheduled minute."""
+            minute = int(now // 60) - minutes_ago
+            schedule = time.strftime("%M %H * * *", time.gmtime(minute * 60))
+            # A new schedule alone does not make the controller look for missed runs.
+            for spec in ({"suspend": True, "schedule": schedule}, {"suspend": False}):
+                self.api.patch("cronjobs", self.home, name, {"spec": spec})
+            return f"{name}-{minute}"
 
-        # Time goes as fast as ever in clusters that are not scripted.
-        until(jobs, "there are two Jobs", 150)
-        self.event(f"{name}-", "lock already taken")
-        found = [item for item in self.api.items("pods", self.home)
-                 if annotations.items() <= item["metadata"].get("annotations", {}).items()]
-        self.assertEqual(len(found), 1)
-
-    def test_a_job_by_hand_does_not_overlap_with_another(self):
-        name = self.unique("backup")
-        self.create(cron_job(name, guards(LOCK, self.unique("key")), suspend=True))
-        jobs = [f"{name}-{number}" for number in (1, 2)]
-        for each in jobs:
-            self.cluster.kubectl("create", "job", each, f"--from=cronjob/{name}", namespace=self.home)
-            if each == jobs[0]:
-                running = self.run_pod(self.job_pods(each)[0])
-        self.event(jobs[1], "lock already taken")
+        running = self.run_pod(self.job_pods(run_missed(20))[0])
+        waiting = [run_missed(10), f"{name}-manual"]
+        self.cluster.kubectl("create", "job", waiting[1], f"--from=cronjob/{name}", namespace=self.home)
+        for each in waiting:
+            self.event(each, "lock already taken")
+        selector = f"job-name in ({','.join(waiting)})"
+        self.assertEqual(self.api.items("pods", self.home, labelSelector=selector), [])
         running.finish()
-        self.job_pods(jobs[1])
+        self.pods(selector, 1)
 
     def test_a_stateful_set_takes_as_many_permits_as_there_are(self):
         name = self.unique("shard")
@@ -107,7 +105,7 @@ class Workloads(Case):
         self.assertLess({found["metadata"]["name"] for found in pods}, {f"{name}-{number}" for number in range(3)})
         self.assertIn("failed error: admission webhook", self.event(name, "no semaphore available"))
         running = [self.run_pod(found) for found in pods]
-        self.cluster.kubectl("delete", "pod", running[0].name, "--wait=false", namespace=self.home)
+        self.api.delete("pods", self.home, running[0].name)
         running[0].end()
         # Whoever asks first: number 0 again, or number 2.
         self.pods(f"app={name}", 2)

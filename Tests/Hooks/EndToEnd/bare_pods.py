@@ -1,7 +1,5 @@
 """Bare Pods: who is admitted, what is patched, who is refused and with which words."""
 
-import unittest
-
 from kubelet import Sidecar
 from manifests import LOCK, SEMAPHORE, guards, pod
 from stage import Case
@@ -33,7 +31,7 @@ class Pods(Case):
                          "restart-all" if self.cluster.minor >= 36 else "liveness")
 
         text = self.refusal(pod(self.unique("second"), guards(LOCK, key)))
-        self.assertIn("Error from server (Forbidden)", text)
+        self.assertIn("Forbidden: ", text)
         self.assertIn(DENIED.format(LOCK) + "lock already taken", text)
         # The same key in another namespace is another lock.
         self.create(pod(self.unique("other"), guards(LOCK, key)), namespace=self.elsewhere)
@@ -59,10 +57,10 @@ class Pods(Case):
             second = self.create(pod(self.unique("second"), annotations))
             sidecar = Sidecar(second, second["spec"]["initContainers"][0])
             self.addCleanup(sidecar.stop)
-            sidecar.await_ready(lambda: "waiting for" in sidecar.log.read_text(), "the second waits")
+            sidecar.wait_until(lambda: "waiting for" in sidecar.output, "the second waits")
             self.assertFalse(sidecar.is_open())
             running.end()
-            sidecar.await_ready(sidecar.is_open, "the gate of the second opens")
+            sidecar.wait_until(sidecar.is_open, "the gate of the second opens")
 
     def test_a_short_expiration_is_warned_about(self):
         found = self.cluster.kubectl("create", "-f", "-", "--dry-run=server", namespace=self.home, content=pod(
@@ -72,10 +70,10 @@ class Pods(Case):
     def test_a_dry_run_takes_nothing(self):
         annotations = guards(LOCK, self.unique("key"))
         for _ in range(2):
-            found = self.create(pod(self.unique("dry"), annotations), "--dry-run=server")
+            found = self.create(pod(self.unique("dry"), annotations), dry_run=True)
             self.assertEqual(names(found), ["exactly-one-pod-sidecar"])
         self.create(pod(self.unique("real"), annotations))
-        text = self.refusal(pod(self.unique("dry"), annotations), "--dry-run=server")
+        text = self.refusal(pod(self.unique("dry"), annotations), dry_run=True)
         self.assertIn("lock already taken", text)
 
     def test_the_next_comes_when_the_sidecar_gives_the_lock_back(self):
@@ -83,7 +81,7 @@ class Pods(Case):
         first = self.create(pod(self.unique("first"), annotations))
         running = self.run_pod(first)
         self.assertIn(f"by Pod {running.name}", self.refusal(pod(self.unique("second"), annotations)))
-        self.cluster.kubectl("delete", "pod", running.name, "--wait=false", namespace=self.home)
+        self.api.delete("pods", self.home, running.name)
         # It is on its way out, but its containers may still run.
         self.assertIn("lock already taken", self.refusal(pod(self.unique("second"), annotations)))
         running.end()
@@ -118,7 +116,3 @@ class Pods(Case):
         self.refusal(pod(self.unique("next"), guards(SEMAPHORE, key, length="1")))
         running.end()
         self.create(pod(self.unique("next"), annotations))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,0 +1,34 @@
+"""What the executables say about themselves: in docs/reference and to shells."""
+
+import subprocess
+import sys
+import unittest
+
+from pages import follow
+from testbed import PROGRAMS, ROOT, TIMEOUT
+
+
+class Reference(unittest.TestCase):
+    def output(self, *command):
+        """Asserts that the command succeeds, and returns what it printed."""
+        done = subprocess.run(command, stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=TIMEOUT)
+        self.assertEqual(done.returncode, 0, done.stdout)
+        return done.stdout
+
+    def test_the_pages_match_the_executables(self):
+        self.output(sys.executable, ROOT / "scripts/generate-reference", "--check", PROGRAMS)
+
+    def test_bash_completes(self):
+        for command, completion in (
+            ("exactly-one-pod-hook st", "status"),
+            ("exactly-one-pod-hook status --redis-ad", "--redis-addresses"),
+            ("exactly-one-pod-hook status --output y", "yaml"),
+            ("http-kvs --log-level not", "notice"),
+        ):
+            with self.subTest(command):
+                program, *words = command.split()
+                found = self.output("bash", ROOT / "Tests/Documents/complete.sh", PROGRAMS / program, *words)
+                self.assertEqual(found.splitlines(), [completion])
+
+    def test_page(self):
+        follow(self, "docs/reference/README.md", 'fpath=("" "$SCRATCH"); mkdir -p ~/.config/fish/completions')

@@ -1,0 +1,89 @@
+"""The pages of the services that need no cluster."""
+
+import unittest
+
+from pages import follow
+
+SOURCES = """
+exporter-merger() { TIMEOUT=60s READY=http://127.0.0.1:8080/healthz serve exporter-merger "$@"; }
+printf 'backup_last_success_timestamp_seconds{job="nightly"} 1.7637e+09\\n' >"$SCRATCH/jobs.prom"
+mkdir "$SCRATCH/node"
+printf '# HELP node_load1 1m load average.\\n# TYPE node_load1 gauge\\nnode_load1 9.46\\n' >"$SCRATCH/node/metrics"
+python -m http.server --bind 127.0.0.1 --directory "$SCRATCH/node" 9100 >"$SCRATCH/pages" 2>&1 &
+await curl -f http://127.0.0.1:9100/metrics
+"""
+SERVERS = """
+redis-proxy() { serve redis-proxy "$@"; }
+redis-server --port 6379 --save '' --dir "$SCRATCH" >"$SCRATCH/redis" &
+redis-server --port 6380 --save '' --dir "$SCRATCH" --replicaof 127.0.0.1 6379 >"$SCRATCH/replica" &
+await redis-cli -p 6380 ping
+"""
+SITE = """
+# The default data directory can be too long for the sockets in it.
+export ALLOW_PRIVATE_NETWORKS=true DATA_DIR=$SCRATCH/b
+# Chromium refuses to sandbox what root runs.
+if [ "$(id -u)" = 0 ]; then export SANDBOX=false; fi
+mkdir "$SCRATCH/site"
+echo '<title>Example Domain</title>' >"$SCRATCH/site/index.html"
+python -m http.server --bind 127.0.0.1 --directory "$SCRATCH/site" 8000 >"$SCRATCH/pages" 2>&1 &
+await curl -f http://127.0.0.1:8000
+"""
+# A provider, and keys of two users: the second has few tokens.
+PROVIDER = """
+python Tests/Documents/model.py &
+await curl -f http://127.0.0.1:11434/v1/models
+hash() { printf %s "$1" | sha256sum | cut -d ' ' -f 1; }
+printf '{"keys": [{"sha256": "%s", "owner": "ada"}, {"sha256": "%s", "owner": "ci", "token_limit": 20}]}' \\
+  "$(hash sk-cortex-ada)" "$(hash sk-cortex-ci)" >"$SCRATCH/keys.json"
+export OPENAI_BASE_URL=http://127.0.0.1:11434/v1 API_KEYS_FILE=$SCRATCH/keys.json ALLOW_ANONYMOUS=true
+cortex-api() { CORTEX_API_KEY=sk-cortex-ada command cortex-api "$@"; }
+# Like `curl --max-time`, but disconnects at a fixed point in the stream instead of after a fixed time.
+interrupted_curl() {
+  touch "$SCRATCH/hold"
+  curl "$@" &
+  await grep '" two"' first
+  kill $!
+  wait $! 2>/dev/null
+  rm "$SCRATCH/hold"
+}
+"""
+# `client` is from the page before.
+AGENT = """
+serve cortex-api
+python() {
+  { printf 'import openai\\nclient = openai.OpenAI(base_url="http://127.0.0.1:8080/v1", api_key="sk-cortex-ada")\\n'
+    cat; } | command python -
+}
+"""
+
+
+class Services(unittest.TestCase):
+    def test_http_kvs(self):
+        follow(self, "cluster/applications/http-kvs/README.md", 'export STORE="$SCRATCH/data"')
+
+    def test_cortex_api(self):
+        follow(self, "cluster/applications/cortex-api/README.md", PROVIDER + 'cd "$SCRATCH"', replaced={
+            # As the page says, who asks has spent all before.
+            "curl -si ": "curl -so spent http://127.0.0.1:8080/v1/chat/completions -d @ask.json"
+                         " -H 'Authorization: Bearer sk-cortex-ci'; curl -si ",
+            "curl -sN --max-time 1 ": "interrupted_curl -sN ",
+        }, changing={r"id: [\w-]{60,}": "id: <id>", r'"msg_[^"]*"': '"<id>"', r"(Reset|After): .*": r"\1: <time>"})
+
+    def test_cortex_agent(self):
+        follow(self, "cluster/applications/cortex-api/agent.md", PROVIDER + AGENT)
+
+    def test_exporter_merger(self):
+        follow(self, "cluster/applications/exporter-merger/README.md", SOURCES, replaced={
+            "/tmp/live": "$SCRATCH"}, changing={r"/[\w/.-]*/documents-\w+": "/tmp/live"})
+
+    def test_redis_proxy(self):
+        follow(self, "cluster/applications/redis-proxy/README.md", SERVERS, after="redis-cli -p 16379 set a b",
+               replaced={"redis-primary:6379": "127.0.0.1:6379", "redis-replicas:6379": "127.0.0.1:6380"})
+
+    def test_browsers(self):
+        follow(self, "cluster/applications/chrome-devtools-protocol-server/README.md", SITE, replaced={
+            "//browsers:": "//127.0.0.1:", "https://example.com": "http://127.0.0.1:8000"
+        }, left_out={
+            "js": "no Puppeteer is packaged; Tests/ChromiumServer/Clients has its sequence of commands",
+            "python <<'END'\nbrowser =": "lines of a program that Tests/ChromiumServer/Clients has as a whole",
+        }, changing={r"[\d.]+\d": "<version>"})

@@ -1,0 +1,130 @@
+"""The reaper releases a lock that its sidecar did not release, but only once the Pod has provably stopped.
+
+Leases and claims last an hour here, so only the reaper can have freed a lock.
+"""
+
+import functools
+import time
+
+from api import poll
+from cluster import Refused
+from manifests import LOCK, guards, pod
+from stage import Case
+from testbed import SOAK, eventually
+
+# In seconds: the documented delay of the reaper, and the longest request to create a Pod.
+REAPER_DELAY, REQUEST_TIMEOUT = 2, 60
+
+
+class LockCase(Case):
+    def is_free(self, key):
+        """Returns whether a Pod with this key would be admitted now."""
+        try:
+            self.create(pod(self.unique("next"), guards(LOCK, key)), dry_run=True)
+            return True
+        except Refused as refusal:
+            self.assertIn("lock already taken", str(refusal))
+            return False
+
+
+@functools.cache
+def abandoned_claim(cluster):
+    """Makes the webhook admit a Pod that is then rejected because its name is in use. Returns its key and the time."""
+    key, path = "abandoned", cluster.api.path("pods", cluster.namespaces[0])
+    content = pod("duplicate", {}, nodeName="", schedulerName="none")
+    status, found = cluster.api.request("POST", path, content)
+    assert status == 201, found
+    start = time.monotonic()
+    status, found = cluster.api.request("POST", path, pod("duplicate", guards(LOCK, key)))
+    assert (status, found["reason"]) == (409, "AlreadyExists"), found
+    return key, start
+
+
+class NewClaim(LockCase):
+    def test_a_claim_whose_pod_never_came_is_held_at_first(self):
+        key, _ = abandoned_claim(self.cluster)
+        self.assertFalse(self.is_free(key))
+
+
+class ExpiredClaim(LockCase):
+    def test_a_claim_whose_pod_never_came_is_free_after_a_minute(self):
+        key, start = abandoned_claim(self.cluster)
+        eventually(lambda: self.is_free(key) or time.sleep(0.5), "the claim is released", timeout=3 * REQUEST_TIMEOUT)
+        self.assertGreater(time.monotonic() - start, REQUEST_TIMEOUT - 1)
+        if SOAK:
+            self.assertLess(time.monotonic() - start, REQUEST_TIMEOUT + 30)
+
+
+class Stopped(LockCase):
+    def hold(self, key, **spec):
+        """Creates a Pod that claims the lock, and returns it once the reaper's watch is running."""
+        # The reaper never learns of a Pod that came and went before its first list.
+        hook = self.stage.hooks[LOCK].hook
+        found = self.create(pod(self.unique("holder"), guards(LOCK, key), **spec))
+        poll(lambda: hook.metric("reaper_pods"), "the reaper watches Pods")
+        self.assertFalse(self.is_free(key))
+        return found
+
+    def assert_released(self, key):
+        start = time.monotonic()
+        poll(lambda: self.is_free(key), f"the lock {key} is free")
+        if SOAK:
+            self.assertLess(time.monotonic() - start, REAPER_DELAY)
+
+    def release_one(self):
+        """Kills a Pod with its own lock, and returns it once the reaper has released the lock."""
+        key = self.unique("key")
+        running = self.run_pod(self.hold(key))
+        running.die()
+        self.assert_released(key)
+        return running
+
+    def event_reasons(self, running):
+        events = self.api.items("events", self.home, fieldSelector=f"involvedObject.name={running.name}")
+        return [event["reason"] for event in events]
+
+    def test_the_lock_of_a_pod_that_has_finished_is_released_with_an_event(self):
+        tidy = self.run_pod(self.hold(self.unique("key")))
+        tidy.finish()
+        killed = self.release_one()
+        poll(lambda: "LockReleased" in self.event_reasons(killed), "the release has an event")
+        # Events are sent in order. This Pod's sidecar released its own lock.
+        self.assertNotIn("LockReleased", self.event_reasons(tidy))
+
+    def test_the_lock_of_a_deleted_pod_is_released_after_its_kubelet_has_ended_it(self):
+        key = self.unique("key")
+        running = self.run_pod(self.hold(key))
+        self.api.delete("pods", self.home, running.name)
+        self.assertFalse(self.is_free(key))
+        running.die()
+        running.remove()
+        self.assert_released(key)
+
+    def test_the_lock_of_a_deleted_pod_that_no_node_had_is_released(self):
+        key = self.unique("key")
+        found = self.hold(key, nodeName="", schedulerName="none")
+        self.api.delete("pods", self.home, found["metadata"]["name"])
+        self.assert_released(key)
+
+    def test_the_lock_of_a_pod_that_its_kubelet_rejects_is_released(self):
+        key = self.unique("key")
+        self.cluster.report(self.hold(key)["metadata"]["name"], self.home, {
+            "phase": "Failed", "reason": "OutOfcpu", "message": "Pod was rejected: Node didn't have enough resource"})
+        self.assert_released(key)
+
+    def test_a_lock_whose_pod_may_still_run_is_kept_until_its_lease_ends(self):
+        keys = [self.unique(name) for name in ("forced", "lost", "collected")]
+        forced, lost, collected = pods = [self.run_pod(self.hold(key)) for key in keys]
+        # A live sidecar would take its lock again, and hide a wrong release.
+        for running in pods:
+            running.stop()
+        forced.remove()
+        self.api.delete("pods", self.home, lost.name)
+        # The Pod garbage collector writes this status before it deletes a Pod.
+        self.cluster.report(collected.name, self.home, {"phase": "Failed", "conditions": [
+            {"type": "DisruptionTarget", "status": "True", "reason": "DeletionByPodGC"}]})
+        collected.remove()
+        # The reaper works in batches, in the order of its watch. After two later batches it is done with these Pods.
+        self.release_one()
+        self.release_one()
+        self.assertEqual([key for key in keys if self.is_free(key)], [])

@@ -1,0 +1,18 @@
+"""Runs all end-to-end tests in one process, so that they share a cluster."""
+
+import unittest
+
+import bare_pods
+import existing_cluster
+import outages
+import stopped_pods
+import workloads
+
+# The order matters. The tests between NewClaim and ExpiredClaim use the minute for which that claim is held.
+# Outages comes after them because it restarts the webhooks, which forget their claims.
+CASES = (stopped_pods.NewClaim, bare_pods.Pods, workloads.Workloads, stopped_pods.Stopped,
+         existing_cluster.ExistingCluster, stopped_pods.ExpiredClaim, outages.Outages)
+
+
+def load_tests(loader, *_):
+    return unittest.TestSuite(map(loader.loadTestsFromTestCase, CASES))

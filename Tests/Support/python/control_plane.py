@@ -1,0 +1,178 @@
+#!/usr/bin/env python3
+"""Runs a Kubernetes control plane on 127.0.0.1: etcd, kube-apiserver and kube-controller-manager.
+
+    Tests/Support/python/control_plane.py --kubeconfig FILE [--controllers deployment,replicaset]
+
+The command writes an administrator's kubeconfig to FILE and prints "ready" once the cluster can be used.
+SIGTERM or SIGINT stops the cluster and deletes its data. There are no nodes, so Pods never start.
+
+It needs the openssl command and `scripts/install kube-apiserver kube-controller-manager etcd-3.5`.
+"""
+
+import argparse
+import base64
+import contextlib
+import http.client
+import json
+import os
+import pathlib
+import secrets
+import signal
+import ssl
+import subprocess
+import sys
+import tempfile
+import time
+
+sys.dont_write_bytecode = True
+
+from local_process import Process  # noqa: E402
+from testbed import ROOT, TIMEOUT, free_port  # noqa: E402
+
+MERGE_PATCH = "application/merge-patch+json"
+ADMISSION = "/apis/admissionregistration.k8s.io/v1"
+
+
+def self_signed_certificate(folder, *hosts):
+    """Writes tls.crt and tls.key for these DNS names and IPv4 addresses, and returns the certificate."""
+    names = ",".join(f"{'IP' if host.replace('.', '').isdigit() else 'DNS'}:{host}" for host in hosts)
+    subprocess.run(
+        ["openssl", "req", "-x509", "-newkey", "ec", "-pkeyopt", "ec_paramgen_curve:P-256", "-nodes",
+         "-days", "30", "-subj", "/CN=test", "-addext", f"subjectAltName={names}",
+         "-keyout", folder / "tls.key", "-out", folder / "tls.crt"], check=True, capture_output=True)
+    return (folder / "tls.crt").read_text()
+
+
+def ca_bundle(certificate):
+    """Encodes a PEM certificate for a kubeconfig or a webhook configuration."""
+    return base64.b64encode(certificate.encode()).decode()
+
+
+def write_kubeconfig(path, name, token, cluster):
+    """Atomically writes a kubeconfig with one context, as JSON that only its owner can read."""
+    with tempfile.NamedTemporaryFile("w", dir=path.parent, delete=False) as file:
+        json.dump({
+            "apiVersion": "v1", "kind": "Config", "current-context": name,
+            "contexts": [{"name": name, "context": {"cluster": name, "user": name}}],
+            "clusters": [{"name": name, "cluster": cluster}],
+            "users": [{"name": name, "user": {"token": token}}]}, file)
+    os.replace(file.name, path)
+
+
+class ControlPlane:
+    """A control plane with RBAC and without nodes. Starting one takes several CPU seconds, so share it.
+
+        with ControlPlane(controllers=["deployment", "replicaset"]) as cluster:
+            status, pods = cluster.request("GET", "/api/v1/pods")
+
+    `controllers` are names for kube-controller-manager's `--controllers`; without any, it is not started.
+    `arguments` are further flags for kube-apiserver.
+    """
+
+    USER = "administrator"
+
+    def __init__(self, controllers=(), arguments=()):
+        with contextlib.ExitStack() as self._stack:
+            self.folder = pathlib.Path(self._stack.enter_context(tempfile.TemporaryDirectory(prefix="kubernetes-")))
+            self.kubeconfig, self.port, self.token = self.folder / "kubeconfig", free_port(), secrets.token_hex()
+            self.certificate = self_signed_certificate(self.folder, "127.0.0.1")
+            self._tls = ssl.create_default_context(cadata=self.certificate)
+            self.write_kubeconfig(self.kubeconfig)
+            self._start_api_server(arguments)
+            if controllers:
+                self._start_controllers(controllers)
+            else:
+                # The API server rejects Pods whose service account does not exist.
+                self.create("/api/v1/namespaces/default/serviceaccounts", {"metadata": {"name": "default"}})
+            self._stack = self._stack.pop_all()
+
+    def __enter__(self):
+        return self
+
+    def __exit__(self, *_):
+        self.stop()
+
+    def stop(self):
+        self._stack.close()
+
+    def write_kubeconfig(self, path):
+        write_kubeconfig(path, "control-plane", self.token, {
+            "server": f"https://127.0.0.1:{self.port}", "certificate-authority-data": ca_bundle(self.certificate)})
+
+    def request(self, method, path, body=None):
+        """Sends JSON as the administrator, and returns the status and the body. A PATCH is a merge patch."""
+        connection = http.client.HTTPSConnection("127.0.0.1", self.port, timeout=TIMEOUT, context=self._tls)
+        with contextlib.closing(connection):
+            connection.request(method, path, None if body is None else json.dumps(body), {
+                "Authorization": f"Bearer {self.token}",
+                "Content-Type": MERGE_PATCH if method == "PATCH" else "application/json"})
+            response = connection.getresponse()
+            is_json = response.getheader("Content-Type") == "application/json"
+            return response.status, json.load(response) if is_json else response.read().decode()
+
+    def create(self, path, body):
+        """Creates an object and returns it as stored."""
+        status, created = self.request("POST", path, body)
+        assert status == 201, created
+        return created
+
+    def watch(self, path):
+        """Yields the events of a watch, starting with ADDED for each existing object."""
+        with contextlib.closing(http.client.HTTPSConnection("127.0.0.1", self.port, context=self._tls)) as connection:
+            connection.request("GET", f"{path}?watch=true", headers={"Authorization": f"Bearer {self.token}"})
+            yield from map(json.loads, connection.getresponse())
+
+    def _start(self, program, *arguments):
+        # Collecting garbage less often saves about a fifth of the CPU time at startup.
+        process = Process(ROOT / ".build/tools" / program, *arguments, environment={"GOGC": "400"})
+        self._stack.callback(process.stop)
+        return process
+
+    def _wait_for(self, process, path):
+        def exists():
+            # Each attempt costs the server a TLS handshake.
+            time.sleep(0.1)
+            return self.request("GET", path)[0] == 200
+
+        process.wait_until(exists, f"{process.process.args[0]} provides {path}")
+
+    def _start_api_server(self, arguments):
+        etcd = f"http://127.0.0.1:{free_port()}"
+        self._start("etcd-3.5", "--data-dir=data", "--unsafe-no-fsync", "--listen-client-urls", etcd,
+                    "--advertise-client-urls", etcd, "--listen-peer-urls", f"http://127.0.0.1:{free_port()}")
+        certificate, key, tokens = (self.folder / name for name in ("tls.crt", "tls.key", "tokens.csv"))
+        tokens.write_text(f"{self.token},{self.USER},1,system:masters\n")
+        server = self._start(
+            "kube-apiserver", "--etcd-servers", etcd, "--bind-address=127.0.0.1", "--secure-port", self.port,
+            # The endpoints of the `kubernetes` Service must not be loopback addresses, and no Pod needs them.
+            "--advertise-address=127.0.0.1", "--endpoint-reconciler-type=none",
+            "--service-cluster-ip-range=10.96.0.0/16", "--tls-cert-file", certificate, "--tls-private-key-file", key,
+            "--token-auth-file", tokens, "--authorization-mode=RBAC", "--enable-priority-and-fairness=false",
+            "--service-account-issuer=https://kubernetes.default.svc", "--service-account-key-file", certificate,
+            "--service-account-signing-key-file", key, *arguments)
+        self._wait_for(server, "/readyz")
+        self._wait_for(server, "/api/v1/namespaces/default")
+
+    def _start_controllers(self, controllers):
+        manager = self._start(
+            "kube-controller-manager", "--kubeconfig", self.kubeconfig, "--secure-port=0", "--leader-elect=false",
+            "--kube-api-qps=500", "--kube-api-burst=500", f"--controllers=serviceaccount,{','.join(controllers)}")
+        self._wait_for(manager, "/api/v1/namespaces/default/serviceaccounts/default")
+
+
+def main():
+    parser = argparse.ArgumentParser(description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter)
+    parser.add_argument("--kubeconfig", required=True, type=pathlib.Path, metavar="FILE", help="the file to write")
+    parser.add_argument("--controllers", default=[], type=lambda names: names.split(","), metavar="NAMES",
+                        help="the controllers to run, separated by commas, or * for all (default: none)")
+    options = parser.parse_args()
+    for number in (signal.SIGTERM, signal.SIGINT):
+        signal.signal(number, signal.default_int_handler)
+    with contextlib.suppress(KeyboardInterrupt), ControlPlane(options.controllers) as cluster:
+        cluster.write_kubeconfig(options.kubeconfig)
+        print("ready", flush=True)
+        signal.pause()
+
+
+if __name__ == "__main__":
+    main()
