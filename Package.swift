@@ -7,7 +7,7 @@ import PackageDescription
 // MARK: - Shared
 
 let shared: [Target] = [
-  .target(name: "CSystem", path: "Sources/Shared/CSystem"),
+  .target(name: "CLinux", path: "Sources/Shared/CLinux"),
   .target(name: "CZlib", path: "Sources/Shared/CZlib", linkerSettings: [.linkedLibrary("z")]),
   library("Shared/Core", [.nioCore, .nioPosix]),
   library("Shared/JSON", []),
@@ -16,7 +16,7 @@ let shared: [Target] = [
   library(
     "Shared/ServiceKit",
     [
-      "Core", "CSystem", "JSON", "Prometheus", .arguments, .lifecycle, .logging, .metrics,
+      "Core", "CLinux", "JSON", "Prometheus", .arguments, .lifecycle, .logging, .metrics,
       .nioHTTP1, .unixSignals,
     ]),
   library("Shared/TLS", ["ServiceKit", .certificateReloading, .nioSSL]),
@@ -85,14 +85,14 @@ let cortex: [Target] = [
 ]
 
 let kvs: [Target] = [
-  library("KVS/ObjectStore", ["CSystem", "HTTPClient", "JSON", .crypto, .lifecycle, .logging]),
+  library("KVS/ObjectStore", ["CLinux", "HTTPClient", "JSON", .crypto, .lifecycle, .logging]),
   library("KVS/KeyValueServer", ["HTTPServer", "ObjectStore", "OTLP", "ServiceKit"]),
   executable("KVS/http-kvs", ["KeyValueServer"]),
 
   tool("Tests/KVS/file-store-worker", ["ObjectStore"]),
   tests("KVS/ObjectStore", fixtures: true, ["file-store-worker"]),
   tests("KVS/KeyValueServer"),
-  integrationTests("KVS/KVSIntegrationTests", ["http-kvs", .asyncHTTPClient]),
+  integrationTests("KVS/KVSIntegrationTests", ["http-kvs"]),
 ]
 
 let redisProxy: [Target] = [
@@ -125,7 +125,8 @@ let support: [Target] = [
   supportLibrary("LocalServers", ["Core", .subprocess, .x509]),
   supportLibrary("LocalKubelet", ["Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
   supportLibrary("LockHistories", []),
-  supportLibrary("TestSupport", ["JSON", "LocalServers", "WebSocket", .logging, .nioEmbedded]),
+  supportLibrary(
+    "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .nioEmbedded]),
   tool(
     "Tests/Support/demo", ["LocalKubelet", "exactly-one-pod-hook", "at-least-semaphore-pod-hook"]),
   // The tools are listed so that every test run checks that they compile.

@@ -2,7 +2,7 @@ import CoreMetrics
 import Glibc
 package import Logging
 import NIOCertificateReloading
-package import NIOCore
+import NIOCore
 package import NIOSSL
 package import ServiceKit
 import ServiceLifecycle

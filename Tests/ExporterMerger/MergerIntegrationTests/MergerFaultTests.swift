@@ -58,7 +58,7 @@ import Testing
         // The sources were given up after 4.5 s; the rest is what a busy machine may take.
         #expect(ContinuousClock.now - start < .seconds(9))
         #expect(answer.status == 200)
-        _ = try PrometheusText.Exposition(parsing: answer.bytes, format: .text)
+        _ = try Exposition(parsing: answer.bytes, format: .text)
         let expected =
           zip(urls, scripts.map(\.1))
           + [

@@ -32,7 +32,7 @@ import Testing
     try await withMerger { merger, source in
       let answer = try await merger.get(headers: ["Accept": wanted.contentType])
       #expect(answer.headers.first(name: "content-type") == wanted.contentType)
-      let exposition = try PrometheusText.Exposition(parsing: answer.bytes, format: format)
+      let exposition = try Exposition(parsing: answer.bytes, format: format)
       #expect(exposition.parts.map(\.name).contains("hits_total"))
       #expect(exposition.parts.map(\.name).contains("odd_name"))
       #expect(exposition.duplicates == 0)

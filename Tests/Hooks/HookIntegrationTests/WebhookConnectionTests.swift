@@ -111,7 +111,7 @@ import Testing
         let address = "127.0.0.1:\(hook.metricsPort)/metrics"
         let secure = try await client.get("https://\(address)")
         #expect(secure.status == 200)
-        #expect(try Exposition(secure.text).kinds["admissions_total"] == "counter")
+        #expect(try ScrapedMetrics(secure.text).kinds["admissions_total"] == "counter")
         await #expect(throws: (any Error).self) { _ = try await client.get("http://\(address)") }
       }
     }

@@ -2,6 +2,7 @@ import AsyncHTTPClient
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// Many Pods at once want the same lock, and servers may be as slow as a busy machine makes them.

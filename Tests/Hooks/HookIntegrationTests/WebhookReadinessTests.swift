@@ -55,7 +55,7 @@ import Testing
       let reply = try await HTTPClient.shared.get(
         "http://127.0.0.1:\(cluster.hook.metricsPort)/metrics")
       #expect(reply.headers.first(name: "content-type")?.hasPrefix("text/plain") == true)
-      let metrics = try Exposition(reply.text)
+      let metrics = try ScrapedMetrics(reply.text)
       #expect(try metrics.undocumentedMetrics(of: "exactly-one-pod-hook") == [])
       for (name, kind) in [
         ("admissions_total", "counter"), ("admission_duration_seconds", "histogram"),
@@ -80,7 +80,7 @@ import Testing
     try await pod.wait(for: .appRunning)
     let port = try #require(pod.probePorts.values.first)
     let reply = try await HTTPClient.shared.get("http://127.0.0.1:\(port)/metrics")
-    let metrics = try Exposition(reply.text)
+    let metrics = try ScrapedMetrics(reply.text)
     #expect(try metrics.undocumentedMetrics(of: "exactly-one-pod-hook") == [])
     #expect(metrics.samples["lock_held"] == 1)
     #expect(metrics.samples["lock_acquired_total"] == 1)

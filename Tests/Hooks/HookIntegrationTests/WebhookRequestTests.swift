@@ -3,6 +3,7 @@ import JSON
 import LocalKubelet
 import LocalServers
 import NIOHTTP1
+import TestSupport
 import Testing
 
 /// What the webhook makes of requests, good and bad, over TLS.

@@ -101,7 +101,7 @@ import Testing
     try await withLocalProcesses { processes in
       let process = try await processes.start(
         LocalProcess.Command(
-          name: "http-kvs", executable: try KeyValueServer.executable,
+          name: "http-kvs", executable: KeyValueServer.executable,
           arguments: ["--address", "0.0.0.0:\(try FreePort.next())", "--store", "memory:"]))
       let status = try await withDeadline(.seconds(30), "it refuses") {
         try await process.waitForExit()

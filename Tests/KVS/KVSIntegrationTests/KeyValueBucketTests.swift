@@ -3,6 +3,7 @@ import JSON
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 /// Values in a bucket of S3, with nothing but what the environment of a Pod would say.
@@ -82,7 +83,7 @@ import Testing
       let port = try FreePort.next()
       let process = try await processes.start(
         LocalProcess.Command(
-          name: "http-kvs", executable: try KeyValueServer.executable,
+          name: "http-kvs", executable: KeyValueServer.executable,
           arguments: [
             "--address", "127.0.0.1:\(port)", "--monitor-address", "127.0.0.1:0",
             "--store", "s3://\(try s3.newBucket())",

@@ -1,4 +1,4 @@
-import CSystem
+import CLinux
 import Glibc
 
 /// What browsers use for pages that several of their processes see.

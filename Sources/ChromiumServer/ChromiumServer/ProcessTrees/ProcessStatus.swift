@@ -1,4 +1,4 @@
-import CSystem
+import CLinux
 import Glibc
 
 /// What everybody may know of a process (proc(5), `/proc/pid/stat`).

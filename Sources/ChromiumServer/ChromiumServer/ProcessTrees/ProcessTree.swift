@@ -1,4 +1,4 @@
-import CSystem
+import CLinux
 import Glibc
 
 /// All processes that descend from those that were started with a mark in their environment.

@@ -1,7 +1,7 @@
 package import Logging
 import Metrics
-import OTLP
-package import ServiceKit
+package import OTLP
+import ServiceKit
 
 /// Logs, metrics and traces of the process.
 package struct GatewayTelemetry: Sendable {
@@ -13,7 +13,7 @@ package struct GatewayTelemetry: Sendable {
 
   /// Sets logs and metrics up for the whole process. Call once, first of all.
   package init(bootstrap level: Logger.Level, traces: OTLPConfiguration?) {
-    JSONLogHandler.bootstrap(level: level)
+    JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
     registry = PrometheusRegistry(
       component: "cortex-api", seriesLimit: GatewayMetrics.mostSeries)
     for (name, help) in Self.helps {

@@ -5,6 +5,7 @@ import LLMProtocols
 import Logging
 import NIOCore
 import NIOHTTP1
+import OTLP
 import ServiceKit
 
 extension GatewayService {

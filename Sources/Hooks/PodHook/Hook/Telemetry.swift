@@ -1,6 +1,6 @@
 package import Logging
 import Metrics
-import OTLP
+package import OTLP
 package import ServiceKit
 
 /// Logs, metrics and traces of a hook's process.
@@ -20,7 +20,7 @@ package struct Telemetry: Sendable {
     bootstrap level: Logger.Level, label: String, component: String? = nil,
     traces: OTLPConfiguration? = nil
   ) {
-    JSONLogHandler.bootstrap(level: level)
+    JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
     registry = PrometheusRegistry(component: component)
     for (name, help) in Self.helps.merging(ReaperMetrics.helps, uniquingKeysWith: { $1 }) {
       registry.describe(name, help: help)

@@ -3,7 +3,7 @@ import HummingbirdCore
 import Kubernetes
 import Logging
 import ServiceContextModule
-import ServiceKit
+import OTLP
 import Tracing
 
 extension WebhookEndpoint {

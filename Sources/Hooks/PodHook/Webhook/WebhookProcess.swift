@@ -1,5 +1,6 @@
 package import Coordination
 import Logging
+import OTLP
 package import ServiceKit
 package import ServiceLifecycle
 import TLS

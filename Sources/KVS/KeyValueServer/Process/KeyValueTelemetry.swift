@@ -1,7 +1,7 @@
 package import Logging
 import Metrics
-import OTLP
-package import ServiceKit
+package import OTLP
+import ServiceKit
 
 /// Logs, metrics and traces of the process.
 package struct KeyValueTelemetry: Sendable {
@@ -13,7 +13,7 @@ package struct KeyValueTelemetry: Sendable {
 
   /// Sets logs and metrics up for the whole process. Call once, first of all.
   package init(bootstrap level: Logger.Level, traces: OTLPConfiguration?) {
-    JSONLogHandler.bootstrap(level: level)
+    JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
     registry = PrometheusRegistry(component: "http-kvs")
     for (name, help) in Self.helps { registry.describe(name, help: help) }
     MetricsSystem.bootstrap(registry)

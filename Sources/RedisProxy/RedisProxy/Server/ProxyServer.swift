@@ -4,7 +4,7 @@ import NIOPosix
 import NIOSSL
 package import ServiceKit
 import ServiceLifecycle
-import TLS
+package import TLS
 
 /// Takes clients and serves them until a graceful shutdown.
 ///

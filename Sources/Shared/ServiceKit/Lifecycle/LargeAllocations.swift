@@ -1,4 +1,4 @@
-import CSystem
+import CLinux
 
 /// Where memory for large buffers comes from.
 package enum LargeAllocations {

@@ -23,13 +23,17 @@ package struct JSONLogHandler: LogHandler {
     self.metadataProvider = metadataProvider
   }
 
-  /// Makes this the handler of all loggers of the process, with the trace of the current task in
-  /// every line. Call it once, before the first logger is made.
-  package static func bootstrap(level: Logger.Level, sink: LogSink = .standardError) {
+  /// Makes this the handler of all loggers. Call it once, before the first logger is created.
+  ///
+  /// - Parameter metadataProvider: Adds metadata to every line, such as the current trace.
+  package static func bootstrap(
+    level: Logger.Level, sink: LogSink = .standardError,
+    metadataProvider: Logger.MetadataProvider? = nil
+  ) {
     LoggingSystem.bootstrap(
       { label, provider in
         JSONLogHandler(label: label, level: level, sink: sink, metadataProvider: provider)
-      }, metadataProvider: .traceContext)
+      }, metadataProvider: metadataProvider)
   }
 
   package func log(event: LogEvent) {

@@ -1,4 +1,4 @@
-import CSystem
+import CLinux
 
 /// What tells one version of a file from the next, also when a link on its path has been changed.
 package struct FileStamp: Hashable, Sendable {

@@ -2,7 +2,7 @@ import Core
 
 extension OptionReader {
   /// Reads the first of some environment variables that is set.
-  mutating func parse<Value>(
+  package mutating func parse<Value>(
     _ names: String..., allowed: String, parse: (String) -> Value?
   ) -> Value? {
     for name in names {
@@ -15,7 +15,7 @@ extension OptionReader {
   }
 
   /// Reads `key=value,…` with percent-encoded values, as W3C baggage without properties.
-  mutating func pairs(_ names: String...) -> [(name: String, value: String)] {
+  package mutating func pairs(_ names: String...) -> [(name: String, value: String)] {
     for name in names {
       guard let text = variable(name) else { continue }
       var pairs: [(String, String)] = []

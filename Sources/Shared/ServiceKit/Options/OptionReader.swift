@@ -75,7 +75,7 @@ package struct OptionReader: Sendable {
   }
 
   /// The value of an environment variable that is set and not empty.
-  func variable(_ name: String) -> String? {
+  package func variable(_ name: String) -> String? {
     guard let value = environment[name], !value.isEmpty else { return nil }
     return value
   }

@@ -2,6 +2,7 @@ import AsyncHTTPClient
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// Many Pods at once want permits of one semaphore, from two replicas of the webhook.

@@ -3,6 +3,7 @@ import JSON
 import NIOCore
 import NIOHTTP1
 import NIOSSL
+import TestSupport
 
 /// An AdmissionReview of the creation of a Pod.
 func review(_ pod: JSONValue, uid: String = "705ab4f5-6393-11e8-b7cc-42010a800002") -> JSONValue {
@@ -20,43 +21,9 @@ func review(_ pod: JSONValue, uid: String = "705ab4f5-6393-11e8-b7cc-42010a80000
   ]
 }
 
-/// What a server answered.
-struct Reply: Sendable {
-  let status: UInt
-  let version: HTTPVersion
-  let headers: HTTPHeaders
-  let body: [UInt8]
-
-  var text: String { String(decoding: body, as: UTF8.self) }
+extension Reply {
   /// The `response` of an AdmissionReview.
   var response: JSONValue? { (try? JSONValue(parsing: body))?["response"] }
-}
-
-extension HTTPClient {
-  func send(_ request: HTTPClientRequest, timeout: TimeAmount = .seconds(30)) async throws -> Reply
-  {
-    let response = try await execute(request, deadline: .now() + timeout)
-    let body = try await response.body.collect(upTo: 16 << 20)
-    return Reply(
-      status: response.status.code, version: response.version, headers: response.headers,
-      body: Array(body.readableBytesView))
-  }
-
-  func get(_ url: String, timeout: TimeAmount = .seconds(30)) async throws -> Reply {
-    try await send(HTTPClientRequest(url: url), timeout: timeout)
-  }
-
-  func post(
-    _ url: String, _ body: [UInt8], type: String? = "application/json", isChunked: Bool = false,
-    timeout: TimeAmount = .seconds(30)
-  ) async throws -> Reply {
-    var request = HTTPClientRequest(url: url)
-    request.method = .POST
-    if let type { request.headers.add(name: "content-type", value: type) }
-    request.body =
-      isChunked ? .bytes(body, length: .unknown) : .bytes(ByteBuffer(bytes: body))
-    return try await send(request, timeout: timeout)
-  }
 }
 
 /// Runs `body` with a client that trusts an authority.

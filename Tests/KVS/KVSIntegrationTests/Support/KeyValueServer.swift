@@ -4,6 +4,7 @@ import LocalServers
 import NIOCore
 import NIOHTTP1
 import TestSupport
+import Testing
 
 /// The real http-kvs on this machine.
 struct KeyValueServer: Sendable {
@@ -31,8 +32,8 @@ struct KeyValueServer: Sendable {
     throw LocalServersError(.system, "there is no \(field)")
   }
 
-  func metrics() async throws -> Exposition {
-    let metrics = try Exposition(
+  func metrics() async throws -> ScrapedMetrics {
+    let metrics = try ScrapedMetrics(
       try await HTTPClient.shared.get("http://127.0.0.1:\(monitorPort)/metrics").text)
     #expect(try metrics.undocumentedMetrics(of: "http-kvs") == [])
     return metrics
@@ -61,7 +62,7 @@ extension LocalProcesses {
     let store = try store ?? newDirectory("values")
     let process = try await start(
       LocalProcess.Command(
-        name: "http-kvs", executable: try KeyValueServer.executable,
+        name: "http-kvs", executable: KeyValueServer.executable,
         arguments: [
           "--address", "127.0.0.1:\(port)", "--monitor-address", "127.0.0.1:\(monitorPort)",
           "--store", store,

@@ -2,6 +2,7 @@ import Core
 import LocalServers
 import NIOCore
 import NIOPosix
+import TestSupport
 
 /// A TCP connection on which a test writes its own bytes.
 struct PlainConnection: Sendable {

@@ -1,5 +1,6 @@
 import Glibc
 import LocalServers
+import TestSupport
 
 /// The whole of a file of this repository, which is small.
 func textOfFile(_ path: String) throws -> String {

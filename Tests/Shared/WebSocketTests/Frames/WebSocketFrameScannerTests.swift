@@ -6,7 +6,7 @@ import Testing
 @testable import WebSocket
 
 @Suite struct WebSocketFrameScannerTests {
-  private typealias Opcode = WebSocketFrames.WebSocketOpcode
+  private typealias Opcode = WebSocket.WebSocketOpcode
   private typealias Frame = (head: WebSocketFrameHead, payload: [UInt8])
 
   /// Feeds bytes in pieces of random sizes; returns the frames, their payloads unmasked, and all

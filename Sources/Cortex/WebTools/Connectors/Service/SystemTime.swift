@@ -3,11 +3,7 @@ import Glibc
 
 /// Seconds since 1970.
 package enum SystemTime {
-  package static var now: Int64 {
-    var time = timespec()
-    clock_gettime(CLOCK_REALTIME, &time)
-    return Int64(time.tv_sec)
-  }
+  package static var now: Int64 { Int64(time(nil)) }
 
   /// `2027-01-31 12:00 UTC`.
   static func text(_ seconds: Int64) -> String {

@@ -27,7 +27,3 @@ final class LogLines: Sendable {
     }
   }
 }
-
-extension Logger {
-  static var silent: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
-}

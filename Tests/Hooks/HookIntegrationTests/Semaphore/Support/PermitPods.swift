@@ -49,7 +49,7 @@ extension RunningPod {
   func metric(_ name: String) async throws -> Double {
     let port = try #require(probePorts.values.first)
     let page = try await HTTPClient.shared.get("http://127.0.0.1:\(port)/metrics")
-    let metrics = try Exposition(page.text)
+    let metrics = try ScrapedMetrics(page.text)
     #expect(try metrics.undocumentedMetrics(of: "at-least-semaphore-pod-hook") == [])
     return metrics.sum(name)
   }

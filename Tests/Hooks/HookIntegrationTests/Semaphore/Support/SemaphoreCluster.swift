@@ -127,7 +127,7 @@ extension LocalCluster {
     let text = try await withClient(trusting: certificates.authorityPath) { client in
       try await client.get("http://127.0.0.1:\(hook.metricsPort)/metrics").text
     }
-    let metrics = try Exposition(text)
+    let metrics = try ScrapedMetrics(text)
     #expect(try metrics.undocumentedMetrics(of: "at-least-semaphore-pod-hook") == [])
     let series = metrics.samples.first {
       $0.key.hasPrefix("\(name){") && $0.key.contains("key=\"\(key)\"")

@@ -2,7 +2,7 @@ import FoundationEssentials
 import LocalServers
 
 /// The text format of Prometheus, read strictly.
-package struct Exposition {
+package struct ScrapedMetrics {
   struct Malformed: Error {
     let line: String
   }
