@@ -3,12 +3,12 @@
 import http.server
 import json
 import os
-import pathlib
 import threading
 
 import shapes
-from servers import Process, free_port, get, until
+from servers import Process, get
 from test_openai import SDK
+from testbed import PROGRAMS, eventually, free_port
 
 ASK = [{"role": "user", "content": "What does the page say?"}]
 
@@ -63,12 +63,12 @@ class Browsers(Process):
 
     def __init__(self, *options):
         self.port, self.monitor = free_port(), free_port()
-        program = pathlib.Path(os.environ["CORTEX_API"]).parent / "chrome-devtools-protocol-server"
+        program = PROGRAMS / "chrome-devtools-protocol-server"
         sandbox = ["--no-sandbox"] if os.geteuid() == 0 else []
         super().__init__(
             program, "--address", f"127.0.0.1:{self.port}", "--monitor-address",
             f"127.0.0.1:{self.monitor}", "--prewarm", "0", "--lameduck", "0s", *sandbox, *options)
-        until(self.serves, "browsers are served")
+        eventually(self.serves, "browsers are served")
 
     @property
     def url(self):

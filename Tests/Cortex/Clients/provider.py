@@ -15,7 +15,8 @@ import time
 
 import realtime
 import shapes
-from steps import CLOSE, PATIENCE, RESET, Endless, Gate, Gone, Slowly
+from steps import CLOSE, RESET, Endless, Gate, Gone, Slowly
+from testbed import TIMEOUT, eventually
 
 
 class Request:
@@ -224,7 +225,7 @@ class Provider:
         self.thread = threading.Thread(target=self.loop.run_forever, daemon=True)
         self.thread.start()
         listening = self.loop.create_server(lambda: Connection(self), "127.0.0.1", 0, backlog=4096)
-        self.server = asyncio.run_coroutine_threadsafe(listening, self.loop).result(PATIENCE)
+        self.server = asyncio.run_coroutine_threadsafe(listening, self.loop).result(TIMEOUT)
         self.port = self.server.sockets[0].getsockname()[1]
         self.url = f"http://127.0.0.1:{self.port}/v1"
 
@@ -241,7 +242,7 @@ class Provider:
                 task.cancel()
             await asyncio.gather(*tasks, return_exceptions=True)
 
-        asyncio.run_coroutine_threadsafe(end(), self.loop).result(PATIENCE)
+        asyncio.run_coroutine_threadsafe(end(), self.loop).result(TIMEOUT)
         self.loop.call_soon_threadsafe(self.loop.stop)
         self.thread.join()
 
@@ -272,7 +273,7 @@ class Provider:
         with self.changed:
             self.models[model] = script
 
-    def request(self, index=0, timeout=PATIENCE):
+    def request(self, index=0, timeout=TIMEOUT):
         """A request since the last reset, once all of it is here."""
         with self.changed:
             if not self.changed.wait_for(lambda: len(self.requests) > index, timeout):
@@ -281,3 +282,10 @@ class Provider:
         if not request.complete.wait(timeout):
             raise AssertionError("the request to the provider has no end")
         return request
+
+    def wait_until_closed(self, request):
+        """Returns once the socket on which `request` arrived is closed."""
+        eventually(lambda: all(one.number != request.connection for one in list(self.open)),
+                   "the connection has ended")
+        # asyncio closes the socket just after it has reported the end.
+        asyncio.run_coroutine_threadsafe(asyncio.sleep(0), self.loop).result(TIMEOUT)

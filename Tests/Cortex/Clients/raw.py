@@ -5,6 +5,8 @@ import socket
 import struct
 import time
 
+from testbed import TIMEOUT
+
 
 class Lost(Exception):
     """The connection ended where more was due."""
@@ -15,7 +17,6 @@ class Event:
 
     def __init__(self, raw):
         self.raw = raw
-        self.at = time.monotonic()
         self.comments, self.fields = [], {}
         for line in raw.split(b"\n"):
             name, _, value = line.rstrip(b"\r").partition(b":")
@@ -47,7 +48,7 @@ class Event:
 class Wire:
     """One connection."""
 
-    def __init__(self, address, timeout=30):
+    def __init__(self, address, timeout=TIMEOUT):
         host, port = address.rsplit(":", 1)
         self.socket = socket.create_connection((host, int(port)), timeout)
         self.socket.setsockopt(socket.IPPROTO_TCP, socket.TCP_NODELAY, 1)
@@ -90,6 +91,13 @@ class Wire:
         lines = [f"{method} {path} HTTP/1.1", "Host: gateway", "Content-Type: application/json",
                  f"Content-Length: {len(body)}", *fields, *more, "", ""]
         return self.send("\r\n".join(lines).encode() + body)
+
+    def would_accept(self, path, length):
+        """Returns whether the server asks for a body of this length, and closes the connection."""
+        with self:
+            self.send(f"POST {path} HTTP/1.1\r\nHost: gateway\r\nContent-Type: application/json\r\n"
+                      f"Content-Length: {length}\r\nExpect: 100-continue\r\n\r\n".encode())
+            return self.until(b"\r\n").startswith(b"HTTP/1.1 100 ")
 
     # Reading.
 

@@ -5,62 +5,29 @@ import ctypes
 import json
 import os
 import pathlib
-import random
 import shutil
 import signal
-import socket
 import subprocess
 import tempfile
-import time
 import unittest
 import urllib.error
 import urllib.request
 
 from provider import Provider
 from raw import Wire
-from steps import PATIENCE, Gate
+from steps import Gate
+from testbed import PROGRAMS, TIMEOUT, eventually, free_port
 
-# The clients of the tests heed these, and nothing here is to go through a proxy.
-os.environ["NO_PROXY"] = os.environ["no_proxy"] = "*"
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-SERVER = os.environ.get("CORTEX_API") or str(ROOT / ".build/release/cortex-api")
+SERVER = str(PROGRAMS / "cortex-api")
 REDIS = os.environ.get("REDIS_SERVER", "redis-server")
-# With CORTEX_DIRECT=1 clients meet the provider itself: what tests say of them has to hold there.
-DIRECT = os.environ.get("CORTEX_DIRECT") == "1"
-ours = unittest.skipIf(DIRECT, "the provider itself does not promise that")
 SERVER_KEY, CLIENT_KEY = "sk-of-the-server", "sk-of-the-client"
 LIBC = ctypes.CDLL(None)
-
-
-def until(condition, what, limit=PATIENCE, pause=0.02):
-    """Waits for a condition that raises or is false until it holds."""
-    end = time.monotonic() + limit
-    while True:
-        with contextlib.suppress(OSError, urllib.error.URLError):
-            if result := condition():
-                return result
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {limit} s: {what}")
-        time.sleep(pause)
-
-
-# Each once, and none that suites beside this one use: a port is chosen long before it is bound.
-PORTS = random.sample(range(24_000, 27_000), 2000)
-
-
-def free_port():
-    """Below those that the system gives to outgoing connections: none of them takes it meanwhile."""
-    while True:
-        with contextlib.suppress(OSError), socket.socket() as listener:
-            port = PORTS.pop()
-            listener.bind(("", port))
-            return port
 
 
 def get(url):
     """Status and text, whatever the status."""
     try:
-        with urllib.request.urlopen(url, timeout=PATIENCE) as answer:
+        with urllib.request.urlopen(url, timeout=TIMEOUT) as answer:
             return answer.status, answer.read().decode()
     except urllib.error.HTTPError as error:
         with error:
@@ -120,7 +87,7 @@ class Redis(Process):
         self.wait()
 
     def wait(self):
-        until(lambda: self("PING") == b"+PONG", "redis answers")
+        eventually(lambda: self("PING") == b"+PONG", "redis answers")
 
     def restart(self):
         self.kill()
@@ -142,15 +109,15 @@ class Gateway(Process):
         environment = {
             "PATH": os.environ["PATH"], "HOST": "127.0.0.1", "PORT": "0",
             "MONITOR_ADDRESS": "127.0.0.1:0", "OPENAI_BASE_URL": provider.url,
-            "OPENAI_API_KEY": SERVER_KEY, "TERMINATION_GRACE_PERIOD_SECONDS": "1",
+            "OPENAI_API_KEY": SERVER_KEY, "TERMINATION_GRACE_PERIOD_SECONDS": "600",
             "LAMEDUCK": "0s", **variables}
         if redis:
             environment |= {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(redis.port)}
         super().__init__(SERVER, *options, environment=environment)
         try:
-            serving = until(self.serving, "it serves")
+            serving = eventually(self.serving, "it serves")
             self.address, self.monitor = serving["address"], serving["monitor"]
-            until(lambda: get(f"http://{self.monitor}/readyz")[0] == 200, "it is ready")
+            eventually(lambda: get(f"http://{self.monitor}/readyz")[0] == 200, "it is ready")
         except BaseException:
             print(self.text)
             self.stop()
@@ -171,20 +138,6 @@ class Gateway(Process):
                 for line in lines if line and not line.startswith("#")}
 
 
-class Direct:
-    """The provider in the gateway's place."""
-
-    def __init__(self, provider):
-        self.url = provider.url
-        self.address = f"127.0.0.1:{provider.port}"
-
-    def check(self):
-        pass
-
-    def stop(self):
-        pass
-
-
 class Case(unittest.TestCase):
     """A provider and a gateway for a class of tests; the provider forgets between them."""
 
@@ -199,8 +152,6 @@ class Case(unittest.TestCase):
     @classmethod
     def start(cls, *options, **variables):
         """One more, until the end of the class."""
-        if DIRECT:
-            return Direct(cls.provider)
         gateway = Gateway(cls.provider, *cls.options, *options, **{**cls.variables, **variables})
         cls.addClassCleanup(gateway.stop)
         return gateway
@@ -218,8 +169,8 @@ class Case(unittest.TestCase):
         self.addCleanup(gate.open)
         return gate
 
-    def wire(self, gateway=None, timeout=PATIENCE):
-        wire = Wire((gateway or self.gateway).address, timeout)
+    def wire(self, gateway=None):
+        wire = Wire((gateway or self.gateway).address)
         self.addCleanup(wire.close)
         return wire
 

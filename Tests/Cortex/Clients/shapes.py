@@ -14,6 +14,8 @@ USAGE = {
         "reasoning_tokens": 0, "audio_tokens": 0, "accepted_prediction_tokens": 0,
         "rejected_prediction_tokens": 0},
 }
+CALLS = [("get_weather", '{"city":"Zürich"}'), ("get_time", '{"city": "São Paulo"}'),
+         ("get_weather", '{"city":"東京"}')]
 REASONS = {
     200: "OK", 400: "Bad Request", 401: "Unauthorized", 403: "Forbidden", 404: "Not Found",
     409: "Conflict", 422: "Unprocessable Entity", 429: "Too Many Requests",

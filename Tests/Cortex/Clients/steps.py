@@ -3,8 +3,7 @@
 import concurrent.futures
 import threading
 
-# What a busy machine may take before a test calls it a failure.
-PATIENCE = 60
+from testbed import TIMEOUT
 
 
 class Gate:
@@ -18,7 +17,7 @@ class Gate:
         if not self.future.done():
             self.future.set_result(None)
 
-    def wait(self, timeout=PATIENCE):
+    def wait(self, timeout=TIMEOUT):
         """Until the provider has come here: all that stands before it is sent."""
         if not self.reached.wait(timeout):
             raise AssertionError("the provider has not come to the gate")

@@ -3,16 +3,15 @@
 import asyncio
 import base64
 import json
-import os
 import random
-import unittest
 
 import anthropic
 
 import messages
 import shapes
-from servers import CLIENT_KEY, SERVER_KEY, Case, ours
-from test_openai import CALLS
+from servers import CLIENT_KEY, SERVER_KEY, Case
+from shapes import CALLS
+from testbed import TIMEOUT, size
 
 ASK = [{"role": "user", "content": "How does it begin?"}]
 TOOLS = [{"name": name, "description": "Says it.", "input_schema": {
@@ -21,7 +20,6 @@ TOOLS = [{"name": name, "description": "Says it.", "input_schema": {
 USES = [("tool_use", name, json.loads(arguments)) for name, arguments in CALLS]
 
 
-@ours
 class AnthropicCase(Case):
     def setUp(self):
         super().setUp()
@@ -30,7 +28,7 @@ class AnthropicCase(Case):
 
     def connect(self, kind, **options):
         return kind(base_url=f"http://{self.gateway.address}", api_key=CLIENT_KEY,
-                    **{"max_retries": 0, "timeout": 30, **options})
+                    **{"max_retries": 0, "timeout": TIMEOUT, **options})
 
     def create(self, **more):
         return self.client.messages.create(
@@ -179,7 +177,9 @@ class Messages(AnthropicCase):
                 self.assertEqual((message.usage.input_tokens, message.usage.cache_read_input_tokens,
                                   message.usage.output_tokens), (10, 9, 23))
 
-    def test_fifty_at_once(self):
+    def test_many_at_once(self):
+        count = size(10, 50)
+
         async def one(client, number):
             async with client.messages.stream(
                     model=f"model-{number}", max_tokens=9, messages=ASK) as stream:
@@ -187,12 +187,12 @@ class Messages(AnthropicCase):
 
         async def all_of_them():
             async with self.connect(anthropic.AsyncAnthropic) as client:
-                return await asyncio.gather(*(one(client, number) for number in range(50)))
+                return await asyncio.gather(*(one(client, number) for number in range(count)))
 
-        for number in range(50):
+        for number in range(count):
             self.provider.answer_model(f"model-{number}", shapes.chat(f"I am number {number}."))
         self.assertEqual(asyncio.run(all_of_them()),
-                         [f"I am number {number}." for number in range(50)])
+                         [f"I am number {number}." for number in range(count)])
 
 
 class Models(AnthropicCase):
@@ -269,6 +269,14 @@ class Errors(AnthropicCase):
                     self.assertIn("That is why.", raised.exception.api_message)
                     self.assertEqual(raised.exception.body["type"], "error")
 
+    def test_a_spent_budget_is_a_rate_limit_error(self):
+        gateway = self.start(RATE_LIMIT_PER_INTERVAL=str(shapes.USAGE["total_tokens"]))
+        self.client = self.client.with_options(base_url=f"http://{gateway.address}")
+        self.create()
+        with self.assertRaises(anthropic.RateLimitError) as raised:
+            self.create()
+        self.assertEqual(raised.exception.type, "rate_limit_error")
+
     def test_requests_that_are_none(self):
         for name, value in (("max_tokens", anthropic.omit), ("max_tokens", 0), ("messages", []),
                             ("messages", [{"role": "robot", "content": "x"}]), ("model", 7)):
@@ -323,8 +331,8 @@ class Grammar(AnthropicCase):
                 del rest[number]
         return deltas, said, [("tool_use", name, json.loads(text)) for name, text in tools]
 
-    def test_hundreds_of_streams(self):
-        for seed in range(300 if "SOAK" in os.environ else 100):
+    def test_generated_streams(self):
+        for seed in range(size(25, 300)):
             chance = random.Random(seed)
             deltas, said, tools = self.generate(chance)
             finish = chance.choice(["stop", "length", "content_filter", "tool_calls"])
@@ -344,7 +352,3 @@ class Grammar(AnthropicCase):
                 if finish == "length":
                     self.assertEqual(reason, "max_tokens")
                 wire.close()
-
-
-if __name__ == "__main__":
-    unittest.main()

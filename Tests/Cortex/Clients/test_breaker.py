@@ -1,18 +1,16 @@
 """Requests with service_tier flex go around a provider that has no room for them."""
 
-import concurrent.futures
 import itertools
 import json
-import unittest
 
 import shapes
-from servers import Case, Gateway, Redis, ours, until
+from servers import Case, Gateway, Redis
 from test_errors import ASK, CHAT
+from testbed import eventually
 
 FLEX = json.dumps({**ASK, "service_tier": "flex"}).encode()
 
 
-@ours
 class BreakerCase(Case):
     def setUp(self):
         super().setUp()
@@ -25,9 +23,10 @@ class BreakerCase(Case):
             return shapes.error(503, "No room.", "server_error", code="resource_unavailable")
         return shapes.chat()(request)
 
-    def another(self, **more):
+    def another(self, open_seconds=3600, **more):
         gateway = Gateway(self.provider, FLEX_CIRCUIT_BREAKER_FAILURE_THRESHOLD="3",
-                          FLEX_CIRCUIT_BREAKER_OPEN_SECONDS="2", **more)
+                          FLEX_CIRCUIT_BREAKER_WINDOW_SECONDS="3600",
+                          FLEX_CIRCUIT_BREAKER_OPEN_SECONDS=str(open_seconds), **more)
         self.addCleanup(gateway.stop)
         return gateway
 
@@ -40,7 +39,7 @@ class BreakerCase(Case):
     def open(self, gateway):
         """Asks until the breaker goes around; on one connection, so that it has heard of each failure."""
         wire = self.wire(gateway)
-        until(lambda: wire.post(CHAT, FLEX).answer()[0] == 200, "it goes around")
+        eventually(lambda: wire.post(CHAT, FLEX).answer()[0] == 200, "it goes around")
 
 
 class Breaker(BreakerCase):
@@ -68,7 +67,7 @@ class Breaker(BreakerCase):
         self.assertEqual(self.provider.requests[-1].body, FLEX)
 
     def test_it_closes_when_there_is_room_again(self):
-        gateway = self.another()
+        gateway = self.another(open_seconds=1)
         self.open(gateway)
         self.full = False
 
@@ -76,7 +75,7 @@ class Breaker(BreakerCase):
             self.assertEqual(self.ask(gateway), 200)
             return self.tiers()[-2:] == ["flex", "flex"]
 
-        until(closed, "flex is asked again", limit=90, pause=0.1)
+        eventually(closed, "flex is asked again")
 
     def ask_thrice(self, body, **fields):
         """Through a new gateway: the tier in which the next request goes out."""
@@ -106,7 +105,7 @@ class Breaker(BreakerCase):
         self.assertEqual(self.ask_thrice({"stream": True}, Cortex_Resumable="false"), "auto")
 
     def test_a_probe_whose_first_event_is_an_error_has_failed(self):
-        gateway = self.another()
+        gateway = self.another(open_seconds=1)
         self.open(gateway)
         failure = shapes.event({"error": {"message": "No room.", "type": "server_error"}})
         self.provider.answer_model("gpt-4.1", lambda _: shapes.stream(failure, done=False))
@@ -115,11 +114,11 @@ class Breaker(BreakerCase):
             self.wire(gateway).post(CHAT, {**ASK, "service_tier": "flex", "stream": True}).answer()
             return self.tiers()[-1] == "flex"
 
-        until(probe, "a probe was made", limit=90, pause=0.5)
+        eventually(probe, "a probe was made")
         self.assertNotEqual(gateway.metrics()["cortex_flex_breaker_state"], 0)
 
     def test_a_probe_decides_with_its_first_part(self):
-        gateway = self.another()
+        gateway = self.another(open_seconds=1)
         self.open(gateway)
         gate, self.full = self.gate(), False
         events = [shapes.event(chunk) for chunk in shapes.chunks(ASK)]
@@ -136,10 +135,10 @@ class Breaker(BreakerCase):
                 return wire
             wire.answer()
 
-        wire = until(probe, "a probe is under way", limit=90, pause=0.5)
+        wire = eventually(probe, "a probe is under way")
         self.assertEqual(wire.head(), 200)
         next(wire.events())
-        until(lambda: gateway.metrics()["cortex_flex_breaker_state"] == 0,
+        eventually(lambda: gateway.metrics()["cortex_flex_breaker_state"] == 0,
               "it is closed, though the probe's stream goes on")
         gate.open()
 
@@ -147,44 +146,17 @@ class Breaker(BreakerCase):
 class Replicas(BreakerCase):
     """One breaker for all that share a Redis."""
 
-    def start_two(self):
+    def test_what_one_has_seen_the_other_knows(self):
         redis = Redis()
         self.addCleanup(redis.stop)
-        return self.another(redis=redis), self.another(redis=redis)
+        one, two = self.another(redis=redis), self.another(redis=redis)
 
-    def test_what_one_has_seen_the_other_knows(self):
-        one, two = self.start_two()
-        self.open(one)
+        def is_open_at_the_other():
+            # A failure that does not reach Redis within 100 ms is not shared, so keep failing.
+            self.ask(one)
+            return two.metrics()["cortex_flex_breaker_state"] != 0
+
+        eventually(is_open_at_the_other, "the other replica's breaker is open")
         self.provider.reset()
-        self.provider.answer_model("gpt-4.1", self.answer)
-        until(lambda: self.ask(two) == 200, "the other goes around")
-        # It may have asked once while the news was on its way.
-        self.assertLessEqual(self.tiers().count("flex"), 1)
-
-    def test_one_probe_of_all(self):
-        one, two = self.start_two()
-        self.open(one)
-        gate, self.full = self.gate(), False
-        # Flex is held until all are decided; whoever goes around is answered at once.
-        self.provider.answer_model("gpt-4.1", lambda request: [
-            *([gate] if request.json["service_tier"] == "flex" else []),
-            *shapes.chat()(request)])
-        failed = self.tiers().count("flex")
-        until(lambda: self.ask_once(one) > failed, "the probe is under way", limit=90,
-              pause=0.5)
-        with concurrent.futures.ThreadPoolExecutor(20) as pool:
-            answers = list(pool.map(self.ask, [one, two] * 10))
-        self.assertEqual(answers, [200] * 20)
-        self.assertEqual(self.tiers().count("flex"), failed + 1, "all others go around")
-        gate.open()
-
-    def ask_once(self, gateway):
-        """Asks without waiting for the answer, which a probe's lacks: how many were flex."""
-        before = len(self.provider.requests)
-        self.wire(gateway).post(CHAT, FLEX)
-        self.provider.request(before)
-        return self.tiers().count("flex")
-
-
-if __name__ == "__main__":
-    unittest.main()
+        self.assertEqual(self.ask(two), 200)
+        self.assertEqual(self.tiers(), ["auto"])

@@ -3,20 +3,20 @@
 import statistics
 import threading
 import time
-import unittest
 
 import shapes
-from servers import DIRECT, Case, until
+from servers import Case
 from test_errors import ASK, CHAT, OPEN, STREAM
+from testbed import SOAK, TIMEOUT, eventually, size
 
-# The promise, in seconds. It is asked of the median: other tests have the cores now and then.
+# The median time until the provider sees the end, in seconds. Asserted only under soak.
 MOST = 0.1
-TIMES = 20
+TIMES = size(2, 20)
 
 
 class Cancellation(Case):
     def leave(self, script, body, phase, path=CHAT, read=lambda wire: None, **fields):
-        """How long it took until the provider saw the end, several times."""
+        """Leaves in `phase` several times, and checks that the provider sees each end."""
         taken = []
         for number in range(TIMES):
             gate = self.gate()
@@ -28,14 +28,11 @@ class Cancellation(Case):
             # With a FIN and with an RST in turn.
             end = time.monotonic()
             wire.reset() if number % 2 else wire.close()
-            self.assertTrue(request.gone.wait(30), "the provider did not see the end")
+            self.assertTrue(request.gone.wait(TIMEOUT), "the provider did not see the end")
             self.assertEqual(request.gone_phase, phase)
             taken.append(request.gone_at - end)
-        median, most = statistics.median(taken), max(taken)
-        print(f"{self.id().split('.')[-1]} {phase}: median {median * 1000:.1f} ms, "
-              f"most {most * 1000:.1f} ms")
-        self.assertLess(median, MOST)
-        return taken
+        if SOAK:
+            self.assertLess(statistics.median(taken), MOST)
 
     def test_before_the_first_token_of_a_stream(self):
         self.leave([], STREAM, "waiting", Cortex_Resumable="false")
@@ -68,12 +65,11 @@ class Cancellation(Case):
                    "/v1/images/generations")
 
     def test_messages(self):
-        if not DIRECT:
-            ask = {**ASK, "max_tokens": 100}
-            self.leave([], ask, "waiting", "/v1/messages", anthropic_version="2023-06-01")
-            self.provider.reset()
-            self.leave([OPEN], {**ask, "stream": True}, "answering", "/v1/messages",
-                       anthropic_version="2023-06-01", Cortex_Resumable="false")
+        ask = {**ASK, "max_tokens": 100}
+        self.leave([], ask, "waiting", "/v1/messages", anthropic_version="2023-06-01")
+        self.provider.reset()
+        self.leave([OPEN], {**ask, "stream": True}, "answering", "/v1/messages",
+                   anthropic_version="2023-06-01", Cortex_Resumable="false")
 
     def test_who_leaves_while_it_still_sends(self):
         wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nContent-Length: 1000\r\n\r\n"
@@ -81,19 +77,19 @@ class Cancellation(Case):
         wire.reset()
         self.assertEqual(self.wire().post(CHAT, ASK).answer()[0], 200)
 
-    def test_a_hundred_at_once(self):
-        gates = [self.gate() for _ in range(100)]
+    def test_many_at_once(self):
+        gates = [self.gate() for _ in range(size(20, 100))]
         self.provider.answer(*([OPEN, gate] for gate in gates))
         wires = [self.wire().post(CHAT, STREAM, Cortex_Resumable="false") for _ in gates]
         for gate in gates:
             gate.wait()
-        requests = [self.provider.request(number) for number in range(100)]
+        requests = [self.provider.request(number) for number in range(len(gates))]
         threads = [threading.Thread(target=wire.reset) for wire in wires]
         for thread in threads:
             thread.start()
         for thread in threads:
             thread.join()
-        until(lambda: all(request.gone.is_set() for request in requests), "all have ended")
+        eventually(lambda: all(request.gone.is_set() for request in requests), "all have ended")
 
     def test_the_others_go_on(self):
         gate = self.gate()
@@ -103,11 +99,7 @@ class Cancellation(Case):
         first.post(CHAT, STREAM, Cortex_Resumable="false").head()
         second.post(CHAT, STREAM, Cortex_Resumable="false").head()
         first.reset()
-        self.assertTrue(self.provider.request(0).gone.wait(30))
+        self.assertTrue(self.provider.request(0).gone.wait(TIMEOUT))
         gate.open()
         self.assertEqual(list(second.events())[-1].data, b"[DONE]")
         self.assertFalse(self.provider.request(1).gone.is_set())
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -7,21 +7,20 @@ import select
 import signal
 import subprocess
 import time
-import unittest
 
 import shapes
-from servers import PATIENCE, SERVER, Case, free_port, ours
+from servers import SERVER, Case
 from test_errors import STREAM
+from testbed import TIMEOUT, free_port
 
 
-@ours
 class Chat(Case):
     def ask(self, *arguments, gateway=None, stdin="", **variables):
         """What the command ends with and says."""
         address = gateway or self.gateway.address
         return subprocess.run(
             [SERVER, "chat", "--url", f"http://{address}", *arguments], input=stdin, text=True,
-            capture_output=True, timeout=PATIENCE,
+            capture_output=True, timeout=TIMEOUT,
             env={"PATH": os.environ["PATH"], "CORTEX_MODEL": "gpt-4.1", **variables})
 
     def begin(self, *arguments, **options):
@@ -69,7 +68,7 @@ class Chat(Case):
         self.assertEqual(self.ask("  ").returncode, 65)
         self.assertEqual(self.ask("Why?", "--nonsense").returncode, 64)
 
-    def test_interrupted_it_ends_at_once(self):
+    def test_an_interrupt_ends_it(self):
         gate = self.gate()
         self.provider.answer(
             shapes.stream(shapes.event(shapes.chunk(STREAM, {"content": "So"})), gate))
@@ -77,7 +76,7 @@ class Chat(Case):
         self.addCleanup(process.stdout.close)
         self.assertEqual(process.stdout.read(2), b"So")
         process.send_signal(signal.SIGINT)
-        self.assertEqual(process.wait(PATIENCE), -signal.SIGINT)
+        self.assertEqual(process.wait(TIMEOUT), -signal.SIGINT)
 
     def test_who_reads_no_more_ends_it(self):
         gate = self.gate()
@@ -87,7 +86,7 @@ class Chat(Case):
         self.assertEqual(process.stdout.read(2), b"So")
         process.stdout.close()
         gate.open()
-        self.assertEqual(process.wait(PATIENCE), 74)
+        self.assertEqual(process.wait(TIMEOUT), 74)
 
     def test_a_terminal_does_not_obey_answers(self):
         self.provider.answer(shapes.stream(
@@ -96,15 +95,11 @@ class Chat(Case):
         self.addCleanup(os.close, ours_)
         process = self.begin("Go on", stdout=theirs, stderr=theirs)
         os.close(theirs)
-        seen, end = b"", time.monotonic() + PATIENCE
-        while time.monotonic() < end and select.select([ours_], [], [], PATIENCE)[0]:
+        seen, end = b"", time.monotonic() + TIMEOUT
+        while time.monotonic() < end and select.select([ours_], [], [], TIMEOUT)[0]:
             try:
                 seen += os.read(ours_, 4096)
             except OSError:
                 break
-        self.assertEqual(process.wait(PATIENCE), 0)
+        self.assertEqual(process.wait(TIMEOUT), 0)
         self.assertEqual(seen, b"a[2Jb\r\n")
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -2,12 +2,13 @@
 
 import json
 import types
-import unittest
 
 import shapes
+from provider import Provider
 from raw import Lost, text
-from servers import Case, Gateway, free_port, ours, until
+from servers import Case, Gateway
 from steps import CLOSE, RESET
+from testbed import TIMEOUT, eventually, free_port, size
 
 CHAT = "/v1/chat/completions"
 ASK = {"model": "gpt-4.1", "messages": [{"role": "user", "content": "Hi"}]}
@@ -16,7 +17,6 @@ FIRST = shapes.event(shapes.chunk(ASK, {"role": "assistant", "content": "So"}))
 OPEN = shapes.head(kind="text/event-stream") + shapes.piece(FIRST)
 
 
-@ours
 class ErrorCase(Case):
     def error_in_stream(self, wire):
         """The stream has its first words, then says that it failed, then is complete."""
@@ -60,7 +60,7 @@ class Refusals(ErrorCase):
 
     def test_errors_of_the_provider_that_are_not_in_its_shape(self):
         page = b"<html><h1>502 Bad Gateway</h1>cloudflare</html>"
-        for status in (400, 429, 500, 502, 520):
+        for status in size((400, 520), (400, 429, 500, 502, 520)):
             for body in (page, b"", b"{}", b'{"error":"text"}', b'{"detail":"Not here"}', b"\xff"):
                 with self.subTest(status=status, body=body):
                     name = f"odd-{status}"
@@ -89,11 +89,14 @@ class Broken(ErrorCase):
         # What was kept for the next request is gone by then: that is nobody's fault but ours.
         whole = shapes.whole(shapes.completion(ASK, []))
         for end in (CLOSE, RESET):
-            for number in range(10):
+            for _ in range(size(3, 10)):
+                self.provider.reset()
                 self.provider.answer([*whole, end])
-                for _ in range(2):
-                    status, body = self.wire().post(CHAT, ASK).answer()
-                    self.assertEqual(status, 200, body)
+                wire = self.wire()
+                self.assertEqual(wire.post(CHAT, ASK).answer()[0], 200)
+                self.provider.wait_until_closed(self.provider.request())
+                status, body = wire.post(CHAT, ASK).answer()
+                self.assertEqual(status, 200, body)
 
     def test_no_room_for_a_moment(self):
         for body in (ASK, STREAM):
@@ -155,9 +158,8 @@ class Broken(ErrorCase):
                 with self.subTest(name, **fields):
                     self.provider.answer([OPEN, *rest])
                     self.error_in_stream(self.wire().post(CHAT, STREAM, **fields))
-        until(lambda: self.gateway.metrics()[broken] == before + 2 * len(rests), "all are counted")
+        eventually(lambda: self.gateway.metrics()[broken] == before + 2 * len(rests), "all are counted")
 
-    @ours
     def test_in_the_middle_of_a_message(self):
         broken = 'cortex_broken_streams_total{cause="provider_broke_off"}'
         before = self.gateway.metrics()[broken]
@@ -166,7 +168,7 @@ class Broken(ErrorCase):
             wire = self.wire().post("/v1/messages", {**STREAM, "max_tokens": 9})
             wire.head()
             self.assertEqual([event.name for event in wire.events()][-1], "error")
-        until(lambda: self.gateway.metrics()[broken] == before + 2, "both are counted", limit=5)
+        eventually(lambda: self.gateway.metrics()[broken] == before + 2, "both are counted")
 
     def test_a_stream_that_ends_whole_but_for_its_last_word(self):
         for fields in ({}, {"Cortex_Resumable": "false"}):
@@ -188,10 +190,6 @@ class Broken(ErrorCase):
 class Away(ErrorCase):
     """The provider is not there, or does not answer in time."""
 
-    @classmethod
-    def start(cls):
-        return super().start(UPSTREAM_TIMEOUT="1s", UPSTREAM_IDLE_TIMEOUT="1s")
-
     def test_nobody_listens(self):
         nobody = types.SimpleNamespace(url=f"http://127.0.0.1:{free_port()}/v1")
         gateway = Gateway(nobody)
@@ -206,25 +204,71 @@ class Away(ErrorCase):
         self.refused(self.wire(gateway).post(CHAT, ASK), 502)
 
     def test_no_head_in_time(self):
+        # A provider of its own, because a request may arrive after its timeout has fired.
+        provider = Provider()
+        self.addCleanup(provider.stop)
+        provider.answer_model("gpt-4.1", [self.gate()])
+        gateway = self.start(OPENAI_BASE_URL=provider.url, UPSTREAM_TIMEOUT="500ms")
         for body in (ASK, STREAM):
-            self.provider.answer_model("gpt-4.1", [self.gate()])
-            self.refused(self.wire().post(CHAT, body), 504)
-            self.assertTrue(self.provider.request().gone.wait(30))
+            self.refused(self.wire(gateway).post(CHAT, body), 504)
+        eventually(lambda: all(
+            request.gone.is_set() for request in provider.requests), "the requests are cancelled")
 
     def test_no_body_in_time(self):
         self.provider.answer_model("gpt-4.1", [shapes.head() + shapes.piece(b"{"), self.gate()])
-        wire = self.wire().post(CHAT, ASK)
+        wire = self.wire(self.start(UPSTREAM_IDLE_TIMEOUT="500ms")).post(CHAT, ASK)
         try:
             self.assertEqual(wire.answer()[0], 504)
         except (Lost, ConnectionError):
             pass
-        self.assertTrue(self.provider.request().gone.wait(30))
+        self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
 
     def test_a_stream_that_stands_still(self):
         self.provider.answer([OPEN, self.gate()])
-        self.error_in_stream(self.wire().post(CHAT, STREAM))
-        self.assertTrue(self.provider.request().gone.wait(30))
+        gateway = self.start(UPSTREAM_IDLE_TIMEOUT="500ms")
+        self.error_in_stream(self.wire(gateway).post(CHAT, STREAM))
+        self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
 
 
-if __name__ == "__main__":
-    unittest.main()
+class Repeating(Case):
+    """Which requests are sent again after they got no response."""
+
+    def used(self):
+        """A client whose requests meet a connection that has served before."""
+        self.provider.reset()
+        wire = self.wire()
+        self.assertEqual(wire.post(CHAT, ASK).answer()[0], 200)
+        self.provider.reset()
+        return wire
+
+    def test_what_the_provider_has_worked_on_it_does_not_get_again(self):
+        for path, body in ((CHAT, ASK), ("/v1/messages", {**ASK, "max_tokens": 5}),
+                           ("/v1/responses", {"model": "gpt-4.1", "input": "Hi"}),
+                           ("/v1/embeddings", {"model": "e", "input": "Hi"})):
+            for end in (CLOSE, RESET):
+                with self.subTest(path, end=end):
+                    wire = self.used()
+                    self.provider.answer([end], [end], [end])
+                    self.assertEqual(wire.post(path, body).answer()[0], 502)
+                    self.assertEqual(len(self.provider.requests), 1)
+
+    def test_nor_what_it_has_answered_with_anything(self):
+        for begun in (b"H", b"garbage\r\n\r\n", b"HTTP/1.1 100 Continue\r\n\r\n"):
+            for end in (CLOSE, RESET):
+                with self.subTest(begun, end=end):
+                    wire = self.used()
+                    self.provider.answer([begun, end], [end], [end])
+                    self.refused(wire.ask("GET", "/v1/models"), 502)
+                    self.assertEqual(len(self.provider.requests), 1)
+
+    def test_what_changes_nothing_is_asked_once_more(self):
+        for end in (CLOSE, RESET):
+            with self.subTest(end):
+                wire = self.used()
+                self.provider.answer([end])
+                self.assertEqual(wire.ask("GET", "/v1/models").answer()[0], 200)
+                self.assertEqual(len(self.provider.requests), 2)
+                wire = self.used()
+                self.provider.answer([end], [end], [end])
+                self.refused(wire.ask("GET", "/v1/models"), 502)
+                self.assertEqual(len(self.provider.requests), 2)

@@ -1,17 +1,15 @@
 """Hostile clients and a hostile provider: an error at most, bounded memory, others are served."""
 
-import unittest
-
 import shapes
 from raw import Lost, Wire, text
-from servers import Case, ours
+from servers import Case
 from steps import CLOSE, RESET, Endless, Slowly
 from test_errors import ASK, CHAT, FIRST, OPEN, STREAM
+from testbed import TIMEOUT, size
 
 MIB = 1 << 20
 
 
-@ours
 class HostileCase(Case):
     # KiB that one hostile peer may cost.
     ROOM = 96 << 10
@@ -59,12 +57,14 @@ class Clients(HostileCase):
         self.assertEqual(self.provider.requests, [])
 
     def test_a_body_that_is_just_small_enough(self):
-        body = shapes.dump({**ASK, "user": "x" * (31 * MIB)})
+        self.assertTrue(self.wire().would_accept(CHAT, 31 * MIB))
+        self.assertFalse(self.wire().would_accept(CHAT, 33 * MIB))
+        body = shapes.dump({**ASK, "user": "x" * size(MIB, 31 * MIB)})
         self.assertEqual(self.wire().post(CHAT, body).answer()[0], 200)
         self.assertEqual(self.provider.request().body, body)
 
     def test_deep_nesting(self):
-        for depth in (10_000, 200_000):
+        for depth in (10_000, size(50_000, 200_000)):
             for left, right in ((b"[", b"]"), (b'{"a":', b"}")):
                 with self.subTest(depth=depth, left=left):
                     inner = left * depth + b"1" + right * depth
@@ -127,7 +127,7 @@ class Clients(HostileCase):
                          {f"127.0.0.1:{self.provider.port}"})
 
     def test_many_that_say_nothing(self):
-        silent = [Wire(self.gateway.address) for _ in range(500)]
+        silent = [Wire(self.gateway.address) for _ in range(size(100, 500))]
         self.assertEqual(self.wire().post(CHAT, ASK).answer()[0], 200)
         for wire in silent:
             wire.close()
@@ -137,7 +137,7 @@ class Clients(HostileCase):
             self.provider.answer([OPEN, Endless(shapes.piece(FIRST) * 100)])
             wire = self.wire().post(CHAT, STREAM, Cortex_Resumable=resumable)
             wire.head()
-            for _ in range(20):
+            for _ in range(size(5, 20)):
                 # Others are served meanwhile, each while more is pressed in.
                 self.assertEqual(self.wire().post(CHAT, ASK).answer()[0], 200)
             self.assertLess(self.gateway.memory() - self.before, self.ROOM)
@@ -147,7 +147,7 @@ class Clients(HostileCase):
 class Providers(HostileCase):
     def start_over(self, *script, stream=False, **fields):
         self.provider.answer_model("gpt-4.1", [*script])
-        return self.wire().post(CHAT, STREAM if stream else ASK, **fields).limit(60)
+        return self.wire().post(CHAT, STREAM if stream else ASK, **fields).limit(TIMEOUT)
 
     def tearDown(self):
         self.provider.models.clear()
@@ -168,10 +168,11 @@ class Providers(HostileCase):
         for endless in (b"X-A: b\r\n", b"x" * 1000):
             wire = self.start_over(b"HTTP/1.1 200 OK\r\nX: ", Endless(endless * 100))
             self.refused(wire, 502)
-            self.assertTrue(self.provider.request().gone.wait(30))
+            self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
 
     def test_an_event_without_an_end(self):
-        for begun, more in ((b"data: ", b"x" * 1000), (b"", b"data: " + b"x" * 100 + b"\n"),
+        for begun, more in ((b"data: ", b"x" * 1000),
+                            (b"", b"data: " + b"x" * size(2000, 100) + b"\n"),
                             (b"event: ", b"x" * 1000)):
             with self.subTest(begun=begun):
                 self.provider.reset()
@@ -181,7 +182,7 @@ class Providers(HostileCase):
                 # It ends by an error: nobody can say it whole.
                 last = [event for event in wire.events() if event.data != b"[DONE]"][-1]
                 self.assertIn("error", last.json)
-                self.assertTrue(self.provider.request().gone.wait(30))
+                self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
 
     def test_a_comment_without_an_end(self):
         # It costs nothing, and is over when the client has enough.
@@ -189,10 +190,10 @@ class Providers(HostileCase):
                                stream=True, Cortex_Resumable="false")
         self.assertEqual(wire.head(), 200)
         next(wire.events())
-        for _ in range(20):
+        for _ in range(size(5, 20)):
             self.assertEqual(self.wire().post(CHAT, {**ASK, "model": "other"}).answer()[0], 200)
         wire.reset()
-        self.assertTrue(self.provider.request().gone.wait(30))
+        self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
 
     def test_a_body_without_an_end(self):
         wire = self.start_over(shapes.head(), Endless(shapes.piece(b" " * 100_000)))
@@ -205,7 +206,7 @@ class Providers(HostileCase):
                 self.assertEqual(wire.status, 502)
         except (Lost, ConnectionError):
             pass
-        self.assertTrue(self.provider.request().gone.wait(30))
+        self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
 
     def test_events_that_are_nonsense(self):
         for data in (b"nonsense", b"[]", b"7", b'{"choices":7}', b'{"choices":[7]}', b"\xff\xfe",
@@ -266,7 +267,3 @@ class Providers(HostileCase):
         head = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\nConnection: close\r\n\r\n"
         self.assertEqual(self.start_over(head, b'{"id":"a"}', CLOSE).answer(),
                          (200, b'{"id":"a"}'))
-
-
-if __name__ == "__main__":
-    unittest.main()

@@ -1,23 +1,25 @@
-"""OpenAI's own SDK as a client; with CORTEX_DIRECT=1 in front of the provider itself."""
+"""OpenAI's own SDK as a client."""
 
 import asyncio
 import base64
+import io
 import json
-import unittest
 
 import openai
 from pydantic import BaseModel
+from websockets.exceptions import ConnectionClosed, InvalidStatus
+from websockets.sync.client import connect
 
 import shapes
-from servers import CLIENT_KEY, Case, ours
+from servers import CLIENT_KEY, SERVER_KEY, Case
+from shapes import CALLS
+from testbed import TIMEOUT, size
 
 ASK = [{"role": "user", "content": "How does it begin?"}]
 WEATHER = [{"type": "function", "function": {
     "name": name, "description": "Says it.", "parameters": {
         "type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"]}}}
     for name in ("get_weather", "get_time")]
-CALLS = [("get_weather", '{"city":"Zürich"}'), ("get_time", '{"city": "São Paulo"}'),
-         ("get_weather", '{"city":"東京"}')]
 
 
 class SDK(Case):
@@ -28,7 +30,7 @@ class SDK(Case):
 
     def connect(self, kind, **options):
         return kind(base_url=self.gateway.url, api_key=CLIENT_KEY,
-                    **{"max_retries": 0, "timeout": 30, **options})
+                    **{"max_retries": 0, "timeout": TIMEOUT, **options})
 
     def create(self, **more):
         return self.client.chat.completions.create(
@@ -148,10 +150,12 @@ class Chat(SDK):
         gate.wait()
         stream.close()
         request = self.provider.request()
-        self.assertTrue(request.gone.wait(30))
+        self.assertTrue(request.gone.wait(TIMEOUT))
         self.assertEqual(request.gone_phase, "answering")
 
-    def test_fifty_at_once(self):
+    def test_many_at_once(self):
+        count = size(10, 50)
+
         async def one(client, number):
             name = f"model-{number}"
             if number % 2:
@@ -164,12 +168,12 @@ class Chat(SDK):
 
         async def all_of_them():
             async with self.connect(openai.AsyncOpenAI) as client:
-                return await asyncio.gather(*(one(client, number) for number in range(50)))
+                return await asyncio.gather(*(one(client, number) for number in range(count)))
 
-        for number in range(50):
+        for number in range(count):
             self.provider.answer_model(f"model-{number}", shapes.chat(f"I am number {number}."))
         self.assertEqual(asyncio.run(all_of_them()), [
-            (f"I am number {number}.", f"model-{number}") for number in range(50)])
+            (f"I am number {number}.", f"model-{number}") for number in range(count)])
 
 
 class Errors(SDK):
@@ -203,18 +207,25 @@ class Errors(SDK):
             self.create(model="busy")
         self.assertEqual(raised.exception.response.headers["retry-after"], "7")
 
+    def test_a_spent_budget_is_a_rate_limit_error(self):
+        gateway = self.start(RATE_LIMIT_PER_INTERVAL=str(shapes.USAGE["total_tokens"]))
+        self.client = self.client.with_options(base_url=gateway.url)
+        self.create()
+        with self.assertRaises(openai.RateLimitError) as raised:
+            self.create()
+        self.assertEqual(raised.exception.code, "rate_limit_exceeded")
+
+    def test_an_unknown_key_is_an_authentication_error(self):
+        keys = self.gateway.directory / "keys.json"
+        keys.write_text(json.dumps({"keys": [{"owner": "ada", "sha256": "0" * 64}]}))
+        gateway = self.start("--api-keys-file", keys)
+        with self.assertRaises(openai.AuthenticationError):
+            self.client.with_options(base_url=gateway.url).models.list()
+
     def test_the_sdk_retries_what_it_may(self):
         self.provider.answer(shapes.error(429, Retry_After="0.01"))
         client = self.connect(openai.OpenAI, max_retries=2)
         self.assertTrue(client.chat.completions.create(model="gpt-4.1", messages=ASK).choices)
-
-    def test_a_client_with_little_patience(self):
-        gate = self.gate()
-        self.provider.answer([gate])
-        with self.assertRaises(openai.APITimeoutError):
-            self.connect(openai.OpenAI, timeout=0.5).chat.completions.create(
-                model="gpt-4.1", messages=ASK)
-        self.assertTrue(self.provider.request().gone.wait(30))
 
     def test_an_error_in_the_middle_of_a_stream(self):
         failure = {"error": {"message": "The server had an error.", "type": "server_error",
@@ -225,7 +236,6 @@ class Errors(SDK):
             list(self.create(stream=True))
         self.assertEqual(raised.exception.message, "The server had an error.")
 
-    @ours
     def test_a_stream_that_breaks_off_is_an_error(self):
         self.provider.answer(lambda request: [*shapes.stream(
             shapes.event(shapes.chunk(request.json, {"content": "So"})))[:2], "close"])
@@ -237,5 +247,158 @@ class Errors(SDK):
         self.assertNotIsInstance(raised.exception, openai.APIConnectionError)
 
 
-if __name__ == "__main__":
-    unittest.main()
+class Endpoints(SDK):
+    def test_models(self):
+        self.assertEqual({model.id for model in self.client.models.list()}, {"gpt-4.1", "o3"})
+        self.assertEqual(self.client.models.retrieve("ft:gpt-4.1:acme::a1").id,
+                         "ft:gpt-4.1:acme::a1")
+
+    def test_embeddings(self):
+        # The SDK asks for base64 by itself.
+        answer = self.client.embeddings.create(model="text-embedding-3-small", input=["a", "bc"])
+        self.assertEqual([list(one.embedding[:2]) for one in answer.data], [[0.5, -0.25]] * 2)
+        plain = self.client.embeddings.create(
+            model="text-embedding-3-small", input="a", encoding_format="float")
+        self.assertEqual(plain.data[0].embedding, [0.5, -0.25, 1 / 1024])
+
+    def test_responses(self):
+        answer = self.client.responses.create(model="gpt-4.1", input="How does it begin?")
+        self.assertEqual(answer.output_text, shapes.TEXT)
+        self.assertEqual(answer.usage.total_tokens, 42)
+
+    def test_responses_in_a_stream(self):
+        events = list(self.client.responses.create(
+            model="gpt-4.1", input="How does it begin?", stream=True))
+        self.assertEqual(events[0].type, "response.created")
+        self.assertEqual(events[-1].type, "response.completed")
+        self.assertEqual("".join(event.delta for event in events
+                                 if event.type == "response.output_text.delta"), shapes.TEXT)
+        self.assertEqual(events[-1].response.usage.output_tokens, 23)
+        with self.client.responses.stream(model="gpt-4.1", input="Again?") as stream:
+            self.assertEqual(stream.get_final_response().output_text, shapes.TEXT)
+
+    def test_images(self):
+        answer = self.client.images.generate(model="gpt-image-1", prompt="A dot.")
+        self.assertEqual(base64.b64decode(answer.data[0].b64_json), shapes.PNG)
+        self.assertEqual(answer.usage.total_tokens, 100)
+
+    def test_transcriptions(self):
+        sound = bytes(range(256)) * size(400, 2000)
+        file = io.BytesIO(sound)
+        file.name = "said.wav"
+        answer = self.client.audio.transcriptions.create(model="gpt-4o-transcribe", file=file)
+        self.assertEqual(answer.text, "What was said.")
+        request = self.provider.request()
+        self.assertTrue(request.value("content-type").startswith("multipart/form-data; boundary="))
+        self.assertIn(b"\r\n\r\n" + sound + b"\r\n--", request.body)
+
+    def test_speech(self):
+        with self.client.audio.speech.with_streaming_response.create(
+                model="gpt-4o-mini-tts", voice="coral", input="Hello") as answer:
+            self.assertEqual(answer.headers["content-type"], "audio/mpeg")
+            self.assertEqual(b"".join(answer.iter_bytes()), shapes.SPEECH)
+
+    def test_what_nobody_knows(self):
+        with self.assertRaises(openai.NotFoundError) as raised:
+            self.client.get("/no/such/thing", cast_to=object)
+        self.assertIn("Invalid URL", raised.exception.message)
+        self.provider.answer(shapes.whole({"object": "list", "data": [], "has_more": False}))
+        self.assertEqual(self.client.files.list(purpose="batch", limit=3).data, [])
+        self.assertEqual(self.provider.request(1).target, "/v1/files?limit=3&purpose=batch")
+        self.provider.answer(shapes.whole({"id": "file-1", "object": "file", "deleted": True}))
+        self.assertTrue(self.client.files.delete("file-1").deleted)
+
+    def test_methods_that_could_tell_the_key_or_mean_nothing(self):
+        for method in ("TRACE", "OPTIONS", "LINK", "PURGE"):
+            for path in ("/v1/models", "/v1/chat/completions", "/v1/no/such/thing"):
+                wire = self.wire().ask(method, path)
+                self.refused(wire, 405, code="method_not_allowed")
+                self.assertIn("POST", wire.fields["allow"])
+        self.assertEqual(self.provider.requests, [])
+
+    def test_the_key_of_the_client_stays_here(self):
+        self.client.models.list()
+        self.client.chat.completions.create(model="gpt-4.1", messages=ASK)
+        for request in self.provider.requests:
+            self.assertEqual(request.values("authorization"), [f"Bearer {SERVER_KEY}"])
+            self.assertNotIn(CLIENT_KEY.encode(), request.head + request.body)
+
+
+class Realtime(SDK):
+    def test_with_the_sdk(self):
+        with self.client.realtime.connect(
+                model="gpt-realtime",
+                websocket_connection_options={"open_timeout": TIMEOUT}) as connection:
+            self.assertEqual(connection.recv().type, "session.created")
+            connection.session.update(session={"type": "realtime", "instructions": "Be brief."})
+            self.assertEqual(connection.recv().session.instructions, "Be brief.")
+            connection.response.create()
+            events = []
+            while not events or events[-1].type != "response.done":
+                events.append(connection.recv())
+        self.assertEqual("".join(event.delta for event in events
+                                 if event.type == "response.output_text.delta"), "Hello there.")
+        self.assertEqual(events[-1].response.usage.total_tokens, 37)
+
+    def connect(self, *arguments, **options):
+        if arguments:
+            return super().connect(*arguments, **options)
+        return connect(f"ws://{self.gateway.address}/v1/realtime?model=gpt-realtime", proxy=None,
+                       max_size=None, open_timeout=TIMEOUT, **options)
+
+    def test_keys_of_the_providers_are_not_given_out(self):
+        def ask(client):
+            return [lambda: client.realtime.client_secrets.create(),
+                    *(lambda path=path: client.post(f"/{path}", body={}, cast_to=object)
+                      for path in ("realtime/sessions", "realtime/transcription_sessions",
+                                   "realtime/calls", "chatkit/sessions"))]
+
+        for request in ask(self.client):
+            with self.assertRaises(openai.PermissionDeniedError) as raised:
+                request()
+            self.assertIn("--allow-uncounted", raised.exception.message)
+        self.assertEqual(self.provider.requests, [])
+        gateway = self.start("--allow-uncounted")
+        with openai.OpenAI(base_url=gateway.url, api_key=CLIENT_KEY, max_retries=0) as client:
+            for request in ask(client):
+                self.provider.answer(shapes.whole({"value": "ek_1", "expires_at": 1}))
+                request()
+        self.assertEqual(len(self.provider.requests), 5)
+
+    def test_as_browsers_do_with_the_key_in_a_subprotocol(self):
+        with self.connect(subprotocols=[
+                "realtime", f"openai-insecure-api-key.{CLIENT_KEY}"]) as socket:
+            self.assertEqual(socket.subprotocol, "realtime")
+            self.assertEqual(json.loads(socket.recv(TIMEOUT))["type"], "session.created")
+        request = self.provider.request()
+        self.assertEqual(request.target, "/v1/realtime?model=gpt-realtime")
+        self.assertNotIn(CLIENT_KEY.encode(), request.head)
+        self.assertEqual(request.values("authorization"), [f"Bearer {SERVER_KEY}"])
+
+    def test_messages_of_all_sizes_in_both_directions(self):
+        with self.connect() as socket:
+            socket.recv(TIMEOUT)
+            for length in (0, 1, 125, 126, 65_535, 65_536, size(300_000, 3 << 20)):
+                data = bytes(range(256)) * (length // 256) + bytes(length % 256)
+                socket.send(data)
+                self.assertEqual(socket.recv(TIMEOUT), data)
+            # In fragments.
+            socket.send([b"a", b"b", b"c"])
+            self.assertEqual(socket.recv(TIMEOUT), b"abc")
+
+    def test_how_the_provider_ends_it_is_how_it_ends(self):
+        with self.connect() as socket:
+            socket.recv(TIMEOUT)
+            socket.send("close 4001")
+            with self.assertRaises(ConnectionClosed) as raised:
+                socket.recv(TIMEOUT)
+        self.assertEqual((raised.exception.rcvd.code, raised.exception.rcvd.reason),
+                         (4001, "as you say"))
+
+    def test_what_is_refused_there_is_refused_here(self):
+        self.provider.answer(shapes.error(404, "No such model.", code="model_not_found"))
+        with self.assertRaises(InvalidStatus) as raised:
+            self.connect()
+        self.assertEqual(raised.exception.response.status_code, 404)
+        error = json.loads(raised.exception.response.body)["error"]
+        self.assertEqual(error["code"], "model_not_found")

@@ -3,10 +3,9 @@
 import json
 import os
 import pathlib
-import unittest
 
 import shapes
-from servers import CLIENT_KEY, DIRECT, SERVER_KEY, Case, ours
+from servers import CLIENT_KEY, SERVER_KEY, Case
 
 BODIES = pathlib.Path(__file__).parent / "bodies"
 PATHS = {"chat": "/v1/chat/completions", "responses": "/v1/responses",
@@ -24,7 +23,6 @@ def insertions(before, after):
             yield after[at:at + size]
 
 
-@ours
 class Traces(Case):
     def test_the_provider_is_part_of_the_clients_trace(self):
         trace = "4bf92f3577b34da6a3ce929d0e0e4736"
@@ -48,7 +46,7 @@ class Requests(Case):
                 body = file.read_bytes()
                 request, _, _ = self.send(body, PATHS[kind])
                 asked = json.loads(body)
-                if DIRECT or kind != "chat" or not asked.get("stream") or shapes.counted(asked):
+                if kind != "chat" or not asked.get("stream") or shapes.counted(asked):
                     self.assertEqual(request.body, body)
                 else:
                     self.assert_asks_for_usage_and_nothing_else(body, request.body)
@@ -98,7 +96,6 @@ class Requests(Case):
         self.assertEqual([request.method for request in self.provider.requests],
                          ["DELETE", "PUT", "PATCH"])
 
-    @ours
     def test_headers_of_the_client(self):
         request, _, _ = self.send(
             ASK, Authorization=f"Bearer {CLIENT_KEY}", api_key=CLIENT_KEY, X_Api_Key=CLIENT_KEY,
@@ -116,14 +113,12 @@ class Requests(Case):
                             ("x-custom", "kept"), ("content-type", "application/json")):
             self.assertEqual(request.values(name), [value])
 
-    @ours
     def test_headers_of_the_provider(self):
         _, wire, _ = self.send(ASK)
         self.assertEqual(wire.fields["content-type"], "application/json")
         self.assertEqual(wire.fields["openai-processing-ms"], "187")
         self.assertNotIn("set-cookie", wire.fields)
 
-    @ours
     def test_every_answer_has_a_request_id_of_its_own(self):
         found = []
         for body in (ASK, {**ASK, "stream": True}, b"{"):
@@ -170,7 +165,6 @@ class Answers(Case):
         wire = self.stream(*map(shapes.event, odd))
         self.assertEqual([event.data for event in wire.events()], [*odd, b"[DONE]"])
 
-    @ours
     def test_one_id_for_all_of_a_stream(self):
         chunks = [{**shapes.chunk(ASK, {"content": word}), "id": word, "created": number}
                   for number, word in enumerate("abc")]
@@ -198,7 +192,6 @@ class Answers(Case):
         self.assertEqual([event.data for event in wire.events()],
                          [data[6:-2] for data in sent] + [b"[DONE]"])
 
-    @ours
     def test_heads_of_streams(self):
         wire = self.stream(shapes.event(shapes.chunk(ASK, {"content": "a"})))
         self.assertTrue(wire.fields["content-type"].startswith("text/event-stream"))
@@ -213,14 +206,9 @@ class Answers(Case):
             self.assertEqual(status, 200)
             self.assertIn(b"choices", answer)
 
-    @ours
     def test_connections_to_the_provider_are_kept(self):
         before = self.provider.connections
         wire = self.wire()
         for number in range(20):
             wire.post(CHAT, {**ASK, "stream": bool(number % 2)}, Cortex_Resumable="false").answer()
         self.assertLessEqual(self.provider.connections - before, 2)
-
-
-if __name__ == "__main__":
-    unittest.main()

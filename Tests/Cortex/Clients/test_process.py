@@ -1,19 +1,20 @@
 """The process: how it ends, what it says of itself, and Azure's way of asking."""
 
+import functools
 import json
 import re
 import signal
-import unittest
 
 import shapes
 from raw import text
-from servers import CLIENT_KEY, SERVER_KEY, Case, Gateway, Redis, get, ours, until
+from servers import CLIENT_KEY, SERVER_KEY, Case, Gateway, Redis, get
 from test_errors import ASK, CHAT, OPEN, STREAM
+from testbed import TIMEOUT, eventually, size
 
 SECRET = "a-zebra-that-nobody-may-read"
+CUT_OFF, TOO_LONG = "connections are cut off", "Shutdown takes too long"
 
 
-@ours
 class ProcessCase(Case):
     def another(self, *options, **variables):
         gateway = Gateway(self.provider, *options, **variables)
@@ -21,12 +22,39 @@ class ProcessCase(Case):
         return gateway
 
 
+def unless_overrun(*messages):
+    """Repeats a failed shutdown test if the gateway logged that it missed one of its own deadlines.
+
+    The gateway has 1 s to tell its clients and 3 s to exit, whatever the grace period. A stalled process
+    misses that. A gateway that misses it three times fails the test. The test keeps its gateway in
+    `self.ending`.
+    """
+    def decorate(test):
+        @functools.wraps(test)
+        def run(self):
+            for attempts_left in (2, 1, 0):
+                try:
+                    return test(self)
+                except Exception:
+                    if not attempts_left or not any(text in self.ending.text for text in messages):
+                        raise
+                    self.ending.kill()
+                    self.provider.reset()
+        return run
+    return decorate
+
+
 class Ending(ProcessCase):
+    def with_grace_period(self, **variables):
+        """Starts a gateway with the shortest grace period that leaves it the full 3 s to exit."""
+        self.ending = self.another(TERMINATION_GRACE_PERIOD_SECONDS="9", **variables)
+        return self.ending
+
     def end(self, gateway):
         gateway.process.send_signal(signal.SIGTERM)
 
     def test_what_is_in_flight_is_brought_to_its_end(self):
-        gateway = self.another(TERMINATION_GRACE_PERIOD_SECONDS="60")
+        gateway = self.another()
         gates = self.gate(), self.gate()
         sent = [shapes.event(shapes.chunk(STREAM, {"content": word})) for word in ("So", " on")]
         self.provider.answer(shapes.stream(sent[0], gates[0], sent[1]),
@@ -36,16 +64,17 @@ class Ending(ProcessCase):
         plain = self.wire(gateway).post(CHAT, ASK)
         gates[1].wait()
         self.end(gateway)
-        until(lambda: get(f"http://{gateway.monitor}/readyz")[0] != 200, "it says that it ends")
+        eventually(lambda: get(f"http://{gateway.monitor}/readyz")[0] != 200, "it says that it ends")
         for gate in gates:
             gate.open()
         stream.head()
         self.assertEqual(text(stream.events()), "So on")
         self.assertEqual(plain.answer()[0], 200)
-        self.assertEqual(gateway.process.wait(60), 0)
+        self.assertEqual(gateway.process.wait(TIMEOUT), 0)
 
+    @unless_overrun(CUT_OFF, TOO_LONG)
     def test_what_takes_too_long_is_told_so(self):
-        gateway = self.another(TERMINATION_GRACE_PERIOD_SECONDS="6")
+        gateway = self.with_grace_period()
         self.provider.answer([OPEN, self.gate()], [OPEN, self.gate()], [self.gate()])
         streams = [self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
                    for resumable in ("false", "true")]
@@ -55,41 +84,43 @@ class Ending(ProcessCase):
             events.append(stream.events())
             next(events[-1])
         plain = self.wire(gateway).post(CHAT, ASK)
-        self.assertTrue(until(lambda: len(self.provider.requests) == 3, "it is asked"))
+        self.assertTrue(eventually(lambda: len(self.provider.requests) == 3, "it is asked"))
         self.end(gateway)
         for stream in events:
             last = list(stream)[-1]
             self.assertEqual(json.loads(last.data)["error"]["code"], "gateway_stopping")
         self.refused(plain, 503, code="gateway_stopping")
-        self.assertEqual(gateway.process.wait(60), 0)
+        self.assertEqual(gateway.process.wait(TIMEOUT), 0)
         for request in self.provider.requests:
-            self.assertTrue(request.gone.wait(30))
+            self.assertTrue(request.gone.wait(TIMEOUT))
 
+    @unless_overrun(TOO_LONG)
     def test_a_client_that_takes_nothing_does_not_keep_it(self):
-        gateway = self.another(TERMINATION_GRACE_PERIOD_SECONDS="6")
+        gateway = self.with_grace_period()
         words = shapes.piece(shapes.event(shapes.chunk(STREAM, {"content": "x" * 100_000})))
         self.provider.answer([OPEN, *[words] * 200, self.gate()])
         wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="false")
         wire.head()
         self.end(gateway)
-        self.assertEqual(gateway.process.wait(60), 0)
+        self.assertEqual(gateway.process.wait(TIMEOUT), 0)
 
     def test_streams_that_nobody_can_come_back_to_do_not_keep_it(self):
-        gateway = self.another(TERMINATION_GRACE_PERIOD_SECONDS="600")
+        gateway = self.another()
         self.provider.answer([OPEN, self.gate()])
         wire = self.wire(gateway).post(CHAT, STREAM)
         wire.head()
         next(wire.events())
         wire.reset()
         self.end(gateway)
-        self.assertEqual(gateway.process.wait(30), 0)
-        self.assertTrue(self.provider.request().gone.wait(30))
+        self.assertEqual(gateway.process.wait(TIMEOUT), 0)
+        self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
 
+    @unless_overrun(CUT_OFF, TOO_LONG)
     def test_what_was_spent_until_then_is_counted(self):
         redis = Redis()
         self.addCleanup(redis.stop)
         limits = {"RATE_LIMIT_PER_INTERVAL": "1000000", "redis": redis}
-        gateway = self.another(TERMINATION_GRACE_PERIOD_SECONDS="6", **limits)
+        gateway = self.with_grace_period(**limits)
         words = shapes.piece(shapes.event(shapes.chunk(STREAM, {"content": "spent " * 4_000})))
         self.provider.answer([OPEN, words, self.gate()], [OPEN, words, self.gate()])
         attended = self.wire(gateway).post(CHAT, STREAM)
@@ -103,18 +134,17 @@ class Ending(ProcessCase):
         left.reset()
         self.end(gateway)
         self.assertIn(b"gateway_stopping", list(streams[0])[-1].data)
-        self.assertEqual(gateway.process.wait(60), 0)
-        again = self.wire(self.another(**limits)).post(CHAT, ASK)
-        self.assertEqual(again.answer()[0], 200)
-        spent = 1_000_000 - int(again.fields["x-ratelimit-remaining-tokens"])
-        self.assertGreater(spent, 2 * 4_000)
+        self.assertEqual(gateway.process.wait(TIMEOUT), 0)
+        used = redis("EVAL", "local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
+                     "return tonumber(keys[1] and redis.call('HGET', keys[1], 'used') or 0)", "0")
+        self.assertGreater(int(used[1:]), 2 * 4_000)
 
-    def test_with_nothing_to_do_it_ends_at_once(self):
-        gateway = self.another(TERMINATION_GRACE_PERIOD_SECONDS="600")
+    def test_with_nothing_to_do_it_does_not_wait_for_the_grace_period(self):
+        gateway = self.another()
         idle = self.wire(gateway)
         idle.post(CHAT, ASK).answer()
         self.end(gateway)
-        self.assertEqual(gateway.process.wait(30), 0)
+        self.assertEqual(gateway.process.wait(TIMEOUT), 0)
         self.assertTrue(idle.is_closed())
 
 
@@ -147,7 +177,7 @@ class Telling(ProcessCase):
                     found[labels["model"], labels["user"], labels["usage"]] = value
             return sum(found.values()) >= 3 * 42 and found
 
-        found = until(counted, "all is counted")
+        found = eventually(counted, "all is counted")
         self.assertEqual({names[:2] for names in found}, {("gpt-4.1", "ada")})
         self.assertIn(3 * 19.0, found.values())
         self.assertIn(3 * 23.0, found.values())
@@ -162,7 +192,7 @@ class Telling(ProcessCase):
             self.assertNotIn("overflow", names)
             return len(set(re.findall('user="(u[0-9]+)"', names))) == 300
 
-        until(told_apart, "each has series")
+        eventually(told_apart, "each has series")
 
     def test_metrics_that_dashboards_build_on(self):
         self.wire().post(CHAT, STREAM).answer()
@@ -174,10 +204,10 @@ class Telling(ProcessCase):
                 "gen_ai_server_time_to_first_token", "cortex_open_streams")
                 if not any(name.startswith(wanted) for name in names)]
 
-        until(there, "the metrics are there", limit=10)
+        eventually(there, "the metrics are there")
 
     def test_who_asks_cannot_make_metrics_without_end(self):
-        for number in range(1_000):
+        for number in range(size(520, 1_000)):
             self.provider.answer_model(f"m{number}", shapes.chat())
             self.wire().post(CHAT, {**ASK, "model": f"m{number}"}).answer()
         models = {labels for name in self.gateway.metrics()
@@ -198,7 +228,3 @@ class Azure(ProcessCase):
                                          "?api-version=2024-12-01-preview")
         self.assertEqual((request.values("api-key"), request.values("authorization")),
                          ([SERVER_KEY], []))
-
-
-if __name__ == "__main__":
-    unittest.main()

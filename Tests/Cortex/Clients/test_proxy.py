@@ -4,10 +4,10 @@ import base64
 import socket
 import threading
 import types
-import unittest
 
-from servers import Case, free_port, ours
+from servers import Case
 from test_errors import ASK, CHAT
+from testbed import free_port
 
 PASSWORD = "a-zebra@that:nobody/may-read"
 ESCAPED = "a-zebra%40that%3Anobody%2Fmay-read"
@@ -39,7 +39,6 @@ class Proxy:
         self.listener.close()
 
 
-@ours
 class Proxies(Case):
     def proxy(self, status):
         proxy = Proxy(status)
@@ -99,7 +98,3 @@ class Proxies(Case):
             self.start("--https-proxy", f"http://u:{ESCAPED}@127.0.0.1:{free_port()}")
         self.assertIn("--https-proxy", str(caught.exception))
         self.assertNotIn(ESCAPED, str(caught.exception))
-
-
-if __name__ == "__main__":
-    unittest.main()

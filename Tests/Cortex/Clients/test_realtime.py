@@ -13,6 +13,7 @@ import tempfile
 import threading
 import time
 import unittest
+from socket import create_server
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
@@ -23,8 +24,10 @@ from websockets.sync.client import connect
 from websockets.sync.server import serve
 
 from realtime import USAGE
-from servers import PATIENCE, SERVER_KEY, Case, Gateway, ours, until
+from servers import SERVER_KEY, Case, Gateway
 from steps import CLOSE, Endless
+from test_process import CUT_OFF, TOO_LONG, unless_overrun
+from testbed import SOAK, TIMEOUT, eventually, size
 
 UPGRADE = {
     "Connection": "Upgrade", "Upgrade": "websocket", "Sec-WebSocket-Version": "13",
@@ -38,13 +41,13 @@ def frame(opcode, payload=b"", mask=True, final=True):
     return size + key + body
 
 
-@ours
 class Realtime(Case):
     path = "/v1/realtime?model=gpt-realtime"
 
     def connect(self, gateway=None, path=None, **options):
         address = (gateway or self.gateway).address
-        return connect(f"ws://{address}{path or self.path}", proxy=None, max_size=None, **options)
+        return connect(f"ws://{address}{path or self.path}", proxy=None, max_size=None,
+                       open_timeout=TIMEOUT, **options)
 
     def raw(self, **fields):
         """A connection that has asked for a session."""
@@ -70,7 +73,7 @@ class Realtime(Case):
         with self.connect(additional_headers={
                 "Authorization": "Bearer mine", "OpenAI-Beta": "realtime=v1",
                 "OpenAI-Organization": "mine", "Cookie": "mine"}) as socket:
-            socket.recv(PATIENCE)
+            socket.recv(TIMEOUT)
         request = self.provider.request()
         self.assertEqual(request.values("authorization"), [f"Bearer {SERVER_KEY}"])
         self.assertEqual(request.values("openai-beta"), ["realtime=v1"])
@@ -83,15 +86,16 @@ class Realtime(Case):
         request = self.provider.request()
         left = time.monotonic()
         wire.reset()
-        self.assertTrue(request.gone.wait(PATIENCE))
-        self.assertLess(request.gone_at - left, 1)
+        self.assertTrue(request.gone.wait(TIMEOUT))
+        if SOAK:
+            self.assertLess(request.gone_at - left, 1)
 
     def test_a_client_that_ends_its_side_in_the_handshake_is_gone_there_at_once(self):
         self.provider.answer([self.gate()])
         wire = self.raw()
         request = self.provider.request()
         wire.socket.shutdown(1)
-        self.assertTrue(request.gone.wait(PATIENCE))
+        self.assertTrue(request.gone.wait(TIMEOUT))
 
     def test_what_comes_before_the_handshake_is_answered_is_bounded(self):
         gateway = self.start()
@@ -108,13 +112,14 @@ class Realtime(Case):
 
     def test_a_client_that_leaves_in_the_middle_is_gone_there_at_once(self):
         socket = self.connect()
-        socket.recv(PATIENCE)
+        socket.recv(TIMEOUT)
         socket.send([b"no end"])
         left = time.monotonic()
         socket.socket.shutdown(2)
         request = self.provider.request()
-        self.assertTrue(request.gone.wait(PATIENCE))
-        self.assertLess(request.gone_at - left, 1)
+        self.assertTrue(request.gone.wait(TIMEOUT))
+        if SOAK:
+            self.assertLess(request.gone_at - left, 1)
 
     def test_a_provider_that_ends_without_a_word_is_told_of(self):
         gate = self.gate()
@@ -123,10 +128,10 @@ class Realtime(Case):
             b"Sec-WebSocket-Accept: " + accept(request) + b"\r\n\r\n"
             + frame(1, b"{}", mask=False), gate, CLOSE])
         with self.connect() as socket:
-            self.assertEqual(socket.recv(PATIENCE), "{}")
+            self.assertEqual(socket.recv(TIMEOUT), "{}")
             gate.open()
             with self.assertRaises(ConnectionClosed) as raised:
-                socket.recv(PATIENCE)
+                socket.recv(TIMEOUT)
         self.assertEqual(raised.exception.rcvd.code, 1011)
 
     def test_what_is_no_answer_to_the_handshake(self):
@@ -138,8 +143,9 @@ class Realtime(Case):
             self.refused(self.raw(), 502)
 
     def test_a_provider_that_never_answers_is_not_waited_for_for_ever(self):
-        gateway = self.start(UPSTREAM_TIMEOUT="300ms")
-        self.provider.answer([self.gate()])
+        silent = self.enterContext(create_server(("127.0.0.1", 0)))
+        gateway = self.start(OPENAI_BASE_URL=f"http://127.0.0.1:{silent.getsockname()[1]}/v1",
+                             UPSTREAM_TIMEOUT="300ms")
         with self.assertRaises(InvalidStatus) as raised:
             self.connect(gateway)
         self.assertEqual(raised.exception.response.status_code, 504)
@@ -163,7 +169,7 @@ class Realtime(Case):
             wire.until(b"session.created")
             wire.send(bad)
             wire.until(b"\x88")
-            self.assertTrue(self.provider.request().ended.wait(PATIENCE))
+            self.assertTrue(self.provider.request().ended.wait(TIMEOUT))
 
     def test_nobody_who_does_not_read_fills_the_memory(self):
         gateway = self.start()
@@ -175,19 +181,20 @@ class Realtime(Case):
         wire.send(self.request())
         self.assertEqual(wire.head(), 101)
         before = gateway.memory()
+        # Time for a missing bound to show. A slower machine cannot make the test fail.
         time.sleep(1)
         self.assertLess(gateway.memory() - before, 32 << 10)
 
     def test_costs_are_counted_while_the_session_goes_on(self):
         with contextlib.closing(self.connect()) as socket:
-            socket.recv(PATIENCE)
+            socket.recv(TIMEOUT)
             for _ in range(3):
                 socket.send(json.dumps({"type": "response.create"}))
-                while json.loads(socket.recv(PATIENCE))["type"] != "response.done":
+                while json.loads(socket.recv(TIMEOUT))["type"] != "response.done":
                     pass
         name = 'processed_tokens_total{usage="input",model="gpt-realtime",user="anonymous"}'
         wanted = 3 * USAGE["input_tokens"]
-        until(lambda: any(value >= wanted for key, value in self.gateway.metrics().items()
+        eventually(lambda: any(value >= wanted for key, value in self.gateway.metrics().items()
                           if "processed_tokens_total" in key and "gpt-realtime" in key
                           and '"input"' in key), f"{name} is {wanted}")
 
@@ -196,13 +203,13 @@ class Realtime(Case):
         with self.connect(gateway) as socket:
             socket.send('{"type":"response.create","response":{"metadata":{"end":"never"}}}')
             for _ in range(5):
-                socket.recv(PATIENCE)
+                socket.recv(TIMEOUT)
 
         def counted():
             return sum(value for key, value in gateway.metrics().items()
                        if key.startswith("processed_tokens_total") and 'usage="output"' in key)
 
-        until(lambda: counted() == 3, "three words are counted")
+        eventually(lambda: counted() == 3, "three words are counted")
 
     def test_who_has_spent_all_is_told_and_has_to_stop(self):
         gateway = self.start(RATE_LIMIT_PER_INTERVAL=str(USAGE["total_tokens"]))
@@ -211,7 +218,7 @@ class Realtime(Case):
             socket.send(json.dumps({"type": "response.create"}))
             with self.assertRaises(ConnectionClosed) as raised:
                 while True:
-                    events.append(json.loads(socket.recv(PATIENCE)))
+                    events.append(json.loads(socket.recv(TIMEOUT)))
         self.assertIn("response.done", [event["type"] for event in events])
         self.assertEqual(raised.exception.rcvd.code, 1008)
         self.assertEqual(events[-1]["error"]["code"], "rate_limit_exceeded")
@@ -219,14 +226,15 @@ class Realtime(Case):
             self.connect(gateway)
         self.assertEqual(raised.exception.response.status_code, 429)
 
+    @unless_overrun(CUT_OFF, TOO_LONG)
     def test_a_gateway_that_stops_says_goodbye(self):
-        gateway = Gateway(self.provider)
+        gateway = self.ending = Gateway(self.provider, TERMINATION_GRACE_PERIOD_SECONDS="9")
         self.addCleanup(gateway.stop)
         socket = self.connect(gateway)
-        socket.recv(PATIENCE)
+        socket.recv(TIMEOUT)
         gateway.process.terminate()
         with self.assertRaises(ConnectionClosed) as raised:
-            socket.recv(PATIENCE)
+            socket.recv(TIMEOUT)
         self.assertEqual(raised.exception.rcvd.code, 1001)
 
 
@@ -235,7 +243,6 @@ def accept(request):
     return base64.b64encode(hashlib.sha1(key.encode()).digest())
 
 
-@ours
 class Secure(unittest.TestCase):
     """The provider speaks TLS."""
 
@@ -261,7 +268,8 @@ class Secure(unittest.TestCase):
         context = ssl.SSLContext(ssl.PROTOCOL_TLS_SERVER)
         context.load_cert_chain(self.certificate, directory / "key.pem")
         self.left = threading.Event()
-        server = self.enterContext(serve(self.echo, "127.0.0.1", 0, ssl=context, max_size=None))
+        server = self.enterContext(serve(
+            self.echo, "127.0.0.1", 0, ssl=context, max_size=None, open_timeout=TIMEOUT))
         threading.Thread(target=server.serve_forever, daemon=True).start()
         self.url = f"https://127.0.0.1:{server.socket.getsockname()[1]}/v1"
 
@@ -280,18 +288,14 @@ class Secure(unittest.TestCase):
 
     def test_a_session_over_tls(self):
         url = self.gateway(SSL_CERT_FILE=str(self.certificate))
-        with connect(url, proxy=None, max_size=None) as socket:
-            self.assertEqual(socket.recv(PATIENCE), "hello")
-            for size in (1, 70_000, 5 << 20):
-                socket.send(bytes(size))
-                self.assertEqual(len(socket.recv(PATIENCE)), size)
-        self.assertTrue(self.left.wait(PATIENCE))
+        with connect(url, proxy=None, max_size=None, open_timeout=TIMEOUT) as socket:
+            self.assertEqual(socket.recv(TIMEOUT), "hello")
+            for length in (1, 70_000, size(500_000, 5 << 20)):
+                socket.send(bytes(length))
+                self.assertEqual(len(socket.recv(TIMEOUT)), length)
+        self.assertTrue(self.left.wait(TIMEOUT))
 
     def test_a_certificate_of_nobody(self):
         with self.assertRaises(InvalidStatus) as raised:
-            connect(self.gateway(), proxy=None)
+            connect(self.gateway(), proxy=None, open_timeout=TIMEOUT)
         self.assertEqual(raised.exception.response.status_code, 502)
-
-
-if __name__ == "__main__":
-    unittest.main()

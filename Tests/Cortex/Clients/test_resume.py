@@ -2,12 +2,12 @@
 
 import socket
 import time
-import unittest
 
 import shapes
 from raw import Event, text
-from servers import Case, Gateway, Redis, get, ours, until
+from servers import Case, Gateway, Redis, get
 from test_errors import ASK, CHAT, STREAM
+from testbed import TIMEOUT, eventually, size
 
 WORDS = shapes.words(shapes.TEXT)
 SECRET = "a-zebra-that-nobody-may-read"
@@ -19,7 +19,10 @@ def events_of(*contents, usage=False):
             shapes.event(shapes.chunk(asked, {}, finish="stop"))]
 
 
-@ours
+class NotResumable(AssertionError):
+    """The gateway does not find the stream."""
+
+
 class ResumeCase(Case):
     variables = {"RATE_LIMIT_PER_INTERVAL": "1000000000"}
 
@@ -31,10 +34,18 @@ class ResumeCase(Case):
     def again(self, last, gateway=None, body=STREAM, **fields):
         return self.wire(gateway).post(CHAT, body, Last_Event_ID=last, **fields)
 
+    def resume(self, last, gateway=None, receive_buffer=None, body=STREAM, **fields):
+        """Returns a connection on which the resumed stream has begun."""
+        wire = self.wire(gateway)
+        if receive_buffer:
+            wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, receive_buffer)
+        if wire.post(CHAT, body, Last_Event_ID=last, **fields).head() in (410, 503):
+            raise NotResumable(wire.status)
+        self.assertEqual(wire.status, 200)
+        return wire
+
     def rest(self, last, gateway=None, **fields):
-        wire = self.again(last, gateway, **fields)
-        self.assertEqual(wire.head(), 200)
-        return list(wire.events())
+        return list(self.resume(last, gateway, **fields).events())
 
     def cut(self, at, first, second):
         """Reads some events, leaves, and reads the rest elsewhere: all events."""
@@ -53,18 +64,16 @@ class ResumeCase(Case):
 
     def come_back_slowly(self, first, second):
         """For more than the buffer and all sockets hold, and slower than the provider."""
-        words = [f"{number:06d} " + "x" * 20_000 for number in range(400)]
+        words = [f"{number:06d} " + "x" * 20_000 for number in range(size(150, 400))]
         start, *rest = (shapes.event(shapes.chunk(STREAM, {"content": word})) for word in words)
         gate = self.gate()
         self.provider.answer(shapes.stream(start, gate, b"".join(rest)))
         wire, events = self.begin(first)
         received = [next(events)]
         wire.reset()
-        until(lambda: first.metrics()["cortex_unattended_streams"] > 0, "the client is missed")
+        eventually(lambda: first.metrics()["cortex_unattended_streams"] > 0, "the client is missed")
         gate.open()
-        wire = self.wire(second)
-        wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
-        self.assertEqual(wire.post(CHAT, STREAM, Last_Event_ID=received[0].id).head(), 200)
+        wire = self.resume(received[0].id, second, receive_buffer=1 << 16)
         for event in wire.events():
             received.append(event)
             time.sleep(0.02)
@@ -142,9 +151,10 @@ class Resuming(ResumeCase):
         wire.reset()
         gate.wait()
         request = self.provider.request()
-        self.assertFalse(request.gone.wait(1))
+        eventually(lambda: self.gateway.metrics()["cortex_unattended_streams"], "the client is missed")
+        self.assertFalse(request.gone.is_set())
         gate.open()
-        self.assertTrue(request.ended.wait(30))
+        self.assertTrue(request.ended.wait(TIMEOUT))
         self.assertEqual(text(self.rest(last.id)), "b")
 
     def test_usage_only_for_who_asked(self):
@@ -183,11 +193,12 @@ class Resuming(ResumeCase):
 
 class Slow(ResumeCase):
     def test_a_client_that_stays_gets_all_however_slow_it_is(self):
-        words = [f"{number:06d} " + "x" * 2_000 for number in range(5_000)]
+        words = [f"{number:06d} " + "x" * size(20_000, 2_000)
+                 for number in range(size(250, 5_000))]
         sent = [shapes.event(shapes.chunk(STREAM, {"content": word})) for word in words]
         self.provider.answer(shapes.stream(
             *(b"".join(sent[at:at + 100]) for at in range(0, len(sent), 100))))
-        wire = self.wire(timeout=60)
+        wire = self.wire()
         wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         wire.post(CHAT, STREAM)
         self.assertEqual(wire.head(), 200)
@@ -195,10 +206,11 @@ class Slow(ResumeCase):
         sizes = []
 
         def stands_still():
+            time.sleep(0.1)
             sizes.append(self.gateway.metrics()["cortex_buffer_bytes"])
             return sizes[-1] > 400_000 and len(set(sizes[-10:])) == 1 and len(sizes) > 10
 
-        until(stands_still, "the provider is read no more", pause=0.1)
+        eventually(stands_still, "the provider is read no more")
         self.assertFalse(self.provider.request().gone.is_set())
         self.assertTrue(text(wire.events()) == "".join(words), "nothing is lost, nothing twice")
 
@@ -206,12 +218,10 @@ class Slow(ResumeCase):
         self.come_back_slowly(self.gateway, self.gateway)
 
 
-@ours
 class Answers(ResumeCase):
     """To ids that are none, unknown, expired, or another's."""
 
     options = ("--trust-user-header",)
-    variables = {**ResumeCase.variables, "SSE_BUFFER_TTL_SECONDS": "4"}
 
     def test_not_an_id(self):
         for last in ("nonsense", "0", "-1", "x" * 5000, "../..", "ü", "a b", "%00"):
@@ -225,25 +235,26 @@ class Answers(ResumeCase):
         self.refused(self.again(next(events).id, X_Auth_Request_User="ada"), 410)
 
     def test_expired(self):
-        _, events = self.begin(X_Auth_Request_User="ada")
+        gateway = self.start(SSE_BUFFER_TTL_SECONDS="1")
+        _, events = self.begin(gateway, X_Auth_Request_User="ada")
         last = list(events)[0].id
 
         def gone():
-            wire = self.again(last, X_Auth_Request_User="ada")
-            return wire.answer()[0] == 410
+            # Each read may extend the time to live.
+            time.sleep(1.2)
+            return self.again(last, gateway, X_Auth_Request_User="ada").answer()[0] == 410
 
-        # Whoever looks may prolong it.
-        until(gone, "it has expired", pause=5)
-        self.refused(self.again(last, X_Auth_Request_User="ada"), 410)
+        eventually(gone, "it has expired")
+        self.refused(self.again(last, gateway, X_Auth_Request_User="ada"), 410)
 
     def test_the_provider_is_left_when_nobody_has_come_back_in_time(self):
         self.provider.answer(shapes.stream(events_of("a")[0], self.gate()))
-        wire, events = self.begin(X_Auth_Request_User="ada")
+        wire, events = self.begin(self.start(SSE_BUFFER_TTL_SECONDS="1"), X_Auth_Request_User="ada")
         next(events)
         request, left = self.provider.request(), time.monotonic()
         wire.reset()
-        self.assertTrue(request.gone.wait(30))
-        self.assertGreaterEqual(request.gone_at - left, 4)
+        self.assertTrue(request.gone.wait(TIMEOUT))
+        self.assertGreaterEqual(request.gone_at - left, 1)
 
     def test_of_another_user(self):
         _, events = self.begin(X_Auth_Request_User="ada")
@@ -294,22 +305,21 @@ class Unattended(ResumeCase):
         left = []
         for number, user in enumerate(("ada", "ada", "bob"), 1):
             left.append((user, *self.leave(gateway, user)))
-            until(lambda: self.unattended(gateway) == number, "it is counted")
+            eventually(lambda: self.unattended(gateway) == number, "it is counted")
         for user in ("ada", "cyd"):
             _, last, request = self.leave(gateway, user)
-            self.assertTrue(request.gone.wait(30), "this one ends with its client")
+            self.assertTrue(request.gone.wait(TIMEOUT), "this one ends with its client")
             self.refused(self.again(last, gateway, X_Auth_Request_User=user), 410)
         broken = 'cortex_broken_streams_total{cause="client_left"}'
-        until(lambda: gateway.metrics()[broken] == 2, "both are counted")
+        eventually(lambda: gateway.metrics()[broken] == 2, "both are counted")
         for user, gate, last, _ in left:
             gate.open()
             self.assertEqual(len(self.rest(last, gateway, X_Auth_Request_User=user)), len(WORDS) + 1)
-        until(lambda: self.unattended(gateway) == 0, "they are over")
+        eventually(lambda: self.unattended(gateway) == 0, "they are over")
         # There is room again.
         gate, last, _ = self.leave(gateway, "ada")
         gate.open()
         self.assertTrue(self.rest(last, gateway, X_Auth_Request_User="ada"))
-
 
 
 class Replicas(ResumeCase):
@@ -322,13 +332,19 @@ class Replicas(ResumeCase):
         cls.addClassCleanup(cls.redis.stop)
         cls.one, cls.two = (cls.start(redis=cls.redis) for _ in "12")
 
+    def resume(self, *arguments, **options):
+        """Polls, because the response is 410 or 503 while the stream is slow to reach Redis."""
+        resume = super().resume
+        return eventually(lambda: resume(*arguments, **options), "the stream is resumed",
+                          ignoring=(NotResumable,))
+
     def whole(self, gateway):
         """All events of a stream that has come to its end."""
         self.provider.answer(shapes.stream(*events_of(*WORDS)))
         return list(self.begin(gateway)[1])
 
-    def test_cut_at_every_event_and_taken_up_at_the_other(self):
-        for at in range(1, len(WORDS) + 2):
+    def test_cut_and_taken_up_at_the_other(self):
+        for at in range(1, len(WORDS) + 2, size(4, 1)):
             with self.subTest(at=at):
                 self.same(self.cut(at, self.one, self.two))
 
@@ -362,13 +378,13 @@ class Replicas(ResumeCase):
                 return b'"error"' in rest[-1].data
             return wire.status == 410
 
-        until(told, "the client is told", limit=60)
+        eventually(told, "the client is told")
 
     def test_redis_starts_again_in_between(self):
         events = self.whole(self.one)
         self.same(events[:1] + self.rest(events[0].id, self.two))
         self.redis.restart()
-        until(lambda: get(f"http://{self.two.monitor}/readyz")[0] == 200, "it is ready")
+        eventually(lambda: get(f"http://{self.two.monitor}/readyz")[0] == 200, "it is ready")
         self.same(events[:4] + self.rest(events[3].id, self.two))
 
     def test_what_lies_in_redis_is_unreadable(self):
@@ -405,8 +421,4 @@ class Replicas(ResumeCase):
         gateway.check()
         redis.launch()
         redis.wait()
-        until(lambda: self.wire(gateway).post(CHAT, ASK).answer()[0] == 200, "it serves again")
-
-
-if __name__ == "__main__":
-    unittest.main()
+        eventually(lambda: self.wire(gateway).post(CHAT, ASK).answer()[0] == 200, "it serves again")

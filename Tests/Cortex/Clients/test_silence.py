@@ -1,14 +1,15 @@
 """A Redis that is there and stands still: nobody waits for it, but those who find that out."""
 
 import json
+import os
 import re
 import signal
-import unittest
 
 import shapes
 from raw import Wire
-from servers import Case, Gateway, Redis, ours, until
+from servers import Case, Gateway, Redis
 from test_errors import ASK, CHAT, STREAM
+from testbed import eventually, size
 
 TOKENS = shapes.USAGE["total_tokens"]
 FLEX = json.dumps({**ASK, "service_tier": "flex"}).encode()
@@ -16,7 +17,6 @@ USED = ("local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
         "return tonumber(redis.call('HGET', keys[1], 'used'))")
 
 
-@ours
 class Silence(Case):
     def setUp(self):
         super().setUp()
@@ -25,7 +25,15 @@ class Silence(Case):
         self.limited = Gateway(self.provider, redis=self.redis)
         self.addCleanup(self.limited.stop)
         self.everything = self.wire(self.limited)
-        self.assertIn("x-ratelimit-remaining-tokens", self.ask(CHAT, ASK))
+        self.requests = 0
+        eventually(self.is_limited, "tokens are limited")
+
+    def is_limited(self):
+        self.requests += 1
+        return "x-ratelimit-remaining-tokens" in self.ask(CHAT, ASK)
+
+    def is_all_counted(self):
+        return self.redis("EVAL", USED, "0") == b":%d" % (self.requests * TOKENS)
 
     def ask(self, path, body):
         status, answer = self.everything.post(path, body).answer()
@@ -34,11 +42,12 @@ class Silence(Case):
 
     def stop(self):
         """From now on Redis is silent, and what it is sent meanwhile is written down."""
-        until(lambda: self.redis("EVAL", USED, "0") == b":%d" % TOKENS, "it is counted")
+        eventually(self.is_all_counted, "all is counted")
         self.monitor = Wire(f"127.0.0.1:{self.redis.port}")
         self.addCleanup(self.monitor.close)
         self.monitor.send(b"MONITOR\r\n").until(b"+OK\r\n")
         self.redis.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.redis.process.pid, os.WSTOPPED)
 
     def go_on(self):
         self.redis.process.send_signal(signal.SIGCONT)
@@ -51,27 +60,26 @@ class Silence(Case):
 
     def test_few_wait(self):
         self.stop()
-        for _ in range(20):
-            self.assertNotIn("x-ratelimit-remaining-tokens", self.ask(CHAT, ASK))
-        self.assertEqual(self.limited.metrics()["cortex_unlimited_requests_total"], 20)
+        before = self.limited.metrics()["cortex_unlimited_requests_total"]
+        for _ in range(8):
+            self.assertFalse(self.is_limited())
+        self.assertEqual(self.limited.metrics()["cortex_unlimited_requests_total"], before + 8)
         self.go_on()
-        until(lambda: "x-ratelimit-remaining-tokens" in self.ask(CHAT, ASK), "tokens are limited")
-        # Whatever was spent meanwhile is counted.
-        until(lambda: int(self.redis("EVAL", USED, "0")[1:]) >= 22 * TOKENS, "all is counted")
-        # An admission has seven arguments beside its three keys. The last was that of a server
-        # that answers; those before were waited for.
+        eventually(self.is_all_counted, "what was spent meanwhile is counted")
+        # An admission has seven arguments beside its three keys. Each one was waited for.
         admissions = [words for words in self.scripts() if len(words) == 2 + 3 + 7]
-        self.assertLessEqual(len(admissions) - 1, 2)
+        self.assertLessEqual(len(admissions), 2)
+        eventually(self.is_limited, "tokens are limited again")
 
     def test_streams_are_served_and_kept_for_later(self):
         self.stop()
-        for _ in range(5):
+        for _ in range(2):
             wire = self.wire(self.limited).post(CHAT, STREAM)
             self.assertEqual(wire.head(), 200)
             events = list(wire.events())
             self.assertEqual(events[-1].data, b"[DONE]")
         again = self.wire(self.limited)
-        for _ in range(3):
+        for _ in range(size(1, 3)):
             again.post(CHAT, STREAM, f"Last-Event-ID: {events[0].id}")
             self.refused(again, 503)
         self.go_on()
@@ -80,19 +88,15 @@ class Silence(Case):
             wire = self.wire(self.limited).post(CHAT, STREAM, f"Last-Event-ID: {events[0].id}")
             return wire.head() == 200 and list(wire.events())
 
-        self.assertEqual([event.data for event in until(rest, "it is stored")],
+        self.assertEqual([event.data for event in eventually(rest, "it is stored")],
                          [event.data for event in events[1:]])
 
     def test_the_breaker_goes_on_by_itself(self):
         self.stop()
-        for _ in range(20):
+        for _ in range(8):
             self.ask(CHAT, FLEX)
         self.go_on()
-        until(lambda: "breaker is shared again" in self.limited.text or self.ask(CHAT, FLEX) is None,
-              "the breaker is shared again")
-        # Of the breaker: two keys. It is asked twice for a call.
-        self.assertLess(len([words for words in self.scripts() if words[1] == '"2"']), 2 * 20)
-
-
-if __name__ == "__main__":
-    unittest.main()
+        # The breaker's script has two keys. With a responsive Redis it runs twice for each call.
+        self.assertLess(len([words for words in self.scripts() if words[1] == '"2"']), 8)
+        eventually(lambda: self.ask(CHAT, FLEX) and "breaker is shared again" in self.limited.text,
+                   "the breaker is shared again")

@@ -3,20 +3,19 @@
 import json
 import pathlib
 import tempfile
-import unittest
 
 import shapes
 from provider import Provider
 from raw import text
-from servers import CLIENT_KEY, Case, Gateway, free_port, ours, until
+from servers import CLIENT_KEY, Case, Gateway
 from steps import RESET
 from test_errors import ASK, CHAT, OPEN, STREAM
+from testbed import eventually, free_port, size
 
 KEYS = {"FIRST_KEY": "sk-of-the-first", "SECOND_KEY": "sk-of-the-second"}
 BUSY = shapes.error(503, "No room.", "server_error")
 
 
-@ours
 class Upstreams(Case):
     @classmethod
     def setUpClass(cls):
@@ -149,9 +148,9 @@ class Upstreams(Case):
         page = shapes.whole(b"x" * 1_000_000, 503, kind="text/html")
         self.provider.answer_model("gpt-4.1", page)
         before = gateway.memory()
-        for _ in range(50):
+        for _ in range(size(10, 50)):
             self.assertEqual(self.ask(gateway)[0], 200)
-        until(lambda: len(self.provider.open) <= 2, "they are given back")
+        eventually(lambda: len(self.provider.open) <= 2, "they are given back")
         self.assertLess(gateway.memory() - before, 32 << 10, "KiB more than before")
 
     def test_a_resumable_stream_of_the_second(self):
@@ -159,7 +158,3 @@ class Upstreams(Case):
         wire = self.wire(self.both()).post(CHAT, STREAM)
         wire.head()
         self.assertEqual(text(wire.events()), shapes.TEXT)
-
-
-if __name__ == "__main__":
-    unittest.main()
