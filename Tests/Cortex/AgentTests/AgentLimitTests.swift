@@ -43,11 +43,14 @@ struct AgentLimitTests {
   @Test func aTurnEndsWhenItsTimeIsOver() async throws {
     let model = ScriptedModel([again, [.text("too late")]])
     let slow = TestTool("look") { _, _ in
-      try await Task.sleep(for: .seconds(100))
+      try await Task.sleep(for: .seconds(3600))
       return ToolResult("")
     }
-    let listener = try await agent([slow]) { $0.limits.time = .seconds(2) }
-      .answer(question, by: model)
+    let listener = try await agent([slow]) {
+      $0.limits.time = .seconds(4)
+      $0.limits.toolTime = .seconds(3600)
+    }
+    .answer(question, by: model)
     #expect(try listener.choice().content == "too late ")
     try #require(model.asked.count == 2)
     #expect(model.asked[1]["tool_choice"] == "none")
@@ -162,7 +165,7 @@ struct AgentLimitTests {
     let (ends, end) = AsyncStream<Void>.makeStream()
     let tool = TestTool("look") { _, progress in
       progress("working")
-      do { try await Task.sleep(for: .seconds(100)) } catch {
+      do { try await Task.sleep(for: .seconds(3600)) } catch {
         end.finish()
         throw error
       }

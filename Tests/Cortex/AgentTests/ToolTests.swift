@@ -75,12 +75,12 @@ struct ToolTests {
       TestTool("bad") { _, _ in throw ToolFailure("no such page") },
       TestTool("worse") { _, _ in throw CancellationError() },
       TestTool("slow") { _, _ in
-        try await Task.sleep(for: .seconds(100))
+        try await Task.sleep(for: .seconds(3600))
         return ToolResult("")
       },
     ]
     let agent = agent(tools) {
-      $0.limits.toolTime = .seconds(2)
+      $0.limits.toolTime = .seconds(4)
       $0.report = { report in
         reports.withLock { $0["\(report.tool) \(report.outcome.rawValue)", default: 0] += 1 }
       }

@@ -37,10 +37,10 @@ import Testing
         end = Task { try await streams.events(after: start, owner: "ann").failure() }
         // More than the time to live, again and again.
         for number in 1...3 {
-          try await pass(.seconds(700))
+          try await pass(.seconds(320))
           writer.append("event \(number)")
         }
-        try await pass(.seconds(700))
+        try await pass(.seconds(320))
         withExtendedLifetime(writer) {}
       }
       // It has gone without a word: no more time has to pass.

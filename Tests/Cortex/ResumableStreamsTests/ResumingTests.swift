@@ -11,7 +11,7 @@ import Testing
   func aClientCutAtAnyEventGetsTheRestExactlyOnce(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
       let count = 40
-      let writer = sides.writing.begin(owner: "ann")
+      let writer = try await sides.begin(owner: "ann")
       try await withThrowingTaskGroup(of: Void.self) { group in
         // One client is cut at each event, and comes back at once or a little later.
         func resume(behind position: Int, _ id: String) {
@@ -36,9 +36,9 @@ import Testing
   @Test(arguments: StreamSetting.allCases)
   func aClientCutAgainAndAgainGetsEverythingOnce(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
-      let count = 300
+      let count = Soak.size(100, soaking: 300)
       let progress = Observed(0)
-      let writer = sides.writing.begin(owner: "ann")
+      let writer = try await sides.begin(owner: "ann")
       let start = writer.startID
       try await withThrowingTaskGroup(of: Void.self) { group in
         for seed in 0..<5 as Range<UInt64> {
@@ -84,7 +84,7 @@ import Testing
       let payloads = [0, 1, 100, 20_000, 100_000, 3].map { length in
         (0..<length).map { _ in UInt8.random(in: 0...255, using: &random) }
       }
-      let writer = sides.writing.begin(owner: "ann")
+      let writer = try await sides.begin(owner: "ann")
       let ids = payloads.map { writer.append($0) }
       writer.finish()
       var events: [StoredEvent] = []
@@ -101,7 +101,7 @@ import Testing
   @Test(arguments: StreamSetting.allCases)
   func wrongForeignAndUnknownIDsAreToldApart(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
-      let writer = sides.writing.begin(owner: "ann")
+      let writer = try await sides.begin(owner: "ann")
       let id = writer.append("one")
       writer.finish()
       #expect(try await sides.reading.texts(after: writer.startID) == ["one"])
@@ -111,7 +111,10 @@ import Testing
       #expect(try await sides.reading.refusal(of: id, owner: "") == .foreign)
       var random = SeededRandom(seed: 9)
       let unknown = StreamCipher(.random(using: &random))
+      let start = ContinuousClock.now
       #expect(try await sides.reading.refusal(of: unknown.id(1)) == .gone)
+      // An ID may arrive before the first batch of its stream, so Redis is asked again.
+      if setting != .memory { #expect(start.duration(to: .now) >= .milliseconds(500)) }
       // Of the right stream, but beyond its end.
       let cipher = StreamCipher(try #require(EventID(id)).secret)
       for number in [2, 3, 1000, UInt32.max - 1, .max] {
@@ -126,7 +129,7 @@ import Testing
       let start: String
       do {
         // Let go of without a word.
-        let writer = sides.writing.begin(owner: "ann")
+        let writer = try await sides.begin(owner: "ann")
         writer.append("one")
         writer.append("two")
         start = writer.startID
@@ -142,12 +145,12 @@ import Testing
     var limits = BufferLimits()
     limits.streamBytes = 20_000
     try await withSides(setting, limits: limits) { sides in
-      let writer = sides.writing.begin(owner: "ann")
+      let writer = try await sides.begin(owner: "ann")
       let texts = (1...100).map { "\($0) " + String(repeating: "x", count: 500) }
       var ids: [String] = []
       for text in texts {
         ids.append(writer.append(text))
-        if ids.count == 50 { try await Task.sleep(for: .milliseconds(300)) }
+        if ids.count == 50 { try await sides.replica?.waitUntilStored() }
       }
       writer.finish()
       #expect(try await sides.reading.texts(after: ids[79]) == Array(texts[80...]))
@@ -161,22 +164,23 @@ import Testing
     var limits = BufferLimits()
     limits.timeToLive = .milliseconds(500)
     try await withSides(setting, limits: limits) { sides in
-      let writer = sides.writing.begin(owner: "ann")
+      let writer = try await sides.begin(owner: "ann")
       writer.append("one")
-      async let texts = sides.reading.texts(after: writer.startID)
-      try await waitUntil("the reader waits") { sides.reading.statistics.waitingReaders == 1 }
-      try await Task.sleep(for: .seconds(2))
+      try await sides.replica?.waitUntilStored()
+      try await Task.sleep(for: limits.timeToLive * 3)
       writer.append("two")
-      try await waitUntil("the reader waits") { sides.reading.statistics.waitingReaders == 1 }
+      var events = try await sides.reading.events(after: writer.startID, owner: "ann")
+        .makeAsyncIterator()
+      #expect(try await events.next(isolation: nil)?.text == "one")
+      #expect(try await events.next(isolation: nil)?.text == "two")
       writer.finish()
-      #expect(try await texts == ["one", "two"])
     }
   }
 
   @Test(arguments: StreamSetting.allCases)
   func aReaderThatWaitsCanBeCancelled(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
-      let writer = sides.writing.begin(owner: "ann")
+      let writer = try await sides.begin(owner: "ann")
       writer.append("one")
       let id = writer.startID
       let reader = Task {
@@ -195,7 +199,7 @@ import Testing
   @Test(arguments: StreamSetting.allCases)
   func theWriterKnowsOfReaders(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
-      let writer = sides.writing.begin(owner: "ann")
+      let writer = try await sides.begin(owner: "ann")
       writer.append("one")
       try await waitUntil("nobody has read for a while") {
         writer.timeSinceReader > .milliseconds(500)

@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -159,7 +160,7 @@ import Testing
       #"{"keys":[{"sha256":"\#(Self.reader)","owner":"ann","token_limit":5,"#
       + #""models":["a*"],"expires":"2027-01-31T12:00:00Z"}]}"#
     var state: UInt64 = 7
-    for _ in 0..<3000 {
+    for _ in 0..<Soak.size(500, soaking: 3000) {
       var bytes = Array(text.utf8)
       for _ in 0..<3 {
         state = state &* 6_364_136_223_846_793_005 &+ 1_442_695_040_888_963_407

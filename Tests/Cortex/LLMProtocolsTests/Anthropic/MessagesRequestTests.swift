@@ -236,7 +236,8 @@ import Testing
   }
 
   @Test func tokensAreEstimatedInAdvance() throws {
-    let counted = try JSONValue(parsing: MessagesRequest.countTokens(AnthropicFixture.bytes("image")))
+    let counted = try JSONValue(
+      parsing: MessagesRequest.countTokens(AnthropicFixture.bytes("image")))
     let tokens = try #require(counted["input_tokens"]?.integer)
     #expect((2000...2100).contains(tokens))
     #expect(
@@ -264,7 +265,7 @@ import Testing
     var random = SeededRandom(seed: 6)
     let original = try AnthropicFixture.bytes("tools")
     var read = 0
-    for _ in 0..<3000 {
+    for _ in 0..<Soak.size(500, soaking: 3000) {
       var body = original
       for _ in 0..<Int.random(in: 1...4, using: &random) {
         let index = Int.random(in: 0..<body.count, using: &random)

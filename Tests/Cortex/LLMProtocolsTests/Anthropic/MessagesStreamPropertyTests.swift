@@ -7,7 +7,7 @@ import Testing
 /// that say the same.
 @Suite struct MessagesStreamPropertyTests {
   @Test func generatedStreamsKeepTheGrammarAndTheirContent() throws {
-    for seed in 0..<UInt64(400) {
+    for seed in 0..<UInt64(Soak.size(80, soaking: 400)) {
       let upstream = UpstreamStream(seed: seed)
       var random = SeededRandom(seed: seed &+ 1_000_000)
       let checker = try translate(upstream.bytes(), using: &random)
@@ -33,7 +33,7 @@ import Testing
 
   /// What a client collects from a stream is what it would have got at once.
   @Test func aStreamSaysWhatTheWholeAnswerSays() throws {
-    for seed in 0..<UInt64(400) {
+    for seed in 0..<UInt64(Soak.size(80, soaking: 400)) {
       let upstream = UpstreamStream(seed: seed)
       guard upstream.ending == .usageChunk || upstream.ending == .usageWithReason else { continue }
       var random = SeededRandom(seed: seed)
@@ -67,7 +67,7 @@ import Testing
   }
 
   @Test func damageNeverBreaksTheGrammar() throws {
-    for seed in 0..<UInt64(400) {
+    for seed in 0..<UInt64(Soak.size(80, soaking: 400)) {
       var random = SeededRandom(seed: seed)
       var stream = UpstreamStream(seed: seed).bytes()
       for _ in 0..<Int.random(in: 1...5, using: &random) {

@@ -115,7 +115,7 @@ import Testing
   @Test func damageNeverCrashes() {
     var random = SeededRandom(seed: 4)
     var read = 0
-    for _ in 0..<3000 {
+    for _ in 0..<Soak.size(500, soaking: 3000) {
       var data = bytes(Bool.random(using: &random) ? Self.first : Self.last)
       for _ in 0..<Int.random(in: 1...3, using: &random) {
         let index = Int.random(in: 0..<data.count, using: &random)

@@ -157,7 +157,7 @@ import Testing
 
   @Test func anyCutOfATextGivesTheSameText() throws {
     var random = SeededRandom(seed: 5)
-    for _ in 0..<200 {
+    for _ in 0..<Soak.size(50, soaking: 200) {
       let alphabet = ["a", "\"", "\\", "\n", "é", "😀", "{", "}"]
       let pieces = (0..<Int.random(in: 0...20, using: &random)).map { _ in
         alphabet.randomElement(using: &random) ?? ""

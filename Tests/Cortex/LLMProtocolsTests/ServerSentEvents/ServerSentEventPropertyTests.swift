@@ -6,7 +6,7 @@ import Testing
 @Suite struct ServerSentEventPropertyTests {
   @Test func anyCutsGiveTheSameElements() throws {
     var random = SeededRandom(seed: 1)
-    for _ in 0..<2000 {
+    for _ in 0..<Soak.size(500, soaking: 2000) {
       let bytes = Self.randomBytes(using: &random)
       let reportsComments = Bool.random(using: &random)
       var whole = ServerSentEventParser(reportsComments: reportsComments)

@@ -55,7 +55,7 @@ import Testing
     let id = cipher.id(1)
     var texts = ["", "0", "evt_42", id + "=", id + id, String(id.dropLast()), " " + id, "\u{0}"]
     texts.append(String(repeating: "é", count: EventID.length / 2))
-    for _ in 0..<5000 {
+    for _ in 0..<Soak.size(1000, soaking: 5000) {
       let length =
         Bool.random(using: &random) ? EventID.length : Int.random(in: 0..<200, using: &random)
       let bytes = (0..<length).map { _ in UInt8.random(in: 0...255, using: &random) }

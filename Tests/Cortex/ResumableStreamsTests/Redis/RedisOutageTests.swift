@@ -13,14 +13,15 @@ import Testing
   @Test func aRestartInTheMiddleIsNotNoticed() async throws {
     try await withReplicas(3, settings: Self.persistent) { server, replicas in
       let count = 60
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       var ids = [writer.startID]
       try await withThrowingTaskGroup(of: Void.self) { group in
-        func resume(_ number: Int, on replica: Replica) {
-          let id = ids[number]
+        // The read begins here, so that no reader begins while the server is unavailable.
+        func resume(_ number: Int, on replica: Replica) async throws {
+          let events = try await replica.streams.events(after: ids[number], owner: "ann")
           group.addTask {
             let expected = (number..<count).map { "event \($0 + 1)" }
-            let texts = try await replica.streams.texts(after: id)
+            let texts = try await events.texts()
             #expect(texts == expected)
           }
         }
@@ -28,21 +29,23 @@ import Testing
           for number in numbers { ids.append(writer.append("event \(number)")) }
         }
         write(1...20)
-        for number in 0...20 { resume(number, on: replicas[1 + number % 2]) }
+        for number in 0...20 { try await resume(number, on: replicas[1 + number % 2]) }
         try await replicas[0].waitUntilStored()
         write(21...25)
         try await server.kill()
         write(26...35)
         try await server.restart()
+        for replica in replicas { try await replica.waitUntilConnected() }
         // Those who come now have been cut while Redis was away.
-        for number in 21...35 { resume(number, on: replicas[1 + number % 2]) }
+        for number in 21...35 { try await resume(number, on: replicas[1 + number % 2]) }
         write(36...count)
         writer.finish()
-        for number in 36...count { resume(number, on: replicas[number % 3]) }
+        for number in 36...count { try await resume(number, on: replicas[number % 3]) }
         try await group.waitForAll()
       }
       // Another one after the end.
       try await server.restart()
+      for replica in replicas { try await replica.waitUntilConnected() }
       for number in [0, 1, 30, count] {
         let expected = (number..<count).map { "event \($0 + 1)" }
         #expect(try await replicas[2].streams.texts(after: ids[number]) == expected)
@@ -52,11 +55,12 @@ import Testing
 
   @Test func aServerThatForgetsMakesNoHoles() async throws {
     try await withReplicas(2) { server, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       var ids = [writer.startID]
       for number in 1...10 { ids.append(writer.append("event \(number)")) }
       try await replicas[0].waitUntilStored()
       try await server.restart(empty: true)
+      for replica in replicas { try await replica.waitUntilConnected() }
       for number in 11...20 { ids.append(writer.append("event \(number)")) }
       writer.finish()
       try await replicas[0].waitUntilStored()
@@ -80,6 +84,7 @@ import Testing
       for number in 6...10 { ids.append(writer.append("event \(number)")) }
       try await replicas[0].waitUntilStored()
       try await server.restart(empty: comesBackEmpty)
+      for replica in replicas { try await replica.waitUntilConnected() }
       #expect(try await streams.refusal(of: ids[5]) == .gone)
       #expect(try await streams.refusal(of: ids[9]) == .gone)
       #expect(try await streams.refusal(of: ids[9], owner: "bob") == .foreign)
@@ -99,10 +104,10 @@ import Testing
     limits.streamBytes = 40_000
     limits.totalBytes = 100_000
     try await withReplicas(
-      1, limits: limits, configuration: .init(), logger: logger
+      1, limits: limits, logger: logger
     ) { server, replicas in
       let store = replicas[0].store
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       writer.append("one")
       try await replicas[0].waitUntilStored()
       try await server.kill()
@@ -123,6 +128,7 @@ import Testing
         return
       }
       try await server.restart()
+      for replica in replicas { try await replica.waitUntilConnected() }
       let next = writer.append("after it all")
       writer.finish()
       for other in others { other.finish() }
@@ -138,20 +144,26 @@ import Testing
   private static func isAway(_ line: String) -> Bool { line.hasPrefix("Streams do not reach") }
 
   @Test func aServerThatStandsStillHoldsUpNobodyAndLosesNothing() async throws {
-    var configuration = RedisEntryStore.Configuration()
+    var configuration = RedisEntryStore.Configuration.patient
     configuration.commandTimeout = .milliseconds(300)
-    try await withReplicas(2, configuration: configuration) { server, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+    let log = Observed<[String]>([])
+    let logger = Logger(label: "test") { _ in NotingHandler(log: log) }
+    try await withReplicas(1) { server, replicas in
+      // Only the writer has the short timeout, and it retries.
+      let hasty = Replica(of: server, configuration: configuration, logger: logger)
+      let writing = Task { try await hasty.run() }
+      defer { writing.cancel() }
+      let writer = try await hasty.begin(owner: "ann")
       writer.append("event 1")
-      try await replicas[0].waitUntilStored()
-      async let texts = replicas[1].streams.texts(after: writer.startID)
+      try await hasty.waitUntilStored()
+      async let texts = replicas[0].streams.texts(after: writer.startID)
       try await waitUntil("the reader waits") {
-        replicas[1].store.statistics.waitingReaders == 1
+        replicas[0].store.statistics.waitingReaders == 1
       }
       try await server.pause()
       for number in 2...50 { writer.append("event \(number)") }
       // Batches are sent again and again: those that were late run too, and add nothing.
-      try await Task.sleep(for: .seconds(2))
+      try await waitUntil("a batch has timed out") { log.current.contains(where: Self.isAway) }
       for number in 51...100 { writer.append("event \(number)") }
       server.resume()
       writer.finish()
@@ -161,7 +173,7 @@ import Testing
 
   @Test func readersFindTheNewConnection() async throws {
     try await withReplicas(2) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       async let texts = replicas[1].streams.texts(after: writer.startID)
       for number in 1...5 {
         try await waitUntil("the reader waits") {
@@ -176,8 +188,8 @@ import Testing
   }
 
   @Test func theWrongStateOfAKeyIsAnErrorNotACrash() async throws {
-    try await withReplicas(1, configuration: .init()) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+    try await withReplicas(1) { _, replicas in
+      let writer = try await replicas[0].begin(owner: "ann")
       let id = writer.append("one")
       try await replicas[0].waitUntilStored()
       for key in try await replicas[0].client.streamKeys() {

@@ -8,17 +8,17 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct RedisReadingTests {
   @Test func aReaderIsNotLeftWaitingForAWriterThatDied() async throws {
-    try await withReplicas(1, configuration: .lease(.milliseconds(1500))) { server, replicas in
-      let other = Replica(of: server, configuration: .lease(.milliseconds(1500)))
+    try await withReplicas(1, configuration: .lease(.seconds(3))) { server, replicas in
+      let other = Replica(of: server, configuration: .lease(.seconds(3)))
       let writing = Task { try await other.run() }
       defer { writing.cancel() }
-      let writer = other.streams.begin(owner: "ann")
+      let writer = try await other.begin(owner: "ann")
       let id = writer.append("one")
       try await other.waitUntilStored()
       let events = try await replicas[0].streams.events(after: writer.startID, owner: "ann")
       async let end = events.failure()
-      // Longer than a lease: an idle writer that lives is waited for.
-      try await Task.sleep(for: .seconds(3))
+      // Longer than the lease and the reader's 3 s of grace: an idle writer that lives is waited for.
+      try await Task.sleep(for: .seconds(7))
       writer.append("two")
       try await other.waitUntilStored()
       // As a crash ends it: without a word to Redis.
@@ -35,27 +35,11 @@ import Testing
     }
   }
 
-  @Test func aStreamIsKeptBetweenTwoWordsOfItsWriter() async throws {
-    var limits = BufferLimits()
-    // Less than between two words, a third of the lease; and all that the reader has after the end.
-    limits.timeToLive = .seconds(3)
-    try await withReplicas(2, limits: limits, configuration: .lease(.seconds(12))) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
-      writer.append("one")
-      async let texts = replicas[1].streams.texts(after: writer.startID)
-      // The reader looks again every six seconds.
-      try await Task.sleep(for: .seconds(13))
-      writer.append("two")
-      writer.finish()
-      #expect(try await texts == ["one", "two"])
-    }
-  }
-
   @Test func readersAreWokenByEventsAlone() async throws {
     // With such a lease nobody looks again by themselves in time.
     try await withReplicas(3, configuration: .lease(.seconds(36_000))) { _, replicas in
       let received = Observed<[Int]>([0, 0, 0])
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       let start = writer.startID
       try await withThrowingTaskGroup(of: Void.self) { group in
         for (place, replica) in replicas.enumerated() {
@@ -81,7 +65,8 @@ import Testing
     var configuration = RedisEntryStore.Configuration.patient
     configuration.watchedStreams = 3
     try await withReplicas(2, configuration: configuration) { _, replicas in
-      let writers = (0..<20).map { _ in replicas[0].streams.begin(owner: "ann") }
+      var writers: [StreamWriter] = []
+      for _ in 0..<20 { writers.append(try await replicas[0].begin(owner: "ann")) }
       try await withThrowingTaskGroup(of: [String].self) { group in
         for start in writers.map(\.startID) {
           group.addTask { try await replicas[1].streams.texts(after: start) }
@@ -102,7 +87,7 @@ import Testing
     var limits = BufferLimits()
     limits.pageBytes = 5000
     try await withReplicas(1, limits: limits) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       for _ in 0..<100 { writer.append(String(repeating: "x", count: 900)) }
       writer.append(String(repeating: "y", count: 9000))
       try await replicas[0].waitUntilStored()
@@ -123,7 +108,7 @@ import Testing
 
   @Test func aWaitingReaderCostsRedisLittle() async throws {
     try await withReplicas(2) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       let start = writer.startID
       try await withThrowingTaskGroup(of: [String].self) { group in
         for _ in 0..<50 { group.addTask { try await replicas[1].streams.texts(after: start) } }

@@ -10,7 +10,7 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct RedisStreamTests {
   @Test func nothingInRedisCanBeReadWithoutTheID() async throws {
     try await withReplicas(2) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann-the-owner")
+      let writer = try await replicas[0].begin(owner: "ann-the-owner")
       var ids: [String] = []
       for number in 0..<50 { ids.append(writer.append("what was said in private \(number)")) }
       async let texts = replicas[1].streams.texts(after: writer.startID, owner: "ann-the-owner")
@@ -48,7 +48,7 @@ import Testing
     var limits = BufferLimits()
     limits.timeToLive = .seconds(100)
     try await withReplicas(2, limits: limits) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       writer.append("one")
       async let texts = replicas[1].streams.texts(after: writer.startID)
       try await waitUntil("the reader waits") {
@@ -70,7 +70,7 @@ import Testing
     var limits = BufferLimits()
     limits.timeToLive = .milliseconds(300)
     try await withReplicas(2, limits: limits) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       let id = writer.append("one")
       writer.finish()
       try await replicas[0].waitUntilStored()
@@ -84,7 +84,7 @@ import Testing
   @Test func whatWasTamperedWithIsNotHandedOut() async throws {
     try await withReplicas(1) { _, replicas in
       let client = replicas[0].client
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       for number in 1...3 { writer.append("event \(number)") }
       writer.finish()
       try await replicas[0].waitUntilStored()
@@ -108,7 +108,7 @@ import Testing
 
   @Test func manyTokensAreFewCommands() async throws {
     try await withReplicas(1) { _, replicas in
-      let writer = replicas[0].streams.begin(owner: "ann")
+      let writer = try await replicas[0].begin(owner: "ann")
       for number in 0..<3000 {
         writer.append("token \(number)")
         if number.isMultiple(of: 10) { try await Task.sleep(for: .microseconds(100)) }
@@ -130,8 +130,8 @@ import Testing
       let services = ServiceGroup(services: [other.client, other.store], logger: .silent)
       let ids = try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
-        let (done, left) = (other.streams.begin(owner: "ann"), other.streams.begin(owner: "ann"))
-        try await other.waitUntilStored()
+        let done = try await other.begin(owner: "ann")
+        let left = try await other.begin(owner: "ann")
         for number in 1...1000 {
           done.append("\(number)")
           left.append("\(number)")

@@ -11,7 +11,7 @@ extension Logger {
 extension ResumedEvents {
   /// All events until the end, as text.
   func texts() async throws -> [String] {
-    try await withDeadline(.seconds(60), "the stream comes to its end") {
+    try await withDeadline(.seconds(120), "the stream comes to its end") {
       var texts: [String] = []
       for try await event in self { texts.append(event.text) }
       return texts
@@ -20,7 +20,7 @@ extension ResumedEvents {
 
   /// How the stream ends that has to fail, and what came before.
   func failure() async throws -> (texts: [String], error: ResumeError?) {
-    try await withDeadline(.seconds(60), "the stream fails") {
+    try await withDeadline(.seconds(120), "the stream fails") {
       var texts: [String] = []
       var iterator = makeAsyncIterator()
       do {

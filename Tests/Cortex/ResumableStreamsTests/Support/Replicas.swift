@@ -3,6 +3,7 @@ import Logging
 import NIOPosix
 import Redis
 import TestSupport
+import Testing
 
 @testable import ResumableStreams
 
@@ -34,6 +35,22 @@ struct Replica: Sendable {
     }
   }
 
+  /// Begins a stream and waits until Redis knows it. Other replicas look for it only for 500 ms.
+  func begin(owner: String) async throws -> StreamWriter {
+    let writer = streams.begin(owner: owner)
+    let name = StreamCipher(try #require(EventID(writer.startID)).secret).name
+    let keys = store.keys.both(name)
+    try await waitUntil("Redis knows the stream") {
+      (try? await client.ask("EXISTS", .string(keys[0]), .string(keys[1])).integer) ?? 0 > 0
+    }
+    return writer
+  }
+
+  /// Waits for a connection. A new reader waits for one only for 2 s.
+  func waitUntilConnected() async throws {
+    try await waitUntil("Redis responds") { (try? await client.ask("PING")) != nil }
+  }
+
   /// Returns once Redis has all that was appended to all streams.
   func waitUntilStored() async throws {
     try await waitUntil("Redis has everything") { store.outbox.bytes == 0 }
@@ -54,6 +71,7 @@ func withReplicas<Result: Sendable>(
     return try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
       for replica in replicas { group.addTask { try await replica.run() } }
+      for replica in replicas { try await replica.waitUntilConnected() }
       return try await body(servers[0], replicas)
     }
   }
@@ -64,17 +82,19 @@ extension RedisConfiguration {
   static func quick(_ server: RedisServer) -> RedisConfiguration {
     var configuration = RedisConfiguration(
       address: RedisAddress(host: "127.0.0.1", port: server.port))
-    configuration.connectTimeout = .seconds(20)
+    configuration.connectTimeout = .seconds(60)
     configuration.reconnectDelays = .milliseconds(5) ... .milliseconds(50)
     return configuration
   }
 }
 
 extension RedisEntryStore.Configuration {
-  /// For answers that a busy machine may delay.
+  /// Timeouts and a lease that are too long to fire.
   static var patient: Self {
     var configuration = Self()
-    configuration.commandTimeout = .seconds(20)
+    configuration.commandTimeout = .seconds(60)
+    configuration.flushTimeout = .seconds(60)
+    configuration.lease = .seconds(3600)
     return configuration
   }
 
@@ -89,7 +109,7 @@ extension RedisClient {
   /// Asks the server itself.
   @discardableResult
   func ask(_ name: String, _ arguments: RESPArgument...) async throws -> RESPValue {
-    try await send(RESPCommand(name, arguments: arguments), timeout: .seconds(30))
+    try await send(RESPCommand(name, arguments: arguments), timeout: .seconds(60))
   }
 
   /// All keys of streams.

@@ -9,6 +9,7 @@ enum StreamSetting: String, Sendable, CaseIterable, CustomTestStringConvertible 
   case redis
   /// The oldest version that is supported.
   case redis6
+  case redis8
 
   var testDescription: String { rawValue }
 }
@@ -17,6 +18,14 @@ enum StreamSetting: String, Sendable, CaseIterable, CustomTestStringConvertible 
 struct Sides: Sendable {
   let writing: ResumableStreams
   let reading: ResumableStreams
+  /// The replica that writes; nil in memory.
+  var replica: Replica?
+
+  /// Begins a stream and waits until the reading side can find it.
+  func begin(owner: String) async throws -> StreamWriter {
+    guard let replica else { return writing.begin(owner: owner) }
+    return try await replica.begin(owner: owner)
+  }
 }
 
 /// Runs `body` in a setting.
@@ -32,10 +41,12 @@ func withSides<Result: Sendable>(
       group.addTask { try await streams.run() }
       return try await body(Sides(writing: streams, reading: streams))
     }
-  case .redis, .redis6:
-    let settings: RedisServer.Settings = setting == .redis6 ? .redis6() : .init()
+  case .redis, .redis6, .redis8:
+    let settings: RedisServer.Settings =
+      setting == .redis6 ? .redis6() : setting == .redis8 ? .redis8() : .init()
     return try await withReplicas(2, settings: settings, limits: limits) { _, replicas in
-      try await body(Sides(writing: replicas[0].streams, reading: replicas[1].streams))
+      try await body(
+        Sides(writing: replicas[0].streams, reading: replicas[1].streams, replica: replicas[0]))
     }
   }
 }

@@ -193,7 +193,7 @@ struct GuardedWebClientTests {
     } _: { port in
       let failure = await #expect(throws: WebFailure.self) {
         try await client.send(
-          WebRequest(.GET, try address("http://slow.test:\(port)/"), timeout: .milliseconds(200)))
+          WebRequest(.GET, try address("http://slow.test:\(port)/"), timeout: .seconds(4)))
       }
       #expect(failure?.kind == .timedOut)
     }
@@ -207,7 +207,7 @@ struct GuardedWebClientTests {
   /// Else the proxy would look the name up itself, and find something else.
   @Test func tellsAProxyTheAddressThatWasChecked() async throws {
     let resolver = ScriptedResolver(["secure.test": [["93.184.215.14"]]])
-    try await ConnectProxy.with { proxy in
+    try await ConnectProxy.with(answer: "HTTP/1.1 403 Forbidden\r\n\r\n") { proxy in
       var configuration = GuardedWebClient.Configuration()
       configuration.lookup.resolver = resolver
       configuration.proxies = ProxyRules(
@@ -216,7 +216,7 @@ struct GuardedWebClientTests {
         configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
       await #expect(throws: WebFailure.self) {
         try await client.send(
-          WebRequest(.GET, try address("https://secure.test/"), timeout: .seconds(2)))
+          WebRequest(.GET, try address("https://secure.test/"), timeout: .seconds(60)))
       }
       #expect(proxy.requests.first?.hasPrefix("CONNECT 93.184.215.14:443 ") == true)
     }

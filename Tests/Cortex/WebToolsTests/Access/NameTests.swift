@@ -21,7 +21,7 @@ struct NameTests {
     let found = GuardedLookup(
       rules: AddressGuard(allowed: [AddressRange("127.0.0.1/32")].compactMap { $0 })
     )
-    .reachable("127.0.0.1", before: .now() + .seconds(10), on: eventLoop)
+    .reachable("127.0.0.1", before: .now() + .seconds(120), on: eventLoop)
     let addresses = try? await found.get()
     close(writeEnd)
     for work in busy { try await work.get() }

@@ -131,7 +131,8 @@ import Testing
   @Test func aCallThatTakesTooLongIsCancelledThere() async throws {
     for sendsEvents in [false, true] {
       try await PlayedServer.with {
-        $0.timeout = .milliseconds(300)
+        // Long enough for the call to be sent first.
+        $0.timeout = .seconds(3)
       } _: { request, connection in
         guard request.name == "tools/call" else { return false }
         if sendsEvents {
@@ -139,6 +140,7 @@ import Testing
           while true {
             try await connection.event(
               #"{"jsonrpc":"2.0","method":"notifications/message","params":{}}"#, id: "x")
+            try await Task.sleep(for: .milliseconds(50))
           }
         }
         try await connection.peer.waitForEnd()

@@ -26,12 +26,13 @@ struct BoundedReadingTests {
   @Test(arguments: ["", "<table><tr><td>", "<a href=x>", "<pre>", "<main>", "<ul hidden>"])
   func sizeAloneMakesNoPageHard(_ start: String) async throws {
     for part in Self.repeated {
-      let count = 20_000 / part.utf8.count
+      let count = Soak.size(1500, soaking: 20_000) / part.utf8.count
       let html = start + String(repeating: part, count: count)
       let begin = ContinuousClock.now
       let page = try await read(html, maximumBytes: 1000)
       #expect(page.text.utf8.count <= 1000)
-      // Less than a second where others run too; minutes if it were the square of the size.
+      guard Soak.isOn else { continue }
+      // Less than a second; minutes if the cost were quadratic.
       #expect(begin.duration(to: .now) < .seconds(10), "\(start)\(part)")
     }
   }
@@ -56,7 +57,7 @@ struct BoundedReadingTests {
 
   @Test func randomPagesHaveTextWhoseBeginningIsTheSame() async throws {
     var random = SeededRandom(seed: 1)
-    for _ in 0..<1500 {
+    for _ in 0..<Soak.size(300, soaking: 1500) {
       let page = Self.randomPage(using: &random)
       var options = ReadablePage.Options()
       let whole = try await ReadablePage(response(page), options)

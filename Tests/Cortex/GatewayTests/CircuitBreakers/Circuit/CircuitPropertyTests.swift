@@ -1,9 +1,10 @@
+import TestSupport
 import Testing
 
 @testable import Gateway
 
 @Suite struct CircuitPropertyTests {
-  @Test(arguments: 1...8 as ClosedRange<UInt64>) func doesWhatTheModelDoes(part: UInt64) {
+  @Test(arguments: 1...UInt64(Soak.size(2, soaking: 8))) func doesWhatTheModelDoes(part: UInt64) {
     var verdicts: [Circuit.Verdict: Int] = [:]
     var states: [Circuit.State: Int] = [:]
     var openedBySlowness = 0
@@ -39,7 +40,7 @@ import Testing
   }
 
   /// What must hold whatever the model says; also when the clock is set back.
-  @Test(arguments: 1...8 as ClosedRange<UInt64>) func neverHasTwoProbes(part: UInt64) {
+  @Test(arguments: 1...UInt64(Soak.size(2, soaking: 8))) func neverHasTwoProbes(part: UInt64) {
     for seed in part * 1000..<part * 1000 + 40 {
       var schedule = CircuitSchedule(seed: seed, mayGoBack: true)
       let rules = schedule.rules

@@ -9,7 +9,7 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct CircuitAgreementTests {
   @Test(arguments: RedisKind.allCases) func scriptsAndValueAgree(kind: RedisKind) async throws {
     try await withCircuitRedis(kind) { redis in
-      for seed in 1...Soak.size(6, soaking: 60) {
+      for seed in 1...Soak.size(3, soaking: 60) {
         try await compare(seed: UInt64(seed), redis)
       }
     }

@@ -45,7 +45,7 @@ import Testing
   @Test func aServerThatLostItsDataIsAClosedCircuit() async throws {
     try await withCircuitRedis { redis in
       let breaker = CircuitBreaker(
-        store: RedisCircuitStore(client: redis.clients[0], name: "flex"), timeout: .seconds(30),
+        store: RedisCircuitStore(client: redis.clients[0], name: "flex"), timeout: .seconds(60),
         retryDelay: .milliseconds(10), logger: .silent)
       try await breaker.fail(times: 3)
       #expect(await breaker.look() == .open)

@@ -27,7 +27,7 @@ import Testing
       }
       try await breakers[0].fail(times: 2)
       try await breakers[1].fail(times: 1)
-      for round in 0..<20 {
+      for round in 0..<Soak.size(4, soaking: 20) {
         #expect(await probes(breakers).isEmpty)
         now.withLock { $0 += 60_000 }
         let tickets = await probes(breakers)

@@ -49,7 +49,7 @@ import Testing
     #expect(!takeRetry(at: .seconds(103)))
   }
 
-  @Test(arguments: 1...50 as ClosedRange<UInt64>)
+  @Test(arguments: 1...UInt64(Soak.size(10, soaking: 50)))
   func retriesAreAShareOfCallsOverAnyTime(seed: UInt64) {
     var random = SeededRandom(seed: seed)
     let rules = rules(

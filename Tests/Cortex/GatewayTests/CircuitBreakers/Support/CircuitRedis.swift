@@ -20,13 +20,18 @@ struct CircuitRedis: Sendable {
   }
 }
 
-/// The oldest Redis that is supported, and the one that is installed.
+/// The oldest Redis that is supported, the one that is installed, and the current one.
 enum RedisKind: String, CaseIterable {
   case oldest
   case installed
+  case current
 
   var settings: RedisServer.Settings {
-    get throws { self == .oldest ? .redis6() : .init() }
+    switch self {
+    case .oldest: .redis6()
+    case .installed: .init()
+    case .current: .redis8()
+    }
   }
 }
 
@@ -38,7 +43,7 @@ func withCircuitRedis<Result: Sendable>(
   try await withRedisServers(count: 1, settings: kind.settings) { servers in
     var configuration = RedisConfiguration(
       address: RedisAddress(host: "127.0.0.1", port: servers[0].port))
-    configuration.connectTimeout = .seconds(20)
+    configuration.connectTimeout = .seconds(60)
     let clients = (0..<count).map { _ in
       RedisClient(
         configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,

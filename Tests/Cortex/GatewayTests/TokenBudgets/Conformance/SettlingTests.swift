@@ -1,3 +1,4 @@
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -100,7 +101,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [StoreKind.redis7, .redis6], 1...4 as ClosedRange<UInt64>)
+  @Test(arguments: [StoreKind.redis7, .redis6, .redis8], 1...UInt64(Soak.size(2, soaking: 4)))
   func redisAndMemoryAgree(kind: StoreKind, seed: UInt64) async throws {
     let limit = TokenLimit(
       tokens: 1000, interval: .milliseconds(3_600_000 + Int64(seed % 2) * 1234))

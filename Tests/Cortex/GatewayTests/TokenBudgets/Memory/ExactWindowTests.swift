@@ -5,7 +5,7 @@ import Testing
 
 /// The store in memory beside a model that counts token by token.
 @Suite struct ExactWindowTests {
-  @Test(arguments: 1...40 as ClosedRange<UInt64>)
+  @Test(arguments: 1...UInt64(Soak.size(10, soaking: 40)))
   func itCountsATokenForItsIntervalAndAtMostOnePartLonger(seed: UInt64) async throws {
     // Intervals that parts divide, and that they do not.
     let interval = Duration.milliseconds([60_000, 61_234, 3_600_000, 100, 59][Int(seed % 5)])
@@ -58,7 +58,7 @@ import Testing
     }
   }
 
-  @Test(arguments: 1...20 as ClosedRange<UInt64>)
+  @Test(arguments: 1...UInt64(Soak.size(4, soaking: 20)))
   func noIntervalHasMoreThanTheLimitWhereRequestsKeepToTheirEstimates(seed: UInt64) async throws {
     let limit = TokenLimit(tokens: 500, interval: .seconds(60))
     let subject = Subject()

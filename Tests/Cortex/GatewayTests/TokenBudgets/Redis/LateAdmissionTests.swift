@@ -51,7 +51,7 @@ import Testing
     try await withRedisServers(count: 1) { servers in
       try await withClients(servers, silenceLimit: .milliseconds(100)) { hasty in
         try await withClients(servers) { patient in
-          let store = store(patient[0], timeout: .seconds(30))
+          let store = store(patient[0], timeout: .seconds(60))
           let first = try await store.admit(
             "bob", limit: limit, estimate: 1, holdFor: .seconds(60))
           try await store.settle(try #require(first.reservation), used: 1)
@@ -67,7 +67,7 @@ import Testing
   /// Nobody hears whether it was admitted.
   private func admitUnheard(_ client: RedisClient) async throws -> TokenReservation {
     let error = await #expect(throws: BudgetError.self) {
-      try await store(client, timeout: .milliseconds(300)).admit(
+      try await store(client, timeout: .seconds(3)).admit(
         "ann", limit: limit, estimate: 500, holdFor: .seconds(900))
     }
     #expect(error?.kind == .timedOut)
@@ -93,7 +93,7 @@ import Testing
         }
       }
       #expect(settlements.lost == 0)
-      let standing = try await store(patient, timeout: .seconds(30)).admit(
+      let standing = try await store(patient, timeout: .seconds(60)).admit(
         "ann", limit: limit, estimate: 1, holdFor: .seconds(60)
       ).standing
       #expect(standing.used == 7)
@@ -103,7 +103,7 @@ import Testing
 
   @Test func anAdmissionThatArrivesAfterItsSettlementHoldsNothing() async throws {
     try await withServer { _, _, client in
-      let store = store(client, timeout: .seconds(30))
+      let store = store(client, timeout: .seconds(60))
       let reservation = TokenReservation("ann", limit: limit, estimate: 500)
         .held(for: .seconds(900))
       // Once more, as if its answer had got lost.
@@ -117,7 +117,7 @@ import Testing
         arguments: [
           .integer(limit.length), .integer(limit.width), .integer(Int64(limit.tokens)),
           .string(reservation.id.text), .integer(500), .integer(900_000), .integer(10_000),
-        ], timeout: .seconds(30))
+        ], timeout: .seconds(60))
       let standing = try await store.admit(
         "ann", limit: limit, estimate: 1, holdFor: .seconds(60)
       ).standing

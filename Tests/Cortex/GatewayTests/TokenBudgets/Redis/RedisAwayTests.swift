@@ -1,5 +1,6 @@
 import LocalServers
 import Redis
+import TestSupport
 import Testing
 
 @testable import Gateway
@@ -8,7 +9,7 @@ import Testing
   private let limit = TokenLimit(tokens: 1000, interval: .seconds(3600))
 
   private func withStore(
-    timeout: Duration = .seconds(30), arguments: [String] = [],
+    arguments: [String] = [],
     _ body:
       @escaping @Sendable (RedisTokenBudgetStore, RedisServer, RedisClient) async throws ->
       Void
@@ -17,7 +18,7 @@ import Testing
       try await withClients(servers) { clients in
         try await clients[0].waitUntilAnswered()
         var configuration = RedisTokenBudgetStore.Configuration()
-        configuration.timeout = timeout
+        configuration.timeout = .seconds(60)
         let store = RedisTokenBudgetStore(clients: clients[0].lanes, configuration: configuration)
         try await withDeadline(.seconds(240), "the test ends") {
           try await body(store, servers[0], clients[0])
@@ -29,6 +30,7 @@ import Testing
   @Test func whoIsServedWithoutAServerIsCountedWhenItIsBack() async throws {
     try await withStore { store, server, client in
       try await server.kill()
+      try await waitUntil("the connection has ended") { (try? await client.ask("PING")) == nil }
       let error = await #expect(throws: BudgetError.self) {
         while true {
           _ = try await store.admit("someone", limit: limit, estimate: 10, holdFor: .seconds(60))
@@ -47,17 +49,20 @@ import Testing
   }
 
   @Test func aServerThatStandsStillIsAnErrorAfterTheDeadline() async throws {
-    try await withStore(timeout: .milliseconds(300)) { store, server, client in
+    try await withStore { store, server, client in
+      var configuration = RedisTokenBudgetStore.Configuration()
+      configuration.timeout = .seconds(3)
+      let hasty = RedisTokenBudgetStore(clients: client.lanes, configuration: configuration)
       // The first use of a script takes two round trips.
       let known = try await store.admit("ann", limit: limit, estimate: 10, holdFor: .seconds(600))
       try await server.pause()
       let admitting = await #expect(throws: BudgetError.self) {
-        try await store.admit("ann", limit: limit, estimate: 500, holdFor: .seconds(600))
+        try await hasty.admit("ann", limit: limit, estimate: 500, holdFor: .seconds(600))
       }
       #expect(admitting?.kind == .timedOut)
       #expect(admitting?.mayHaveRun == true)
       let settling = await #expect(throws: BudgetError.self) {
-        try await store.settle(try #require(known.reservation), used: 7)
+        try await hasty.settle(try #require(known.reservation), used: 7)
       }
       #expect(settling?.kind == .timedOut)
       #expect(settling?.isRepeatable == true)
@@ -65,9 +70,9 @@ import Testing
       try await client.waitUntilAnswered()
       // Both were run late. The one was admitted: whoever refused it gives it back.
       let reservation = try #require(admitting?.reservation)
-      try await store.untilAnswered { try await $0.settle(reservation, used: 0) }
+      try await store.settle(reservation, used: 0)
       let again = try #require(settling?.reservation)
-      let standing = try await store.untilAnswered { try await $0.settle(again, used: 7) }.standing
+      let standing = try await store.settle(again, used: 7).standing
       #expect(standing.used == 7)
       #expect(standing.held == 0)
     }
@@ -131,22 +136,6 @@ import Testing
         try await client.ask("SCRIPT", "FLUSH")
         let settlement = try await store.settle(try #require(admission.reservation), used: 10)
         #expect(settlement.standing.used == 10 * count)
-      }
-    }
-  }
-}
-
-extension RedisTokenBudgetStore {
-  /// Again, until the short time-out was long enough for the busy machine.
-  @discardableResult
-  fileprivate func untilAnswered<Result: Sendable>(
-    _ body: (RedisTokenBudgetStore) async throws -> Result
-  ) async throws -> Result {
-    while true {
-      do {
-        return try await body(self)
-      } catch let error as BudgetError where error.kind == .timedOut {
-        try Task.checkCancellation()
       }
     }
   }

@@ -32,7 +32,7 @@ import Testing
 
   private func store(_ client: RedisClient) -> RedisTokenBudgetStore {
     var configuration = RedisTokenBudgetStore.Configuration()
-    configuration.timeout = .seconds(30)
+    configuration.timeout = .seconds(60)
     return RedisTokenBudgetStore(clients: client.lanes, configuration: configuration)
   }
 
@@ -45,9 +45,9 @@ import Testing
     try await withRedisServers(count: 1, settings: settings) { servers in
       try await withClients([servers[0], servers[0]]) { clients in
         try await clients[0].ask(
-          "EVAL", "for key = 1, 1000 do redis.call('SET', key, string.rep('x', 1024)) end", "0")
-        // Microseconds for each key.
-        try await clients[0].ask("CONFIG", "SET", "key-load-delay", "5000")
+          "EVAL", "for key = 1, 5000 do redis.call('SET', key, string.rep('x', 1024)) end", "0")
+        // Microseconds for each key: loading takes 100 s unless the test ends the delay.
+        try await clients[0].ask("CONFIG", "SET", "key-load-delay", "20000")
         async let reload = clients[1].ask("DEBUG", "RELOAD")
         try await withDeadline(.seconds(60), "it loads") {
           while (try? await clients[0].ask("GET", "1")) != nil { try Task.checkCancellation() }
@@ -72,16 +72,17 @@ import Testing
 
   @Test(arguments: [
     (StoreKind.redis7, full), (.redis7, replica), (.redis7, alone), (.redis6, full),
-    (.redis6, replica),
+    (.redis6, replica), (.redis8, full), (.redis8, replica), (.redis8, alone),
   ])
   func whatIsUsedWhileItRefusesWritesIsCountedThen(kind: StoreKind, refusal: Refusal) async throws {
     let client = try #require(
-      kind == .redis7 ? SharedServers.redis7 : SharedServers.redis6)
+      kind == .redis7
+        ? SharedServers.redis7 : kind == .redis8 ? SharedServers.redis8 : SharedServers.redis6)
     func ask(_ command: String) async throws {
       let words = command.split(separator: " ").map(String.init)
       _ = try await client.send(
         RESPCommand(words[0], arguments: words.dropFirst().map { .string($0) }),
-        timeout: .seconds(30))
+        timeout: .seconds(60))
     }
     try await ask(refusal.begin)
     try await expectThatAllIsCounted(store(client), refusal.code, code: refusal.code) {

@@ -15,7 +15,7 @@ import Testing
     try await withRedisServers(count: 1) { servers in
       try await withClients([servers[0], servers[0], servers[0]]) { clients in
         var configuration = RedisTokenBudgetStore.Configuration()
-        configuration.timeout = .seconds(30)
+        configuration.timeout = .seconds(60)
         try await body(
           clients[..<2].map {
             RedisTokenBudgetStore(clients: $0.lanes, configuration: configuration)

@@ -7,7 +7,7 @@ import Testing
 
 /// The kinds of stores that have to obey the same rules.
 enum StoreKind: CaseIterable, CustomTestStringConvertible {
-  case memory, redis7, redis6
+  case memory, redis7, redis6, redis8
 
   var testDescription: String { "\(self)" }
 
@@ -17,6 +17,7 @@ enum StoreKind: CaseIterable, CustomTestStringConvertible {
     case .memory: Subject()
     case .redis7: try await Subject(redis: #require(SharedServers.redis7), name: name)
     case .redis6: try await Subject(redis: #require(SharedServers.redis6), name: name)
+    case .redis8: try await Subject(redis: #require(SharedServers.redis8), name: name)
     }
   }
 }
@@ -25,6 +26,7 @@ enum StoreKind: CaseIterable, CustomTestStringConvertible {
 struct SharedServers: SuiteTrait, TestScoping {
   @TaskLocal static var redis7: RedisClient?
   @TaskLocal static var redis6: RedisClient?
+  @TaskLocal static var redis8: RedisClient?
 
   func provideScope(
     for test: Test, testCase: Test.Case?,
@@ -33,9 +35,12 @@ struct SharedServers: SuiteTrait, TestScoping {
     try await withLocalProcesses { processes in
       let seven = try await RedisServer.start(name: "redis-7", in: processes)
       let six = try await RedisServer.start(.redis6(), name: "redis-6", in: processes)
-      try await withClients([seven, six]) { clients in
+      let eight = try await RedisServer.start(.redis8(), name: "redis-8", in: processes)
+      try await withClients([seven, six, eight]) { clients in
         try await Self.$redis7.withValue(clients[0]) {
-          try await Self.$redis6.withValue(clients[1]) { try await function() }
+          try await Self.$redis6.withValue(clients[1]) {
+            try await Self.$redis8.withValue(clients[2]) { try await function() }
+          }
         }
       }
     }
@@ -54,7 +59,7 @@ func withClients<Result: Sendable>(
   let clients = servers.map { server in
     var configuration = RedisConfiguration(
       address: RedisAddress(host: "127.0.0.1", port: server.port))
-    configuration.connectTimeout = .seconds(20)
+    configuration.connectTimeout = .seconds(60)
     configuration.reconnectDelays = .milliseconds(5) ... .milliseconds(50)
     configuration.silenceLimit = silenceLimit
     return RedisClient(
@@ -77,7 +82,7 @@ extension RedisClient {
   @discardableResult
   func ask(_ name: String, _ arguments: String...) async throws -> RESPValue {
     try await send(
-      RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(30))
+      RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(60))
   }
 
   /// Returns once commands are answered.

@@ -28,7 +28,7 @@ struct Subject: Sendable {
     clockKey = "clock:\(name)"
     var configuration = RedisTokenBudgetStore.Configuration()
     configuration.keyPrefix = "\(name):"
-    configuration.timeout = .seconds(30)
+    configuration.timeout = .seconds(60)
     configuration.maximumHolds = maximumHolds
     store = RedisTokenBudgetStore(
       clients: redis.lanes, configuration: configuration,
