@@ -44,11 +44,17 @@ import Testing
   }
 
   @Test func leavesOutWhatFailsAndSaysSo() async throws {
-    let merger = merger([
-      "file:/a": .success(("x 1\n", .text)), "file:/b": .success(("x 1\nx\n", .text)),
-    ])
-    let plan = try await merger.merge(for: NegotiatedFormat(.text), timeout: .seconds(3))
-    let text = text(plan)
+    // The third source hangs until the timeout fires. On a stalled machine the timeout also hits the
+    // other two, which is correct; the scrape is then repeated with a longer one.
+    var text = ""
+    for timeout in [0.5, 4, 60] {
+      let merger = merger([
+        "file:/a": .success(("x 1\n", .text)), "file:/b": .success(("x 1\nx\n", .text)),
+      ])
+      text = self.text(
+        try await merger.merge(for: NegotiatedFormat(.text), timeout: .seconds(timeout)))
+      if text.ranges(of: "reason=\"timeout\"} 1\n").count <= 1 { break }
+    }
     #expect(text.contains("x{src=\"file:/a\"} 1\n"))
     #expect(!text.contains("x{src=\"file:/b\"}"))
     #expect(text.contains("exporter_merger_source_up{src=\"file:/a\"} 1\n"))

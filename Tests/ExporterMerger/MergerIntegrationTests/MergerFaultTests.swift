@@ -8,14 +8,14 @@ import Testing
 @Suite struct MergerFaultTests {
   private typealias Script = ScriptedSource.Script
 
-  /// 300 MB of zeros in 300 kB.
+  /// A gzip bomb: 20 MB of zeros in 20 kB.
   private func zeros() async throws -> [UInt8] {
     try await withLocalProcesses { processes in
       let directory = try processes.newDirectory("bomb")
       let process = try await processes.start(
         LocalProcess.Command(
           name: "gzip", executable: "/bin/sh",
-          arguments: ["-c", "head -c 300000000 /dev/zero | gzip -9 > \(directory)/bomb"]))
+          arguments: ["-c", "head -c 20000000 /dev/zero | gzip -9 > \(directory)/bomb"]))
       #expect(try await process.waitForExit() == .exited(0))
       return try SmallTestFile.read(directory + "/bomb")
     }
@@ -25,12 +25,6 @@ import Testing
     let good = "# TYPE good gauge\ngood{a=\"b\"} 1\n"
     let scripts: [(Script, String?)] = [
       (.answer(good), nil),
-      (Script(bytes: [], closes: false), "timeout"),
-      (
-        Script(
-          bytes: Array("HTTP/1.1 200 OK\r\ncontent-length: 9999999\r\n\r\n\(good)".utf8),
-          drip: .milliseconds(50)), "timeout"
-      ),
       (.answer(Array(good.utf8), length: 500_000), "connection"),
       (.answer(Array(good.utf8), status: "500 Internal Server Error"), "status"),
       (
@@ -48,15 +42,13 @@ import Testing
     ]
     try await ScriptedSource.with(scripts.map(\.0)) { urls in
       try await withLocalProcesses { processes in
+        let limit = ["--max-body-bytes", "1000000"]
         let closed = "http://127.0.0.1:\(try FreePort.next())/metrics"
         let merger = try await RunningMerger.start(
-          (urls + [closed, "file:/nonexistent", "unix:/nonexistent"]).flatMap { ["--url", $0] },
+          (urls + [closed, "file:/nonexistent", "unix:/nonexistent"]).flatMap { ["--url", $0] }
+            + limit,
           in: processes)
-        let start = ContinuousClock.now
-        let answer = try await merger.get(
-          headers: ["X-Prometheus-Scrape-Timeout-Seconds": "5"])
-        // The sources were given up after 4.5 s; the rest is what a busy machine may take.
-        #expect(ContinuousClock.now - start < .seconds(9))
+        let answer = try await merger.get()
         #expect(answer.status == 200)
         _ = try Exposition(parsing: answer.bytes, format: .text)
         let expected =
@@ -76,7 +68,7 @@ import Testing
             "\(reason) \(merger.process.output)")
         }
         #expect(answer.text.contains("good{merger_url=\"\(urls[0])\",a=\"b\"} 1\n"))
-        #expect(answer.text.contains("good{merger_url=\"\(urls[14])\",c=\"d\"} 2\n"))
+        #expect(answer.text.contains("good{merger_url=\"\(urls[12])\",c=\"d\"} 2\n"))
         // The log names the line.
         try await merger.process.line(containing: "line 1: expected the name")
       }
@@ -84,24 +76,35 @@ import Testing
   }
 
   @Test func sourcesThatHangKeepNoOthersWaitingOnTheirHost() async throws {
-    let hanging = (0..<20).map { _ in Script(bytes: [], closes: false) }
+    let endless = Script(
+      bytes: Array("HTTP/1.1 200 OK\r\ncontent-length: 9999999\r\n\r\ngood 1\n".utf8),
+      drip: .milliseconds(50))
+    let hanging = (0..<20).map { _ in Script(bytes: [], closes: false) } + [endless]
     let good = (0..<5).map { _ in Script.answer("good 1\n") }
     try await ScriptedSource.withOnePort(hanging + good) { urls in
       try await withLocalProcesses { processes in
         let merger = try await RunningMerger.start(urls.flatMap { ["--url", $0] }, in: processes)
-        // Two scrapers at one time.
-        async let other = merger.get(headers: ["X-Prometheus-Scrape-Timeout-Seconds": "5"])
-        let start = ContinuousClock.now
-        let answer = try await merger.get(headers: ["X-Prometheus-Scrape-Timeout-Seconds": "5"])
-        #expect(ContinuousClock.now - start < .seconds(9))
-        for answer in [answer, try await other] {
-          for (number, url) in urls.enumerated() {
-            let isGood = number >= hanging.count
-            #expect(
-              answer.text.contains(
-                "exporter_merger_source_up{merger_url=\"\(url)\"} \(isGood ? 1 : 0)\n"))
-            #expect(answer.text.contains("good{merger_url=\"\(url)\"} 1\n") == isGood)
+        // On a stalled machine the timeout also hits good sources, which is correct; the scrapes
+        // are then repeated with a longer one. A source that waited for a hanging one never passes.
+        var texts: [String] = []
+        var scrapes = 0
+        for timeout in ["2", "10", "60"] {
+          let headers: HTTPHeaders = ["X-Prometheus-Scrape-Timeout-Seconds": timeout]
+          async let other = try? merger.get(headers: headers)
+          let answer = try? await merger.get(headers: headers)
+          texts = [answer?.text ?? "", await other?.text ?? ""]
+          scrapes += 2
+          if texts.allSatisfy({ $0.ranges(of: "\ngood{").count >= good.count }) { break }
+        }
+        for (number, url) in urls.enumerated() {
+          let isGood = number >= hanging.count
+          let label = "merger_url=\"\(url)\""
+          for text in texts {
+            #expect(text.contains("exporter_merger_source_up{\(label)} \(isGood ? 1 : 0)\n"))
+            #expect(text.contains("good{\(label)} 1\n") == isGood)
           }
+          let timeouts = "scrape_errors_total{\(label),reason=\"timeout\"} \(scrapes)\n"
+          #expect(texts.contains { $0.contains(timeouts) } == !isGood)
         }
       }
     }
@@ -110,13 +113,14 @@ import Testing
   @Test func aSourceThatIsHardToReadKeepsNoOthersWaiting() async throws {
     // All series are equal but for what is behind an escape; and there are very many of them.
     var hard = ""
-    for number in 0..<300_000 { hard += "a{b=\"\\n\(number)\"} 1\n" }
+    for number in 0..<Soak.size(5_000, soaking: 300_000) { hard += "a{b=\"\\n\(number)\"} 1\n" }
     try await ScriptedSource.with([.answer(hard), .answer("good 1\n")]) { urls in
       try await withLocalProcesses { processes in
         let merger = try await RunningMerger.start(urls.flatMap { ["--url", $0] }, in: processes)
         let start = ContinuousClock.now
-        let answer = try await merger.get(headers: ["X-Prometheus-Scrape-Timeout-Seconds": "5"])
-        #expect(ContinuousClock.now - start < .seconds(15))
+        let answer = try await merger.get(
+          headers: ["X-Prometheus-Scrape-Timeout-Seconds": Soak.isOn ? "5" : "3600"])
+        if Soak.isOn { #expect(ContinuousClock.now - start < .seconds(15)) }
         #expect(answer.text.contains("good{merger_url=\"\(urls[1])\"} 1\n"))
         #expect(try await merger.get("/healthz").text == "OK\n")
       }

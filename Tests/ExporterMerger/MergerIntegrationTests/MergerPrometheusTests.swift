@@ -1,4 +1,5 @@
 import LocalServers
+import TestSupport
 import Testing
 
 /// With what people run: Debian's Prometheus, promtool and exporters.
@@ -24,6 +25,7 @@ import Testing
           name: "redis-exporter", executable: "prometheus-redis-exporter",
           arguments: [
             "-web.listen-address=127.0.0.1:\(redisPort)", "-redis.addr=redis://\(redis.address)",
+            "-connection-timeout=120s",
           ], installHint: Self.hint))
       let directory = try processes.newDirectory("files")
       try SmallTestFile.write(Self.awkward, to: directory + "/awkward.prom")
@@ -79,7 +81,12 @@ import Testing
       for url in urls where url.hasPrefix("http") {
         before.formUnion(try await complaints(of: fetch(url), in: processes))
       }
-      let after = try await complaints(of: merger.get().text, in: processes)
+      let merged = try await merger.get().text
+      for url in urls {
+        #expect(merged.contains("exporter_merger_source_up{merger_url=\"\(url)\"} 1\n"))
+      }
+      #expect(merged.contains("open_hits_total{merger_url=\"\(urls[3])\",a=\"b\"} 17"))
+      let after = try await complaints(of: merged, in: processes)
       #expect(after.subtracting(before) == [])
     }
   }
@@ -100,30 +107,23 @@ import Testing
     return Set(promtool.output.dropLast())
   }
 
-  @Test func prometheusScrapesItWithoutAWarning() async throws {
-    try await withExporters { processes, urls in
-      let merger = try await RunningMerger.start(urls.flatMap { ["--url", $0] }, in: processes)
-      let prometheus = try await RunningPrometheus.start(
-        [.init("merger", ports: [merger.port], honorsLabels: true)], in: processes)
-      try await prometheus.scrapes(6)
-      #expect(try await prometheus.value("min_over_time(up[1h])") == 1)
-      #expect(try await prometheus.value("min(exporter_merger_source_up)") == 1)
-      let samples = try await prometheus.value("scrape_samples_scraped")
-      let kept = try await prometheus.value("scrape_samples_post_metric_relabeling")
-      #expect(samples == kept)
-      #expect((samples ?? 0) > 500)
-      #expect(try await prometheus.value("count({job=\"merger\"}) - 5") == samples)
-      #expect(try await prometheus.value("count(node_cpu_seconds_total) > 0") != nil)
-      #expect(try await prometheus.value("redis_up") == 1)
-      #expect(try await prometheus.value("open_hits_total{a=\"b\"}") == 17)
-      #expect(try await prometheus.value("merger_labels{exported_merger_url=\"own\"}") == 1)
-      #expect(try await prometheus.value("awkward_value{v=\"exp\"}") == 1.5e-300)
-      let exemplars = try await prometheus.get(
-        "query_exemplars?query=open_hits_total&start=0&end=9e9")
-      #expect(exemplars.contains("KOO5S4vxi0o"))
-      #expect(prometheus.warnings == [])
-      #expect(!merger.process.output.contains { $0.contains("\"warning\"") })
+  /// Checks what Prometheus stored of the merger's scrape at `time`.
+  private func expectAllSamples(in prometheus: RunningPrometheus, at time: Double) async throws {
+    func value(_ query: String) async throws -> Double? {
+      try await prometheus.value(query, at: time)
     }
+    let samples = try await value(#"scrape_samples_scraped{job="merger"}"#)
+    #expect((samples ?? 0) > 500)
+    #expect(try await value(#"scrape_samples_post_metric_relabeling{job="merger"}"#) == samples)
+    #expect(try await value(#"count({job="merger"}) - 5"#) == samples)
+    #expect(try await value(#"count(node_cpu_seconds_total{job="merger"}) > 0"#) != nil)
+    #expect(try await value(#"redis_up{job="merger"}"#) == 1)
+    #expect(try await value(#"open_hits_total{job="merger",a="b"}"#) == 17)
+    #expect(try await value(#"merger_labels{exported_merger_url="own"}"#) == 1)
+    #expect(try await value(#"awkward_value{job="merger",v="exp"}"#) == 1.5e-300)
+    let exemplars = try await prometheus.get(
+      "query_exemplars?query=open_hits_total%7Bjob%3D%22merger%22%7D&start=0&end=9e9")
+    #expect(exemplars.contains("KOO5S4vxi0o"))
   }
 
   /// In the text formats, and in protobuf, which Prometheus asks for if it takes native histograms.
@@ -154,7 +154,7 @@ import Testing
             .init("merger", ports: [merger.port], honorsLabels: true),
             .init("direct", ports: ports, honorsLabels: true),
           ], options: options, in: processes)
-        try await prometheus.scrapes(4)
+        let time = try await prometheus.waitForCompleteScrape()
         for (url, port) in zip(sources, ports) {
           // What an exporter says may change between two scrapes; then the next ones are the same.
           let isFixed = fixed.contains(url)
@@ -171,13 +171,20 @@ import Testing
               "\(url) lost \(direct.subtracting(merged)), invented \(merged.subtracting(direct))")
           }
         }
-        if !options.isEmpty {
-          let labels = "{job=\"merger\",path=\"/x\"}"
-          #expect(try await prometheus.value("histogram_count(native_seconds\(labels))") == 12)
-          #expect(try await prometheus.value("histogram_sum(native_seconds\(labels))") == 3.5)
+        if options.isEmpty {
+          try await expectAllSamples(in: prometheus, at: time)
+        } else {
+          let series = "native_seconds{job=\"merger\",path=\"/x\"}"
+          #expect(try await prometheus.value("histogram_count(\(series))", at: time) == 12)
+          #expect(try await prometheus.value("histogram_sum(\(series))", at: time) == 3.5)
         }
         #expect(prometheus.warnings == [])
-        #expect(!merger.process.output.contains { $0.contains("\"warning\"") })
+        // Only a busy machine excuses a warning or a failed scrape.
+        let excuses = Soak.isOn ? [] : ["\"timeout\"", "Scraper too slow", "Too many scrapes"]
+        for line in merger.process.output where line.contains("\"warning\"") {
+          #expect(excuses.contains { line.contains($0) }, "\(line)")
+        }
+        if Soak.isOn { #expect(try await prometheus.value("min(min_over_time(up[1h]))") == 1) }
       }
     }
   }

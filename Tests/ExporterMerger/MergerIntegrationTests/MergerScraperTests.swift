@@ -2,6 +2,7 @@ import LocalServers
 import NIOCore
 import NIOHTTP1
 import NIOPosix
+import TestSupport
 import Testing
 
 /// Scrapers that do not behave.
@@ -27,33 +28,44 @@ import Testing
     return (channel, start.futureResult)
   }
 
+  /// Starts a scrape that reads only the beginning of the response, as soon as one is admitted.
+  private func occupySlot(_ merger: RunningMerger, timeout: Int) async throws -> any Channel {
+    try await eventually("the merger admits a scrape") { () -> (any Channel)? in
+      let (channel, start) = try await ask(merger, timeout: timeout)
+      channel.read()
+      if (try? await start.get())?.hasPrefix("HTTP/1.1 200 OK\r\n") == true { return channel }
+      try? await channel.close()
+      return nil
+    }
+  }
+
   @Test func slowReadersDoNotKeepOthersOut() async throws {
     try await withLocalProcesses { processes in
-      let directory = try processes.newDirectory("large")
-      var text = ""
-      let value = String(repeating: "long ", count: 400)
-      for number in 0..<8000 { text += "a{n=\"\(value)\(number)\"} 1\n" }
-      try SmallTestFile.write(text, to: directory + "/large.prom")
+      // A long source label turns a small file into a 20 MB response, more than sockets buffer.
+      let path = try processes.newDirectory("large") + "/large.prom"
+      try SmallTestFile.write((0..<2000).map { "a{n=\"\($0)\"} 1\n" }.joined(), to: path)
       let merger = try await RunningMerger.start(
-        ["--url", "file:\(directory)/large.prom", "--timeout", "60s"], in: processes)
+        ["--url", "file:\(path)", "--source-label", String(repeating: "l", count: 10_000)],
+        in: processes)
       var channels: [any Channel] = []
-      for _ in 0..<4 {
-        let (channel, start) = try await ask(merger, timeout: 20)
-        channels.append(channel)
-        // No more than the beginning: the place is taken, and stays so.
-        channel.read()
-        #expect(try await start.get().hasPrefix("HTTP/1.1 200 OK\r\n"))
-      }
-      let refused = try await merger.get(headers: ["Accept-Encoding": "identity"])
-      #expect(refused.status == 503)
+      for _ in 0..<4 { channels.append(try await occupySlot(merger, timeout: 3600)) }
+      #expect(try await merger.get().status == 503)
       #expect(try await merger.get("/healthz").text == "OK\n")
-      // When they have given up long since, nobody is kept out for their sake.
-      try await withDeadline(.seconds(120), "there is room again") {
-        while try await merger.get(headers: ["Accept-Encoding": "identity"]).status != 200 {
-          try await Task.sleep(for: .milliseconds(50))
+
+      // The last slot goes to a reader with a short timeout. If the machine stalls, that timeout
+      // hits the source and the response is small; a reader with a longer one then takes over.
+      try await channels.removeLast().close()
+      for (attempt, timeout) in [1, 10, 60].enumerated() {
+        channels.append(try await occupySlot(merger, timeout: timeout))
+        let wasCutOff = try await eventually("the reader or the source times out") { () -> Bool? in
+          let log = merger.process.output
+          if log.contains(where: { $0.contains("Scraper too slow") }) { return true }
+          return log.count(where: { $0.contains("Source left out") }) > attempt ? false : nil
         }
+        if wasCutOff { break }
       }
-      try await merger.process.line(containing: "Scraper too slow")
+      #expect(merger.process.output.contains { $0.contains("Scraper too slow") })
+      channels.append(try await occupySlot(merger, timeout: 3600))
       for channel in channels { try? await channel.close() }
     }
   }
@@ -65,7 +77,7 @@ import Testing
         let merger = try await RunningMerger.start(["--url", urls[0]], in: processes)
         let channel = try await ask(merger, timeout: 3600).channel
         try await channel.close()
-        let answer = try await merger.get(headers: ["X-Prometheus-Scrape-Timeout-Seconds": "2"])
+        let answer = try await merger.get(headers: ["X-Prometheus-Scrape-Timeout-Seconds": "1"])
         let errors = "exporter_merger_source_scrape_errors_total{merger_url=\"\(urls[0])\",reason="
         #expect(answer.text.contains(errors + "\"timeout\"} 1\n"))
         #expect(answer.text.contains(errors + "\"connection\"} 0\n"))

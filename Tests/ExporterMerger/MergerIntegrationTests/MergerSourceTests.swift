@@ -27,14 +27,14 @@ import Testing
         let merger = try await RunningMerger.start(["--url", url], in: processes)
         let answer = try await merger.get(
           headers: [
-            "X-Prometheus-Scrape-Timeout-Seconds": "20",
+            "X-Prometheus-Scrape-Timeout-Seconds": "200",
             "Accept": "application/openmetrics-text;version=1.0.0",
           ])
         #expect(answer.text.contains("exporter_merger_source_up{merger_url=\"\(urls[0])\"} 1\n"))
         let head = try #require(requests.all.first)
         #expect(head.hasPrefix("get /metrics?q=1 http/1.1\r\n"))
         #expect(head.contains("\r\nauthorization: basic bwu6cebzcw==\r\n"))
-        #expect(head.contains("\r\nx-prometheus-scrape-timeout-seconds: 18.0\r\n"))
+        #expect(head.contains("\r\nx-prometheus-scrape-timeout-seconds: 180.0\r\n"))
         #expect(
           head.contains("\r\naccept: application/openmetrics-text;version=1.0.0;escaping=allow"))
       }

@@ -1,4 +1,5 @@
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import RedisProxy
@@ -25,7 +26,7 @@ import Testing
 
   @Test func commandsPassUnchangedHoweverTheyWereCut() throws {
     var random = Random(state: 7)
-    for _ in 0..<40 {
+    for _ in 0..<Soak.size(8, soaking: 40) {
       var sent = ""
       var expected = ""
       for _ in 0..<12 {

@@ -87,7 +87,7 @@ import Testing
     var random = SeededRandom(seed: 23)
     let extremes: [Int] = [.min, -1, 0, 1, .max, 1 << 32, 1 << 52, -1 << 52, 1 << 62]
     var taken = 0
-    for _ in 0..<4000 {
+    for _ in 0..<Soak.size(1500, soaking: 4000) {
       func number() -> Int { extremes.randomElement(using: &random) ?? 0 }
       func double() -> Double {
         [0, -0.0, 1, -1, .infinity, -.infinity, .nan, 1e308, 1e-308, 1.5]

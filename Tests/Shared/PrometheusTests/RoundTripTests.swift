@@ -40,7 +40,7 @@ import Testing
     var random = SeededRandom(seed: 7)
     let original = try fixture.bytes()
     var taken = 0
-    for _ in 0..<400 {
+    for _ in 0..<Soak.size(100, soaking: 400) {
       var bytes = original
       for _ in 0..<Int.random(in: 1...4, using: &random) {
         let position = Int.random(in: 0..<bytes.count, using: &random)
@@ -76,7 +76,7 @@ import Testing
   func randomBytesAreRefusedOrTaken(format: ExpositionFormat) {
     var random = SeededRandom(seed: 11)
     let alphabet = Array("ab_:{}\"\\= \n#,.0159eE+-TYPEHELP\r\t".utf8) + [0, 0x80, 0xC3, 0xFF]
-    for _ in 0..<6000 {
+    for _ in 0..<Soak.size(1500, soaking: 6000) {
       let count = Int.random(in: 0..<64, using: &random)
       let bytes = (0..<count).map { _ in
         Bool.random(using: &random)

@@ -1,4 +1,5 @@
 import Prometheus
+import TestSupport
 import Testing
 
 @Suite struct TextParserTests {
@@ -160,10 +161,11 @@ import Testing
   @Test func countsSamplesOfLargeFamilies() throws {
     let line = "a_rather_long_name_of_a_family_seconds{instance=\"i-0123456789\",number=\""
     var text = ""
-    for number in 0..<120_000 { text += line + "\(number)\"} \(number)\n" }
-    #expect(text.utf8.count > 10_000_000)
+    let count = Soak.size(20_000, soaking: 120_000)
+    for number in 0..<count { text += line + "\(number)\"} \(number)\n" }
+    #expect(text.utf8.count > 80 * count)
     let exposition = try Exposition(parsing: Array(text.utf8), format: .text)
     #expect(exposition.parts.count == 1)
-    #expect(exposition.sampleCount == 120_000)
+    #expect(exposition.sampleCount == count)
   }
 }

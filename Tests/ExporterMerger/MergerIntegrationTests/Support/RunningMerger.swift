@@ -11,7 +11,9 @@ struct RunningMerger: Sendable {
 
   var url: String { "http://127.0.0.1:\(port)/metrics" }
 
-  /// Starts the merger; returns once it listens.
+  /// Starts the merger and returns once it listens.
+  ///
+  /// A source times out only if the scraper sends a timeout of its own.
   static func start(
     _ arguments: [String], in processes: LocalProcesses
   ) async throws -> RunningMerger {
@@ -19,7 +21,10 @@ struct RunningMerger: Sendable {
     let process = try await processes.start(
       LocalProcess.Command(
         name: "exporter-merger", executable: "\(Repository.programs)/exporter-merger",
-        arguments: ["--port", "\(port)", "--lameduck", "0"] + arguments))
+        arguments: [
+          "--port", "\(port)", "--lameduck", "0", "--timeout", "1h", "--termination-grace-period",
+          "120s",
+        ] + arguments))
     try await withDeadline(.seconds(60), "exporter-merger listens") {
       _ = try await process.line(containing: "\"Listening\"")
     }

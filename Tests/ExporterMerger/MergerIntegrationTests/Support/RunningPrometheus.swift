@@ -1,7 +1,7 @@
 import JSON
 import LocalServers
 
-/// Debian's Prometheus, which scrapes each second.
+/// Debian's Prometheus, which scrapes every five seconds.
 struct RunningPrometheus: Sendable {
   struct Job {
     let name: String
@@ -25,7 +25,7 @@ struct RunningPrometheus: Sendable {
     let port = try FreePort.next()
     let directory = try processes.newDirectory("prometheus")
     var configuration = """
-      global: { scrape_interval: 3s, scrape_timeout: 3s }
+      global: { scrape_interval: 5s, scrape_timeout: 5s }
       scrape_configs:
 
       """
@@ -59,16 +59,24 @@ struct RunningPrometheus: Sendable {
     try await fetch("http://127.0.0.1:\(port)/api/v1/\(path)")
   }
 
-  /// Waits until all targets have been scraped so often.
-  func scrapes(_ count: Double) async throws {
-    _ = try await obtain("Prometheus has scraped for a while: \(process.output.suffix(5))") {
-      (try await value("min(count_over_time(up[1h]))") ?? 0) >= count ? true : nil
+  /// Waits until every target has been scraped twice and the merger's latest scrape has all sources.
+  ///
+  /// Other scrapes may have timed out on a busy machine.
+  ///
+  /// - Returns: The time of that scrape, in seconds since 1970.
+  func waitForCompleteScrape() async throws -> Double {
+    try await obtain("Prometheus has a complete scrape: \(process.output.suffix(5))") {
+      try await value(
+        """
+        timestamp(up{job="merger"}) and on() up{job="merger"} == 1
+          and on() min(exporter_merger_source_up) == 1 and on() min(sum_over_time(up[1h])) >= 2
+        """)
     }
   }
 
-  /// The value of the first series that a query finds.
-  func value(_ query: String) async throws -> Double? {
-    try await results(query).first?["value"]?.array?.last?.string.flatMap { Double($0) }
+  /// The value of the first series that a query finds, now or at `time`.
+  func value(_ query: String, at time: Double? = nil) async throws -> Double? {
+    try await results(query, at: time).first?["value"]?.array?.last?.string.flatMap { Double($0) }
   }
 
   /// The series of a target of the job `direct`, and those that the job `merger` has of it.
@@ -99,13 +107,14 @@ struct RunningPrometheus: Sendable {
       + (withValue ? " \(value)" : "")
   }
 
-  private func results(_ query: String) async throws -> [JSONValue] {
+  private func results(_ query: String, at time: Double? = nil) async throws -> [JSONValue] {
     let escaped = query.utf8.map { byte in
       let isPlain = (0x30...0x39).contains(byte) || (0x61...0x7A).contains(byte | 0x20)
       let hex = String(byte, radix: 16, uppercase: true)
       return isPlain ? String(Unicode.Scalar(byte)) : (byte < 16 ? "%0" : "%") + hex
     }.joined()
-    let answer = try JSONValue(parsing: await get("query?query=\(escaped)"))
+    let instant = time.map { "&time=\($0)" } ?? ""
+    let answer = try JSONValue(parsing: await get("query?query=\(escaped)\(instant)"))
     return answer["data"]?["result"]?.array ?? []
   }
 }

@@ -1,5 +1,6 @@
 import NIOCore
 import Redis
+import TestSupport
 import Testing
 
 @testable import RedisProxy
@@ -88,7 +89,7 @@ import Testing
     }
   }
 
-  @Test(arguments: 0..<12)
+  @Test(arguments: 0..<Soak.size(4, soaking: 12))
   func everyClientGetsItsOwnReplies(seed: Int) throws {
     var random = Random(state: UInt64(seed))
     let proxy = try MemoryProxy(splitsReads: seed % 2 == 0) {

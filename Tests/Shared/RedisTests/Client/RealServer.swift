@@ -3,6 +3,7 @@ import Logging
 import NIOCore
 import NIOPosix
 import Redis
+import TestSupport
 
 /// Runs `body` with a client that is connected, or trying to be, until `body` returns.
 func withClient<Result: Sendable>(
@@ -37,11 +38,12 @@ func withServer<Result: Sendable>(
 }
 
 extension RedisConfiguration {
-  /// For a server on a busy machine.
+  /// A configuration whose timeouts are too long to fire.
   static func patient(_ server: RedisServer) -> RedisConfiguration {
     var configuration = RedisConfiguration(
       address: RedisAddress(host: "127.0.0.1", port: server.port))
-    configuration.connectTimeout = .seconds(20)
+    configuration.connectTimeout = .seconds(120)
+    configuration.stallLimit = .seconds(3600)
     return configuration
   }
 }
@@ -49,25 +51,21 @@ extension RedisConfiguration {
 extension RedisClient {
   /// More time than any reply should need.
   func send(_ command: RESPCommand) async throws(RedisError) -> RESPValue {
-    try await send(command, timeout: .seconds(30))
+    try await send(command, timeout: .seconds(120))
   }
 
   /// Returns once commands are answered.
   func waitUntilAnswered() async throws {
-    try await withDeadline(.seconds(60), "commands are answered") {
-      while (try? await self.send(RESPCommand("PING"))) == nil {
-        try await Task.sleep(for: .milliseconds(5))
-      }
+    try await waitUntil("commands are answered") {
+      (try? await self.send(RESPCommand("PING"))) != nil
     }
   }
 
-  /// Returns the reason once an attempt to connect has failed.
-  func waitUntilFailing() async throws -> RedisError {
-    try await withDeadline(.seconds(60), "an attempt to connect fails") {
-      while true {
-        if case .failing(let error) = self.status { return error }
-        try await Task.sleep(for: .milliseconds(5))
-      }
+  /// Returns once the latest attempt to connect has failed with a description that ends in `reason`.
+  func waitUntilFailing(with reason: String) async throws {
+    try await waitUntil("an attempt to connect fails with: \(reason)") {
+      guard case .failing(let error) = self.status else { return false }
+      return error.description.hasSuffix(reason)
     }
   }
 }

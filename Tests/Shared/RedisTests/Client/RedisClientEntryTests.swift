@@ -3,24 +3,21 @@ import NIOCore
 import Redis
 import Testing
 
-/// Who may enter: passwords, ACL users and old servers.
+/// The handshake: passwords, ACL users and server versions.
 @Suite(.timeLimit(.minutes(5))) struct RedisClientEntryTests {
+  enum Version: CaseIterable {
+    case redis6, installed, redis8
+  }
+
   private static let alice = ["--user", "alice", "on", ">s3cret-w0rd", "~*", "+@all"]
 
-  @Test(
-    arguments: [
-      (["--requirepass", "s3cret-w0rd"], nil),
-      (alice + ["--user", "default", "off"], "alice"),
-    ] as [([String], String?)])
-  func theRightPasswordOpens(arguments: [String], username: String?) async throws {
+  @Test func aPasswordAloneLogsInTheDefaultUser() async throws {
     try await withServer(
-      RedisServer.Settings(arguments: arguments),
-      configure: {
-        $0.credentials = RedisCredentials(username: username, password: "s3cret-w0rd")
-      }
+      RedisServer.Settings(arguments: ["--requirepass", "s3cret-w0rd"]),
+      configure: { $0.credentials = RedisCredentials(password: "s3cret-w0rd") }
     ) { _, client in
       let reply = try await client.send(RESPCommand("ACL", "WHOAMI"))
-      #expect(reply.string == username ?? "default")
+      #expect(reply.string == "default")
     }
   }
 
@@ -45,17 +42,23 @@ import Testing
     }
   }
 
-  @Test func redis6SpeaksVersion3() async throws {
-    try await withRedis6 { client in
+  @Test(arguments: Version.allCases) func everyVersionSpeaksRESP3(version: Version) async throws {
+    try await withRedis(
+      version, Self.alice + ["--user", "default", "off"],
+      configure: { $0.credentials = RedisCredentials(username: "alice", password: "s3cret-w0rd") }
+    ) { client in
+      #expect(try await client.send(RESPCommand("ACL", "WHOAMI")).string == "alice")
+      #expect(try await client.send(RESPCommand("GET", "none")).isNull)
       _ = try await client.send(RESPCommand("HSET", "key", "field", 5))
       let reply = try await client.send(RESPCommand("HGETALL", "key"))
       #expect(reply == .map([RESPMapEntry(key: "field", value: "5")]))
     }
   }
 
-  @Test func aServerWithoutHelloIsSpokenToInVersion2() async throws {
-    try await withRedis6(
-      ["--rename-command", "HELLO", "", "--requirepass", "s3cret-w0rd"],
+  @Test(arguments: Version.allCases)
+  func aServerWithoutHelloIsSpokenToInVersion2(version: Version) async throws {
+    try await withRedis(
+      version, ["--rename-command", "HELLO", "", "--requirepass", "s3cret-w0rd"],
       configure: { configuration in
         configuration.credentials = RedisCredentials(password: "s3cret-w0rd")
         configuration.address.database = 2
@@ -68,27 +71,27 @@ import Testing
       #expect(try await client.send(RESPCommand("CLIENT", "GETNAME")).string == "hippocampus")
       let script = RedisScript(name: "pair", source: "return {1, ARGV[1]}")
       let pair = try await client.evaluate(
-        script, keys: [], arguments: ["a"], timeout: .seconds(30))
+        script, keys: [], arguments: ["a"], timeout: .seconds(120))
       #expect(pair == [1, "a"])
       let keyspace = try await client.send(RESPCommand("INFO", "keyspace"))
       #expect(keyspace.string?.contains("db2:keys=1") == true)
     }
   }
 
-  private func withRedis6(
-    _ arguments: [String] = [],
-    configure: (inout RedisConfiguration) -> Void = { _ in },
+  private func withRedis(
+    _ version: Version, _ arguments: [String], configure: (inout RedisConfiguration) -> Void,
     _ body: (RedisClient) async throws -> Void
   ) async throws {
-    try await withLocalProcesses { processes in
-      let server = try await RedisServer.start(.redis6(arguments: arguments), in: processes)
-      var configuration = RedisConfiguration.patient(server)
-      configure(&configuration)
-      try await withClient(configuration) { client in
-        let version = try await client.send(RESPCommand("INFO", "server"))
-        #expect(version.string?.contains("redis_version:6.2") == true)
-        try await body(client)
+    let (settings, number): (RedisServer.Settings, String) =
+      switch version {
+      case .redis6: (.redis6(arguments: arguments), "6.2")
+      case .installed: (RedisServer.Settings(arguments: arguments), "")
+      case .redis8: (.redis8(arguments: arguments), "8.")
       }
+    try await withServer(settings, configure: configure) { _, client in
+      let info = try await client.send(RESPCommand("INFO", "server"))
+      #expect(info.string?.contains("redis_version:\(number)") == true)
+      try await body(client)
     }
   }
 }

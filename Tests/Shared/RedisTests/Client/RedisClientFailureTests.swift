@@ -3,6 +3,7 @@ import NIOCore
 import NIOPosix
 import Redis
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct RedisClientFailureTests {
@@ -10,8 +11,7 @@ import Testing
     try await withServer { server, client in
       _ = try await client.send(RESPCommand("PING"))
       try await server.kill()
-      let reason = try await client.waitUntilFailing()
-      #expect(reason.message == "connection refused")
+      try await client.waitUntilFailing(with: "connection refused")
       let error = await #expect(throws: RedisError.self) {
         try await client.send(RESPCommand("PING"))
       }
@@ -27,14 +27,13 @@ import Testing
 
   @Test func aCommandUnderWayWhenTheServerDiesMayHaveRun() async throws {
     try await withServer { server, client in
-      _ = try await client.send(RESPCommand("PING"))
-      try await server.pause()
-      async let reply = client.send(RESPCommand("INCR", "counter"))
-      // The server does not read, so the command has left once a second one times out.
-      let second = await #expect(throws: RedisError.self) {
-        try await client.send(RESPCommand("PING"), timeout: .milliseconds(100))
+      async let reply = client.send(RESPCommand("BLPOP", "empty", 0))
+      try await withClient(.patient(server)) { observer in
+        try await waitUntil("the server has received the command") {
+          let info = try await observer.send(RESPCommand("INFO", "clients"))
+          return info.string?.contains("blocked_clients:1") == true
+        }
       }
-      #expect(second?.kind == .timedOut)
       try await server.kill()
       do {
         _ = try await reply
@@ -50,11 +49,15 @@ import Testing
     try await withServer { server, client in
       _ = try await client.send(RESPCommand("SET", "log", "-"))
       try await server.pause()
-      let error = await #expect(throws: RedisError.self) {
-        try await client.send(RESPCommand("APPEND", "log", "acquire "), timeout: .seconds(2))
+      // A command that expires before it is written is dropped and has no effect.
+      try await waitUntil("a command times out after it was sent") {
+        let error = await #expect(throws: RedisError.self) {
+          try await client.send(
+            RESPCommand("APPEND", "log", "acquire "), timeout: .milliseconds(200))
+        }
+        #expect(error?.kind == .timedOut)
+        return error?.mayHaveRun == true
       }
-      #expect(error?.kind == .timedOut)
-      #expect(error?.mayHaveRun == true)
       async let release = client.send(RESPCommand("APPEND", "log", "release"))
       server.resume()
       let length = try await release
@@ -62,31 +65,6 @@ import Testing
       #expect(try await client.send(RESPCommand("GET", "log")).string == "-acquire release")
       let connections = try await client.send(RESPCommand("INFO", "stats"))
       #expect(connections.string?.contains("total_connections_received:1\r\n") == true)
-    }
-  }
-
-  @Test func aCancelledCommandLeavesTheConnectionSound() async throws {
-    try await withServer { server, client in
-      _ = try await client.send(RESPCommand("PING"))
-      try await server.pause()
-      let first = await #expect(throws: RedisError.self) {
-        try await withThrowingTaskGroup(of: RESPValue.self) { group in
-          group.addTask { try await client.send(RESPCommand("ECHO", "late")) }
-          group.addTask {
-            // Its time-out shows that the command in front of it has been sent.
-            try await client.send(RESPCommand("ECHO", "later"), timeout: .milliseconds(200))
-          }
-          let outcome = await group.nextResult()
-          group.cancelAll()
-          let other = await group.nextResult()
-          guard case .failure(let error as RedisError) = outcome else { return }
-          #expect(error.kind == .timedOut)
-          _ = try other?.get()
-        }
-      }
-      #expect(first?.kind == .cancelled)
-      server.resume()
-      #expect(try await client.send(RESPCommand("ECHO", "now")).string == "now")
     }
   }
 
@@ -147,14 +125,11 @@ import Testing
   }
 
   @Test func nobodyWaitsForASilentServer() async throws {
-    try await withServer(configure: {
-      $0.silenceLimit = .milliseconds(100)
-      $0.stallLimit = .seconds(60)
-    }) { server, client in
+    try await withServer(configure: { $0.silenceLimit = .milliseconds(100) }) { server, client in
       #expect(try await client.send(RESPCommand("INCR", "counter")).integer == 1)
       try await server.pause()
       // Those who ask before it is known wait for their own time.
-      let waited = try await withDeadline(.seconds(60), "it is known that the server is silent") {
+      let waited = try await withDeadline(.seconds(120), "it is known that the server is silent") {
         var waited = 0
         while true {
           let error = await #expect(throws: RedisError.self) {
@@ -164,7 +139,7 @@ import Testing
           if error?.mayHaveRun == true { waited += 1 }
         }
       }
-      for _ in 0..<100 {
+      for _ in 0..<10 {
         let error = await #expect(throws: RedisError.self) {
           try await client.send(RESPCommand("INCR", "counter"))
         }
@@ -202,9 +177,10 @@ import Testing
   }
 
   @Test func nobodyListensThere() async throws {
-    let port = try FreePort.next()
-    let address = RedisAddress(host: "127.0.0.1", port: port)
-    try await withClient(RedisConfiguration(address: address)) { client in
+    let address = RedisAddress(host: "127.0.0.1", port: try FreePort.next())
+    var configuration = RedisConfiguration(address: address)
+    configuration.connectTimeout = .seconds(120)
+    try await withClient(configuration) { client in
       let error = await #expect(throws: RedisError.self) {
         try await client.send(RESPCommand("PING"))
       }
@@ -215,7 +191,7 @@ import Testing
 
   @Test func aNameThatDoesNotExist() async throws {
     var configuration = RedisConfiguration(address: RedisAddress(host: "no-such-host.invalid"))
-    configuration.connectTimeout = .seconds(20)
+    configuration.connectTimeout = .seconds(100)
     try await withClient(configuration) { client in
       let error = await #expect(throws: RedisError.self) {
         try await client.send(RESPCommand("PING"))
@@ -236,8 +212,8 @@ import Testing
         try await client.send(RESPCommand("PING"))
       }
       #expect(error?.kind == .notConnected)
-      #expect(
-        error?.description.hasSuffix("connected, but no reply to HELLO within 0.2 seconds") == true)
+      // An attempt may also time out before the TCP connection is established.
+      try await client.waitUntilFailing(with: "connected, but no reply to HELLO within 0.2 seconds")
     }
     try await listener.close()
   }

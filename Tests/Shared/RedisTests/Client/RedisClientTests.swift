@@ -2,15 +2,16 @@ import LocalServers
 import NIOCore
 import NIOPosix
 import Redis
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct RedisClientTests {
   @Test func everyCommandGetsItsOwnReply() async throws {
     try await withServer { _, client in
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for task in 0..<50 {
+        for task in 0..<Soak.size(20, soaking: 50) {
           group.addTask {
-            for round in 0..<100 {
+            for round in 0..<Soak.size(25, soaking: 100) {
               let text = "\(task)-\(round)"
               let reply = try await client.send(RESPCommand("ECHO", .string(text)))
               #expect(reply.string == text)
@@ -52,15 +53,6 @@ import Testing
     }
   }
 
-  @Test func aMapComesAsAMapInVersion3() async throws {
-    try await withServer { _, client in
-      _ = try await client.send(RESPCommand("HSET", "key", "field", 5))
-      let reply = try await client.send(RESPCommand("HGETALL", "key"))
-      #expect(reply == .map([RESPMapEntry(key: "field", value: "5")]))
-      #expect(try await client.send(RESPCommand("GET", "none")).isNull)
-    }
-  }
-
   @Test func bigBulksGoThroughUnharmed() async throws {
     try await withServer { _, client in
       let bytes = ByteBuffer(repeating: 0xA5, count: 12 << 20)
@@ -79,12 +71,12 @@ import Testing
     try await withServer { _, client in
       for expected in [15, 20] {
         let reply = try await client.evaluate(
-          script, keys: ["counter"], arguments: [5, "10"], timeout: .seconds(30))
+          script, keys: ["counter"], arguments: [5, "10"], timeout: .seconds(120))
         #expect(reply.integer == Int64(expected))
       }
       _ = try await client.send(RESPCommand("SCRIPT", "FLUSH"))
       let reply = try await client.evaluate(
-        script, keys: ["counter"], arguments: [5, 10], timeout: .seconds(30))
+        script, keys: ["counter"], arguments: [5, 10], timeout: .seconds(120))
       #expect(reply.integer == 25)
       let statistics = try await client.send(RESPCommand("INFO", "commandstats"))
       #expect(statistics.string?.contains("cmdstat_eval:calls=2,") == true)
@@ -96,7 +88,7 @@ import Testing
     let script = RedisScript(name: "broken", source: "return redis.call('NO SUCH COMMAND')")
     try await withServer { _, client in
       let error = await #expect(throws: RedisError.self) {
-        try await client.evaluate(script, keys: [], timeout: .seconds(30))
+        try await client.evaluate(script, keys: [], timeout: .seconds(120))
       }
       #expect(error?.kind == .server(code: "ERR"))
     }

@@ -6,7 +6,7 @@ import Testing
 @Suite struct RESPFuzzTests {
   @Test func randomBytesNeverCrash() {
     var random = SeededRandom(seed: 1)
-    for _ in 0..<10_000 {
+    for _ in 0..<Soak.size(2_000, soaking: 10_000) {
       let length = Int.random(in: 0...64, using: &random)
       let bytes = (0..<length).map { _ in UInt8.random(in: 0...255, using: &random) }
       parseInPieces(bytes, using: &random)
@@ -16,7 +16,7 @@ import Testing
   @Test func randomProtocolCharactersNeverCrash() {
     let alphabet = Array("+-:$*_,#!=(%~>|;.?\r\n0129tfx".utf8) + Array("\r\n\r\n\r\n\r\n".utf8)
     var random = SeededRandom(seed: 2)
-    for _ in 0..<20_000 {
+    for _ in 0..<Soak.size(4_000, soaking: 20_000) {
       let length = Int.random(in: 1...48, using: &random)
       let bytes = (0..<length).map { _ in alphabet.randomElement(using: &random) ?? 0 }
       parseInPieces(bytes, using: &random)
@@ -25,7 +25,7 @@ import Testing
 
   @Test func damagedRepliesNeverCrash() {
     var random = SeededRandom(seed: 3)
-    for _ in 0..<10_000 {
+    for _ in 0..<Soak.size(2_000, soaking: 10_000) {
       var wire = ByteBuffer()
       wire.writeRESP(.random(depth: 4, using: &random))
       var bytes = Array(wire.readableBytesView)
@@ -44,7 +44,7 @@ import Testing
 
   @Test func whatIsEncodedParsesBackInAnyPieces() throws {
     var random = SeededRandom(seed: 4)
-    for round in 0..<3_000 {
+    for round in 0..<Soak.size(500, soaking: 3_000) {
       let values = (0..<Int.random(in: 1...3, using: &random)).map { _ in
         RESPValue.random(depth: 4, using: &random)
       }

@@ -1,5 +1,6 @@
 import NIOCore
 import Redis
+import TestSupport
 import Testing
 
 /// Work that grew with the square of the size would take these tests minutes.
@@ -23,7 +24,7 @@ import Testing
   }
 
   @Test func anArrayOfManyElementsInSmallPieces() throws {
-    let count = 200_000
+    let count = Soak.size(50_000, soaking: 200_000)
     var wire = ByteBuffer()
     wire.writeRESPHeader(UInt8(ascii: "*"), Int64(count))
     for index in 0..<count { wire.writeRESPBulk(Int64(index)) }
