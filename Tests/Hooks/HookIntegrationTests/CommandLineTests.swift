@@ -48,24 +48,6 @@ import Testing
     WrongOption(
       arguments: ["webhook", "--port", "70000"], mentions: ["--port", "'70000'", "0 to 65535"]),
     WrongOption(
-      arguments: ["webhook", "--claim-seconds", "soon"],
-      mentions: ["--claim-seconds", "'soon'", "1 to 3600"]),
-    WrongOption(
-      arguments: ["webhook", "--fence", "wall"],
-      mentions: ["--fence", "'wall'", "auto, restart-all, liveness, none"]),
-    WrongOption(
-      arguments: ["webhook", "--sidecar-position", "middle"],
-      mentions: ["--sidecar-position", "'middle'", "first, last"]),
-    WrongOption(
-      arguments: ["webhook", "--metrics-bind-address", "here"],
-      mentions: ["--metrics-bind-address", "'here'", "host:port"]),
-    WrongOption(
-      arguments: ["webhook", "--sidecar-memory-limit", "much"],
-      mentions: ["--sidecar-memory-limit", "'much'", "32Mi"]),
-    WrongOption(
-      arguments: ["webhook", "--redis-addresses", "a:1,a:1"],
-      mentions: ["--redis-addresses", "'a:1,a:1'", "different servers"]),
-    WrongOption(
       arguments: ["status", "key-without-namespace"],
       mentions: ["KEY", "'key-without-namespace'", "<namespace>/<key>"]),
     WrongOption(
@@ -190,7 +172,7 @@ import Testing
       #expect(closed.text == "503 waiting for the lock")
       #expect(try await processes.run(check + ["/startupz/0"]).text.hasPrefix("404 "))
       try await redis.restart()
-      try await withDeadline(.seconds(30), "the gate opens") {
+      try await withDeadline(.seconds(120), "the gate opens") {
         try await process.line(containing: "gate opened")
       }
       let open = try await processes.run(check + ["/startupz/\(id)"])

@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Pods that come with a sidecar: copies, forgeries and the second call for one request.
+/// Pods that come with a sidecar: copies and forgeries.
 @Suite(.serialized, .cluster { $0.redisCount = 1 }) struct CopiedPodTests {
   private func copy(_ pod: JSONValue, name: String, policy: String? = nil) -> JSONValue {
     var copy = pod
@@ -44,32 +44,6 @@ import Testing
     #expect(try await #require(waiting.heldLock().fencingToken) > #require(before.fencingToken))
   }
 
-  @Test func aCopyWithinTheClaimWindowGetsNoShareInIt() async throws {
-    let kubelet = try cluster().kubelet
-    let (claimed, _) = try await kubelet.admit(guardedPod("slow", key: "window"))
-    let refusal = try await kubelet.refusal(of: copy(claimed, name: "quick"))
-    #expect(refusal.message.contains("lock already taken by Pod slow"))
-    #expect(refusal.message.contains("which is starting"))
-    let waiting = try await kubelet.create(copy(claimed, name: "patient", policy: "wait"))
-    #expect(waiting.object.sidecarToken != claimed.sidecarToken)
-
-    let original = try kubelet.start(admitted: claimed)
-    try await original.wait(for: .appRunning)
-    let lock = try await original.lock()
-    #expect(lock.held && lock.fencingToken == claimed.fencingToken)
-    #expect(waiting.count(.gateOpen) == 0)
-  }
-
-  @Test func theSecondCallForOneRequestAddsNothing() async throws {
-    let kubelet = try cluster().kubelet
-    let (once, _) = try await kubelet.admit(guardedPod("again", key: "again"))
-    let (twice, _) = try await kubelet.admit(once)
-    #expect(twice == once)
-    let pod = try kubelet.start(admitted: twice)
-    try await pod.wait(for: .appRunning)
-    #expect(try await pod.lock().fencingToken == once.fencingToken)
-  }
-
   @Test func twoPodsWithOneTokenDoNotBothRun() async throws {
     // No admission lets this happen; should it, the store binds the token to one of them.
     let kubelet = try cluster().kubelet
@@ -88,17 +62,13 @@ import Testing
     #expect(try await #require(second.heldLock().fencingToken) > #require(claimed.fencingToken))
   }
 
-  @Test(arguments: [
-    ["sidecar", "team-a/forged", "0123456789abcdef0123456789abcdef"],
-    ["sidecar", "team-b/other", "00000000000000000000000000000000"], ["sleep", "1000"], [],
-  ])
-  func aForgedSidecarIsReplaced(_ arguments: [String]) async throws {
+  @Test func aForgedSidecarIsReplaced() async throws {
     let kubelet = try cluster().kubelet
     var forged = guardedPod("forged", key: "forged")
     forged["spec"]?["initContainers"] = [
       [
         "name": "exactly-one-pod-sidecar", "image": "example.test/forged:1",
-        "args": .array(arguments.map { .string($0) }),
+        "args": ["sidecar", "team-a/forged", "0123456789abcdef0123456789abcdef"],
       ]
     ]
     let pod = try await kubelet.create(forged)

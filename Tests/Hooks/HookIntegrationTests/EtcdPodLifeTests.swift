@@ -1,20 +1,21 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
-/// The whole life of a lock on an etcd cluster of three.
+/// The whole life of a lock on etcd.
 @Suite(
   .serialized,
   .cluster {
-    $0.redisCount = 0; $0.etcdCount = 3
+    $0.redisCount = 0; $0.etcdCount = 1
   }) struct EtcdPodLifeTests
 {
   private func apply(_ pod: JSONValue) throws -> Workload {
     try cluster().kubelet.apply(Manifest(pod))
   }
 
-  private func run(_ name: String, key: String, expiration: Int = 30) async throws -> RunningPod {
+  private func run(_ name: String, key: String, expiration: Int = 120) async throws -> RunningPod {
     let pod = try await cluster().kubelet.create(
       guardedPod(name, key: key, expiration: expiration))
     try await pod.wait(for: .appRunning)
@@ -22,9 +23,9 @@ import Testing
   }
 
   @Test func theNextPodIsAdmittedAsSoonAsTheHolderIsDeleted() async throws {
-    var holder = try await run("pod-0", key: "ping-pong")
-    for number in 1...3 {
-      let next = try apply(guardedPod("pod-\(number)", key: "ping-pong"))
+    var holder = try await run("pod-0", key: "ping-pong", expiration: 3600)
+    for number in 1...Soak.size(1, soaking: 3) {
+      let next = try apply(guardedPod("pod-\(number)", key: "ping-pong", expiration: 3600))
       #expect(try await next.refusal().message.contains("taken by Pod \(holder.name)"))
       try await holder.delete()
       let successor = try await next.pod()
@@ -37,11 +38,11 @@ import Testing
   }
 
   @Test func theNextPodIsAdmittedWhenTheLeaseOfADeadNodeHasRunOut() async throws {
-    let holder = try await run("dead", key: "node", expiration: 5)
-    let next = try apply(guardedPod("heir", key: "node"))
-    _ = try await next.refusal()
+    let created = ContinuousClock.now
+    let holder = try await run("dead", key: "node", expiration: 6)
     try await holder.killNode()
-    let heir = try await next.pod()
+    let heir = try await apply(guardedPod("heir", key: "node")).pod()
+    #expect(try await heir.wait(for: .admitted).at - created > Duration.seconds(6) * 0.99)
     #expect(try #require(heir.object.fencingToken) > #require(holder.object.fencingToken))
   }
 
@@ -55,38 +56,27 @@ import Testing
     #expect(pod.count(.appStopped) == 0)
   }
 
-  @Test func aSidecarThatWasFrozenFindsOutBeforeItSaysThatItHolds() async throws {
-    let holder = try await run("frozen", key: "frozen", expiration: 4)
-    let next = try apply(guardedPod("thawed", key: "frozen", expiration: 4))
-    _ = try await next.refusal()
-    holder.signalSidecars(.stop)
-    let successor = try await next.pod()
-    try await successor.wait(for: .appRunning)
-    holder.signalSidecars(.resume)
-    try await holder.wait(for: .sidecarExited(.exited(42)))
-    try await holder.wait(for: .appStopped)
-    #expect(try await successor.heldLock().held)
-    // Started again, it waits behind its gate.
-    try await holder.wait(for: .sidecarStarted, count: 2)
-    #expect(holder.count(.appRunning) == 1)
-  }
-
   @Test func noDecisionChangesWhileAMemberIsAway() async throws {
-    let cluster = try cluster()
-    let holder = try await run("steady", key: "steady", expiration: 30)
-    let before = try await holder.heldLock()
-    for (number, member) in cluster.etcd.enumerated() {
-      if number == 1 { try await member.pause() } else { try await member.kill() }
-      let refusal = try await cluster.kubelet.refusal(of: guardedPod("late", key: "steady"))
-      #expect(refusal.code == 403 && refusal.message.contains("taken by Pod steady"))
-      let other = try await run("other-\(number)", key: "other")
-      try await other.delete()
-      let after = try await holder.heldLock()
-      #expect(after.fencingToken == before.fencingToken)
-      if number == 1 { try member.resume() } else { try await member.restart() }
+    try await withCluster {
+      $0.redisCount = 0
+      $0.etcdCount = 3
+      // After this time the hooks try the next member.
+      $0.hookArguments = ["--etcd-timeout", "1s"]
+    } _: { cluster in
+      let kubelet = cluster.kubelet
+      let holder = try await kubelet.run(guardedPod("steady", key: "steady"))
+      let before = try await holder.heldLock()
+      for (number, member) in cluster.etcd.prefix(Soak.size(2, soaking: 3)).enumerated() {
+        if number == 1 { try await member.pause() } else { try await member.kill() }
+        let refusal = try await kubelet.refusal(of: guardedPod("late", key: "steady"))
+        #expect(refusal.code == 403 && refusal.message.contains("taken by Pod steady"))
+        let other = try await kubelet.run(guardedPod("other", key: "other-\(number)"))
+        try await other.delete()
+        #expect(try await holder.heldLock().fencingToken == before.fencingToken)
+        if number == 1 { try member.resume() } else { try await member.restart() }
+      }
+      #expect(holder.count(.appStopped) == 0 && holder.count(.sidecarStarted) == 1)
     }
-    #expect(holder.count(.appStopped) == 0 && holder.count(.sidecarStarted) == 1)
-    try await holder.delete()
   }
 
   @Test func statusAndReleaseKnowTheLock() async throws {

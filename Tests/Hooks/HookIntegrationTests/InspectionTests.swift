@@ -9,7 +9,7 @@ import Testing
     let cluster = try cluster()
     return try await cluster.processes.run(
       arguments + [
-        "--redis-timeout", "5s", "--redis-addresses",
+        "--redis-addresses",
         cluster.redis.map(\.address).joined(separator: ","),
       ])
   }
@@ -36,7 +36,7 @@ import Testing
     #expect(lock["key"] == "team-a/shown")
     #expect(lock["held"] == true)
     #expect(lock["fencingToken"]?.integer == pod.object.fencingToken)
-    #expect((1...30_000).contains(lock["timeLeftMilliseconds"]?.integer ?? 0))
+    #expect((1...120_000).contains(lock["timeLeftMilliseconds"]?.integer ?? 0))
     #expect(lock["holder"]?["pod"] == "shown")
     #expect(lock["holder"]?["uid"] == .string(pod.uid))
     #expect(lock["holder"]?["node"] == "node-of-shown")
@@ -71,7 +71,7 @@ import Testing
 
   @Test func aPodWhoseLockWasReleasedByHandStops() async throws {
     let pod = try await cluster().kubelet.create(
-      guardedPod("robbed", key: "robbed", expiration: 6))
+      guardedPod("robbed", key: "robbed", expiration: shortExpiration))
     try await pod.wait(for: .appRunning)
     #expect(try await run("release", "team-a/robbed", "--force").status == .exited(0))
     try await pod.wait(for: .sidecarExited(.exited(42)))

@@ -7,7 +7,9 @@ import Testing
 /// Pods that are not like most: on the host's network, with two hooks, without a gate, late.
 @Suite(.serialized) struct PodKindTests {
   @Test func aPodOnTheHostsNetworkIsProbedOverASocketWithoutPort() async throws {
-    try await withCluster { cluster in
+    try await withCluster {
+      $0.redisCount = 1
+    } _: { cluster in
       let kubelet = cluster.kubelet
       var object = guardedPod("host", key: "host")
       object["spec"]?["hostNetwork"] = true
@@ -40,6 +42,7 @@ import Testing
 
   @Test func aPodMayBeGuardedByTwoHooks() async throws {
     try await withCluster {
+      $0.redisCount = 1
       $0.hooks = [.init(.exactlyOne), .init(.exactlyOne, variant: "license")]
     } _: { cluster in
       var object = guardedPod("two", key: "writer")
@@ -66,10 +69,11 @@ import Testing
 
   @Test func withoutAGateTheLockIsKeptUntilTheGracePeriodEnds() async throws {
     try await withCluster {
+      $0.redisCount = 1
       $0.hookArguments = ["--no-enable-sidecar-containers"]
     } _: { cluster in
       let kubelet = cluster.kubelet
-      var object = guardedPod("ungated", key: "ungated")
+      var object = guardedPod("ungated", key: "ungated", expiration: 30)
       object.set(gracePeriod: 4)
       let pod = try await kubelet.create(object)
       #expect(pod.object["spec"]?["initContainers"] == nil)
@@ -80,58 +84,45 @@ import Testing
 
       let next = kubelet.apply(try Manifest(guardedPod("next", key: "ungated")))
       _ = try await next.refusal()
-      async let deletion: Void = pod.delete()
-      let terminating = try await pod.wait(for: .sidecarTerminating)
-      let stopped = try await pod.wait(for: .appStopped)
-      let admitted = try await next.pod().wait(for: .admitted)
-      try await deletion
-      #expect(stopped.at < admitted.at)
+      let deleted = ContinuousClock.now
+      // The sidecar goes by the Pod's own grace period. The kubelet waits longer before it kills.
+      try await pod.delete(gracePeriod: .seconds(120))
+      let stopped = try await pod.wait(for: .appStopped).at
+      // The sidecar has one second to release. If that fails, the lease runs out.
+      let admitted = try await next.pod().wait(for: .admitted).at
+      #expect(stopped < admitted)
       // Kept for the application, which may take its whole grace period.
-      #expect(admitted.at - terminating.at > .seconds(2))
+      #expect(admitted - deleted > .seconds(2))
+      if Soak.isOn { #expect(admitted - deleted < .seconds(5)) }
       #expect(pod.count(.sidecarExited(.exited(0))) == 1)
     }
   }
 
   @Test func aSidecarThatStartsAfterItsClaimRanOutAcquiresAnew() async throws {
     try await withCluster {
-      $0.hookArguments = ["--claim-seconds", "1"]
+      $0.redisCount = 1
+      $0.hookArguments = ["--claim-seconds", "600"]
     } _: { cluster in
-      let kubelet = cluster.kubelet
-      let (late, _) = try await kubelet.admit(guardedPod("late", key: "late"))
-      let (taken, _) = try await kubelet.admit(guardedPod("loser", key: "taken"))
-      for key in ["team-a/late", "team-a/taken"] {
-        try await eventually("the claim of \(key) has run out") {
-          try await cluster.processes.status(key, cluster.redis)?["held"] == false ? true : nil
-        }
-      }
-      // Nobody took the lock meanwhile: it is acquired anew.
-      let pod = try kubelet.start(admitted: late)
+      let (late, _) = try await cluster.kubelet.admit(guardedPod("late", key: "late"))
+      let timeLeft = try await cluster.ask(cluster.redis[0], "TTL", "team-a/late")
+      #expect((121...600).contains(Int(timeLeft.joined()) ?? 0), "\(timeLeft)")
+      try await cluster.ask(cluster.redis[0], "EXPIRE", "team-a/late", "0")
+
+      let pod = try cluster.kubelet.start(admitted: late)
       try await pod.wait(for: .appRunning)
       #expect(try await #require(pod.heldLock().fencingToken) > #require(late.fencingToken))
-
-      // Somebody did: it waits.
-      let winner = try await kubelet.create(guardedPod("winner", key: "taken"))
-      try await winner.wait(for: .appRunning)
-      let loser = try kubelet.start(admitted: taken)
-      try await eventually("the late one waits") {
-        loser.sidecarOutput.contains { $0.contains("waiting for the lock") } ? true : nil
-      }
-      #expect(loser.count(.gateOpen) == 0)
-      try await winner.delete()
-      try await loser.wait(for: .appRunning)
-      let lock = try await loser.heldLock()
-      #expect(try #require(lock.fencingToken) > #require(winner.object.fencingToken))
     }
   }
 
   @Test func theLivenessFenceStopsTheApplicationOfAFrozenSidecar() async throws {
     try await withCluster {
+      $0.redisCount = 1
       $0.hookArguments = ["--fence", "liveness"]
     } _: { cluster in
       let pod = try await cluster.kubelet.create(guardedPod("fenced", key: "fenced"))
       #expect(pod.object.sidecars.first?["restartPolicyRules"] == nil)
       try await pod.wait(for: .appRunning)
-      pod.signalSidecars(.stop)
+      try await pod.freezeSidecars()
       try await pod.wait(for: .appStopped)
       pod.signalSidecars(.resume)
       #expect(try await pod.heldLock().fencingToken == pod.object.fencingToken)

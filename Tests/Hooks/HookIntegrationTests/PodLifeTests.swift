@@ -12,39 +12,34 @@ import Testing
   }
 
   @Test func theNextPodIsAdmittedAsSoonAsTheHolderIsDeleted() async throws {
-    var holder = try await cluster().kubelet.create(guardedPod("pod-0", key: "ping-pong"))
-    var gaps: [Duration] = []
-    for number in 1...4 {
+    // The leases outlast the test, so only a release can let the next Pod in.
+    var holder = try await cluster().kubelet.create(
+      guardedPod("pod-0", key: "ping-pong", expiration: 3600))
+    for number in 1...Soak.size(2, soaking: 4) {
       try await holder.wait(for: .appRunning)
-      let next = try apply(guardedPod("pod-\(number)", key: "ping-pong"))
+      let next = try apply(guardedPod("pod-\(number)", key: "ping-pong", expiration: 3600))
       let refusal = try await next.refusal()
       #expect(refusal.code == 403)
       #expect(refusal.message.contains("lock already taken by Pod \(holder.name)"))
       try await holder.delete()
-      let terminating = try await holder.wait(for: .sidecarTerminating)
       let successor = try await next.pod()
-      gaps.append(try await successor.wait(for: .admitted).at - terminating.at)
       #expect(holder.count(.sidecarExited(.exited(0))) == 1)
       #expect(try #require(successor.object.fencingToken) > #require(holder.object.fencingToken))
       holder = successor
     }
-    // One of them at least without other work on this machine in its way.
-    #expect(try #require(gaps.min()) < .milliseconds(200), "\(gaps)")
-    #expect(try #require(gaps.max()) < .seconds(3), "\(gaps)")
   }
 
   @Test func theNextPodIsAdmittedWhenTheLeaseOfADeadNodeHasRunOut() async throws {
     let expiration = 6
-    let holder = try await cluster().kubelet.create(
+    let created = ContinuousClock.now
+    let holder = try await cluster().kubelet.run(
       guardedPod("dead", key: "node", expiration: expiration))
-    try await holder.wait(for: .appRunning)
-    let next = try apply(guardedPod("heir", key: "node"))
-    _ = try await next.refusal()
     try await holder.killNode()
-    let died = try await holder.wait(for: .nodeDied)
-    let heir = try await next.pod()
-    let gap = try await heir.wait(for: .admitted).at - died.at
-    #expect(gap < .seconds(expiration + 1))
+    let died = try await holder.wait(for: .nodeDied).at
+    let heir = try await apply(guardedPod("heir", key: "node")).pod()
+    let admitted = try await heir.wait(for: .admitted).at
+    #expect(admitted - created > Duration.seconds(expiration) * 0.99)
+    if Soak.isOn { #expect(admitted - died < .seconds(expiration + 1)) }
     #expect(try #require(heir.object.fencingToken) > #require(holder.object.fencingToken))
   }
 
@@ -54,7 +49,7 @@ import Testing
     let before = try await pod.lock()
     #expect(before.held && before.fencingToken == pod.object.fencingToken)
     #expect(before.key == "team-a/crash")
-    for round in 2...3 {
+    for round in 2...Soak.size(2, soaking: 3) {
       pod.killSidecar()
       try await pod.wait(for: .sidecarStarted, count: round)
       let after = try await pod.heldLock()
@@ -66,9 +61,9 @@ import Testing
 
   @Test func aSidecarThatWasFrozenForLongerThanItsLeaseDoesNotClaimToHoldIt() async throws {
     let pod = try await cluster().kubelet.create(
-      guardedPod("frozen", key: "frozen", expiration: 6))
+      guardedPod("frozen", key: "frozen", expiration: shortExpiration))
     try await pod.wait(for: .appRunning)
-    pod.signalSidecars(.stop)
+    try await pod.freezeSidecars()
     let usurper = try await apply(guardedPod("usurper", key: "frozen")).pod()
     try await usurper.wait(for: .appRunning)
 

@@ -36,10 +36,11 @@ import Testing
           executable: HookExecutables.built[.exactlyOne], certificates: certificates,
           redisAddresses: [address],
           arguments: ["--redis-ca-file", certificates.authorityPath],
-          environment: ["REDIS_PASSWORD": Self.password]),
+          environment: ["REDIS_PASSWORD": Self.password, "REDIS_TIMEOUT": "30s"]),
         in: processes)
       let reply = try await withClient(trusting: certificates.authorityPath) {
-        try await $0.post(hook.address, review(guardedPod("safe", key: "safe")).encoded)
+        try await $0.post(
+          "\(hook.address)?timeout=30s", review(guardedPod("safe", key: "safe")).encoded)
       }
       #expect(reply.response?["allowed"] == true)
 

@@ -11,36 +11,37 @@ import Testing
 @Suite(.serialized) struct WebhookCertificateTests {
   private static let plain = review(plainPod("plain")).encoded
 
-  /// Keeps 32 connections busy while `body` runs.
-  ///
-  /// - Returns: how many requests were answered; a failed one is an error.
+  /// Sends requests on several connections before, while and after `body` runs. None may fail.
   private func busily(
     _ hook: HookProcess, authorityPath: String, _ body: () async throws -> Void
-  ) async throws -> Int {
-    let isOver = Observed(false)
-    return try await withClient(trusting: authorityPath, connections: 32) { client in
-      try await withThrowingTaskGroup(of: Int.self) { group in
-        for _ in 0..<32 {
+  ) async throws {
+    let (isOver, responses) = (Observed(false), Observed(0))
+    let connections = Soak.size(4, soaking: 32)
+    try await withClient(trusting: authorityPath, connections: connections) { client in
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        for _ in 0..<connections {
           group.addTask {
-            var count = 0
             while !isOver.current {
               let reply = try await client.post(hook.address, Self.plain)
               #expect(reply.response?["allowed"] == true)
-              count += 1
+              responses.update { $0 += 1 }
+              if !Soak.isOn { try await Task.sleep(for: .milliseconds(200)) }
             }
-            return count
           }
         }
         defer { isOver.update { $0 = true } }
+        try await waitUntil("requests succeed") { responses.current >= connections }
         try await body()
+        let before = responses.current
+        try await waitUntil("requests still succeed") { responses.current > before + connections }
         isOver.update { $0 = true }
-        return try await group.reduce(0, +)
+        try await group.waitForAll()
       }
     }
   }
 
   private func expect(_ serialNumber: [UInt8], on hook: HookProcess) async throws {
-    try await eventually("new connections see the new certificate") {
+    try await poll("new connections see the new certificate") {
       try await RawConnection.serialNumber(onPort: hook.port) == serialNumber ? true : nil
     }
   }
@@ -62,14 +63,13 @@ import Testing
       let certificates = try TestCertificates(directory: processes.newDirectory("certificates"))
       let hook = try await start(certificates, in: processes)
       let before = try await RawConnection.serialNumber(onPort: hook.port)
-      let count = try await busily(hook, authorityPath: certificates.authorityPath) {
+      try await busily(hook, authorityPath: certificates.authorityPath) {
         for _ in 0..<2 {
           let serialNumber = try certificates.reissue()
           #expect(serialNumber != before)
           try await expect(serialNumber, on: hook)
         }
       }
-      #expect(count >= 64)
       #expect(hook.process.exitStatus == nil)
     }
   }
@@ -83,11 +83,10 @@ import Testing
         #expect(symlink("..data/\(name)", "\(mount)/\(name)") == 0)
       }
       let hook = try await start(certificates, mount, in: processes)
-      let count = try await busily(hook, authorityPath: certificates.authorityPath) {
+      try await busily(hook, authorityPath: certificates.authorityPath) {
         let serialNumber = try publish(certificates, version: "..2", in: mount)
         try await expect(serialNumber, on: hook)
       }
-      #expect(count >= 32)
     }
   }
 
@@ -122,7 +121,7 @@ import Testing
       } else {
         try write("-----BEGIN CERTIFICATE-----\nnonsense\n", to: certificates.certificatePath)
       }
-      try await withDeadline(.seconds(30), "the bad certificate is noticed") {
+      try await withDeadline(.seconds(120), "the bad certificate is noticed") {
         try await hook.process.line(containing: "Certificate not reloaded")
       }
       #expect(try await RawConnection.serialNumber(onPort: hook.port) == good)

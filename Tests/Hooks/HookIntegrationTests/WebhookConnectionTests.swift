@@ -29,7 +29,7 @@ import Testing
   }
 
   private func head(_ length: Int) -> String {
-    "POST /mutate?timeout=10s HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n"
+    "POST /mutate?timeout=30s HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n"
       + "content-length: \(length)\r\n\r\n"
   }
 
@@ -37,7 +37,7 @@ import Testing
     try await withHook { hook, _, _ in
       let (head, body) = (head(plain.count), String(decoding: plain, as: UTF8.self))
       try await RawConnection.with(port: hook.port) { connection in
-        for _ in 0..<20 {
+        for _ in 0..<Soak.size(3, soaking: 20) {
           try await connection.write(head + body)
           let response = try await connection.response()
           #expect(response.hasPrefix("HTTP/1.1 200 "))
@@ -57,8 +57,8 @@ import Testing
         try await RawConnection.with(port: hook.port) { connection in
           var rest = Substring(head + body)
           while !rest.isEmpty {
-            try await connection.write(String(rest.prefix(40)))
-            rest = rest.dropFirst(40)
+            try await connection.write(String(rest.prefix(100)))
+            rest = rest.dropFirst(100)
             #expect(try await client.post(address, plain).status == 200)
           }
           #expect(try await connection.response().hasPrefix("HTTP/1.1 200 "))
@@ -75,6 +75,8 @@ import Testing
         let reply = try await client.post(hook.address, plain)
         #expect(reply.version == version)
         #expect(reply.response?["allowed"] == true)
+        // `WebhookRequestTests` has the errors over HTTP/1.1.
+        guard version == .http2 else { return }
         let large = [UInt8](repeating: UInt8(ascii: "x"), count: 9 << 20)
         #expect(try await client.post(hook.address, large).status == 413)
         #expect(try await client.post(hook.address, Array("x".utf8)).status == 400)

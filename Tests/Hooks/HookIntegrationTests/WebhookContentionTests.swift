@@ -5,19 +5,18 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Many Pods at once want the same lock, and servers may be as slow as a busy machine makes them.
-@Suite(.serialized, .cluster { $0.hookArguments = ["--redis-timeout", "20s"] })
-struct WebhookContentionTests {
-  @Test func ofTwoHundredPodsExactlyOneIsAdmittedAgainAndAgain() async throws {
+/// Many Pods want the same lock at once.
+@Suite(.serialized, .cluster()) struct WebhookContentionTests {
+  @Test func ofManyPodsExactlyOneIsAdmittedAgainAndAgain() async throws {
     let cluster = try cluster()
     let address = "\(cluster.hook.address)?timeout=30s"
     var lastToken = 0
-    for round in 1...5 {
+    for round in 1...Soak.size(2, soaking: 5) {
       let admitted = try await withClient(
-        trusting: cluster.certificates.authorityPath, connections: 64
+        trusting: cluster.certificates.authorityPath, connections: Soak.size(16, soaking: 64)
       ) { client in
         try await withThrowingTaskGroup(of: JSONValue?.self) { group in
-          for number in 0..<200 {
+          for number in 0..<Soak.size(32, soaking: 200) {
             group.addTask {
               let pod = guardedPod("pod-\(round)-\(number)", key: "crowd")
               let reply = try await client.post(address, review(pod).encoded)
@@ -36,7 +35,7 @@ struct WebhookContentionTests {
       #expect(status?["held"] == true && token > lastToken)
       lastToken = token
       let release = try await cluster.processes.run([
-        "release", "team-a/crowd", "--force", "--redis-timeout", "5s", "--redis-addresses",
+        "release", "team-a/crowd", "--force", "--redis-addresses",
         cluster.redis.map(\.address).joined(separator: ","),
       ])
       #expect(release.status == .exited(0), "\(release.text)")

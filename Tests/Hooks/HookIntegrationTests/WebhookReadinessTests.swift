@@ -8,8 +8,12 @@ import Testing
 
 /// Probes, metrics and logs of the webhook.
 @Suite(.serialized) struct WebhookReadinessTests {
-  private func readiness(_ hook: HookProcess) async -> Reply? {
-    try? await HTTPClient.shared.get("http://127.0.0.1:\(hook.probePort)/readyz")
+  private func waitUntilUnready(_ hook: HookProcess, naming servers: [RedisServer]) async throws {
+    try await waitUntil("/readyz responds 503 and names \(servers.map(\.address))") {
+      let url = "http://127.0.0.1:\(hook.probePort)/readyz"
+      guard let reply = try? await HTTPClient.shared.get(url) else { return false }
+      return reply.status == 503 && servers.allSatisfy { reply.text.contains($0.address) }
+    }
   }
 
   @Test func itIsReadyWhileAMajorityOfTheStoreAnswers() async throws {
@@ -22,9 +26,7 @@ import Testing
           executable: HookExecutables.built[.exactlyOne], certificates: certificates,
           redisAddresses: redis.map(\.address)),
         awaitReady: false, in: processes)
-      let unready = try await eventually("readiness is told") { await readiness(hook) }
-      #expect(unready.status == 503)
-      for server in redis { #expect(unready.text.contains(server.address), "\(unready.text)") }
+      try await waitUntilUnready(hook, naming: redis)
       let health = try await HTTPClient.shared.get("http://127.0.0.1:\(hook.probePort)/healthz")
       #expect(health.status == 200)
 
@@ -32,11 +34,7 @@ import Testing
       try await redis[1].restart()
       try await hook.waitUntilReady()
       try await redis[1].kill()
-      let again = try await eventually("it is unready again") {
-        let reply = await readiness(hook)
-        return reply?.status == 503 ? reply : nil
-      }
-      #expect(again.text.contains(redis[1].address) && again.text.contains(redis[2].address))
+      try await waitUntilUnready(hook, naming: [redis[1], redis[2]])
       try await redis[2].restart(empty: true)
       try await hook.waitUntilReady()
       #expect(hook.process.exitStatus == nil)
@@ -70,7 +68,12 @@ import Testing
       #expect(metrics.sum("admissions_total", "allowed=\"true\"") == 2)
       #expect(metrics.sum("admission_malformed_requests_total") == 1)
       #expect(metrics.sum("admission_duration_seconds_count") == 3)
-      #expect(metrics.samples.keys.count { $0.contains("node=") && $0.contains("_count") } == 3)
+      // A decision needs two servers. The third may respond later.
+      try await poll("every server has a latency histogram") { () -> Bool? in
+        let url = "http://127.0.0.1:\(cluster.hook.metricsPort)/metrics"
+        let names = try await ScrapedMetrics(HTTPClient.shared.get(url).text).samples.keys
+        return names.count { $0.contains("node=") && $0.contains("_count") } == 3 ? true : nil
+      }
       #expect(!reply.text.contains(try #require(pod.object.sidecarToken)))
       try await expectSidecarMetrics(pod)
     }
@@ -97,7 +100,7 @@ import Testing
       _ = try await cluster.kubelet.refusal(of: guardedPod("two", key: "logs"))
       try await pod.wait(for: .appRunning)
       let token = try #require(pod.object.sidecarToken)
-      let line = try await withDeadline(.seconds(30), "the refusal is logged") {
+      let line = try await withDeadline(.seconds(120), "the refusal is logged") {
         try await cluster.hook.process.line(containing: "pod refused")
       }
       let refusal = try JSONValue(parsing: line)

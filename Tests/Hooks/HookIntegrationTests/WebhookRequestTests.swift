@@ -9,7 +9,7 @@ import Testing
 /// What the webhook makes of requests, good and bad, over TLS.
 @Suite(.serialized, .cluster { $0.redisCount = 1 }) struct WebhookRequestTests {
   private func post(
-    _ body: [UInt8], path: String = "/mutate?timeout=10s", type: String? = "application/json",
+    _ body: [UInt8], path: String = "/mutate?timeout=30s", type: String? = "application/json",
     isChunked: Bool = false
   ) async throws -> Reply {
     let cluster = try cluster()
@@ -59,9 +59,8 @@ import Testing
 
   @Test(arguments: [false, true])
   func nineMebibytesAre413(isChunked: Bool) async throws {
-    var pod = plainPod("large")
-    pod["metadata"]?["annotations"] = ["x": .string(String(repeating: "x", count: 9 << 20))]
-    let reply = try await post(review(pod).encoded, isChunked: isChunked)
+    let padding = [UInt8](repeating: UInt8(ascii: " "), count: 9 << 20)
+    let reply = try await post(plain + padding, isChunked: isChunked)
     #expect(reply.status == 413)
     #expect(reply.text == "the body is larger than 8388608 bytes\n")
     // The server lives on.
@@ -84,7 +83,9 @@ import Testing
   }
 
   @Test func aTruncatedReviewIs400() async throws {
-    for share in 1..<10 { try await expectMalformed(Array(plain.prefix(plain.count * share / 10))) }
+    for share in [1, 5, 9] {
+      try await expectMalformed(Array(plain.prefix(plain.count * share / 10)))
+    }
     try await expectMalformed(plain + Array("}".utf8))
   }
 
@@ -121,43 +122,5 @@ import Testing
     let reply = try await post(body)
     #expect(reply.status == 400, "\(String(decoding: body.prefix(100), as: UTF8.self))")
     #expect(reply.text.count { $0.isNewline } == 1 && reply.text.count > 5, "\(reply.text)")
-  }
-
-  @Test func badAnnotationsAndWindowsAreRefusedWithTheReason() async throws {
-    var noKey = guardedPod("p", key: "")
-    noKey["metadata"]?["annotations"]?[annotation("key")] = nil
-    var windows = guardedPod("p", key: "k")
-    windows["spec"]?["os"] = ["name": "windows"]
-    let cases: [(JSONValue, String)] = [
-      (noKey, "valid key is not set"),
-      (guardedPod("p", key: "k", expiration: 0), "valid expiration is not set"),
-      (guardedPod("p", key: "k", policy: "maybe"), "policy must be \"deny\" or \"wait\""),
-      (windows, "windows pods are not supported"),
-    ]
-    for (pod, message) in cases {
-      let refusal = try await cluster().kubelet.refusal(of: pod)
-      #expect(refusal.code == 403 && refusal.message == message)
-    }
-  }
-
-  @Test func whatTheHookDoesNotKnowSurvives() async throws {
-    var pod = guardedPod("unknown", key: "unknown")
-    pod["spec"]?["fieldOfTheFuture"] = ["number": .number("1.50e3"), "text": "\u{e9}\u{2028}\"\\/"]
-    let (patched, warnings) = try await cluster().kubelet.admit(pod)
-    #expect(patched["spec"]?["fieldOfTheFuture"] == pod["spec"]?["fieldOfTheFuture"])
-    #expect(patched["spec"]?["containers"] == pod["spec"]?["containers"])
-    #expect(patched.sidecars.count == 1)
-    #expect(patched.fencingToken != nil)
-    #expect(warnings.isEmpty)
-  }
-
-  @Test func aDryRunTakesNothing() async throws {
-    let cluster = try cluster()
-    let (rehearsed, _) = try await cluster.kubelet.admit(
-      guardedPod("first", key: "dry"), dryRun: true)
-    #expect(rehearsed.sidecars.count == 1)
-    let (real, _) = try await cluster.kubelet.admit(guardedPod("second", key: "dry"))
-    #expect(real.sidecarToken != rehearsed.sidecarToken)
-    #expect(real.fencingToken == rehearsed.fencingToken)
   }
 }

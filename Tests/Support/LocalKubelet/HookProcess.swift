@@ -53,7 +53,7 @@ package final class HookProcess: Sendable {
   /// Starts the webhook and, unless told otherwise, waits until it is ready.
   ///
   /// Throws ``LocalServersError`` with the webhook's last lines when it ends or is not ready within
-  /// 30 seconds.
+  /// two minutes.
   package static func start(
     _ settings: Settings, awaitReady: Bool = true, in processes: LocalProcesses
   ) async throws -> HookProcess {
@@ -74,7 +74,7 @@ package final class HookProcess: Sendable {
   }
 
   /// Waits until `/readyz` answers 200.
-  package func waitUntilReady(within limit: Duration = .seconds(30)) async throws {
+  package func waitUntilReady(within limit: Duration = .seconds(120)) async throws {
     do {
       try await withDeadline(limit, "the webhook is ready") { [process, probePort] in
         while true {
@@ -98,7 +98,7 @@ package final class HookProcess: Sendable {
   /// ready, which takes its stores.
   package func restart() async throws {
     try await kill()
-    try await withDeadline(.seconds(30), "the webhook starts again") { [self] in
+    try await withDeadline(.seconds(120), "the webhook starts again") { [self] in
       while true {
         let next = try await Self.launch(
           settings, ports: [port, metricsPort, probePort], in: processes)

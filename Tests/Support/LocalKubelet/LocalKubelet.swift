@@ -28,6 +28,8 @@ package final class LocalKubelet: Sendable {
     package var creationBackoff = Duration.milliseconds(100)
     /// `timeoutSeconds` of the webhook configuration.
     package var webhookTimeoutSeconds = 10
+    /// The time limit for connecting to a webhook or sidecar, and for a sidecar's `GET /lock`.
+    package var requestTimeoutSeconds = 2
 
     package init(executables: HookExecutables) {
       self.executables = executables
@@ -114,7 +116,7 @@ package func withLocalKubelet<Result: Sendable>(
   var tls = TLSConfiguration.makeClientConfiguration()
   tls.trustRoots = .file(authorityPath)
   var configuration = HTTPClient.Configuration(tlsConfiguration: tls)
-  configuration.timeout.connect = .seconds(2)
+  configuration.timeout.connect = .seconds(Int64(settings.requestTimeoutSeconds))
   configuration.connectionPool.idleTimeout = .seconds(30)
   return try await HTTPClient.withHTTPClient(configuration: configuration) { client in
     try await withTaskScope { scope in

@@ -46,6 +46,11 @@ extension RunningPod {
     for process in state.current.sidecars.values { process.signal(signal) }
   }
 
+  /// Sends SIGSTOP to the sidecars only, and returns once they have stopped.
+  package func freezeSidecars() async throws {
+    for process in state.current.sidecars.values { try await process.standStill() }
+  }
+
   /// Kills the sidecars only (SIGKILL); the kubelet starts them again with the same arguments.
   package func killSidecar() { signalSidecars(.kill) }
 

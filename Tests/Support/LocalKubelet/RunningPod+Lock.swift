@@ -16,7 +16,7 @@ package struct SidecarLock: Sendable, Hashable {
 
 extension RunningPod {
   /// Asks the sidecar for its lock: the first one, or that of the name `container` in a Pod with
-  /// several. Throws ``LocalKubeletError`` (`sidecar`) when it does not answer within two seconds.
+  /// several. Throws ``LocalKubeletError`` (`sidecar`) when it does not respond in time.
   package func lock(of container: String? = nil) async throws -> SidecarLock {
     let sidecar = container ?? containers.first(where: \.isHookSidecar)?.name ?? ""
     guard let port = probePorts[sidecar] else {
@@ -24,7 +24,8 @@ extension RunningPod {
     }
     do {
       let response = try await kubelet.client.execute(
-        HTTPClientRequest(url: "http://127.0.0.1:\(port)/lock"), timeout: .seconds(2))
+        HTTPClientRequest(url: "http://127.0.0.1:\(port)/lock"),
+        timeout: .seconds(Int64(kubelet.settings.requestTimeoutSeconds)))
       let body = try await response.body.collect(upTo: 64 << 10)
       let answer = try JSONValue(parsing: Array(body.readableBytesView))
       return SidecarLock(

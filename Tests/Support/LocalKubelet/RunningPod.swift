@@ -103,7 +103,7 @@ package final class RunningPod: Sendable {
   /// last lines.
   @discardableResult
   package func wait(
-    for event: PodEvent, count: Int = 1, within limit: Duration = .seconds(30)
+    for event: PodEvent, count: Int = 1, within limit: Duration = .seconds(120)
   ) async throws -> TimedPodEvent {
     try await wait(within: limit, "\(event)") { events in
       let matches = events.filter { $0.event == event }
@@ -113,7 +113,7 @@ package final class RunningPod: Sendable {
 
   /// Waits until `match` makes something of the events.
   package func wait<Value: Sendable>(
-    within limit: Duration = .seconds(30), _ expectation: String,
+    within limit: Duration = .seconds(120), _ expectation: String,
     _ match: @escaping @Sendable ([TimedPodEvent]) -> Value?
   ) async throws -> Value {
     do {

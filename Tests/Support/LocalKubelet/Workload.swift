@@ -38,7 +38,7 @@ package final class Workload: Sendable {
 
   /// Waits until the `count`-th Pod has been admitted.
   package func pod(
-    _ count: Int = 1, within limit: Duration = .seconds(30)
+    _ count: Int = 1, within limit: Duration = .seconds(120)
   ) async throws -> RunningPod {
     try await withDeadline(limit, "\(name) has a Pod") { [state] in
       try await state.first { $0.pods.count >= count ? $0.pods[count - 1] : nil }
@@ -47,7 +47,7 @@ package final class Workload: Sendable {
 
   /// Waits for the first refusal after the first `count` ones.
   package func refusal(
-    after count: Int = 0, within limit: Duration = .seconds(30)
+    after count: Int = 0, within limit: Duration = .seconds(120)
   ) async throws -> PodRefusal {
     try await withDeadline(limit, "\(name) is refused a Pod") { [state] in
       try await state.first { $0.refusals.count > count ? $0.refusals[count] : nil }
@@ -55,7 +55,7 @@ package final class Workload: Sendable {
   }
 
   /// Waits until the Job is done.
-  package func finish(within limit: Duration = .seconds(30)) async throws {
+  package func finish(within limit: Duration = .seconds(120)) async throws {
     try await withDeadline(limit, "\(name) is done") { [state] in
       try await state.first { state in
         if case .finished = state.events.last { true } else { nil }

@@ -4,7 +4,7 @@ import Glibc
 /// the client that other tests are about.
 enum InlineConnection {
   /// - Returns: the first line of the answer; nil when there is none in time.
-  static func ask(_ port: Int, _ command: String, milliseconds: Int = 10_000) -> String? {
+  static func ask(_ port: Int, _ command: String, milliseconds: Int = 120_000) -> String? {
     let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }

@@ -1,6 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// Pods that two variants of each hook guard, in any order of the webhooks.
@@ -43,10 +44,12 @@ import Testing
     "at-least-semaphore-pod-sidecar-slot": "team-a/gpu",
   ]
 
-  @Test(arguments: [
-    Order(hooks: [locks, seats, permits, slots]), Order(hooks: [slots, locks, permits, seats]),
+  private static let orders = [
+    Order(hooks: [slots, locks, permits, seats]), Order(hooks: [locks, seats, permits, slots]),
     Order(hooks: [permits, slots, seats, locks]),
-  ])
+  ]
+
+  @Test(arguments: Array(orders.prefix(Soak.size(1, soaking: 3))))
   func eachHookAdmitsOnceAndAllGatesOpenInTurn(_ order: Order) async throws {
     try await withCluster {
       $0.redisCount = 1
@@ -102,22 +105,6 @@ import Testing
     let endless = try await kubelet.refusal(
       of: only("endless") { $0.ask(for: "free", expiration: 0, variant: "seat") })
     #expect(endless.code == 403 && endless.message.contains("valid expiration is not set"))
-  }
-
-  @Test func whatOneHookTookIsNotKeptWhenTheOtherRefusesADryRun() async throws {
-    try await withCluster {
-      $0.redisCount = 1
-      $0.hooks = [Self.permits, Self.locks]
-    } _: { cluster in
-      var pod = plainPod("dry")
-      pod.ask(for: "writer")
-      pod.askForPermit(of: "licence", length: 1)
-      let (answer, _) = try await cluster.kubelet.admit(pod, dryRun: true)
-      #expect(answer.sidecars.count == 2)
-      #expect(try await cluster.rawCounts("licence") == RawCounts(queue: 0, inFlight: 0))
-      _ = try await cluster.kubelet.admit(pod)
-      #expect(try await cluster.rawCounts("licence") == RawCounts(queue: 0, inFlight: 1))
-    }
   }
 
   /// On one store without a prefix both would use the same names for their locks.

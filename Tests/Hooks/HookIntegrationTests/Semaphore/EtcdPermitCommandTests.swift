@@ -35,7 +35,7 @@ struct EtcdPermitCommandTests {
     #expect(holders.count == 2)
     let holder = try #require(holders.first { $0["uid"] == .string(pod.uid) })
     #expect(holder["pod"] == "shown" && holder["node"] == "node-of-shown")
-    #expect((0...60_000).contains(holder["silenceMilliseconds"]?.integer ?? -1))
+    #expect((0...600_000).contains(holder["silenceMilliseconds"]?.integer ?? -1))
 
     let all = try await cluster.runSemaphore(["status"])
     #expect(all.lines.contains { $0.hasPrefix("team-a/shown ") })
@@ -64,7 +64,7 @@ struct EtcdPermitCommandTests {
     #expect(robbed.isAppRunning && robbed.count(.appStopped) == 0)
 
     // With none left it is fenced. Frozen, so that it hears of it when another has the permit.
-    robbed.signalSidecars(.stop)
+    try await robbed.freezeSidecars()
     _ = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     let (rival, _) = try await cluster.kubelet.admit(
       permitPod("rival", key: "released", length: 1))

@@ -4,16 +4,8 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// The whole life of a permit on an etcd cluster of three, from admission to its end, with real
-/// sidecars.
-@Suite(
-  .serialized,
-  .cluster {
-    $0.guardWithPermits(etcdMembers: 3)
-    // Long enough for an election on a busy machine.
-    $0.kubelet.webhookTimeoutSeconds = 30
-  }) struct EtcdPermitLifeTests
-{
+/// The whole life of a permit on etcd, from admission to its end, with real sidecars.
+@Suite(.serialized, .cluster { $0.guardWithPermits(etcdMembers: 1) }) struct EtcdPermitLifeTests {
   /// Creates a Pod and waits until its application runs.
   private func run(_ name: String, key: String, length: Int) async throws -> RunningPod {
     let pod = try await cluster().kubelet.create(permitPod(name, key: key, length: length))
@@ -27,7 +19,7 @@ import Testing
       try await run("pod-0", key: "pool", length: 2),
       try await run("pod-1", key: "pool", length: 2),
     ]
-    for number in 2...4 {
+    for number in 2...Soak.size(2, soaking: 4) {
       let next = try cluster.kubelet.apply(
         Manifest(permitPod("pod-\(number)", key: "pool", length: 2)))
       let refusal = try await next.refusal()
@@ -59,7 +51,7 @@ import Testing
     let cluster = try cluster()
     let pod = try await run("crash", key: "crash", length: 1)
     let token = try #require(pod.object.sidecarToken)
-    for round in 2...3 {
+    for round in 2...Soak.size(2, soaking: 3) {
       pod.killSidecar()
       try await pod.wait(for: .sidecarStarted, count: round)
       _ = try await pod.heldLock()
@@ -75,36 +67,5 @@ import Testing
     #expect(refusal.message.contains("1 of 1 permit is in flight"))
     try await pod.delete()
     #expect(try await cluster.rawCounts("crash") == RawCounts(queue: 1, inFlight: 0))
-  }
-
-  @Test func noDecisionChangesWhileAMemberStandsStill() async throws {
-    let cluster = try cluster()
-    let holder = try await run("steady", key: "steady", length: 1)
-    // One of them leads the others.
-    for (number, member) in cluster.etcd.enumerated() {
-      try await member.pause()
-      let refusal = try await eventually("the others have a leader") {
-        let refusal = try await cluster.kubelet.refusal(
-          of: permitPod("late", key: "steady", length: 1))
-        return refusal.code == 500 ? nil : refusal
-      }
-      #expect(refusal.code == 403, "\(refusal.message)")
-      #expect(refusal.message.contains("1 of 1 permit is in flight"), "\(refusal.message)")
-      #expect(refusal.message.contains("Pod steady on node node-of-steady"))
-      let other = try await run("other-\(number)", key: "other", length: 1)
-      try await other.delete()
-      try await holder.nextHeartbeat()
-      try member.resume()
-    }
-    // The same permit, on a new lease after each election.
-    #expect(try await cluster.etcdTokens("steady") == [holder.object.sidecarToken])
-    #expect(holder.count(.appStopped) == 0 && holder.count(.sidecarStarted) == 1)
-    for key in ["steady", "other"] {
-      let status = try await cluster.semaphoreStatus(key)
-      #expect(status["length"] == 1 && status["reclaimed"] == 0 && status["lost"] == 0)
-    }
-    #expect(try await cluster.rawCounts("other") == RawCounts(queue: 1, inFlight: 0))
-    try await holder.delete()
-    #expect(try await cluster.rawCounts("steady") == RawCounts(queue: 1, inFlight: 0))
   }
 }

@@ -4,27 +4,31 @@ import LocalServers
 import TestSupport
 import Testing
 
-private let staleSeconds = 5
+private let staleSeconds = 8
 
 /// Holders whose lease runs out in etcd: their permits go to others, and some of them come back.
-@Suite(.serialized, .cluster { $0.guardWithPermits(staleAfter: staleSeconds, etcdMembers: 3) })
+@Suite(.serialized, .cluster { $0.guardWithPermits(etcdMembers: 1) })
 struct EtcdStalePermitTests {
-  /// Creates a Pod and waits until its application runs.
-  private func run(_ name: String, key: String, length: Int) async throws -> RunningPod {
-    let pod = try await cluster().kubelet.create(permitPod(name, key: key, length: length))
+  /// Runs a Pod whose lease lasts `staleSeconds`. The other Pods' leases outlast the test.
+  private func runWithShortLease(_ name: String, key: String, length: Int) async throws
+    -> RunningPod
+  {
+    let kubelet = try cluster().kubelet
+    var (object, _) = try await kubelet.admit(permitPod(name, key: key, length: length))
+    try object.appendSidecarArguments("--stale-threshold-seconds", "\(staleSeconds)")
+    let pod = try kubelet.start(admitted: object)
     try await pod.wait(for: .appRunning)
     return pod
   }
 
   @Test func thePermitOfADeadNodeIsBackAfterTheThreshold() async throws {
     let cluster = try cluster()
-    let survivor = try await run("survivor", key: "node", length: 2)
+    let survivor = try await cluster.kubelet.run(permitPod("survivor", key: "node", length: 2))
     let asked = ContinuousClock.now
-    let dead = try await run("dead", key: "node", length: 2)
-    let next = try cluster.kubelet.apply(Manifest(permitPod("heir", key: "node", length: 2)))
-    _ = try await next.refusal()
+    let dead = try await runWithShortLease("dead", key: "node", length: 2)
     try await dead.killNode()
-    let heir = try await next.pod()
+    let heir = try await cluster.kubelet.apply(Manifest(permitPod("heir", key: "node", length: 2)))
+      .pod()
     // Its first heartbeat, if not a later one, was after it had asked.
     #expect(try await heir.wait(for: .admitted).at - asked > .seconds(staleSeconds))
     try await heir.wait(for: .appRunning)
@@ -39,17 +43,18 @@ struct EtcdStalePermitTests {
   @Test func aFrozenSidecarThatFindsNoPermitStopsItsPodAndTheOverlapIsCounted() async throws {
     let cluster = try cluster()
     let asked = ContinuousClock.now
-    let pod = try await run("frozen", key: "frozen", length: 1)
-    pod.signalSidecars(.stop)
-    let (usurper, _) = try await cluster.kubelet.createWhenAdmitted(
-      permitPod("usurper", key: "frozen", length: 1))
+    let pod = try await runWithShortLease("frozen", key: "frozen", length: 1)
+    try await pod.freezeSidecars()
+    let usurper = try await cluster.kubelet.apply(
+      Manifest(permitPod("usurper", key: "frozen", length: 1))
+    ).pod()
     let admitted = try await usurper.wait(for: .admitted).at
     #expect(admitted - asked > .seconds(staleSeconds))
     try await usurper.wait(for: .appRunning)
     #expect(pod.isAppRunning)
     #expect(try await cluster.etcdTokens("frozen") == [usurper.object.sidecarToken])
     // Its metrics count from the webhook's first look on.
-    try await eventually("the webhook has seen the semaphore") {
+    try await poll("the webhook has seen the semaphore") {
       try await cluster.metric("at_least_semaphore_length", "frozen") == 1 ? true : nil
     }
 
@@ -76,7 +81,7 @@ struct EtcdStalePermitTests {
     try await pod.wait(for: .appRunning, count: 2)
     #expect(try await pod.heldLock().held)
     #expect(try await cluster.rawCounts("frozen") == RawCounts(queue: 0, inFlight: 1))
-    try await eventually("the metric shows it") {
+    try await poll("the metric shows it") {
       let shown = try await cluster.metric("at_least_semaphore_over_length_seconds_total", "frozen")
       return abs((shown ?? 0) - Double(milliseconds) / 1000) < 0.001 ? true : nil
     }

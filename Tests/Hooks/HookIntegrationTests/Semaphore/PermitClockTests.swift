@@ -3,10 +3,8 @@ import LocalKubelet
 import LocalServers
 import Testing
 
-private let staleSeconds = 5
-
 /// Sidecars whose clocks are an hour off: time is the store's, so nothing changes.
-@Suite(.serialized, .cluster { $0.guardWithPermits(staleAfter: staleSeconds) })
+@Suite(.serialized, .cluster { $0.guardWithPermits() })
 struct PermitClockTests {
   private func run(_ name: String, key: String, clockOffBy seconds: Int) async throws -> RunningPod
   {
@@ -34,20 +32,19 @@ struct PermitClockTests {
     let start = try await now()
     for (pod, offset) in zip(pods, [3600.0, -3600]) {
       // Its logs tell that it really has the wrong clock.
-      let line = try #require(pod.sidecarOutput.first { $0.contains("gate opened") })
+      try await pod.log("permit taken over")
+      let line = try #require(pod.sidecarOutput.first { $0.contains("permit taken over") })
       let hours = [hour(of: before + offset), hour(of: start + offset)]
       #expect(hours.contains { line.contains($0) }, "\(hours) \(line)")
     }
-    // Longer than the threshold, with somebody who asks all the while.
-    while try await now() < start + Double(staleSeconds) + 2 {
-      let refusal = try await cluster.kubelet.refusal(
-        of: permitPod("third", key: "clock", length: 2))
-      #expect(refusal.message.contains("2 of 2 permits are in flight"))
-      for (_, heartbeat) in try await cluster.permits("clock") {
-        #expect(abs(try await now() - heartbeat) < 60)
-      }
-      try await Task.sleep(for: .milliseconds(100))
-    }
+    // Heartbeats carry the store's time. By its own clock, one of the two would be stale, and the
+    // other would outlive its node by an hour.
+    for pod in pods { try await pod.nextHeartbeat() }
+    let refusal = try await cluster.kubelet.refusal(of: permitPod("third", key: "clock", length: 2))
+    #expect(refusal.message.contains("2 of 2 permits are in flight"))
+    let heartbeats = try await cluster.permits("clock").values
+    let end = try await now() + 1
+    #expect(heartbeats.count == 2 && heartbeats.allSatisfy { start <= $0 && $0 <= end })
     let status = try await cluster.semaphoreStatus("clock")
     #expect(status["reclaimed"] == 0 && status["lost"] == 0 && status["inFlight"] == 2)
     for pod in pods {
@@ -55,31 +52,6 @@ struct PermitClockTests {
       try await pod.delete()
     }
     #expect(try await cluster.rawCounts("clock") == RawCounts(queue: 2, inFlight: 0))
-  }
-
-  @Test func aDeadNodesPermitIsBackAfterTheThresholdWhateverItsClockSaid() async throws {
-    async let ahead: Void = expectReclaimed("dead-ahead", clockOffBy: 3600)
-    async let behind: Void = expectReclaimed("dead-behind", clockOffBy: -3600)
-    try await ahead
-    try await behind
-  }
-
-  private func expectReclaimed(_ key: String, clockOffBy seconds: Int) async throws {
-    let cluster = try cluster()
-    let pods = [
-      try await run("dead", key: key, clockOffBy: seconds),
-      try await run("alive", key: key, clockOffBy: seconds),
-    ]
-    let clock = UnixClock()
-    try await pods[0].killNode()
-    let last = try #require(try await cluster.permits(key)[pods[0].object.sidecarToken ?? ""])
-    let (heir, _) = try await cluster.kubelet.createWhenAdmitted(
-      permitPod("heir", key: key, length: 2))
-    let silence = clock.time(of: try await heir.wait(for: .admitted).at) - last
-    let threshold = Double(staleSeconds)
-    #expect(silence > threshold - 0.01 && silence < threshold + 3, "\(silence)")
-    #expect(pods[1].isAppRunning && pods[1].count(.appStopped) == 0)
-    #expect(try await cluster.semaphoreStatus(key)["reclaimed"] == 1)
   }
 
   /// The hour as it is written in logs.

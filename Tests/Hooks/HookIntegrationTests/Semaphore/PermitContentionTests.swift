@@ -9,18 +9,18 @@ import Testing
 @Suite(
   .serialized,
   .cluster {
-    $0.hooks = [.init(.atLeastSemaphore, arguments: ["--redis-timeout", "20s"], replicas: 2)]
+    $0.hooks = [.init(.atLeastSemaphore, replicas: 2)]
   })
 struct PermitContentionTests {
-  @Test func aHundredPodsGetAHundredPermitsAtTheFirstTry() async throws {
+  @Test func asManyPodsAsPermitsAreAllAdmittedAtTheFirstTry() async throws {
     let cluster = try cluster()
-    let (length, key) = (100, "crowd")
+    let (length, key) = (Soak.size(24, soaking: 100), "crowd")
     try await withClient(
       trusting: cluster.certificates.authorityPath, connections: length
     ) { client in
       try await withThrowingTaskGroup(of: JSONValue?.self) { group in
         for number in 0..<length {
-          let address = "\(cluster.hooks[number % 2].address)?timeout=10s"
+          let address = "\(cluster.hooks[number % 2].address)?timeout=\(Soak.isOn ? 10 : 30)s"
           group.addTask {
             let pod = permitPod("pod-\(number)", key: key, length: length)
             return try await client.post(address, review(pod).encoded).response
@@ -36,7 +36,9 @@ struct PermitContentionTests {
       let refusal = try await cluster.kubelet.refusal(
         of: permitPod("late", key: key, length: length))
       #expect(refusal.code == 403)
-      #expect(refusal.message.contains("no semaphore available: 100 of 100 permits are in flight"))
+      #expect(
+        refusal.message.contains(
+          "no semaphore available: \(length) of \(length) permits are in flight"))
     }
   }
 }

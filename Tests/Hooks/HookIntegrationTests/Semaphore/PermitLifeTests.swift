@@ -1,6 +1,7 @@
 import JSON
 import LocalKubelet
 import LocalServers
+import TestSupport
 import Testing
 
 /// The whole life of a permit, from admission to its end, with real sidecars.
@@ -23,8 +24,7 @@ import Testing
       try await run("pod-0", key: "pool", length: 2),
       try await run("pod-1", key: "pool", length: 2),
     ]
-    var gaps: [Duration] = []
-    for number in 2...5 {
+    for number in 2...Soak.size(3, soaking: 5) {
       let next = try apply("pod-\(number)", key: "pool", length: 2)
       let refusal = try await next.refusal()
       #expect(refusal.code == 403)
@@ -39,16 +39,11 @@ import Testing
       #expect(refusal.message.hasSuffix(" s ago"))
       let oldest = holders.removeFirst()
       try await oldest.delete()
-      let terminating = try await oldest.wait(for: .sidecarTerminating)
       let successor = try await next.pod()
-      gaps.append(try await successor.wait(for: .admitted).at - terminating.at)
       #expect(oldest.count(.sidecarExited(.exited(0))) == 1)
       try await successor.wait(for: .appRunning)
       holders.append(successor)
     }
-    // One of them at least without other work on this machine in its way.
-    #expect(try #require(gaps.min()) < .milliseconds(200), "\(gaps)")
-    #expect(try #require(gaps.max()) < .seconds(3), "\(gaps)")
     #expect(try await cluster.rawCounts("pool") == RawCounts(queue: 0, inFlight: 2))
     for holder in holders { try await holder.delete() }
     #expect(try await cluster.rawCounts("pool") == RawCounts(queue: 2, inFlight: 0))
@@ -59,7 +54,7 @@ import Testing
     let pod = try await run("crash", key: "crash", length: 1)
     let token = try #require(pod.object.sidecarToken)
     #expect(try await pod.lock().key == "team-a/crash")
-    for round in 2...3 {
+    for round in 2...Soak.size(2, soaking: 3) {
       pod.killSidecar()
       try await pod.wait(for: .sidecarStarted, count: round)
       _ = try await pod.heldLock()

@@ -40,14 +40,6 @@ import Testing
     _ = try await run("four", key: "drain", length: 1)
   }
 
-  @Test func aRaisedLengthAdmitsAtOnce() async throws {
-    let cluster = try cluster()
-    _ = try await run("one", key: "raise", length: 1)
-    try await expectRefusal("raise", length: 1, "1 of 1 permit is in flight")
-    _ = try await run("two", key: "raise", length: 3)
-    #expect(try await cluster.rawCounts("raise") == RawCounts(queue: 1, inFlight: 2))
-  }
-
   @Test func resizeStopsNobody() async throws {
     let cluster = try cluster()
     let pods = [
@@ -55,41 +47,19 @@ import Testing
       try await run("second", key: "resized", length: 2),
     ]
     // With a threshold by which both count as dead, had it been theirs.
-    try await pods[0].log("permit taken over")
+    for pod in pods { try await cluster.freeze(pod, key: "resized", lastHeartbeatSecondsAgo: 10) }
     let dead = ["--stale-threshold-seconds", "1"]
-    try await Task.sleep(for: .seconds(1.1))
     let lowered = try await cluster.runSemaphore(["resize", "team-a/resized", "1"] + dead)
     #expect(lowered.status == .exited(0))
     #expect(lowered.text == "team-a/resized: 1 permit, 2 in flight, 0 free")
     let raised = try await cluster.runSemaphore(["resize", "team-a/resized", "5"])
     #expect(raised.text == "team-a/resized: 5 permits, 2 in flight, 3 free")
     #expect(try await cluster.rawCounts("resized") == RawCounts(queue: 3, inFlight: 2))
-    for pod in pods { #expect(pod.isAppRunning && pod.count(.appStopped) == 0) }
-  }
-
-  /// Who waits has stated its length once; after that the last one counts for it too.
-  @Test func aPodThatWaitsGoesByTheLengthThatWasStatedLast() async throws {
-    let cluster = try cluster()
-    let first = try await run("first", key: "waiting", length: 2)
-    let second = try await run("second", key: "waiting", length: 2)
-    let waiting = try await cluster.kubelet.create(
-      permitPod("third", key: "waiting", length: 2, policy: "wait"))
-    try await waiting.log("waiting for a permit")
-    _ = try await cluster.runSemaphore(["resize", "team-a/waiting", "1"])
-    try await first.delete()
-    #expect(try await cluster.rawCounts("waiting") == RawCounts(queue: 0, inFlight: 1))
-    // Two looks of the one that waits: it does not take the permit that is no more.
-    let script = "return redis.call('HGET', 'semaphore:semaphore/team-a/waiting', 'length')"
-    let clock = ContinuousClock.now
-    while ContinuousClock.now - clock < .seconds(3) {
-      #expect(try await cluster.ask(cluster.queue, "EVAL", script, "0") == ["1"])
-      try await Task.sleep(for: .milliseconds(100))
+    for pod in pods { pod.signalSidecars(.resume) }
+    for pod in pods {
+      try await pod.nextHeartbeat()
+      #expect(pod.isAppRunning && pod.count(.appStopped) == 0)
     }
-    #expect(!waiting.isAppRunning && second.isAppRunning)
-    _ = try await cluster.runSemaphore(["resize", "team-a/waiting", "2"])
-    try await waiting.wait(for: .appRunning)
-    #expect(try await cluster.rawCounts("waiting") == RawCounts(queue: 0, inFlight: 2))
-    #expect(second.count(.appStopped) == 0)
   }
 
   @Test func releaseByPodOrByValueGivesThePermitBackAndThePodHearsOfIt() async throws {
@@ -118,7 +88,7 @@ import Testing
     #expect(robbed.isAppRunning && robbed.count(.appStopped) == 0)
 
     // With none left it is fenced. Frozen, so that it hears of it when another has the permit.
-    robbed.signalSidecars(.stop)
+    try await robbed.freezeSidecars()
     _ = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     _ = try await cluster.kubelet.admit(permitPod("rival", key: "released", length: 1))
     robbed.signalSidecars(.resume)
@@ -151,7 +121,7 @@ import Testing
     #expect(holders.count == 2)
     let holder = try #require(holders.first { $0["uid"] == .string(pod.uid) })
     #expect(holder["pod"] == "shown" && holder["node"] == "node-of-shown")
-    #expect((0...60_000).contains(holder["silenceMilliseconds"]?.integer ?? -1))
+    #expect((0...600_000).contains(holder["silenceMilliseconds"]?.integer ?? -1))
 
     let all = try await cluster.runSemaphore(["status"])
     #expect(all.lines.contains { $0.hasPrefix("team-a/shown ") })

@@ -4,10 +4,8 @@ import LocalServers
 import TestSupport
 import Testing
 
-private let staleSeconds = 5
-
 /// Holders without a sign of life: their permits go to others, and some of them come back.
-@Suite(.serialized, .cluster { $0.guardWithPermits(staleAfter: staleSeconds) })
+@Suite(.serialized, .cluster { $0.guardWithPermits() })
 struct StalePermitTests {
   /// Creates a Pod and waits until its application runs.
   private func run(_ name: String, key: String, length: Int) async throws -> RunningPod {
@@ -16,41 +14,35 @@ struct StalePermitTests {
     return pod
   }
 
-  /// A controller that wants a bare Pod to run.
-  private func apply(_ name: String, key: String, length: Int) throws -> Workload {
-    try cluster().kubelet.apply(Manifest(permitPod(name, key: key, length: length)))
-  }
-
   @Test func thePermitOfADeadNodeIsBackAfterTheThreshold() async throws {
-    let cluster = try cluster()
-    let clock = UnixClock()
-    let survivor = try await run("survivor", key: "node", length: 2)
-    let dead = try await run("dead", key: "node", length: 2)
-    let next = try apply("heir", key: "node", length: 2)
-    _ = try await next.refusal()
-    try await dead.killNode()
-    let lastHeartbeat = try #require(
-      try await cluster.permits("node")[dead.object.sidecarToken ?? ""])
-    let died = try await dead.wait(for: .nodeDied)
-    let admitted = try await next.pod().wait(for: .admitted)
-    #expect(clock.time(of: admitted.at) - lastHeartbeat > Double(staleSeconds) - 0.01)
-    #expect(admitted.at - died.at < .seconds(staleSeconds + 3))
-    #expect(survivor.count(.appStopped) == 0)
-    let status = try await cluster.semaphoreStatus("node")
-    #expect(status["reclaimed"] == 1 && status["lost"] == 0)
-    #expect(status["overLengthMilliseconds"] == 0)
+    let threshold = 4.0
+    try await withCluster {
+      $0.guardWithPermits(staleAfter: Int(threshold))
+    } _: { cluster in
+      let clock = UnixClock()
+      let dead = try await cluster.kubelet.run(permitPod("dead", key: "node", length: 1))
+      try await dead.killNode()
+      let lastHeartbeat = try #require(try await cluster.permits("node").values.first)
+      _ = try await cluster.kubelet.admitEventually(permitPod("heir", key: "node", length: 1))
+      let silence = clock.time(of: .now) - lastHeartbeat
+      #expect(silence > threshold - 0.01)
+      if Soak.isOn { #expect(silence < threshold + 3) }
+      let status = try await cluster.semaphoreStatus("node")
+      #expect(status["reclaimed"] == 1 && status["lost"] == 0)
+      #expect(status["overLengthMilliseconds"] == 0)
+    }
   }
 
   @Test func aFrozenSidecarThatFindsNoPermitStopsItsPodAndTheOverlapIsCounted() async throws {
     let cluster = try cluster()
     let pod = try await run("frozen", key: "frozen", length: 1)
     // Its metrics count from the webhook's first look on.
-    try await eventually("the webhook has seen the semaphore") {
+    try await poll("the webhook has seen the semaphore") {
       try await cluster.metric("at_least_semaphore_length", "frozen") == 1 ? true : nil
     }
-    pod.signalSidecars(.stop)
-    let (usurper, asked) = try await cluster.kubelet.createWhenAdmitted(
-      permitPod("usurper", key: "frozen", length: 1))
+    try await cluster.freeze(pod, key: "frozen", lastHeartbeatSecondsAgo: 601)
+    let asked = ContinuousClock.now
+    let usurper = try await cluster.kubelet.create(permitPod("usurper", key: "frozen", length: 1))
     let admitted = try await usurper.wait(for: .admitted).at
     try await usurper.wait(for: .appRunning)
     #expect(pod.isAppRunning)
@@ -74,7 +66,7 @@ struct StalePermitTests {
     let tolerance = Duration.milliseconds(10)
     #expect(counted >= resumed - admitted - tolerance, "\(counted)")
     #expect(counted <= told - asked + tolerance, "\(counted)")
-    try await eventually("the metric shows it") {
+    try await poll("the metric shows it") {
       let name = "at_least_semaphore_over_length_seconds_total"
       let shown = try await cluster.metric(name, "frozen") ?? 0
       return abs(shown - Double(status["overLengthMilliseconds"]?.integer ?? 0) / 1000) < 0.001
@@ -91,9 +83,8 @@ struct StalePermitTests {
   @Test func aFrozenSidecarThatFindsAFreePermitTakesItAndNothingStops() async throws {
     let cluster = try cluster()
     let pod = try await run("patient", key: "again", length: 1)
-    pod.signalSidecars(.stop)
-    let usurper = try await apply("guest", key: "again", length: 1).pod()
-    try await usurper.wait(for: .appRunning)
+    try await cluster.freeze(pod, key: "again", lastHeartbeatSecondsAgo: 601)
+    let usurper = try await run("guest", key: "again", length: 1)
     try await usurper.delete()
     #expect(try await cluster.rawCounts("again") == RawCounts(queue: 1, inFlight: 0))
 

@@ -1,11 +1,16 @@
 import JSON
 import LocalKubelet
 import TestSupport
+import Testing
 
 /// The annotations' names.
 func annotation(_ short: String, variant: String? = nil) -> String {
   "\(variant.map { "\($0)." } ?? "")exactly-one-pod-hook.kaidotio.github.io/\(short)"
 }
+
+/// The expiration, in seconds, of a lock whose lease a test waits out. Its sidecar gives up 8 s after
+/// taking the lock, unless it has renewed the lease.
+let shortExpiration = 12
 
 /// A bare Pod that nobody guards.
 func plainPod(_ name: String) -> JSONValue {
@@ -16,14 +21,14 @@ func plainPod(_ name: String) -> JSONValue {
       "containers": [
         ["name": "app", "image": "example.test/app:1", "command": ["sleep", "1000"]]
       ],
-      "terminationGracePeriodSeconds": 10,
+      "terminationGracePeriodSeconds": 120,
     ],
   ]
 }
 
 /// A bare Pod that shares `key` with others.
 func guardedPod(
-  _ name: String, key: String, expiration: Int = 30, policy: String? = nil, variant: String? = nil
+  _ name: String, key: String, expiration: Int = 120, policy: String? = nil, variant: String? = nil
 ) -> JSONValue {
   var pod = plainPod(name)
   pod.ask(for: key, expiration: expiration, policy: policy, variant: variant)
@@ -33,7 +38,7 @@ func guardedPod(
 extension JSONValue {
   /// Adds the annotations by which a Pod is guarded.
   mutating func ask(
-    for key: String, expiration: Int = 30, policy: String? = nil, variant: String? = nil
+    for key: String, expiration: Int = 120, policy: String? = nil, variant: String? = nil
   ) {
     var annotations = self["metadata"]?["annotations"] ?? [:]
     annotations[annotation("exactly-one-pod", variant: variant)] = "true"
@@ -47,6 +52,14 @@ extension JSONValue {
 
   mutating func set(gracePeriod: Int) {
     self["spec"]?["terminationGracePeriodSeconds"] = .number(String(gracePeriod))
+  }
+
+  /// Appends options to the first sidecar's arguments. They override those that it already has.
+  mutating func appendSidecarArguments(_ arguments: String...) throws {
+    var containers = try #require(self["spec"]?["initContainers"]?.array)
+    let existing = try #require(containers.first?["args"]?.array)
+    containers[0]["args"] = .array(existing + arguments.map(JSONValue.string))
+    self["spec"]?["initContainers"] = .array(containers)
   }
 
   /// The containers of a Pod that are the hook's.
@@ -77,6 +90,37 @@ extension LocalKubelet {
       throw LocalKubeletError(.webhook, "Pod \(pod.name) was admitted although it must not be")
     } catch let refusal as PodRefusal {
       return refusal
+    }
+  }
+
+  /// Returns the refusal of a Pod, once the webhook has reconnected to its store.
+  func refusalAfterReconnecting(of pod: JSONValue) async throws -> PodRefusal {
+    try await poll("the webhook reaches its store") { () -> PodRefusal? in
+      let refusal = try await self.refusal(of: pod)
+      return refusal.code == 500 ? nil : refusal
+    }
+  }
+
+  /// Creates a Pod and waits until its application runs.
+  func run(_ object: JSONValue) async throws -> RunningPod {
+    let pod = try await create(object)
+    try await pod.wait(for: .appRunning)
+    return pod
+  }
+
+  /// Requests admission of a Pod until it is granted. Does not start the Pod.
+  ///
+  /// - Returns: The admitted Pod, and when the granted request was sent.
+  func admitEventually(
+    _ pod: JSONValue
+  ) async throws -> (pod: JSONValue, requested: ContinuousClock.Instant) {
+    try await poll("\(pod["metadata"]?["name"]?.string ?? "") is admitted") {
+      let requested = ContinuousClock.now
+      do {
+        return (try await self.admit(pod).pod, requested)
+      } catch is PodRefusal {
+        return nil
+      }
     }
   }
 }

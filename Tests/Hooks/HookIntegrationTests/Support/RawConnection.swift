@@ -63,15 +63,16 @@ struct RawConnection: Sendable {
     }
   }
 
-  /// Runs `body` with a new connection to 127.0.0.1; at most for 30 seconds.
+  /// Runs `body` with a new connection to 127.0.0.1; for at most two minutes.
   static func with<Result: Sendable>(
     port: Int, _ body: @escaping @Sendable (RawConnection) async throws -> Result
   ) async throws -> Result {
     let seen = Observed<[UInt8]?>(nil)
     var configuration = TLSConfiguration.makeClientConfiguration()
+    configuration.shutdownTimeout = .seconds(60)
     configuration.applicationProtocols = ["http/1.1"]
     let context = try NIOSSLContext(configuration: configuration)
-    return try await withDeadline(.seconds(30), "a connection to \(port) has done its work") {
+    return try await withDeadline(.seconds(120), "a connection to \(port) has done its work") {
       let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
         .connect(host: "127.0.0.1", port: port) { channel in
           channel.eventLoop.makeCompletedFuture {

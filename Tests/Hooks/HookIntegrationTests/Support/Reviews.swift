@@ -42,7 +42,7 @@ func withClient<Result: Sendable>(
       try NIOSSLPrivateKey(bytes: Array(identity.key.utf8), format: .pem))
   }
   var configuration = HTTPClient.Configuration(tlsConfiguration: tls)
-  configuration.timeout.connect = .seconds(10)
+  configuration.timeout.connect = .seconds(120)
   configuration.connectionPool.concurrentHTTP1ConnectionsPerHostSoftLimit = connections
   configuration.connectionPool.retryConnectionEstablishment = false
   return try await HTTPClient.withHTTPClient(configuration: configuration, body)

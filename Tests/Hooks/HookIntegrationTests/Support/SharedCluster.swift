@@ -29,14 +29,21 @@ extension Trait where Self == SharedCluster {
 /// The cluster of the suite.
 func cluster() throws -> LocalCluster { try #require(SharedCluster.current) }
 
-/// Runs `body` in a cluster of its own.
+/// The longest store timeouts that the hooks accept. A webhook passes them on to its sidecars.
+let longStoreTimeouts = ["REDIS_TIMEOUT": "30s", "ETCD_TIMEOUT": "30s"]
+
+/// Runs `body` in a cluster of its own, with every timeout too long to fire on a busy machine.
 func withCluster<Result: Sendable>(
   _ configure: (inout LocalCluster.Settings) -> Void = { _ in },
   _ body: (LocalCluster) async throws -> Result
 ) async throws -> Result {
   var settings = LocalCluster.Settings(executables: .built)
-  // Controllers that try again soon, so that hand-overs can be measured.
-  settings.kubelet.creationBackoff = .milliseconds(20)
+  settings.hookEnvironment = longStoreTimeouts
+  // The most that Kubernetes allows.
+  settings.kubelet.webhookTimeoutSeconds = 30
+  settings.kubelet.requestTimeoutSeconds = 120
+  settings.kubelet.creationBackoff = .milliseconds(500)
+  settings.kubelet.probePeriod = .milliseconds(100)
   configure(&settings)
   return try await withLocalCluster(settings, body)
 }

@@ -15,7 +15,7 @@ extension LocalProcesses {
     let compiler = try await start(
       LocalProcess.Command(
         name: "clang", executable: "/bin/sh", arguments: ["-c", script, "clang", source, library]))
-    let status = try await withDeadline(.seconds(60), "clang ends") {
+    let status = try await withDeadline(.seconds(120), "clang ends") {
       try await compiler.waitForExit()
     }
     try #require(status == .exited(0), "\(compiler.output)")

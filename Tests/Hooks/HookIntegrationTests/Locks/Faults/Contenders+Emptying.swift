@@ -6,22 +6,27 @@ extension Contenders {
   /// Loses all data of one Redis server while a Pod that nobody harms has the lock and its number on
   /// all others: what is guaranteed needs no more.
   func empty(_ server: RedisServer) async throws {
-    do {
-      try await live("guardian", waits: true) { pod in
-        try await self.waitUntilEverywhere(pod)
-        try await server.restart(empty: true)
-        // The next renewal puts both back.
-        try await self.waitUntilEverywhere(pod)
+    try await poll("the guardian is admitted") { () -> Void? in
+      do {
+        return try await self.live("guardian", waits: true) { pod in
+          try await self.waitUntilEverywhere(pod)
+          try await server.restart(empty: true)
+          // The next renewal puts both back.
+          try await self.waitUntilEverywhere(pod)
+        }
+      } catch let refusal as PodRefusal where refusal.code == 500 {
+        // The webhook reached no store.
+        return nil
+      } catch let error as LocalKubeletError where error.kind == .webhook {
+        // The webhook was restarting.
+        return nil
       }
-    } catch is PodRefusal {
-      // The webhook reached no store, or was restarting: nothing is emptied this time.
-    } catch let error as LocalKubeletError where error.kind == .webhook {
     }
   }
 
   private func waitUntilEverywhere(_ pod: RunningPod) async throws {
     let (cluster, key) = (cluster, "team-a/\(Self.key)")
-    try await eventually("all servers have the guardian's lock", within: .seconds(60)) {
+    try await poll("all servers have the guardian's lock") {
       () -> Bool? in
       guard let token = try? await pod.lock().fencingToken else { return nil }
       for server in cluster.redis {

@@ -1,6 +1,7 @@
 import LocalKubelet
 import LocalServers
 import LockHistories
+import TestSupport
 
 extension Contenders {
   /// The application of a Pod: asks its sidecar for the fencing token now and then, and writes with the
@@ -10,7 +11,9 @@ extension Contenders {
     while !Task.isCancelled {
       if pod.isAppRunning {
         let asked = now
-        let lock = try? await withDeadline(.milliseconds(300), "the sidecar answers") {
+        let lock = try? await withDeadline(
+          .milliseconds(Soak.size(1000, soaking: 300)), "the sidecar answers"
+        ) {
           try await pod.lock()
         }
         if let lock, lock.held, let current = lock.fencingToken.flatMap({ UInt64(exactly: $0) }) {
@@ -21,7 +24,7 @@ extension Contenders {
         }
         if let token { register.write(token, by: pod.uid) }
       }
-      try? await Task.sleep(for: .milliseconds(50))
+      try? await Task.sleep(for: .milliseconds(Soak.size(200, soaking: 50)))
     }
   }
 }

@@ -16,7 +16,8 @@ final class Contenders: Sendable {
   }
 
   static let key = "faults"
-  static let expiration = 6
+  /// A third of it is the fence's margin: the longest stall that a stopping Pod may suffer.
+  static let expiration = Soak.size(15, soaking: 6)
 
   let cluster: LocalCluster
   let register = GuardedRegister()
@@ -34,8 +35,12 @@ final class Contenders: Sendable {
   var faults: [String] { state.current.faults }
   /// Those that are not gone.
   var living: [RunningPod] { state.current.pods.filter { $0.events.last?.event != .stopped } }
-  /// Those that a nemesis may harm: the guardian is not among them.
-  var victims: [RunningPod] { living.filter { $0.isAppRunning && $0.name.hasPrefix("pod-") } }
+  /// Those that a nemesis may harm. That excludes the guardian and, in a normal run, frozen Pods.
+  var victims: [RunningPod] {
+    living.filter { $0.isAppRunning && $0.name.hasPrefix("pod-") && (Soak.isOn || !isFrozen($0)) }
+  }
+  /// How many Pods have written to the register.
+  var writerCount: Int { Set(register.history.writes.map(\.holder)).count }
 
   /// The history, with what the kubelet saw of all Pods.
   var history: LockHistory {
@@ -53,12 +58,14 @@ final class Contenders: Sendable {
     var round = 0
     while !Task.isCancelled {
       round += 1
-      let pause = Duration.milliseconds(Int.random(in: 20...300, using: &random))
+      let pause = Duration.milliseconds(
+        Int.random(in: 20...Soak.size(2000, soaking: 300), using: &random))
       // Where there is time, some stay for two leases: they have to renew, or to give up.
       let stays = Soak.isOn && Int.random(in: 0..<5, using: &random) == 0
       let time: Duration =
         stays
-        ? .seconds(2 * Self.expiration) : .milliseconds(Int.random(in: 100...2000, using: &random))
+        ? .seconds(2 * Self.expiration)
+        : .milliseconds(Int.random(in: Soak.size(1000, soaking: 100)...2000, using: &random))
       // Refused, killed, or no webhook answered: the next one comes soon. One of them waits in line; with
       // two the line would never be empty, and the webhook grant nothing.
       try? await live("pod-\(number)-\(round)", waits: number == 0) { pod in

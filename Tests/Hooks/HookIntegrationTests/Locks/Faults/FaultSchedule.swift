@@ -6,9 +6,10 @@ import func Glibc.getenv
 let faultSeed: UInt64 =
   getenv("FAULT_SEED").flatMap { UInt64(String(cString: $0)) } ?? .random(in: 0 ... .max)
 
-/// What fails next, where and for how long, drawn from a seed: the same seed gives the same schedule,
-/// whatever comes of it.
-struct FaultSchedule<Fault: Sendable>: Sendable {
+/// What fails next, where and for how long. The same seed gives the same schedule.
+///
+/// A normal run has each kind of fault once, in random order. A soak run draws faults for ten minutes.
+struct FaultSchedule<Fault: CaseIterable & Sendable>: Sendable {
   struct Step: Sendable {
     let fault: Fault
     /// Until then nothing new happens.
@@ -19,21 +20,30 @@ struct FaultSchedule<Fault: Sendable>: Sendable {
     let length: Double
   }
 
-  /// Who comes more than once is likelier.
-  private let faults: [Fault]
+  /// What a soak run draws from. A fault that is listed more than once is likelier.
+  private let weighted: [Fault]
+  /// What a normal run has yet to do.
+  private var remaining: [Fault]
+  private let end = ContinuousClock.now + .seconds(600)
   private let pauses: ClosedRange<Int>
   private var random: SeededRandom
 
   /// - Parameter pauses: in milliseconds.
-  init(_ faults: [Fault], pauses: ClosedRange<Int>, seed: UInt64) {
-    self.faults = faults
+  init(soaking weighted: [Fault], pauses: ClosedRange<Int>, seed: UInt64) {
+    var random = SeededRandom(seed: seed)
+    self.weighted = weighted
     self.pauses = pauses
-    random = SeededRandom(seed: seed)
+    remaining = Fault.allCases.shuffled(using: &random)
+    self.random = random
   }
 
-  mutating func next() -> Step {
-    Step(
-      fault: faults[Int.random(in: faults.indices, using: &random)],
+  /// Returns the next step, or nil at the end of the schedule.
+  mutating func next() -> Step? {
+    if Soak.isOn, ContinuousClock.now >= end { return nil }
+    guard let fault = Soak.isOn ? weighted.randomElement(using: &random) : remaining.popLast()
+    else { return nil }
+    return Step(
+      fault: fault,
       pause: .milliseconds(Int.random(in: pauses, using: &random)),
       victim: Int.random(in: 0..<1000, using: &random),
       length: Double.random(in: 0...1, using: &random))

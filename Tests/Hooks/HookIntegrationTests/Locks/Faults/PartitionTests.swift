@@ -13,18 +13,20 @@ import Testing
         $0.redisCount = onEtcd ? 0 : relays.count
         $0.etcdCount = onEtcd ? relays.count : 0
       } _: { cluster in
-        let (admitted, warnings) = try await cluster.kubelet.admit(
-          guardedPod("cut-off", key: "partition", expiration: 15))
+        var (admitted, _) = try await cluster.kubelet.admit(
+          guardedPod("cut-off", key: "partition", expiration: 24))
+        // The largest margin for this lease: the order below survives a stall of 8 s.
+        try admitted.appendSidecarArguments("--fence-margin-seconds", "8")
         let ports = cluster.redis.map(\.port) + cluster.etcd.map(\.port)
         let holder = try cluster.kubelet.start(
-          admitted: reroute(admitted, from: ports, through: relays), warnings: warnings)
+          admitted: reroute(admitted, from: ports, through: relays))
         try await holder.wait(for: .appRunning)
         let next = try await cluster.kubelet.create(
-          guardedPod("next", key: "partition", expiration: 15, policy: "wait"))
+          guardedPod("next", key: "partition", policy: "wait"))
 
         for relay in relays { relay.set(.cut) }
-        let stopped = try await holder.wait(for: .appStopped, within: .seconds(60))
-        let started = try await next.wait(for: .appRunning, within: .seconds(60))
+        let stopped = try await holder.wait(for: .appStopped)
+        let started = try await next.wait(for: .appRunning)
         #expect(stopped.at < started.at)
         #expect(holder.count(.appRunning) == 1)
       }

@@ -1,9 +1,10 @@
 import LocalKubelet
 import LocalServers
+import TestSupport
 
 /// Does to Pods, nodes and webhooks what happens in a cluster.
 struct PodNemesis: Sendable {
-  enum Fault: Sendable {
+  enum Fault: CaseIterable, Sendable {
     case nodeDies, sidecarDies
     /// For less than the fence's margin: no harm may come of it.
     case sidecarFreezes
@@ -15,17 +16,21 @@ struct PodNemesis: Sendable {
   let seed: UInt64
 
   /// - Returns: when nothing is frozen or away any more.
-  func run(until end: ContinuousClock.Instant) async throws {
+  func run() async throws {
     var schedule = FaultSchedule<Fault>(
-      [
+      soaking: [
         .nodeDies, .sidecarDies, .sidecarDies, .sidecarFreezes, .sidecarFreezesPastItsLease,
         .sidecarFreezesPastItsLease, .webhookRestarts,
-      ], pauses: 500...4000, seed: seed)
+      ], pauses: 500...Soak.size(1000, soaking: 4000), seed: seed)
     try await withThrowingDiscardingTaskGroup { group in
-      while .now < end {
-        let step = schedule.next()
+      while let step = schedule.next() {
         try await Task.sleep(for: step.pause)
-        let victim = contenders.victims.around(step.victim)
+        // A normal run has few faults, so it waits until there is a Pod to hit.
+        var victim = contenders.victims.around(step.victim)
+        while victim == nil, !Soak.isOn {
+          try await waitUntil("a Pod runs") { !contenders.victims.isEmpty }
+          victim = contenders.victims.around(step.victim)
+        }
         let lease = Duration.seconds(Contenders.expiration)
         switch (step.fault, victim) {
         case (.webhookRestarts, _):
@@ -35,7 +40,9 @@ struct PodNemesis: Sendable {
         case (.sidecarFreezes, let pod?):
           group.addTask { await contenders.freeze(pod, for: lease * (step.length / 4)) }
         case (.sidecarFreezesPastItsLease, let pod?):
-          group.addTask { await contenders.freeze(pod, for: lease * (1.1 + step.length / 2)) }
+          group.addTask {
+            await contenders.freeze(pod, for: lease * (1.1 + step.length * (Soak.isOn ? 0.5 : 0.1)))
+          }
         case (_, nil): break
         }
       }

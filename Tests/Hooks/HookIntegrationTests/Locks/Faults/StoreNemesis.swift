@@ -19,7 +19,7 @@ extension RedisServer: StoreMember {
 /// Does to the servers of a store what happens to machines and networks: one thing at a time, and
 /// mostly to as many as the store can do without.
 struct StoreNemesis: Sendable {
-  enum Fault: Sendable {
+  enum Fault: CaseIterable, Sendable {
     case killed, frozen
     case cutOff, silent, slow
     /// Comes back without its data.
@@ -38,12 +38,13 @@ struct StoreNemesis: Sendable {
   }
 
   /// - Returns: when everything is whole again.
-  func run(until end: ContinuousClock.Instant) async throws {
+  func run() async throws {
     var schedule = FaultSchedule<Fault>(
-      [.killed, .killed, .frozen, .frozen, .cutOff, .silent, .slow, .emptied, .emptied, .outage],
+      soaking: [
+        .killed, .killed, .frozen, .frozen, .cutOff, .silent, .slow, .emptied, .emptied, .outage,
+      ],
       pauses: 100...1500, seed: seed)
-    while .now < end {
-      let step = schedule.next()
+    while let step = schedule.next() {
       try await Task.sleep(for: step.pause)
       try await act(step)
     }
@@ -53,7 +54,8 @@ struct StoreNemesis: Sendable {
     // A minority: one of three, one or two of five.
     let count = step.fault == .outage ? members.count : 1 + step.victim % (members.count / 2)
     let victims = (0..<count).map { (step.victim + $0) % members.count }
-    let time = .seconds(Contenders.expiration) * (step.length * 1.2)
+    // In a soak run, a fault may outlast the lease.
+    let time = Duration.seconds(Soak.isOn ? Double(Contenders.expiration) * 1.2 : 4) * step.length
     switch step.fault {
     case .killed, .outage:
       for victim in victims { try await members[victim].kill() }

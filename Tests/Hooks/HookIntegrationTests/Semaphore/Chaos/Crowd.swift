@@ -50,7 +50,7 @@ final class Crowd: Sendable {
       guard (try? await Task.sleep(for: wait)) != nil else { return }
       round += 1
       let object = permitPod(
-        "pod-\(number)-\(round)", key: key, length: length, expiration: 2,
+        "pod-\(number)-\(round)", key: key, length: length, expiration: 5,
         policy: isWaiting(number) ? "wait" : nil)
       do {
         let pod = try await cluster.kubelet.create(object)

@@ -19,9 +19,8 @@ struct Mischief: Sendable {
   mutating func wreak(_ count: Int) async throws {
     try await withThrowingDiscardingTaskGroup { group in
       // Whatever is drawn, one Pod is replaced.
-      if let pod = crowd.running.first {
-        group.addTask { try await pod.delete(gracePeriod: .seconds(5)) }
-      }
+      let pod = try await eventually("a Pod runs") { [crowd] in crowd.running.first }
+      group.addTask { try await pod.delete(gracePeriod: .seconds(5)) }
       for _ in 0..<count {
         try await Task.sleep(for: .milliseconds(Int.random(in: 50...350, using: &random)))
         try await act(in: &group)

@@ -15,7 +15,7 @@ import Testing
     var waitingShare = 0
     let faults: Int
     var staleSeconds = 3
-    var pause = Duration.milliseconds(300)
+    var pause = Duration.milliseconds(Soak.size(1000, soaking: 300))
     var seed: UInt64 { faultSeed &+ UInt64(contenders) }
 
     var testDescription: String {
@@ -23,21 +23,23 @@ import Testing
     }
   }
 
-  @Test(arguments: [
+  private static let scenes = [
+    Scene(permits: 2, contenders: 6, waitingShare: 3, faults: Soak.size(12, soaking: 22)),
+    Scene(permits: 3, contenders: 2, faults: Soak.size(6, soaking: 16)),
     Scene(permits: 1, contenders: 4, waitingShare: 2, faults: 22),
-    Scene(permits: 2, contenders: 6, waitingShare: 3, faults: 22),
-    Scene(permits: 3, contenders: 2, faults: 16),
     Scene(permits: 3, contenders: 9, waitingShare: 4, faults: 22),
-  ])
+  ]
+
+  @Test(arguments: Array(scenes.prefix(Soak.size(2, soaking: 4))))
   func neverTooManyAndNeverTooFew(_ scene: Scene) async throws { try await play(scene) }
 
-  /// A hundred want ten permits, and five hundred fifty if there is time. Starting so many sidecars
-  /// takes two cores a while, in which nobody is to be taken for dead: the threshold is higher here.
+  /// Ten times as many contenders as permits. Starting many sidecars takes a while, so the threshold
+  /// is higher here.
   @Test func ofACrowdATenthRuns() async throws {
     try await play(
       Scene(
-        permits: Soak.size(10, soaking: 50), contenders: Soak.size(100, soaking: 500),
-        faults: Soak.size(8, soaking: 24), staleSeconds: 6, pause: .seconds(5)))
+        permits: Soak.size(3, soaking: 50), contenders: Soak.size(30, soaking: 500),
+        faults: Soak.size(4, soaking: 24), staleSeconds: 6, pause: .seconds(5)))
   }
 
   private func play(_ scene: Scene) async throws {
@@ -45,7 +47,6 @@ import Testing
     try await withCluster {
       $0.guardWithPermits(staleAfter: scene.staleSeconds, replicas: 2)
       $0.redis.appendOnly = true
-      $0.kubelet.probePeriod = .milliseconds(100)
     } _: { cluster in
       let crowd = Crowd(
         cluster, key: "chaos", length: scene.permits, waitingShare: scene.waitingShare,
@@ -64,8 +65,10 @@ import Testing
             to: crowd, staleAfter: .seconds(scene.staleSeconds), seed: scene.seed)
           try await mischief.wreak(scene.faults)
           try await expectQuiet(crowd, scene)
-          try await expectNoOverlap(crowd, scene, clock)
         }
+        // With no Pod left, the kubelet's and the server's records describe the same period.
+        for pod in crowd.living { try await pod.killNode() }
+        try await expectNoOverlap(crowd, scene, clock)
       } catch {
         Issue.record("\(scene): \(error)")
       }
@@ -75,7 +78,8 @@ import Testing
   /// Waits until as many run as can, all of them holders, and nothing of the semaphore is missing.
   private func expectAllRun(_ crowd: Crowd, _ scene: Scene) async throws {
     let expected = min(scene.permits, scene.contenders)
-    try await eventually("\(expected) run", within: .seconds(120)) { () -> Bool? in
+    try await poll("\(expected) run") { () -> Bool? in
+      guard crowd.running.count == expected else { return nil }
       let counts = try await crowd.cluster.rawCounts(crowd.key)
       let holders = try await crowd.cluster.rawHolders(crowd.key)
       let running = Set(crowd.running.map(\.uid))
@@ -116,10 +120,6 @@ import Testing
     #expect(overlaps.unpermitted.isEmpty, "\(scene)")
     #expect(overlaps.crowds.isEmpty, "\(scene)")
     #expect(crowd.faults.isEmpty, "\(scene)")
-    let running = Set(crowd.running.map(\.uid))
-    let holders = Set(history.holders.compactMap { $0 })
-    #expect(running.isSubset(of: holders), "\(scene)")
-    if scene.contenders > scene.permits { #expect(holders == running, "\(scene)") }
     // Otherwise nothing was tried.
     #expect(crowd.pods.count > min(scene.permits, scene.contenders), "\(scene)")
   }

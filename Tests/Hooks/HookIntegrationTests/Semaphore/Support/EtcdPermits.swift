@@ -10,7 +10,8 @@ extension LocalCluster {
     _ part: String, of key: String, prefix: String = LocalCluster.semaphorePrefix
   ) async throws -> [JSONValue] {
     let lines = try await etcd[0].etcdctl(
-      "get", "--prefix", "\(prefix)\(part)/team-a/\(key)/", "--write-out", "json")
+      "--dial-timeout=120s", "--command-timeout=120s", "get", "--prefix",
+      "\(prefix)\(part)/team-a/\(key)/", "--write-out", "json")
     return try JSONValue(parsing: lines.joined())["kvs"]?.array ?? []
   }
 
@@ -24,7 +25,8 @@ extension LocalCluster {
   /// The tokens of those permits.
   func etcdTokens(_ key: String) async throws -> [String] {
     let lines = try await etcd[0].etcdctl(
-      "get", "--prefix", "\(LocalCluster.semaphorePrefix)_heartbeat/team-a/\(key)/", "--keys-only")
+      "--dial-timeout=120s", "--command-timeout=120s", "get", "--prefix",
+      "\(LocalCluster.semaphorePrefix)_heartbeat/team-a/\(key)/", "--keys-only")
     return lines.filter { !$0.isEmpty }.map { name in
       name.lastIndex(of: "/").map { String(name[name.index(after: $0)...]) } ?? name
     }

@@ -29,8 +29,8 @@ struct OtherImplementation: Sendable {
     return value
   }
 
-  func heartbeat(_ value: String, secondsAgo: Int = 0) async throws {
-    let time = try await now() - secondsAgo
+  func heartbeat(_ value: String) async throws {
+    let time = try await now()
     try await cluster.ask(cluster.queue, "ZADD", heartbeats, "\(time)", value)
   }
 

@@ -121,7 +121,9 @@ struct PermitHistory: Sendable {
   func standing(of podUID: String, at time: Double, tolerance: Double = 0.02) -> Standing {
     let own = tenures.values.filter { $0.podUID == podUID && $0.from <= time + tolerance }
     if own.contains(where: { $0.until.map { $0 >= time - tolerance } ?? true }) { return .holds }
-    let last = own.max { $0.from < $1.from }
+    // A permit that is released without a heartbeat is one whose grant never reached the sidecar.
+    let known = own.filter { $0.isReclaimed || $0.lastHeartbeat > $0.from }
+    let last = known.max { $0.from < $1.from }
     return last?.isReclaimed == true ? .reclaimed : .none
   }
 }

@@ -11,7 +11,7 @@ func permitAnnotation(_ short: String, variant: String? = nil) -> String {
 
 /// A bare Pod that needs a permit.
 func permitPod(
-  _ name: String, key: String, length: Int, expiration: Int = 5, policy: String? = nil
+  _ name: String, key: String, length: Int, expiration: Int = 120, policy: String? = nil
 ) -> JSONValue {
   var pod = plainPod(name)
   pod.askForPermit(of: key, length: length, expiration: expiration, policy: policy)
@@ -21,7 +21,8 @@ func permitPod(
 extension JSONValue {
   /// Adds the annotations by which a Pod needs a permit.
   mutating func askForPermit(
-    of key: String, length: Int, expiration: Int = 5, policy: String? = nil, variant: String? = nil
+    of key: String, length: Int, expiration: Int = 120, policy: String? = nil,
+    variant: String? = nil
   ) {
     var annotations = self["metadata"]?["annotations"] ?? [:]
     annotations[permitAnnotation("at-least-semaphore-pod", variant: variant)] = "true"
@@ -59,25 +60,8 @@ extension RunningPod {
     let name = "permit_heartbeats_total"
     let known = try await metric(name)
     // The next one may be under way already.
-    try await eventually("\(self.name) gives two signs of life") {
+    try await poll("\(self.name) sends two heartbeats") {
       try await self.metric(name) >= known + 2 ? true : nil
-    }
-  }
-}
-
-extension LocalKubelet {
-  /// Asks for a Pod again and again until it is admitted.
-  /// - Returns: also when the request was sent that was granted.
-  func createWhenAdmitted(
-    _ pod: JSONValue
-  ) async throws -> (pod: RunningPod, asked: ContinuousClock.Instant) {
-    try await eventually("\(pod["metadata"]?["name"]?.string ?? "") is admitted") {
-      let asked = ContinuousClock.now
-      do {
-        return (try await self.create(pod), asked)
-      } catch is PodRefusal {
-        return nil
-      }
     }
   }
 }

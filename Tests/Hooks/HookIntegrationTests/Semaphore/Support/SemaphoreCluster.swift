@@ -1,3 +1,4 @@
+import AsyncHTTPClient
 import JSON
 import LocalKubelet
 import LocalServers
@@ -12,7 +13,7 @@ extension LocalCluster.Settings {
   ///     to be taken for dead.
   ///   - etcdMembers: 0: Redis.
   mutating func guardWithPermits(
-    heartbeat: Int = 1, staleAfter: Int = 120, replicas: Int = 1, etcdMembers: Int = 0,
+    heartbeat: Int = 1, staleAfter: Int = 600, replicas: Int = 1, etcdMembers: Int = 0,
     _ arguments: [String] = []
   ) {
     redisCount = etcdMembers > 0 ? 0 : 1
@@ -43,7 +44,7 @@ extension LocalCluster {
         name: "redis-cli \(words[0])", executable: "redis-cli",
         arguments: ["-p", "\(server.port)"] + words,
         installHint: "install it (Debian: apt-get install redis-tools)"))
-    let status = try await withDeadline(.seconds(20), "redis-cli \(words) ends") {
+    let status = try await withDeadline(.seconds(120), "redis-cli \(words) ends") {
       try await process.waitForExit()
     }
     guard status == .exited(0), process.output.first?.hasPrefix("ERR") != true else {
@@ -95,6 +96,15 @@ extension LocalCluster {
     return permits
   }
 
+  /// Freezes a Pod's sidecar and moves its last heartbeat in Redis into the past.
+  func freeze(_ pod: RunningPod, key: String, lastHeartbeatSecondsAgo age: Double) async throws {
+    try await pod.freezeSidecars()
+    let token = try #require(pod.object.sidecarToken)
+    try await ask(
+      queue, "ZADD", "\(Self.semaphorePrefix)heartbeat/team-a/\(key)", "XX", "INCR", "\(-age)",
+      token)
+  }
+
   /// Runs a command of `at-least-semaphore-pod-hook` that needs the stores.
   func runSemaphore(
     _ arguments: [String], prefix: String = LocalCluster.semaphorePrefix
@@ -108,7 +118,7 @@ extension LocalCluster {
     if etcd.isEmpty {
       let addresses = redis.map(\.address).joined(separator: ",")
       return [
-        "--queue-redis-address", queue.address, "--redis-timeout", "5s", "--redis-addresses",
+        "--queue-redis-address", queue.address, "--redis-addresses",
         addresses,
       ]
     }
@@ -124,9 +134,7 @@ extension LocalCluster {
 
   /// What the first webhook's `/metrics` says of a number of `team-a/<key>`; nil: nothing yet.
   func metric(_ name: String, _ key: String) async throws -> Double? {
-    let text = try await withClient(trusting: certificates.authorityPath) { client in
-      try await client.get("http://127.0.0.1:\(hook.metricsPort)/metrics").text
-    }
+    let text = try await HTTPClient.shared.get("http://127.0.0.1:\(hook.metricsPort)/metrics").text
     let metrics = try ScrapedMetrics(text)
     #expect(try metrics.undocumentedMetrics(of: "at-least-semaphore-pod-hook") == [])
     let series = metrics.samples.first {

@@ -6,9 +6,14 @@ struct UnixClock: Sendable {
   private let seconds: Double
 
   init() {
+    // Both clocks must be read at the same moment: discard a reading that was interrupted.
     var now = timespec()
-    clock_gettime(CLOCK_REALTIME, &now)
-    anchor = .now
+    var before: ContinuousClock.Instant
+    repeat {
+      before = .now
+      clock_gettime(CLOCK_REALTIME, &now)
+    } while ContinuousClock.now - before > .milliseconds(1)
+    anchor = before
     seconds = Double(now.tv_sec) + Double(now.tv_nsec) / 1e9
   }
 
