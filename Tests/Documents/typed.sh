@@ -8,7 +8,8 @@ finish() {
   set +e
   if [ $status != 0 ]; then tail -n 5 "$SCRATCH"/*.log; fi
   for job in $(jobs -p); do
-    if [ "$job" = "${cluster_job:-}" ]; then kill "$job"; else kill -KILL "$job"; fi
+    # These two have child processes to stop.
+    case $job in "${cluster_job:-}" | "$(cat "$SCRATCH/served")") kill "$job" ;; *) kill -KILL "$job" ;; esac
   done
   wait
   exit $status

@@ -3,7 +3,7 @@
 
     Tests/Support/python/control_plane.py --kubeconfig FILE [--controllers deployment,replicaset]
 
-The command writes an administrator's kubeconfig to FILE and prints "ready" once the cluster can be used.
+The command writes an administrator's kubeconfig to FILE and prints a line once the cluster is ready.
 SIGTERM or SIGINT stops the cluster and deletes its data. There are no nodes, so Pods never start.
 
 It needs the openssl command and `scripts/install kube-apiserver kube-controller-manager etcd-3.5`.
@@ -170,7 +170,7 @@ def main():
         signal.signal(number, signal.default_int_handler)
     with contextlib.suppress(KeyboardInterrupt), ControlPlane(options.controllers) as cluster:
         cluster.write_kubeconfig(options.kubeconfig)
-        print("ready", flush=True)
+        print("The cluster is ready.", flush=True)
         signal.pause()
 
 
