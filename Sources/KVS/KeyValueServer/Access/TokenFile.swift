@@ -25,7 +25,9 @@ package final class TokenFile: Service, CustomStringConvertible {
   /// What a token allows; empty: it is unknown, also to the file as it is now.
   func grants(of token: String) -> [TokenTable.Grant] {
     let grants = file.value.grants(of: token)
-    guard grants.isEmpty, file.refresh() else { return grants }
+    guard grants.isEmpty else { return grants }
+    // Even if this call finds no change, another thread may have reloaded the file meanwhile.
+    file.refresh()
     return file.value.grants(of: token)
   }
 }
