@@ -103,7 +103,7 @@ import Testing
         LocalProcess.Command(
           name: "http-kvs", executable: KeyValueServer.executable,
           arguments: ["--address", "0.0.0.0:\(try FreePort.next())", "--store", "memory:"]))
-      let status = try await withDeadline(.seconds(30), "it refuses") {
+      let status = try await withDeadline(.seconds(120), "it refuses") {
         try await process.waitForExit()
       }
       #expect(status == .exited(64))

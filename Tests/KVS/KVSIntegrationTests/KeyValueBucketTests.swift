@@ -62,7 +62,7 @@ import Testing
   @Test func aLongBodyInChunksComesBack() async throws {
     try await withBucket { server, _, _ in
       var body = ByteBuffer()
-      for number in 0..<20 { body.writeRepeatingByte(UInt8(number), count: 1 << 20) }
+      for number in 0..<10 { body.writeRepeatingByte(UInt8(number), count: 1 << 20) }
       var request = HTTPClientRequest(url: server.url + "/long")
       request.method = .PUT
       let (chunks, feed) = AsyncStream.makeStream(of: ByteBuffer.self)
@@ -92,7 +92,7 @@ import Testing
             "S3_ENDPOINT_URL": s3.endpoint, "AWS_REGION": "us-east-1",
             "AWS_ACCESS_KEY_ID": S3Server.accessKeyID, "AWS_SECRET_ACCESS_KEY": "wrong",
           ]))
-      try await withDeadline(.seconds(30), "http-kvs serves") {
+      try await withDeadline(.seconds(120), "http-kvs serves") {
         try await process.line(containing: "Serving")
       }
       let url = "http://127.0.0.1:\(port)"

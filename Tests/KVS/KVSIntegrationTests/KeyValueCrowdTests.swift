@@ -34,17 +34,18 @@ import Testing
     }
   }
 
-  @Test func tenThousandIdleConnectionsCostLittle() async throws {
+  @Test func manyIdleConnectionsCostLittle() async throws {
     try await withKeyValueServer { server, _ in
       _ = try await server.send(.PUT, "/v", "x")
       let before = try server.memory("VmRSS")
-      let descriptors = try connect(10_000, to: server.port)
+      let count = Soak.size(2_000, soaking: 10_000)
+      let descriptors = try connect(count, to: server.port)
       defer { for descriptor in descriptors { close(descriptor) } }
       try await eventually("all are open") {
-        try await server.metrics().sum("kvs_connections") >= 10_000 ? true : nil
+        try await server.metrics().sum("kvs_connections") >= Double(count) ? true : nil
       }
       #expect(try await server.send(.GET, "/v").text == "x")
-      let each = (try server.memory("VmRSS") - before) * 1024 / 10_000
+      let each = (try server.memory("VmRSS") - before) * 1024 / Double(count)
       #expect(each < 24, "KiB of each connection")
     }
   }
@@ -66,35 +67,37 @@ import Testing
     }
   }
 
-  @Test func whoSaysNothingOrTooLittleIsLetGo() async throws {
-    try await withKeyValueServer("--idle-timeout", "300ms") { server, _ in
-      try await PlainConnection.with(port: server.port) { connection in
-        _ = try await connection.textToTheEnd()
-      }
-      let stalled = try await PlainConnection.with(port: server.port) { connection in
-        try await connection.write("PUT /v HTTP/1.1\r\nhost: x\r\ncontent-length: 10\r\n\r\nhello")
+  @Test func idleTimeoutClosesOnlyConnectionsWithoutProgress() async throws {
+    // The timeout is the longest stall that the slow upload tolerates.
+    try await withKeyValueServer("--idle-timeout", "5s") { server, _ in
+      let head = "HTTP/1.1\r\nhost: x\r\ncontent-length: 26\r\n\r\n"
+      let value = "abcdefghijklmnopqrstuvwxyz"
+      async let silent = PlainConnection.with(port: server.port) { try await $0.textToTheEnd() }
+      async let stalled = PlainConnection.with(port: server.port) { connection in
+        try await connection.write("PUT /stalled \(head)hello")
         return try await connection.textToTheEnd()
       }
-      #expect(stalled.hasPrefix("HTTP/1.1 408 "))
-      #expect(try await server.send(.GET, "/v").status == 404)
-      // A body that moves on may take as long as it likes.
       let slow = try await PlainConnection.with(port: server.port) { connection in
-        try await connection.write("PUT /v HTTP/1.1\r\nhost: x\r\ncontent-length: 10\r\n\r\n")
-        for digit in 0..<10 {
-          try await Task.sleep(for: .milliseconds(50))
-          try await connection.write("\(digit)")
+        try await connection.write("PUT /slow \(head)")
+        for letter in value {
+          try await Task.sleep(for: .milliseconds(250))
+          try await connection.write(String(letter))
         }
         return try await connection.text(containing: "OK")
       }
+      let responses = try await (silent: silent, stalled: stalled)
+      #expect(responses.silent == "")
+      #expect(responses.stalled.hasPrefix("HTTP/1.1 408 "))
       #expect(slow.hasPrefix("HTTP/1.1 200 "))
-      #expect(try await server.send(.GET, "/v").text == "0123456789")
+      #expect(try await server.send(.GET, "/stalled").status == 404)
+      #expect(try await server.send(.GET, "/slow").text == value)
     }
   }
 
-  /// Clients that read a byte now and then of a large value: they cost buffers, not values.
+  /// Clients that stop reading a large value cost buffers, not values.
   @Test func slowReadersCostABufferEach() async throws {
     try await withKeyValueServer { server, processes in
-      let size = 256 << 20
+      let size = Soak.size(64 << 20, soaking: 256 << 20)
       try await upload(size, to: "/large", of: server, processes)
       let before = try server.memory("VmRSS")
       let descriptors = try connect(16, to: server.port)
@@ -103,41 +106,45 @@ import Testing
         let request = "GET /large HTTP/1.1\r\nhost: x\r\n\r\n"
         #expect(send(descriptor, request, request.utf8.count, 0) == request.utf8.count)
       }
-      for _ in 0..<3 {
-        try await Task.sleep(for: .seconds(1))
-        var byte = UInt8(0)
-        for descriptor in descriptors { #expect(recv(descriptor, &byte, 1, 0) == 1) }
-      }
+      var byte = UInt8(0)
+      for descriptor in descriptors { #expect(recv(descriptor, &byte, 1, 0) == 1) }
+      // Without backpressure, the server would buffer as much for each of them meanwhile.
+      try await download(size, from: "/large", of: server, processes)
       let growth = try server.memory("VmRSS") - before
       #expect(growth < 24, "MiB")
-      #expect(try await server.metrics().sum("kvs_requests_in_flight") == 16)
+      try await waitUntil("only the slow requests are in flight") {
+        try await server.metrics().sum("kvs_requests_in_flight") == 16
+      }
       #expect(try await server.send(.GET, "/healthz").status == 200)
     }
   }
 
-  /// Eight gigabytes each way, if there is time.
+  /// Each value is larger than the memory that the server may use.
   @Test func muchGoesInAndOutInLittleMemory() async throws {
     try await withKeyValueServer { server, processes in
-      let size = Soak.size(160 << 20, soaking: 1 << 30)
+      let size = Soak.size(80 << 20, soaking: 1 << 30)
       try await upload(size, to: "/0", of: server, processes)
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for number in 1...8 {
+        for number in 1...Soak.size(2, soaking: 8) {
           group.addTask { try await upload(size, to: "/\(number)", of: server, processes) }
-          group.addTask {
-            let process = try await processes.start(
-              LocalProcess.Command(
-                name: "download", executable: "curl",
-                arguments: [
-                  "-sSf", "-o", "/dev/null", "-w", "%{size_download}\n", server.url + "/0",
-                ]))
-            #expect(try await process.waitForExit() == .exited(0))
-            #expect(process.output.last == "\(size)")
-          }
+          group.addTask { try await download(size, from: "/0", of: server, processes) }
         }
         try await group.waitForAll()
       }
       #expect(try server.memory("VmHWM") < 64, "MiB")
     }
+  }
+
+  /// Reads a value with curl, and expects it to have `size` bytes.
+  private func download(
+    _ size: Int, from path: String, of server: KeyValueServer, _ processes: LocalProcesses
+  ) async throws {
+    let process = try await processes.start(
+      LocalProcess.Command(
+        name: "download", executable: "curl",
+        arguments: ["-sSf", "-o", "/dev/null", "-w", "%{size_download}\n", server.url + path]))
+    #expect(try await process.waitForExit() == .exited(0))
+    #expect(process.output.last == "\(size)")
   }
 
   /// Sends zeros, from a file that takes no room.

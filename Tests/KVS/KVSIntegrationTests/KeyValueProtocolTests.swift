@@ -142,6 +142,8 @@ import Testing
         try await server.metrics().sum("kvs_requests_in_flight") == 0 ? true : nil
       }
       #expect(try await server.send(.GET, "/v").text == "old")
+      let metrics = try await server.metrics()
+      #expect(try metrics.undocumentedMetrics(of: "http-kvs") == [])
     }
   }
 }

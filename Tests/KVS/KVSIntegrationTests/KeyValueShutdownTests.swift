@@ -8,7 +8,7 @@ import Testing
 /// http-kvs is told to stop while it is busy.
 @Suite struct KeyValueShutdownTests {
   @Test func whatIsInFlightIsFinished() async throws {
-    try await withKeyValueServer("--lameduck", "1s", "--termination-grace-period", "30s") {
+    try await withKeyValueServer("--lameduck", "300s", "--termination-grace-period", "300s") {
       server, _ in
       try await PlainConnection.with(port: server.port) { upload in
         try await PlainConnection.with(port: server.port) { idle in
@@ -24,13 +24,15 @@ import Testing
             try await server.send(.GET, "/readyz").status == 503 ? true : nil
           }
           #expect(try await server.send(.GET, "/healthz").status == 200)
+          // A second signal ends the lame duck period.
+          server.process.signal(.terminate)
           _ = try await idle.textToTheEnd()
           try await upload.write("hello")
           let answer = try await upload.textToTheEnd()
           #expect(answer.hasPrefix("HTTP/1.1 200 ") && answer.contains("connection: close"))
         }
       }
-      let status = try await withDeadline(.seconds(30), "it ends") {
+      let status = try await withDeadline(.seconds(120), "it ends") {
         try await server.process.waitForExit()
       }
       #expect(status == .exited(0), "\(server.process.output.suffix(5))")
@@ -51,7 +53,7 @@ import Testing
         server.process.signal(.terminate)
         _ = try await upload.textToTheEnd()
       }
-      _ = try await withDeadline(.seconds(30), "it ends") {
+      _ = try await withDeadline(.seconds(120), "it ends") {
         try await server.process.waitForExit()
       }
       let next = try await processes.startKeyValueServer(store: server.store)

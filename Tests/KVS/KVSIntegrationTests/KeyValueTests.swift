@@ -242,14 +242,14 @@ import Testing
     }
   }
 
-  /// Compare-and-swap by 32 clients that all want the same number.
+  /// Compare-and-swap by many clients that all want the same number.
   @Test func noIncrementIsLost() async throws {
     try await withKeyValueServer { server, _ async throws in
       _ = try await server.send(.PUT, "/n", "0")
-      let increments = Soak.size(150, soaking: 1000)
+      let increments = Soak.size(40, soaking: 1000)
       let left = Observed(increments)
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for _ in 0..<32 {
+        for _ in 0..<Soak.size(8, soaking: 32) {
           group.addTask {
             while left.update({ left in
               left -= 1

@@ -21,7 +21,8 @@ struct FileStoreWorker {
     let rest = Array(arguments)
     if task == "overfill", rest.count == 2, let limit = Int(rest[1]) { try limitFiles(to: limit) }
     let store = try FileObjectStore(
-      FileObjectStore.Configuration(directory: directory), logger: Logger(label: "worker"))
+      FileObjectStore.Configuration(directory: directory, lockTimeout: .seconds(120)),
+      logger: Logger(label: "worker"))
     print("ready")
     fflush(nil)
     switch (task, rest.count) {

@@ -23,7 +23,7 @@ from botocore.credentials import Credentials
 from moto.core import DEFAULT_ACCOUNT_ID
 from moto.moto_server import werkzeug_app
 from moto.moto_server.utilities import RegexConverter
-from moto.moto_server.werkzeug_app import DomainDispatcherApplication, create_backend_app
+from moto.moto_server.werkzeug_app import create_backend_app
 from moto.s3.models import s3_backends
 
 PORT = int(sys.argv[1])
@@ -167,8 +167,11 @@ werkzeug_app.RegexConverter = AnyCharacter
 for number in range(500):
     s3_backends[DEFAULT_ACCOUNT_ID]["aws"].create_bucket(f"bucket-{number}", "us-east-1")
 HTTPConnection.RequestHandlerClass = Request
+# With cheroot's defaults, a burst of connections overflows the listen queue of 5, and a client that
+# stalls for 10 s loses its connection.
 server = Server(
-    ("127.0.0.1", PORT), Front(DomainDispatcherApplication(create_backend_app)), numthreads=40
+    ("127.0.0.1", PORT), Front(create_backend_app("s3")), numthreads=40, request_queue_size=256,
+    timeout=600,
 )
 server.gateway = Gateway
 server.prepare()

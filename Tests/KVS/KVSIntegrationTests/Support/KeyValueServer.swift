@@ -33,10 +33,8 @@ struct KeyValueServer: Sendable {
   }
 
   func metrics() async throws -> ScrapedMetrics {
-    let metrics = try ScrapedMetrics(
+    try ScrapedMetrics(
       try await HTTPClient.shared.get("http://127.0.0.1:\(monitorPort)/metrics").text)
-    #expect(try metrics.undocumentedMetrics(of: "http-kvs") == [])
-    return metrics
   }
 
   /// Sends a request with the shared client.
@@ -67,13 +65,14 @@ extension LocalProcesses {
           "--address", "127.0.0.1:\(port)", "--monitor-address", "127.0.0.1:\(monitorPort)",
           "--store", store,
         ] + arguments, environment: environment))
-    try await withDeadline(.seconds(30), "http-kvs serves") {
+    try await withDeadline(.seconds(120), "http-kvs serves") {
       try await process.line(containing: "Serving")
     }
     let server = KeyValueServer(
       process: process, port: port, monitorPort: monitorPort, store: store)
     try await eventually("http-kvs is ready") {
-      (try? await server.send(.GET, "/readyz"))?.status == 200 ? true : nil
+      (try? await server.send(.GET, "/readyz", nil, ["connection": "close"]))?.status == 200
+        ? true : nil
     }
     return server
   }

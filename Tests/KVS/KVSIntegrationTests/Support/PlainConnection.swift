@@ -44,11 +44,11 @@ struct PlainConnection: Sendable {
     return text
   }
 
-  /// Runs `body` with a new connection to 127.0.0.1; at most for a minute.
+  /// Runs `body` with a new connection to 127.0.0.1; at most for two minutes.
   static func with<Result: Sendable>(
     port: Int, _ body: @escaping @Sendable (PlainConnection) async throws -> Result
   ) async throws -> Result {
-    try await withDeadline(.seconds(60), "a connection to \(port) has done its work") {
+    try await withDeadline(.seconds(120), "a connection to \(port) has done its work") {
       let channel = try await ClientBootstrap(group: MultiThreadedEventLoopGroup.singleton)
         .channelOption(.allowRemoteHalfClosure, value: true)
         .connect(host: "127.0.0.1", port: port) { channel in

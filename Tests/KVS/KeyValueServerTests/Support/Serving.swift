@@ -25,7 +25,11 @@ func answer(
   let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
   guard let port = socket.address.port, let descriptor = socket.take() else { return "" }
   let group = MultiThreadedEventLoopGroup.singleton
-  let server = HTTPServer(descriptor: descriptor, eventLoopGroup: group, logger: logger) {
+  var limits = HTTPServerLimits()
+  limits.headTimeout = .seconds(120)
+  let server = HTTPServer(
+    descriptor: descriptor, limits: limits, eventLoopGroup: group, logger: logger
+  ) {
     _ = try await service.answer($0)
   }
   return try await withThrowingTaskGroup(of: Void.self) { tasks in

@@ -7,7 +7,7 @@ struct ExpiryTests {
   func expiring(_ kind: StoreKind) async throws {
     let clock = TestClock()
     try await withObjectStore(kind, clock: clock) { store in
-      let info = try await store.put("key", "value", expires: clock.now + 10)
+      let info = try await store.putAndLook("key", "value", expires: clock.now + 10)
       #expect(info.expires == clock.now + 10)
       try await store.put("stays", "value")
       clock.advance(by: 9)

@@ -79,7 +79,7 @@ struct ReadConditionTests {
   @Test("A condition is weighed before a range", arguments: StoreKind.allCases)
   func conditionBeforeRange(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
-      let info = try await store.put("key", "value")
+      let info = try await store.putAndLook("key", "value")
       let request = ReadRequest(
         range: .from(100), conditions: ReadConditions(ifNoneMatch: .oneOf([info.etag])))
       #expect(try await store.get("key", request) == .notModified(info))

@@ -8,7 +8,7 @@ struct ReadingTests {
   func whole(_ kind: StoreKind) async throws {
     let clock = TestClock()
     try await withObjectStore(kind, clock: clock) { store in
-      let written = try await store.put("key", "hello", type: "text/plain; charset=utf-8")
+      let written = try await store.putAndLook("key", "hello", type: "text/plain; charset=utf-8")
       #expect(written.size == 5)
       #expect(written.contentType == "text/plain; charset=utf-8")
       #expect(written.expires == nil)
@@ -42,7 +42,7 @@ struct ReadingTests {
   @Test("An empty value is a value", arguments: StoreKind.allCases)
   func empty(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
-      let info = try await store.put("key", "", type: "text/x")
+      let info = try await store.putAndLook("key", "", type: "text/x")
       #expect(info.size == 0)
       #expect(
         try await store.get("key") == .value(StoredValue(info: info, part: .whole, text: "")))
@@ -56,7 +56,7 @@ struct ReadingTests {
   @Test("A range gives its bytes", arguments: StoreKind.allCases)
   func ranges(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
-      let info = try await store.put("key", "0123456789")
+      let info = try await store.putAndLook("key", "0123456789")
       let cases: [(ByteRangeRequest, Range<Int>?)] = [
         (.from(0), 0..<10), (.from(9), 9..<10), (.from(10), nil), (.from(.max), nil),
         (.closed(0...0), 0..<1), (.closed(2...5), 2..<6), (.closed(5...100), 5..<10),

@@ -84,8 +84,8 @@ struct WriteConditionTests {
   @Test("Increments by many clients at once are all counted", arguments: StoreKind.allCases)
   func counter(_ kind: StoreKind) async throws {
     // All but one of those who write at once have to try again.
-    let clients = Soak.size(8, soaking: 32)
-    let increments = Soak.size(12, soaking: 32)
+    let clients = Soak.size(6, soaking: 32)
+    let increments = Soak.size(5, soaking: 32)
     try await withObjectStore(kind) { store in
       try await store.put("counter", "0")
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -113,11 +113,13 @@ struct WriteConditionTests {
       try await write(0)
       try await withThrowingTaskGroup(of: Void.self) { group in
         for writer in 0..<3 {
-          group.addTask { for number in 0..<20 { try await write(writer + number) } }
+          group.addTask {
+            for number in 0..<Soak.size(6, soaking: 20) { try await write(writer + number) }
+          }
         }
         for _ in 0..<4 {
           group.addTask {
-            for _ in 0..<40 {
+            for _ in 0..<Soak.size(12, soaking: 40) {
               let (size, bytes) = try await store.read(key, ReadRequest()) { answer in
                 guard case .content(let info, _, let content) = answer else {
                   throw TestFault("no value: \(answer)")

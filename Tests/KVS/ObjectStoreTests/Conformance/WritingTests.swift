@@ -8,7 +8,7 @@ struct WritingTests {
   func replacing(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let first = try await store.put("key", "a longer value", type: "text/one")
-      let second = try await store.put("key", "short")
+      let second = try await store.putAndLook("key", "short")
       #expect(second.contentType == nil)
       #expect(first.etag != second.etag)
       #expect(
@@ -43,7 +43,7 @@ struct WritingTests {
   func refusedBodies(_ kind: StoreKind) async throws {
     let size = 700_000
     try await withObjectStore(kind) { store in
-      let old = try await store.put("key", "old")
+      let old = try await store.putAndLook("key", "old")
       let breaking = { (offset: Int) throws in
         if offset > 600_000 { throw TestFault("reset by peer") }
       }

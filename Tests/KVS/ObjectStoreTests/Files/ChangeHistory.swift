@@ -22,6 +22,12 @@ struct ChangeHistory {
 
   var keys: [String] { states.keys.sorted() }
 
+  /// Whether the log has grown since it was last read.
+  var hasUnreadEntries: Bool {
+    var status = stat()
+    return stat(log, &status) == 0 && Int(status.st_size) > readLength
+  }
+
   /// Reads what was added to the log.
   mutating func readLog() throws {
     let file = open(log, O_RDONLY)

@@ -7,37 +7,40 @@ import Testing
 
 @Suite("File store: processes that die")
 struct FileStoreCrashTests {
-  @Test("Killed at 200 random moments, each key has its old value or its new one")
+  @Test(
+    "Killed at random moments, each key has its old value or its new one", .timeLimit(.minutes(5)))
   func kills() async throws {
     try await withLocalProcesses { processes in
-      let leftovers = try await withThrowingTaskGroup(of: Int.self) { group in
-        for lane in 0..<4 {
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        for lane in 0..<Soak.size(2, soaking: 4) {
           group.addTask {
             // Syncs that take their time, and ones that do not.
             let parent = lane % 2 == 0 ? diskParent : processes.directory
-            return try await withTemporaryDirectory(in: parent) { directory in
-              try await kills(50, directory, FileStoreProcess(processes: processes), seed: lane)
+            try await withTemporaryDirectory(in: parent) { directory in
+              try await kills(
+                Soak.size(15, soaking: 50), directory, FileStoreProcess(processes: processes),
+                seed: lane)
             }
           }
         }
-        return try await group.reduce(0, +)
+        try await group.waitForAll()
       }
-      // Else nothing was killed in the middle of a write.
-      #expect(leftovers > 0)
     }
   }
 
-  /// - Returns: how many temporary files the kills left.
+  /// Kills `count` workers, and further ones until a kill has interrupted a write.
   private func kills(
     _ count: Int, _ directory: String, _ worker: FileStoreProcess, seed: Int
-  ) async throws -> Int {
+  ) async throws {
     var generator = SeededRandom(seed: UInt64(seed))
     var history = ChangeHistory(log: "\(directory)/log")
-    var leftovers = 0
-    for _ in 0..<count {
+    var (killed, leftovers) = (0, 0)
+    while killed < count || leftovers == 0 {
+      killed += 1
       let process = try await worker.start(
         "write", "\(directory)/store", history.log, "\(history.nextNumber)")
       try await process.line(containing: "ready")
+      try await waitUntil("the worker begins a change") { [history] in history.hasUnreadEntries }
       // The moment is what is tested: any will do.
       try await Task.sleep(for: .microseconds(Int.random(in: 0...20_000, using: &generator)))
       try await process.kill()
@@ -54,7 +57,6 @@ struct FileStoreCrashTests {
       }
       #expect(try await store.names().allSatisfy { history.keys.contains($0) })
     }
-    return leftovers
   }
 
   @Test("What a killed upload left goes at the next start, and the old value is there")
@@ -66,7 +68,9 @@ struct FileStoreCrashTests {
       let process = try await FileStoreProcess(processes: processes).start("hold", directory, "key")
       try await process.line(containing: "holding")
       // The blocks are written by the worker's own threads, a moment later.
-      while files(below: "\(directory)/temporary").isEmpty { await Task.yield() }
+      try await waitUntil("the upload has a file") {
+        !files(below: "\(directory)/temporary").isEmpty
+      }
       _ = try fileStore(directory)
       #expect(files(below: "\(directory)/temporary").count == 1, "it lives, and so does its file")
       try await process.kill()

@@ -1,5 +1,6 @@
 import Glibc
 import Logging
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -27,7 +28,7 @@ struct FileStoreOrderTests {
         for task in 0..<8 {
           let store = stores[task % 2]
           group.addTask {
-            for round in 0..<200 {
+            for round in 0..<Soak.size(40, soaking: 200) {
               let key = "deep/er/\(task)"
               try await store.put(key, "\(round)")
               #expect(try await store.text(key) == "\(round)")
@@ -139,7 +140,9 @@ struct FileStoreOrderTests {
   func wideDirectory() async throws {
     try await withTemporaryDirectory { directory in
       let store = try fileStore(directory)
-      let keys = (0..<3_000).map { "wide/\($0 % 2 == 0 ? "" : "x y/")\($0)" }
+      let keys = (0..<Soak.size(1_100, soaking: 3_000)).map {
+        "wide/\($0 % 2 == 0 ? "" : "x y/")\($0)"
+      }
       try await withThrowingTaskGroup(of: Void.self) { group in
         for lane in 0..<8 {
           group.addTask {

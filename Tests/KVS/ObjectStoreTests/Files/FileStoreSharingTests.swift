@@ -1,4 +1,5 @@
 import LocalServers
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -12,13 +13,14 @@ struct FileStoreSharingTests {
       let store = try fileStore(directory)
       try await store.put("counter", "0")
       let worker = FileStoreProcess(processes: processes)
+      let count = Soak.size(60, soaking: 200)
       let running = [
-        try await worker.start("increment", directory, "counter", "200"),
-        try await worker.start("increment", directory, "counter", "200"),
+        try await worker.start("increment", directory, "counter", "\(count)"),
+        try await worker.start("increment", directory, "counter", "\(count)"),
       ]
-      for _ in 0..<200 { try await increment(store, "counter") }
+      for _ in 0..<count { try await increment(store, "counter") }
       for process in running { #expect(try await process.waitForExit() == .exited(0)) }
-      #expect(try await store.text("counter") == "600")
+      #expect(try await store.text("counter") == "\(3 * count)")
       #expect(files(below: "\(directory)/temporary") == [])
     }
   }

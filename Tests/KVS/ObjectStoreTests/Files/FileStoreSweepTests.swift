@@ -1,5 +1,6 @@
 import Glibc
 import Logging
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -63,7 +64,7 @@ struct FileStoreSweepTests {
       clock.advance(by: 1)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await store.run() }
-        while !files(below: "\(directory)/values").isEmpty { await Task.yield() }
+        try await waitUntil("the value is removed") { files(below: "\(directory)/values").isEmpty }
         group.cancelAll()
         try await group.waitForAll()
       }

@@ -21,8 +21,10 @@ struct ValuePathTests {
   @Test("Any key has a path of its own, of names that are safe, and can be read back from it")
   func roundTrip() throws {
     var generator = SeededRandom(seed: 2)
-    let random = (0..<5_000).map { _ in SampleKeys.random(using: &generator) }
-    let bytes = (0..<500).map { _ in Self.randomBytes(using: &generator) }
+    let random = (0..<Soak.size(500, soaking: 5_000)).map { _ in
+      SampleKeys.random(using: &generator)
+    }
+    let bytes = (0..<Soak.size(100, soaking: 500)).map { _ in Self.randomBytes(using: &generator) }
     var keys: [String: ObjectKey] = [:]
     for text in SampleKeys.all + random + bytes {
       guard let key = try? ObjectKey(text) else { continue }

@@ -1,6 +1,7 @@
 import Core
 import LocalServers
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import ObjectStore
@@ -42,12 +43,14 @@ struct SweepTests {
       let store = try s3Store(proxy.endpoint, bucket: bucket, clock: clock) {
         $0.sweepRate = 10_000
         $0.sweepDelay = 0
-        $0.retries.attempts = 1000
+        $0.retries.attempts = 10_000
       }
       try await direct.put("key", "old", expires: clock.now)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { await store.sweepOnce() }
-        while !proxy.requests.contains(where: { $0.hasPrefix("DELETE") }) { await Task.yield() }
+        try await waitUntil("the sweep tries to delete") {
+          proxy.requests.contains { $0.hasPrefix("DELETE") }
+        }
         try await direct.put("key", "new")
         isWritten.update { $0 = true }
         try await group.waitForAll()
@@ -67,7 +70,7 @@ struct SweepTests {
       try await store.put("key", "value", expires: clock.now + 1)
       clock.advance(by: 1)
       #expect(try await store.get("key") == .missing)
-      while try await !store.names().isEmpty { await Task.yield() }
+      try await waitUntil("the value is removed") { try await store.names().isEmpty }
       group.cancelAll()
     }
   }

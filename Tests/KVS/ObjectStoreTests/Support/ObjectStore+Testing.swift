@@ -48,11 +48,17 @@ extension ObjectStore {
     }
   }
 
-  /// Writes a value, and looks at it: what the answer to a write says of the time may be of the next
-  /// second.
-  func putAndLook(_ key: String, _ text: String, type: String? = nil) async throws -> ObjectInfo {
-    try await put(key, text, type: type)
-    return try #require(try await get(key).value).info
+  /// Writes a value, expects a read to report the same metadata, and returns what the read reports.
+  ///
+  /// S3's response to a write has no modification time, so the write may report a later second.
+  func putAndLook(
+    _ key: String, _ text: String, type: String? = nil, expires: Int64? = nil
+  ) async throws -> ObjectInfo {
+    var written = try await put(key, text, type: type, expires: expires)
+    let read = try #require(try await get(key).value).info
+    if self is S3ObjectStore { written.modified = min(written.modified, read.modified) }
+    #expect(written == read)
+    return read
   }
 
   /// The text of a key; nil if it has none.

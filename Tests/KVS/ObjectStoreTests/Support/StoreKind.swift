@@ -2,6 +2,7 @@ import LocalServers
 import Logging
 import ObjectStore
 import ServiceLifecycle
+import TestSupport
 import Testing
 
 /// Stores that hold to the same promises: the conformance suites run against each.
@@ -17,17 +18,17 @@ enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
   var lossPause: Int {
     switch self {
     case .memory, .file: 0
-    case .s3: 300
+    case .s3: Soak.size(50, soaking: 300)
     }
   }
 
   /// What is large for it, within the time of a test.
   var largeSize: Int {
     switch self {
-    case .memory: 64 << 20
-    case .file: 1 << 30
+    case .memory: Soak.size(16 << 20, soaking: 64 << 20)
+    case .file: Soak.size(32 << 20, soaking: 1 << 30)
     // moto holds several copies of it: 1 GiB works too, and costs 5 GB of memory and a minute.
-    case .s3: 128 << 20
+    case .s3: Soak.size(20 << 20, soaking: 128 << 20)
     }
   }
 }
@@ -56,7 +57,8 @@ func fileStore(
   _ directory: String, clock: TestClock = TestClock()
 ) throws(ObjectStoreError) -> FileObjectStore {
   try FileObjectStore(
-    FileObjectStore.Configuration(directory: directory), clock: clock.wallClock,
+    FileObjectStore.Configuration(directory: directory, lockTimeout: .seconds(120)),
+    clock: clock.wallClock,
     logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
 }
 

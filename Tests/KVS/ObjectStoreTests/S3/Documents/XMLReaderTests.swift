@@ -83,7 +83,7 @@ struct XMLReaderTests {
   func fuzz() {
     var random = SeededRandom(seed: 5)
     let alphabet = Array("<>/!-[]CDATA?&;#x\"' a=b\u{e9}".utf8)
-    for _ in 0..<20_000 {
+    for _ in 0..<Soak.size(2_000, soaking: 20_000) {
       var bytes = Array(Self.sample.utf8)
       if Bool.random(using: &random) {
         bytes = (0..<Int.random(in: 1...40, using: &random)).map { _ in

@@ -25,7 +25,7 @@ struct FaultyReadTests {
       let read = try await store.get("key")
       #expect(read == .value(StoredValue(info: info, part: .whole, text: Self.value)))
       let range = try await store.get("key", ReadRequest(range: .closed(10...19)))
-      #expect(range.value?.text == String(Array(Self.value)[10...19]))
+      #expect(range.value?.text == String(Self.value.dropFirst(10).prefix(10)))
     }
   }
 
@@ -64,7 +64,8 @@ struct FaultyReadTests {
     } _: { store, direct, proxy in
       try await direct.put("key", Self.value)
       #expect(try await store.text("key") == Self.value)
-      #expect(proxy.requests.count == 2)
+      // The short timeout may also interrupt a request that resumes.
+      #expect(proxy.requests.count >= 2)
     }
   }
 

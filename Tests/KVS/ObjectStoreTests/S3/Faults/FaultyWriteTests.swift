@@ -3,6 +3,7 @@ import NIOCore
 import NIOHTTP1
 import ObjectStore
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("S3 misbehaves: writes")
@@ -148,7 +149,7 @@ struct FaultyWriteTests {
       }
       return completing(head, number)
     } _: { store, direct, _ in
-      let size = 12 << 20
+      let size = Soak.size(6 << 20, soaking: 12 << 20)
       let info = try await store.write(
         try ObjectKey("key"), WriteRequest(length: nil, condition: .isMissing),
         from: PatternSource(size: size))

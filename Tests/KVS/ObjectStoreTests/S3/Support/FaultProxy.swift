@@ -46,10 +46,14 @@ final class FaultProxy: Sendable {
       try $0.pipeline.syncOperations.addHandler(ByteToMessageHandler(HTTPRequestDecoder()))
     }
     let proxy = FaultProxy(port: listener.port)
+    var configuration = HTTPUpstreamConfiguration(
+      origin: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: target))
+    configuration.waitTimeout = .seconds(120)
+    configuration.connectTimeout = .seconds(120)
+    configuration.answerTimeout = .seconds(120)
+    configuration.bodyIdleTimeout = .seconds(120)
     let upstream = try HTTPUpstream(
-      configuration: HTTPUpstreamConfiguration(
-        origin: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: target)),
-      eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
+      configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
     defer { upstream.shutDown() }
     return try await listener.run { connection, _ in
       await proxy.serve(connection, upstream, plan)

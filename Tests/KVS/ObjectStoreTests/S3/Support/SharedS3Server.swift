@@ -58,10 +58,12 @@ func s3Store(
       accessKeyID: S3Server.accessKeyID, secretAccessKey: S3Server.secretAccessKey))
   configuration.sweepInterval = nil
   configuration.retries.delays = .milliseconds(2) ... .milliseconds(50)
-  // Others build and test on the same machine.
-  configuration.connectTimeout = .seconds(20)
-  configuration.answerTimeout = .seconds(60)
-  configuration.bodyIdleTimeout = .seconds(60)
+  // A timeout fires only in a test that shortens it.
+  configuration.connectTimeout = .seconds(120)
+  configuration.answerTimeout = .seconds(120)
+  configuration.bodyIdleTimeout = .seconds(120)
+  configuration.memoryTimeout = .seconds(120)
+  configuration.retries.limit = .seconds(120)
   change(&configuration)
   return try S3ObjectStore(
     configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, clock: clock.wallClock,
