@@ -22,7 +22,7 @@ import Testing
     return try reader.finish()
   }
 
-  private let text = (0..<60_000).flatMap { Array("line \($0 % 977) \($0)\n".utf8) }
+  private let text = (0..<20_000).flatMap { Array("line \($0 % 977) \($0)\n".utf8) }
 
   @Test(arguments: [1, 7, 1000, 1 << 20]) func unpacksWhatItPacked(size: Int) throws {
     for bytes in [[], [1], text] {

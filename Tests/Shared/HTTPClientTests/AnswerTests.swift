@@ -2,6 +2,7 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Upstream: answers, whole and broken")
@@ -104,7 +105,7 @@ struct AnswerTests {
 
   @Test("A reader that stops costs a buffer, and gets all of it later")
   func backPressure() async throws {
-    let size = 256 << 20
+    let size = Soak.size(128 << 20, soaking: 256 << 20)
     let sent = Mutex(0)
     try await ScriptedServer.with { connection in
       _ = try await connection.head()
@@ -156,11 +157,14 @@ struct AnswerTests {
             $0.maximumConnections = 1
           }
         ) { upstream in
+          let start = ContinuousClock.now
           for _ in 0..<4 {
             let response = try await upstream.send(HTTPUpstreamRequest(.GET, "/"))
             response.close()
           }
-          #expect(server.connectionCount == connections)
+          let count = server.connectionCount
+          #expect(
+            count == connections || (count > connections && drainMayHaveTimedOut(since: start)))
         }
       }
     }

@@ -4,6 +4,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 import Synchronization
+import TestSupport
 import Testing
 
 @Suite("Upstream: connections")
@@ -204,7 +205,7 @@ struct ConnectionTests {
           }
           #expect(error?.kind == .cancelled)
         }
-        while closed.withLock({ $0 }) < 2 { await Task.yield() }
+        try await waitUntil("both connections are closed") { closed.withLock { $0 } == 2 }
       }
     }
   }

@@ -88,12 +88,17 @@ struct ProxyTests {
         1, tls: true,
         {
           $0.proxy = used
-          $0.connectTimeout = .seconds(2)
+          $0.connectTimeout = .milliseconds(300)
         }
       ) { upstream in
-        let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
-        #expect(error?.kind == .notConnected)
-        #expect(error?.description.contains("did not answer in time") == true)
+        // The same timeout may fire earlier, while TCP connects.
+        let message: String = try await eventually("the proxy is reached") {
+          let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
+          #expect(error?.kind == .notConnected)
+          let message = error?.description ?? ""
+          return message.contains("Connect timeout") ? nil : message
+        }
+        #expect(message.contains("did not answer in time"))
       }
     }
     let nobody = try proxy(1)

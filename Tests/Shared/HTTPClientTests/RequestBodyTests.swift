@@ -90,7 +90,7 @@ struct RequestBodyTests {
   func stalled() async throws {
     try await ScriptedServer.with { connection in
       _ = try await connection.head()
-      try await Task.sleep(for: .seconds(60))
+      try await Task.sleep(for: .seconds(3600))
     } _: { server in
       try await withUpstream(server.port, { $0.bodyIdleTimeout = .milliseconds(200) }) { upstream in
         let source = Endless()

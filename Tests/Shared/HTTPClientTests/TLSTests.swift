@@ -2,6 +2,7 @@ import HTTPClient
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @Suite("Upstream: TLS")
@@ -10,7 +11,7 @@ struct TLSTests {
     "Requests and large bodies go both ways on one connection",
     arguments: ["127.0.0.1", "localhost"])
   func works(_ host: String) async throws {
-    let size = 8 << 20
+    let size = Soak.size(1 << 20, soaking: 8 << 20)
     try await ScriptedServer.withTLS { connection in
       while try await connection.head() != nil {
         guard try await connection.bytes(size) != nil else { return }

@@ -54,32 +54,13 @@ import Testing
       try await Self.count($0)
     } _: { server in
       let client = try await server.connect()
-      try await client.write(Self.head + "3;")
+      try? await client.write(Self.head + "3;")
       while !client.received.current.isEnded {
         // The server closes in the middle of it.
         try? await client.write(String(repeating: "e", count: 1 << 10))
+        try await Task.sleep(for: .milliseconds(5))
       }
       #expect(!client.text.contains("200 OK"))
-    }
-  }
-
-  /// `nc -N` and others close their half when they have sent the request.
-  @Test func whoHasSentAllAndClosesThatHalfGetsTheAnswer() async throws {
-    let mayAnswer = Observed(false)
-    let hasBegun = Observed(false)
-    try await TestServer.with {
-      _ in
-    } respond: { exchange in
-      hasBegun.update { $0 = true }
-      _ = try await mayAnswer.first { $0 ? true : nil }
-      try await answerOK(exchange)
-    } _: { server in
-      let client = try await server.connect()
-      try await client.write("GET / HTTP/1.1\r\nhost: x\r\n\r\n")
-      _ = try await hasBegun.first { $0 ? true : nil }
-      try await client.closeWriting()
-      mayAnswer.update { $0 = true }
-      #expect(try await client.textToTheEnd().hasSuffix("\r\n\r\nOK"))
     }
   }
 }

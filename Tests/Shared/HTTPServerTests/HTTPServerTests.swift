@@ -31,11 +31,12 @@ import Testing
   /// Each by itself would cost a hundred times its byte.
   @Test func smallChunksThatWaitAreOne() async throws {
     let parts = Observed<(count: Int, bytes: Int)>((0, 0))
-    let isOpen = Observed(false)
     try await TestServer.with {
       _ in
     } respond: { exchange in
-      _ = try await isOpen.first { $0 ? true : nil }
+      let handler = try exchange.channel.pipeline.syncOperations.handler(
+        type: HTTPConnectionHandler.self)
+      while !handler.isRequestHere { try await Task.sleep(for: .milliseconds(5)) }
       while let bytes = try await exchange.nextBytes() {
         parts.update { $0 = ($0.count + 1, $0.bytes + bytes.readableBytes) }
       }
@@ -46,8 +47,6 @@ import Testing
       try await client.write(
         "PUT / HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n" + chunks)
       try await client.write("0\r\n\r\n")
-      try await Task.sleep(for: .milliseconds(300))
-      isOpen.update { $0 = true }
       _ = try await client.text(containing: "OK")
       #expect(parts.current.bytes == 20_000)
       #expect(parts.current.count < 2000)

@@ -62,7 +62,7 @@ import Testing
         hasBegun.update { $0 = true }
         _ = try await hasEnded.first { $0 ? true : nil }
         // Cancelled, or about to be: the end of the client's side is on its way.
-        if !isAnswered { try await Task.sleep(for: .seconds(60)) }
+        if !isAnswered { try await Task.sleep(for: .seconds(3600)) }
       } catch {
         isCancelled.update { $0 = true }
         throw error

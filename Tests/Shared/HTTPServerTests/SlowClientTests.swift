@@ -2,6 +2,7 @@ import Core
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import HTTPServer
@@ -20,19 +21,22 @@ import Testing
     try await TestServer.with {
       $0.bufferedBytes = 64 << 20
       // Longer than a busy machine lets the client stand still.
-      $0.idleTimeout = .seconds(8)
+      $0.idleTimeout = .seconds(5)
     } respond: {
       try await Self.answerAtLength($0)
     } _: { server in
       let client = try await server.connect(isReading: false)
       try await client.write(Self.request)
-      let start = ContinuousClock.now
-      while ContinuousClock.now - start < .seconds(17) {
+      // The server closes a stuck connection after at most twice the timeout.
+      for _ in 0..<44 {
         client.read()
-        try await Task.sleep(for: .milliseconds(20))
+        try await Task.sleep(for: .milliseconds(250))
       }
+      #expect(client.received.current.count < Self.size, "the response is still being sent")
       try await client.readOn()
-      let received = try await client.received.first { $0.isEnded ? $0.count : nil }
+      let received = try await client.received.first {
+        $0.isEnded || $0.count > Self.size ? $0.count : nil
+      }
       #expect(received > Self.size)
     }
   }
@@ -103,13 +107,17 @@ import Testing
     } respond: {
       try await answerOK($0)
     } _: { server in
-      let client = try await server.connect()
-      try await client.write("GET / HTTP/1.1\r\nhost: x\r\na: ")
-      while client.text.isEmpty, !client.received.current.isEnded {
-        try? await client.write("b")
-        try await Task.sleep(for: .milliseconds(20))
+      // If the timeout precedes the first byte, the server closes without a response.
+      let response: String = try await eventually("the server sees the start of a head") {
+        let client = try await server.connect()
+        try? await client.write("GET / HTTP/1.1\r\nhost: x\r\na: ")
+        while client.text.isEmpty, !client.received.current.isEnded {
+          try? await client.write("b")
+          try await Task.sleep(for: .milliseconds(20))
+        }
+        return client.text.isEmpty ? nil : client.text
       }
-      #expect(client.text.hasPrefix("HTTP/1.1 408 "))
+      #expect(response.hasPrefix("HTTP/1.1 408 "))
       #expect(server.refusals.current == [408])
     }
   }

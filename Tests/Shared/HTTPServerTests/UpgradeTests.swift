@@ -2,6 +2,7 @@ import Core
 import LocalServers
 import NIOCore
 import NIOHTTP1
+import TestSupport
 import Testing
 
 @testable import HTTPServer
@@ -49,14 +50,18 @@ import Testing
 
   @Test func itLivesOnWithoutTheLimitsOfRequests() async throws {
     try await TestServer.with {
-      $0.idleTimeout = .seconds(2)
-      $0.headTimeout = .seconds(2)
+      $0.idleTimeout = .milliseconds(300)
+      $0.headTimeout = .milliseconds(300)
     } respond: {
       try await Self.echo($0)
     } _: { server in
-      let client = try await server.connect()
-      try await client.write(Self.request)
-      _ = try await client.text(containing: "101")
+      // Until the upgrade, the timeouts apply and may close the connection.
+      let client: TestClient = try await eventually("a connection is upgraded") {
+        let client = try await server.connect()
+        try? await client.write(Self.request)
+        let response = try? await client.text(containing: "101 Switching")
+        return response == nil ? nil : client
+      }
       // Longer than both: another connection sees that the time has passed.
       let other = try await server.connect()
       _ = try await other.textToTheEnd()

@@ -1,13 +1,15 @@
 import Core
+import TestSupport
 import Testing
 
 @Suite struct PercentEncodingTests {
   @Test func whatWasEncodedIsDecodedToTheSame() {
+    var random = SeededRandom(seed: 1)
     for _ in 0..<200 {
       let text = String(
         String.UnicodeScalarView(
-          (0..<Int.random(in: 0...40)).compactMap { _ in
-            Unicode.Scalar(UInt32.random(in: 0...0x2FFF))
+          (0..<Int.random(in: 0...40, using: &random)).compactMap { _ in
+            Unicode.Scalar(UInt32.random(in: 0...0x2FFF, using: &random))
           }))
       for keepsSlash in [true, false] {
         let encoded = PercentEncoding.encode(text, keepsSlash: keepsSlash)

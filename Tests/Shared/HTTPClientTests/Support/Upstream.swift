@@ -16,10 +16,11 @@ func withUpstream<Result>(
   var configuration = HTTPUpstreamConfiguration(
     origin: HTTPOrigin(usesTLS: tls, host: host, port: port))
   // A busy machine is no failure.
-  configuration.connectTimeout = .seconds(30)
-  configuration.answerTimeout = .seconds(30)
-  configuration.bodyIdleTimeout = .seconds(30)
-  configuration.waitTimeout = .seconds(30)
+  configuration.connectTimeout = .seconds(120)
+  configuration.answerTimeout = .seconds(120)
+  configuration.bodyIdleTimeout = .seconds(120)
+  configuration.waitTimeout = .seconds(120)
+  configuration.idleTimeout = .seconds(120)
   change(&configuration)
   let upstream = try HTTPUpstream(
     configuration: configuration, eventLoopGroup: group)
@@ -46,6 +47,13 @@ extension HTTPUpstream {
       return error
     }
   }
+}
+
+/// Whether the client may have closed a connection that it began to drain after `start`.
+///
+/// It waits one second for the rest of an unread response, and that timeout is not configurable.
+func drainMayHaveTimedOut(since start: ContinuousClock.Instant) -> Bool {
+  ContinuousClock.now - start >= .seconds(1)
 }
 
 /// A body of pieces, one after the other.

@@ -20,6 +20,10 @@ struct TestServer: Sendable {
     _ change: (inout HTTPServerLimits) -> Void, _ respond: @escaping HTTPServer.Responder
   ) throws {
     var limits = HTTPServerLimits()
+    // A timeout fires only in a test that shortens it.
+    limits.headTimeout = .hours(1)
+    limits.idleTimeout = .hours(1)
+    limits.evictionTime = .hours(1)
     change(&limits)
     let (descriptor, port) = try Self.listen()
     self.port = port
@@ -63,14 +67,14 @@ struct TestServer: Sendable {
     return (descriptor, Int(UInt16(bigEndian: address.sin_port)))
   }
 
-  /// Runs `body` with a server; at most for a minute.
+  /// Runs `body` with a server; at most for two minutes.
   static func with(
     _ change: (inout HTTPServerLimits) -> Void = { _ in },
     respond: @escaping HTTPServer.Responder,
     _ body: @escaping @Sendable (TestServer) async throws -> Void
   ) async throws {
     let server = try TestServer(change, respond)
-    try await withDeadline(.seconds(60), "a server has done its work") {
+    try await withDeadline(.seconds(120), "a server has done its work") {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await server.group.run() }
         defer { group.cancelAll() }

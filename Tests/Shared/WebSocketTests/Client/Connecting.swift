@@ -5,13 +5,25 @@ import TestSupport
 
 @testable import WebSocket
 
+extension WebSocketConfiguration {
+  /// A configuration whose timeouts fire only if a test shortens them.
+  static var longTimeouts: WebSocketConfiguration {
+    var configuration = WebSocketConfiguration()
+    configuration.connectTimeout = .seconds(3600)
+    configuration.keepAliveInterval = .seconds(3600)
+    configuration.stallTimeout = .seconds(3600)
+    configuration.closeTimeout = .seconds(60)
+    return configuration
+  }
+}
+
 /// Runs `body` with a connection to a server that does what `script` says.
 func withConnection<Result: Sendable>(
-  _ configuration: WebSocketConfiguration = WebSocketConfiguration(),
+  _ configuration: WebSocketConfiguration = .longTimeouts,
   script: @escaping @Sendable (ScriptedConnection) async throws -> Void,
   _ body: @escaping @Sendable (WebSocketConnection) async throws -> Result
 ) async throws -> Result {
-  try await withDeadline(.seconds(60), "the test ends") {
+  try await withDeadline(.seconds(120), "the test ends") {
     try await withScriptedServer(script) { port in
       try await withWebSocketConnection(
         to: WebSocketURL(host: "127.0.0.1", port: port), configuration: configuration,

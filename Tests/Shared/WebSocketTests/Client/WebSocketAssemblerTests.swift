@@ -1,4 +1,5 @@
 import NIOCore
+import TestSupport
 import Testing
 
 @testable import WebSocket
@@ -20,11 +21,10 @@ import Testing
     return bytes
   }
 
-  private func randomMessage(_ random: inout some RandomNumberGenerator) -> WebSocketMessage {
+  private func randomMessage(_ random: inout SeededRandom) -> WebSocketMessage {
     let size = [0, 1, 7, 125, 126, 5000, 70_000].randomElement(using: &random) ?? 0
     if Bool.random(using: &random) {
-      return .binary(
-        ByteBuffer(bytes: (0..<size).map { _ in UInt8.random(in: 0...255, using: &random) }))
+      return .binary(ByteBuffer(bytes: random.bytes(size)))
     }
     let characters = ["a", "é", "€", "👋"]
     let text = (0..<size / 2).map { _ in characters.randomElement(using: &random) ?? "" }
@@ -34,8 +34,8 @@ import Testing
   /// Whatever parts the frames and the network cut them into, messages come out as they went in.
   @Test(arguments: [WebSocketSide.client, .server])
   func messagesSurviveEveryCut(_ sender: WebSocketSide) throws {
-    var random = SystemRandomNumberGenerator()
-    for _ in 0..<40 {
+    var random = SeededRandom(seed: 1)
+    for _ in 0..<Soak.size(10, soaking: 40) {
       var expected: [Output] = []
       var wire = ByteBuffer()
       for _ in 0..<Int.random(in: 1...5, using: &random) {
@@ -113,7 +113,7 @@ import Testing
   }
 
   @Test func theValidatorAgreesWithTheStandardLibrary() {
-    var random = SystemRandomNumberGenerator()
+    var random = SeededRandom(seed: 1)
     let pieces: [[UInt8]] = [
       [0x61], Array("abcdefgh".utf8), Array("é".utf8), Array("€".utf8), Array("👋".utf8), [0x80],
       [0xc0, 0x80], [0xe0, 0x80, 0x80], [0xed, 0xa0, 0x80], [0xf4, 0x90, 0x80, 0x80], [0xf5],

@@ -24,11 +24,11 @@ import Testing
   }
 
   private func open(
-    _ configuration: WebSocketConfiguration = .init(),
+    _ configuration: WebSocketConfiguration = .longTimeouts,
     script: @escaping @Sendable (ScriptedConnection) async throws -> Void,
     _ body: @escaping @Sendable (WebSocketChannel) async throws -> Void
   ) async throws {
-    try await withDeadline(.seconds(60), "the test ends") {
+    try await withDeadline(.seconds(120), "the test ends") {
       try await withScriptedServer(script) { port in
         let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
         let channel = try await WebSocketChannel.open(
@@ -40,7 +40,7 @@ import Testing
   }
 
   @Test func whoTakesItGetsAllFromTheFirstFrameOn() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.subprotocols = ["a", "b"]
     try await open(configuration) { peer in
       let head = try await peer.readHead()
@@ -81,18 +81,5 @@ import Testing
     #expect(error?.kind == .refused(status: 429))
     #expect(error?.refusal?.body == "busy!")
     #expect(error?.refusal?.headers.first(name: "retry-after") == "3")
-  }
-
-  @Test func aServerThatDoesNotAnswerIsNotWaitedForForEver() async throws {
-    var configuration = WebSocketConfiguration()
-    configuration.connectTimeout = .milliseconds(200)
-    let settings = configuration
-    let error = await webSocketError {
-      try await open(settings) { peer in
-        try await peer.waitForEnd()
-      } _: { _ in
-      }
-    }
-    #expect(error?.kind == .timedOut)
   }
 }

@@ -9,10 +9,10 @@ import Testing
 
 @Suite struct WebSocketConnectionTests {
   @Test func messagesOfAllSizesComeBackAsTheyWere() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.maximumMessageBytes = 20 << 20
     try await withConnection(configuration, script: echo) { connection in
-      for size in [0, 1, 125, 126, 65_535, 65_536, 300_000, 20 << 20] {
+      for size in [0, 1, 125, 126, 65_535, 65_536, 300_000, Soak.size(1 << 20, soaking: 20 << 20)] {
         let bytes = ByteBuffer(bytes: (0..<size).map { UInt8(truncatingIfNeeded: $0 &* 31) })
         try await connection.send(.binary(bytes))
         #expect(try await connection.receive() == .binary(bytes))
@@ -66,7 +66,7 @@ import Testing
   }
 
   @Test func theHandshakeCarriesHeadersAndSubprotocols() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.headers = ["Authorization": "Bearer secret", "X-Two": "2"]
     configuration.subprotocols = ["realtime", "other"]
     try await withConnection(configuration) { peer in

@@ -11,29 +11,35 @@ import Testing
 /// Servers that do not do what they should.
 @Suite struct WebSocketFaultTests {
   private func connectError(
-    _ configuration: WebSocketConfiguration = WebSocketConfiguration(),
+    _ configuration: WebSocketConfiguration = .longTimeouts,
     _ script: @escaping @Sendable (ScriptedConnection) async throws -> Void
   ) async -> WebSocketError? {
     await webSocketError { try await withConnection(configuration, script: script) { _ in } }
   }
 
   @Test func aServerThatIsSilentIsGivenUp() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.connectTimeout = .milliseconds(200)
-    let ended = Observed(false)
+    let connections = Observed((accepted: 0, ended: 0))
     let strict = configuration
     try await withScriptedServer { peer in
-      try await peer.waitForEnd()
-      ended.update { $0 = true }
+      connections.update { $0.accepted += 1 }
+      try? await peer.waitForEnd()
+      connections.update { $0.ended += 1 }
     } _: { port in
-      let error = await webSocketError {
-        _ = try await WebSocketConnection.connect(
-          to: WebSocketURL(host: "127.0.0.1", port: port), configuration: strict,
-          on: MultiThreadedEventLoopGroup.singleton)
+      // An attempt may time out before it reaches the server.
+      try await waitUntil("the server accepts a connection") {
+        let error = await webSocketError {
+          _ = try await WebSocketConnection.connect(
+            to: WebSocketURL(host: "127.0.0.1", port: port), configuration: strict,
+            on: MultiThreadedEventLoopGroup.singleton)
+        }
+        #expect(error?.kind == .timedOut)
+        return connections.current.accepted > 0
       }
-      #expect(error?.kind == .timedOut)
-      try await withDeadline(.seconds(30), "the server sees the end") {
-        try await ended.first { $0 ? () : nil }
+      try await waitUntil("the client has closed its connections") {
+        let counts = connections.current
+        return counts.ended == counts.accepted
       }
     }
   }
@@ -60,12 +66,13 @@ import Testing
     let nobody = await webSocketError {
       _ = try await WebSocketConnection.connect(
         to: WebSocketURL(host: "127.0.0.1", port: try FreePort.next()),
+        configuration: .longTimeouts,
         on: MultiThreadedEventLoopGroup.singleton)
     }
     #expect(nobody?.kind == .notConnected)
     let nameless = await webSocketError {
       _ = try await WebSocketConnection.connect(
-        to: WebSocketURL(host: "no-such-host.invalid", port: 80),
+        to: WebSocketURL(host: "no-such-host.invalid", port: 80), configuration: .longTimeouts,
         on: MultiThreadedEventLoopGroup.singleton)
     }
     #expect(nameless?.kind == .notConnected)
@@ -92,7 +99,7 @@ import Testing
   }
 
   @Test func aMessageThatIsTooLargeIsRefusedByItsHead() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.maximumMessageBytes = 1000
     for parts in [[1001], [600, 600]] {
       let answer = Observed<UInt16?>(nil)
@@ -175,7 +182,7 @@ import Testing
   }
 
   @Test func aCloseThatNobodyAnswersEndsAllTheSame() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.closeTimeout = .milliseconds(100)
     try await withConnection(configuration) { peer in
       try await peer.acceptWebSocket()

@@ -10,6 +10,9 @@ import Testing
 
 /// Who waits for whom, and for how long.
 @Suite struct WebSocketFlowTests {
+  /// More bytes than the socket buffers of a connection hold while its peer does not read.
+  private static let largeSize = Soak.size(24 << 20, soaking: 64 << 20)
+
   /// Round trips on another connection: time in which much could have happened.
   private func letTimePass() async throws {
     try await withConnection(script: echo) { connection in
@@ -21,7 +24,7 @@ import Testing
   }
 
   @Test func aServerThatFloodsIsReadNoFasterThanItsMessagesAreTaken() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.receiveBufferBytes = 1 << 20
     let count = 1500
     let sent = Observed(0)
@@ -54,7 +57,7 @@ import Testing
         received.update { $0 += frame.payload.readableBytes }
       }
     } _: { connection in
-      let large = WebSocketMessage.binary(ByteBuffer(repeating: 1, count: 64 << 20))
+      let large = WebSocketMessage.binary(ByteBuffer(repeating: 1, count: Self.largeSize))
       let error = await webSocketError {
         try await connection.send(large, timeout: .milliseconds(300))
       }
@@ -67,20 +70,20 @@ import Testing
       #expect(second?.kind == .timedOut)
       goOn.update { $0 = true }
       try await connection.send(.binary(ByteBuffer(bytes: [3])))
-      let last = try await received.first { $0 > 64 << 20 ? $0 : nil }
-      #expect(last == 64 << 20 + 1)
+      let last = try await received.first { $0 > Self.largeSize ? $0 : nil }
+      #expect(last == Self.largeSize + 1)
     }
   }
 
   @Test func aServerThatTakesNothingForTooLongIsGivenUp() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.stallTimeout = .milliseconds(200)
     let end = Observed(false)
     try await withConnection(configuration) { peer in
       try await peer.acceptWebSocket()
       try await end.first { $0 ? () : nil }
     } _: { connection in
-      let large = WebSocketMessage.binary(ByteBuffer(repeating: 1, count: 64 << 20))
+      let large = WebSocketMessage.binary(ByteBuffer(repeating: 1, count: Self.largeSize))
       #expect(await webSocketError { try await connection.send(large) }?.kind == .timedOut)
       #expect(await webSocketError { _ = try await connection.receive() }?.kind == .timedOut)
       end.update { $0 = true }
@@ -88,7 +91,7 @@ import Testing
   }
 
   @Test func silenceIsAskedAboutAndThenTheEnd() async throws {
-    var configuration = WebSocketConfiguration()
+    var configuration = WebSocketConfiguration.longTimeouts
     configuration.keepAliveInterval = .milliseconds(100)
     let pings = Observed(0)
     try await withConnection(configuration) { peer in
@@ -144,7 +147,7 @@ import Testing
         try await withThrowingTaskGroup(of: Void.self) { group in
           group.addTask {
             _ = try await WebSocketConnection.connect(
-              to: WebSocketURL(host: "127.0.0.1", port: port),
+              to: WebSocketURL(host: "127.0.0.1", port: port), configuration: .longTimeouts,
               on: MultiThreadedEventLoopGroup.singleton)
           }
           try await arrived.first { $0 ? () : nil }
@@ -153,7 +156,7 @@ import Testing
         }
       }
       #expect(error?.kind == .cancelled)
-      try await withDeadline(.seconds(30), "the server sees the end") {
+      try await withDeadline(.seconds(120), "the server sees the end") {
         try await ended.first { $0 ? () : nil }
       }
     }
@@ -168,11 +171,11 @@ import Testing
     } _: { port in
       do {
         let connection = try await WebSocketConnection.connect(
-          to: WebSocketURL(host: "127.0.0.1", port: port),
+          to: WebSocketURL(host: "127.0.0.1", port: port), configuration: .longTimeouts,
           on: MultiThreadedEventLoopGroup.singleton)
         #expect(connection.closure == nil)
       }
-      try await withDeadline(.seconds(30), "the server sees the end") {
+      try await withDeadline(.seconds(120), "the server sees the end") {
         try await ended.first { $0 ? () : nil }
       }
     }
@@ -211,7 +214,7 @@ import Testing
         try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: context))
       }
       try await withScriptedServer(over: transport, echo) { port in
-        var configuration = WebSocketConfiguration()
+        var configuration = WebSocketConfiguration.longTimeouts
         configuration.tls = try WebSocketConfiguration.tls(
           authorityFile: certificates.authorityPath)
         configuration.maximumMessageBytes = 4 << 20
@@ -220,7 +223,8 @@ import Testing
             to: WebSocketURL(usesTLS: true, host: host, port: port), configuration: configuration,
             on: MultiThreadedEventLoopGroup.singleton
           ) { connection in
-            let message = WebSocketMessage.binary(ByteBuffer(repeating: 7, count: 4 << 20))
+            let message = WebSocketMessage.binary(
+              ByteBuffer(repeating: 7, count: Soak.size(1 << 20, soaking: 4 << 20)))
             try await connection.send(message)
             #expect(try await connection.receive() == message)
           }

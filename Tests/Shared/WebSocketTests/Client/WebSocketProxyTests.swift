@@ -23,7 +23,7 @@ import Testing
       }
       try await withScriptedServer(over: transport, echo) { port in
         try await ConnectProxy.with { proxy in
-          var configuration = WebSocketConfiguration()
+          var configuration = WebSocketConfiguration.longTimeouts
           configuration.tls = try WebSocketConfiguration.tls(
             authorityFile: certificates.authorityPath)
           configuration.proxy = HTTPProxy("http://127.0.0.1:\(proxy.port)")
@@ -45,7 +45,7 @@ import Testing
   @Test func aProxyThatWantsCredentialsIsSaid() async throws {
     let answer = "HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n"
     try await ConnectProxy.with(answer: answer) { proxy in
-      var configuration = WebSocketConfiguration()
+      var configuration = WebSocketConfiguration.longTimeouts
       configuration.proxy = HTTPProxy("http://user:secret@127.0.0.1:\(proxy.port)")
       let used = configuration
       let error = await webSocketError {

@@ -1,6 +1,7 @@
 import NIOCore
 import NIOEmbedded
 import NIOWebSocket
+import TestSupport
 import Testing
 
 @testable import WebSocket
@@ -48,8 +49,8 @@ import Testing
   /// What NIO writes is read as it was meant, and given out as it came.
   @Test(arguments: [WebSocketSide.client, .server])
   func framesOfAnotherImplementationAreFollowed(_ sender: WebSocketSide) throws {
-    var random = SystemRandomNumberGenerator()
-    for _ in 0..<15 {
+    var random = SeededRandom(seed: 1)
+    for _ in 0..<Soak.size(5, soaking: 15) {
       let channel = EmbeddedChannel(handler: WebSocketFrameEncoder())
       var expected: [(Opcode, Bool, [UInt8])] = []
       for _ in 0..<Int.random(in: 1...4, using: &random) {
@@ -99,7 +100,7 @@ import Testing
       ([0x82, 0x7f, 0x7f, 255, 255, 255, 255, 255, 255, 255], 1009),
     ] as [([UInt8], UInt16)])
   func messagesThatBreakTheRulesEndIt(_ bytes: [UInt8], _ code: UInt16) {
-    var random = SystemRandomNumberGenerator()
+    var random = SeededRandom(seed: 1)
     let fault = #expect(throws: WebSocketFault.self) {
       try scan(bytes, sentBy: .server, limit: 10, using: &random)
     }
@@ -107,17 +108,17 @@ import Testing
   }
 
   @Test func aMessageMayBeAsLargeAsTheLimitAndTheNextOneToo() throws {
-    var random = SystemRandomNumberGenerator()
+    var random = SeededRandom(seed: 1)
     let message: [UInt8] = [0x02, 0x06, 1, 2, 3, 4, 5, 6, 0x89, 0x00, 0x80, 0x04, 7, 8, 9, 10]
     #expect(
       try scan(message + message, sentBy: .server, limit: 10, using: &random).frames.count == 6)
   }
 
   @Test func randomBytesAreFramesOrAFault() {
-    var random = SystemRandomNumberGenerator()
+    var random = SeededRandom(seed: 1)
     for _ in 0..<3000 {
       let bytes = (0..<40).map { _ in UInt8.random(in: 0...255, using: &random) }
-      _ = try? scan(bytes, sentBy: Bool.random() ? .client : .server, using: &random)
+      _ = try? scan(bytes, sentBy: Bool.random(using: &random) ? .client : .server, using: &random)
     }
   }
 }
