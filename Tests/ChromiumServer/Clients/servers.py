@@ -20,34 +20,27 @@ import urllib.parse
 import urllib.request
 import uuid
 
+from testbed import PROGRAMS, TIMEOUT, eventually
 from websockets.exceptions import ConnectionClosed, InvalidStatus
 from websockets.sync.client import connect
 
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-SERVER = os.environ.get("CHROMIUM_SERVER") or str(
-    ROOT / ".build/release/chrome-devtools-protocol-server")
+SERVER = str(PROGRAMS / "chrome-devtools-protocol-server")
 CHROMIUM = os.environ.get("CHROMIUM") or shutil.which("chromium") or "/usr/bin/chromium"
 # With CHROMIUM_DIRECT=1 some tests meet Chromium itself: what they say of clients has to hold there.
 DIRECT = os.environ.get("CHROMIUM_DIRECT") == "1"
 ours = unittest.skipIf(DIRECT, "Chromium itself does not promise that")
-# What a busy machine may take before a test calls it a failure.
-PATIENCE = 30
 LIBC = ctypes.CDLL(None)
+# A WebSocket handshake, for clients that write raw bytes.
+HANDSHAKE = (b"GET / HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\nUpgrade: websocket\r\n"
+             b"Sec-WebSocket-Version: 13\r\nSec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n")
 
 
-def until(condition, what, limit=PATIENCE, pause=0.02):
-    """Waits for a condition that raises or is false until it holds."""
-    end = time.monotonic() + limit
-    while True:
-        with contextlib.suppress(OSError, urllib.error.URLError, ConnectionClosed):
-            if result := condition():
-                return result
-        if time.monotonic() > end:
-            raise AssertionError(f"not within {limit} s: {what}")
-        time.sleep(pause)
+def until(condition, description, ignoring=(OSError,)):
+    """Calls `eventually` with a longer pause, because scraping metrics and scanning /proc cost CPU."""
+    return eventually(lambda: condition() or time.sleep(0.1), description, ignoring)
 
 
-def request(url, method="GET", headers=None, timeout=PATIENCE):
+def request(url, method="GET", headers=None, timeout=TIMEOUT):
     """Status, fields and body of an answer, whatever the status."""
     asked = urllib.request.Request(url, method=method, headers=headers or {})
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
@@ -99,9 +92,10 @@ class Browsers:
             with contextlib.suppress(subprocess.TimeoutExpired):
                 self.process.wait(15)
         self.kill()
-        for process in self.processes():
-            with contextlib.suppress(ProcessLookupError):
-                os.kill(process, signal.SIGKILL)
+        while processes := self.processes():
+            for process in processes:
+                with contextlib.suppress(ProcessLookupError):
+                    os.kill(process, signal.SIGKILL)
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def kill(self):
@@ -121,6 +115,10 @@ class Browsers:
                 value = json.loads(line)
                 if isinstance(value, dict):
                     yield value
+
+    def logged(self, message):
+        """Returns how many log lines start with `message`."""
+        return sum(line.get("message", "").startswith(message) for line in self.lines())
 
     @property
     def url(self):
@@ -190,7 +188,9 @@ class Server(Browsers):
         super().__init__(
             SERVER, "--address", f"{host}:0", "--monitor-address", "127.0.0.1:0",
             "--data-dir", directory / "data", "--chromium", directory / "chromium",
-            "--lameduck", "0s", "--termination-grace-period", "5s", *sandbox(), *options,
+            "--lameduck", "0s", "--termination-grace-period", "5s",
+            "--queue-timeout", "1h", "--connect-timeout", "1h", "--idle-timeout", "1h",
+            "--session-timeout", "1h", *sandbox(), *options,
             directory=directory)
         self.prefix = prefix
         try:
@@ -227,7 +227,7 @@ class Server(Browsers):
     def port(self):
         return int(self.address.rsplit(":", 1)[1])
 
-    def socket(self, timeout=PATIENCE):
+    def socket(self, timeout=TIMEOUT):
         return socket.create_connection(("127.0.0.1", self.port), timeout)
 
 
@@ -244,9 +244,11 @@ class Direct(Browsers):
             directory=directory)
         self.launch()
         port = self.data / "profile/DevToolsActivePort"
-        self.address = "127.0.0.1:" + until(
-            lambda: port.exists() and port.read_text().split("\n")[0], "Chromium listens",
-            pause=0.002)
+        # The benchmark times this wait, so it polls more often than `eventually`.
+        deadline = time.monotonic() + TIMEOUT
+        while not (port.exists() and port.read_text()) and time.monotonic() < deadline:
+            time.sleep(0.002)
+        self.address = "127.0.0.1:" + port.read_text().split("\n")[0]
 
 
 def start(stack, *options, **more):
@@ -269,7 +271,7 @@ class Refused(Exception):
 class Client:
     """A client that knows nothing but the protocol: commands as JSON over a WebSocket."""
 
-    def __init__(self, url, token=None, timeout=PATIENCE, **options):
+    def __init__(self, url, token=None, timeout=TIMEOUT, **options):
         headers = {**options.pop("headers", {})}
         if token:
             headers["Authorization"] = f"Bearer {token}"
@@ -325,14 +327,18 @@ class Client:
             raise Refused(answer["error"]["message"])
         return answer["result"]
 
-    def event(self, method, timeout=None):
-        """The next event of that name, also one that came before."""
-        end = time.monotonic() + (timeout or self.timeout)
+    def event(self, method, **parameters):
+        """Returns the next event with this name and these parameters, even if it arrived earlier."""
         while True:
             for index, message in enumerate(self.events):
-                if message.get("method") == method:
+                if message.get("method") == method and parameters.items() <= message["params"].items():
                     return self.events.pop(index)
-            self.events.append(self.receive(max(0.01, end - time.monotonic())))
+            self.events.append(self.receive())
+
+    def browser_process(self):
+        """Returns the process ID of the session's browser. A shared browser refuses this."""
+        return next(info["id"] for info in self("SystemInfo.getProcessInfo")["processInfo"]
+                    if info["type"] == "browser")
 
     def page(self, url="about:blank", **more):
         """A new page, attached: its session."""
@@ -347,16 +353,16 @@ class Client:
         return result["result"].get("value")
 
     def navigate(self, session, url):
-        """The error, or nothing once the page is loaded."""
+        """Waits until the page or its error page has loaded, and returns the error, if any."""
         self("Page.enable", session)
-        self.events = [event for event in self.events
-                       if event.get("method") != "Page.loadEventFired"]
+        self("Page.setLifecycleEventsEnabled", session, enabled=True)
         answer = self("Page.navigate", session, url=url)
-        if not answer.get("errorText"):
-            self.event("Page.loadEventFired")
+        # An aborted navigation shows no error page.
+        if answer.get("errorText") != "net::ERR_ABORTED":
+            self.event("Page.lifecycleEvent", name="load", loaderId=answer["loaderId"])
         return answer.get("errorText")
 
-    def closed(self, timeout=PATIENCE):
+    def closed(self, timeout=TIMEOUT):
         """Waits for the end: the code and the reason that the other side gave."""
         try:
             while True:
@@ -370,6 +376,8 @@ class Site:
 
     def __init__(self, host="127.0.0.1"):
         self.seen = []
+        # The local addresses at which requests arrived.
+        self.addresses = set()
         self.pages = {"/": "<title>home</title><h1>Welcome</h1>"}
         site = self
 
@@ -379,15 +387,21 @@ class Site:
             wbufsize = 1 << 16
 
             def do_GET(self):
+                site.addresses.add(self.connection.getsockname()[0].removeprefix("::ffff:"))
                 site.seen.append(self.path)
                 site.answer(self)
                 self.wfile.flush()
+
+            def do_POST(self):
+                self.rfile.read(int(self.headers.get("Content-Length", 0)))
+                self.do_GET()
 
             def log_message(self, *_):
                 pass
 
         class Listener(http.server.ThreadingHTTPServer):
             daemon_threads = True
+            request_queue_size = 128
             address_family = socket.AF_INET6 if ":" in host else socket.AF_INET
 
             def handle_error(self, *_):

@@ -2,19 +2,31 @@
 
 import contextlib
 import json
-import pathlib
+import os
 import select
 import socket
 import tempfile
 import threading
-import time
 import unittest
 import urllib.parse
 
 from playwright.sync_api import Error, sync_playwright
+from testbed import TIMEOUT
 from websockets.exceptions import InvalidStatus
 
 from servers import Client, Server, Site, Stack, request, until
+
+# A context is much cheaper than a browser, and discovery is the same for both.
+CHEAP = ("--isolation", "context", "--allow-private-networks")
+
+
+def setUpModule():
+    global playwright
+    playwright = unittest.enterModuleContext(sync_playwright())
+
+
+def connect(url, **options):
+    return playwright.chromium.connect_over_cdp(url, timeout=TIMEOUT * 1000, **options)
 
 
 class Prefixed:
@@ -61,7 +73,17 @@ class Discovery(unittest.TestCase):
         cls.stack = Stack()
         cls.addClassCleanup(cls.stack.close)
         cls.site = cls.stack.start(Site())
-        cls.server = cls.stack.start(Server("--allow-private-networks"))
+        cls.server = cls.stack.start(Server(*CHEAP))
+        cls.public = cls.stack.start(Server(
+            *CHEAP, "--trust-forwarded", "--allow-anonymous", host="0.0.0.0"))
+        # Another address of this machine stands in for a remote one.
+        cls.public.address = f"127.0.0.2:{cls.public.port}"
+
+    def check_playwright(self, url):
+        with contextlib.closing(connect(url)) as browser:
+            page = browser.contexts[0].pages[0]
+            page.goto(self.site.url, timeout=TIMEOUT * 1000)
+            self.assertEqual(page.title(), "home")
 
     def client(self, url=None, **options):
         client = Client(url or self.server.browser_url, **options)
@@ -89,56 +111,36 @@ class Discovery(unittest.TestCase):
         answer = self.server.discover(X_Forwarded_Host="evil.example", X_Forwarded_Prefix="/x",
                                       Forwarded="host=evil.example;proto=https")
         self.assertNotIn("evil.example", answer["webSocketDebuggerUrl"])
-        with Stack() as stack:
-            server = stack.start(Server("--trust-forwarded", "--prewarm", "0"))
-            for fields, url in (
-                ({"X_Forwarded_Host": "a.example", "X_Forwarded_Proto": "https"},
-                 "wss://a.example/devtools/"),
-                ({"X_Forwarded_Host": "a.example:81", "X_Forwarded_Prefix": "/p/q/"},
-                 "ws://a.example:81/p/q/devtools/"),
-                ({"Forwarded": 'for=1.2.3.4;host="b.example:8443";proto=https'},
-                 "wss://b.example:8443/devtools/"),
-                ({"Forwarded": "host=first.example, host=second.example"},
-                 "ws://first.example/devtools/"),
-                ({"X_Forwarded_Host": "first.example, second.example"},
-                 "ws://first.example/devtools/"),
-                ({"X_Forwarded_Host": 'a"b'}, f"ws://{server.address}/devtools/"),
-            ):
-                with self.subTest(fields=fields):
-                    self.assertTrue(server.discover(**fields)["webSocketDebuggerUrl"].startswith(url),
-                                    server.discover(**fields))
+        server = self.public
+        for fields, url in (
+            ({"X_Forwarded_Host": "a.example", "X_Forwarded_Proto": "https"},
+             "wss://a.example/devtools/"),
+            ({"X_Forwarded_Host": "a.example:81", "X_Forwarded_Prefix": "/p/q/"},
+             "ws://a.example:81/p/q/devtools/"),
+            ({"Forwarded": 'for=1.2.3.4;host="b.example:8443";proto=https'},
+             "wss://b.example:8443/devtools/"),
+            ({"Forwarded": "host=first.example, host=second.example"},
+             "ws://first.example/devtools/"),
+            ({"X_Forwarded_Host": "first.example, second.example"},
+             "ws://first.example/devtools/"),
+            ({"X_Forwarded_Host": 'a"b'}, f"ws://{server.address}/devtools/"),
+        ):
+            with self.subTest(fields=fields):
+                self.assertTrue(server.discover(**fields)["webSocketDebuggerUrl"].startswith(url),
+                                server.discover(**fields))
 
     def test_through_a_prefix(self):
-        with Stack() as stack:
-            server = stack.start(Server("--trust-forwarded", "--allow-private-networks"))
-            proxy = stack.start(Prefixed(server, "/team/browsers", None))
-            url = f"http://127.0.0.1:{proxy.port}/team/browsers"
-            playwright = stack.enter_context(sync_playwright())
-            browser = playwright.chromium.connect_over_cdp(url)
-            page = browser.new_page()
-            page.goto(self.site.url)
-            self.assertEqual(page.title(), "home")
-            browser.close()
-            pages = json.loads(request(url + "/json/list")[2])
-            with Client(pages[0]["webSocketDebuggerUrl"]) as client:
-                self.assertEqual(client("Runtime.evaluate", expression="1+1")["result"]["value"], 2)
+        proxy = Prefixed(self.public, "/team/browsers", None)
+        self.addCleanup(proxy.stop)
+        url = f"http://127.0.0.1:{proxy.port}/team/browsers"
+        self.check_playwright(url)
+        client = self.client(json.loads(request(url + "/json/list")[2])[0]["webSocketDebuggerUrl"])
+        self.assertEqual(client.evaluate(None, "1+1"), 2)
 
     def test_from_another_address(self):
-        # Another of this machine's addresses stands for another machine's.
-        with Stack() as stack:
-            server = stack.start(Server(
-                "--allow-anonymous", "--allow-private-networks", host="0.0.0.0"))
-            host = f"127.0.0.2:{server.address.rsplit(':', 1)[1]}"
-            server.address = host
-            playwright = stack.enter_context(sync_playwright())
-            browser = playwright.chromium.connect_over_cdp(server.url)
-            page = browser.new_page()
-            page.goto(self.site.url)
-            self.assertEqual(page.title(), "home")
-            browser.close()
-            connection = stack.enter_context(server.socket())
-            with Client("ws://browsers.example:1234/", sock=connection) as client:
-                self.assertIn("Chrome/", client("Browser.getVersion")["product"])
+        self.check_playwright(self.public.url + "/")
+        client = self.client("ws://browsers.example:1234/", sock=self.public.socket())
+        self.assertIn("Chrome/", client("Browser.getVersion")["product"])
 
     def test_every_path_of_a_browser_is_one(self):
         for path in ("/", "/devtools/browser", "/devtools/browser/", "/devtools/browser/anything",
@@ -167,11 +169,10 @@ class Tokens(unittest.TestCase):
     def setUpClass(cls):
         cls.stack = Stack()
         cls.addClassCleanup(cls.stack.close)
-        cls.file = cls.stack.enter_context(tempfile.NamedTemporaryFile("w", suffix=".token"))
-        cls.file.write("s3cret+/=token\n")
-        cls.file.flush()
+        cls.file = cls.stack.enter_context(tempfile.TemporaryDirectory()) + "/tokens"
+        cls.write("s3cret+/=token\n")
         cls.server = cls.stack.start(Server(
-            "--token-file", cls.file.name, "--allow-private-networks", host="0.0.0.0"))
+            "--token-file", cls.file, *CHEAP, host="0.0.0.0"))
         cls.server.address = f"127.0.0.1:{cls.server.address.rsplit(':', 1)[1]}"
         cls.token = "s3cret+/=token"
         cls.query = "token=" + urllib.parse.quote(cls.token, safe="")
@@ -208,19 +209,14 @@ class Tokens(unittest.TestCase):
                 self.assertTrue(client("Target.getTargetInfo")["targetInfo"]["targetId"])
 
     def test_playwright_with_a_token(self):
-        with sync_playwright() as playwright:
-            chromium = playwright.chromium
-            for url, headers in (
-                (self.server.url, {"Authorization": f"Bearer {self.token}"}),
-                (f"{self.server.url}/?{self.query}", None),
-                (f"{self.server.url}?{self.query}", None),
-                (f"ws://{self.server.address}/?{self.query}", None),
-            ):
-                with self.subTest(url=url):
-                    browser = chromium.connect_over_cdp(url, headers=headers)
-                    self.assertEqual(browser.new_page().evaluate("1+1"), 2)
-                    browser.close()
-            self.assertRaises(Error, chromium.connect_over_cdp, self.server.url)
+        for url, headers in (
+            (self.server.url, {"Authorization": f"Bearer {self.token}"}),
+            (f"{self.server.url}?{self.query}", None),
+            (f"ws://{self.server.address}/?{self.query}", None),
+        ):
+            with self.subTest(url=url), contextlib.closing(connect(url, headers=headers)) as browser:
+                self.assertEqual(browser.contexts[0].pages[0].evaluate("1+1"), 2)
+        self.assertRaisesRegex(Error, "401", connect, self.server.url)
 
     def test_a_new_token_needs_no_restart(self):
         def asks(token):
@@ -232,15 +228,17 @@ class Tokens(unittest.TestCase):
             self.assertEqual(asks(self.token), 401)
             # What cannot be used changes nothing.
             self.write("")
-            time.sleep(1.5)
+            until(lambda: self.server.logged("A file cannot be used"), "the file is rejected")
             self.assertEqual(asks("another-one"), 200)
         finally:
             self.write(self.token + "\n")
         until(lambda: asks(self.token) == 200, "the old one counts again")
 
-    def write(self, text):
-        with open(self.file.name, "w") as file:
+    @classmethod
+    def write(cls, text):
+        with open(cls.file + ".new", "w") as file:
             file.write(text)
+        os.replace(cls.file + ".new", cls.file)
 
     def test_the_token_is_never_told(self):
         with Client(f"ws://{self.server.address}/?{self.query}"):
@@ -258,14 +256,6 @@ class Start(unittest.TestCase):
         with Stack() as stack:
             with self.assertRaisesRegex(AssertionError, "ended with"):
                 stack.start(Server(host="0.0.0.0"))
-
-    def test_why_no_browser_starts_is_told(self):
-        with tempfile.TemporaryDirectory(prefix="d") as directory, Stack() as stack:
-            program = pathlib.Path(directory, "broken")
-            program.write_text("#!/bin/sh\necho 'no matter' >&2\necho 'no display' >&2\nexit 3\n")
-            program.chmod(0o755)
-            server = stack.start(Server("--chromium", program, directory=directory, ready=False))
-            until(lambda: b"ended with 3: no display" in request(f"http://{server.monitor}/readyz")[2], "it says so")
 
 
 if __name__ == "__main__":

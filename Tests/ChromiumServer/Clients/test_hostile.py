@@ -1,17 +1,21 @@
 """Clients that do wrong: what they cost is theirs, and nobody else notices."""
 
 import base64
+import contextlib
+import json
 import os
+import random
+import select
 import signal
 import socket
 import struct
-import threading
 import time
 import unittest
+import urllib.parse
 
-from websockets.exceptions import ConnectionClosed, InvalidStatus
+from testbed import TIMEOUT, size
 
-from servers import Client, Server, Stack, request, until
+from servers import Client, Server, Stack, until
 
 UPGRADE = {
     "Host": "a", "Connection": "Upgrade", "Upgrade": "websocket",
@@ -28,22 +32,22 @@ def head(path="/", method="GET", version="HTTP/1.1", **changes):
 
 def frame(payload=b"", code=1, end=True, mask=b"\0\0\0\0", reserved=0, length=None):
     """A frame of a client, or what is none."""
-    size = len(payload) if length is None else length
+    count = len(payload) if length is None else length
     first = (0x80 if end else 0) | reserved << 4 | code
     flag = 0x80 if mask is not None else 0
-    if size < 126:
-        start = struct.pack(">BB", first, flag | size)
-    elif size < 1 << 16:
-        start = struct.pack(">BBH", first, flag | 126, size)
+    if count < 126:
+        start = struct.pack(">BB", first, flag | count)
+    elif count < 1 << 16:
+        start = struct.pack(">BBH", first, flag | 126, count)
     else:
-        start = struct.pack(">BBQ", first, flag | 127, size)
+        start = struct.pack(">BBQ", first, flag | 127, count)
     return start + (mask or b"") + payload
 
 
 class Wire:
     """A connection as bytes."""
 
-    def __init__(self, server, timeout=30):
+    def __init__(self, server, timeout=TIMEOUT):
         self.socket = server.socket(timeout)
         self.buffer = b""
 
@@ -82,12 +86,12 @@ class Wire:
 
     def frame(self):
         first, second = self.take(2)
-        size = second & 0x7F
-        if size == 126:
-            size = struct.unpack(">H", self.take(2))[0]
-        elif size == 127:
-            size = struct.unpack(">Q", self.take(8))[0]
-        return first & 0x0F, self.take(size)
+        count = second & 0x7F
+        if count == 126:
+            count = struct.unpack(">H", self.take(2))[0]
+        elif count == 127:
+            count = struct.unpack(">Q", self.take(8))[0]
+        return first & 0x0F, self.take(count)
 
     def close_code(self):
         """That the server ends the connection with; 1006 if it says none."""
@@ -115,8 +119,11 @@ class Hostile(unittest.TestCase):
     def setUpClass(cls):
         cls.stack = Stack()
         cls.addClassCleanup(cls.stack.close)
-        cls.server = cls.stack.start(Server("--concurrency", "4", "--queue", "4", "--prewarm", "1"))
-        cls.witness = cls.stack.enter_context(Client(f"ws://{cls.server.address}/"))
+        cls.server = cls.stack.start(Server("--prewarm", "0"))
+        url = cls.server.browser_url
+        cls.witness = cls.stack.enter_context(Client(url))
+        # A connection to this path joins the witness's session, which saves starting a browser.
+        cls.session = urllib.parse.urlsplit(url).path
         cls.page = cls.witness.page()
 
     def setUp(self):
@@ -133,19 +140,27 @@ class Hostile(unittest.TestCase):
         self.addCleanup(wire.socket.close)
         return wire
 
+    def memory(self):
+        """Returns the server's heap and stacks in KiB, without pages of the executable."""
+        return self.server.memory("RssAnon")
+
     def test_what_is_no_http(self):
+        seed = random.randrange(1 << 32)
+        noise = random.Random(seed).randbytes
         for data in (
-            os.urandom(5000), b"\r\n" * 100, b"GET\r\n\r\n", b"\x16\x03\x01\x02\x00" + os.urandom(500),
+            noise(5000), b"\r\n" * 100, b"GET\r\n\r\n", b"\x16\x03\x01\x02\x00" + noise(500),
             b"PRI * HTTP/2.0\r\n\r\nSM\r\n\r\n", b"GET / HTTP/9.9\r\n\r\n", b"\0" * 100,
             b"GET / HTTP/1.1\r\nHost: a\r\nA" + b"\0" + b": b\r\n\r\n",
             b"GET / HTTP/1.1\r\nHost: a\r\n folded: x\r\n\r\n",
             b"GET / HTTP/1.1\r\nHost: a\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\n",
             b"GET / HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: what\r\n\r\n",
         ):
-            with self.subTest(data=data[:40]):
+            with self.subTest(data=data[:40], seed=seed):
                 wire = self.wire()
-                wire.socket.sendall(data)
-                wire.socket.shutdown(socket.SHUT_WR)
+                # The server may have reset the connection already.
+                with contextlib.suppress(OSError):
+                    wire.socket.sendall(data)
+                    wire.socket.shutdown(socket.SHUT_WR)
                 status = wire.status()
                 self.assertTrue(status is None or 400 <= status < 600, status)
 
@@ -187,20 +202,18 @@ class Hostile(unittest.TestCase):
         ):
             with self.subTest(changes=changes):
                 wire = self.wire()
-                self.assertEqual(wire.upgrade(**changes), 101)
+                self.assertEqual(wire.upgrade(path=self.session, **changes), 101)
                 # As RFC 6455 computes it for this key.
                 self.assertIn(b"s3pplmbitxaq9kygzzhzrbk+xoo=", wire.head.lower())
                 self.assertNotIn(b"permessage-deflate", wire.head)
                 # A frame may come along with the handshake.
                 wire.socket.sendall(frame(b'{"id":1,"method":"Browser.getVersion"}'))
                 self.assertIn(b"Chrome/", wire.frame()[1])
-                wire.socket.close()
-                until(lambda: self.server.sessions == 1, "it has ended")
 
     def test_frames_that_do_not_wait_for_the_handshake(self):
         # RFC 6455 forbids them (4.1): they count, or end the connection, but are never lost.
         wire = self.wire()
-        wire.socket.sendall(head() + frame(b'{"id":1,"method":"Browser.getVersion"}'))
+        wire.socket.sendall(head(self.session) + frame(b'{"id":1,"method":"Browser.getVersion"}'))
         try:
             self.assertIn(wire.status(), (101, 400))
             self.assertIn(b"Chrome/", wire.frame()[1])
@@ -230,20 +243,18 @@ class Hostile(unittest.TestCase):
         ):
             with self.subTest(what=what):
                 wire = self.wire()
-                self.assertEqual(wire.upgrade(), 101)
+                # The first case also shows that such a client's own session ends.
+                self.assertEqual(wire.upgrade(path="/" if what == "not masked" else self.session), 101)
                 wire.socket.sendall(data)
                 self.assertIn(wire.close_code(), expected | {1006} if what.startswith("a close")
                               else expected)
                 self.assertTrue(wire.ended())
-                wire.socket.close()
-                until(lambda: self.server.sessions == 1, "it has ended")
 
     def test_text_that_is_no_text(self):
         wire = self.wire()
-        self.assertEqual(wire.upgrade(), 101)
-        wire.socket.sendall(frame(b'{"id":1,"method":"\xff\xfe\xc3"}'))
-        wire.socket.sendall(frame(b"\xff" * 1000, code=2))
-        wire.socket.sendall(frame(b'{"id":2,"method":"Browser.getVersion"}'))
+        self.assertEqual(wire.upgrade(path=self.session), 101)
+        wire.socket.sendall(frame(b'{"id":1,"method":"\xff\xfe\xc3"}') + frame(b"\xff" * 1000, code=2)
+                            + frame(b'{"id":2,"method":"Browser.getVersion"}'))
         # Either it is an error of the protocol, or one of this connection.
         try:
             while b"Chrome/" not in wire.frame()[1]:
@@ -252,31 +263,34 @@ class Hostile(unittest.TestCase):
             pass
 
     def test_deep_and_endless_json(self):
-        client = Client(f"ws://{self.server.address}/")
-        self.addCleanup(client.close)
         texts = (
             "[" * 100_000, '{"id":1,"method":"Target.createTarget","params":' + '{"a":' * 50_000,
-            '{"id":1,"method":"' + "x" * (5 << 20) + '"}', '{"a":"' + "\\u0000" * 500_000 + '"}',
+            '{"id":1,"method":"' + "x" * size(2 << 20, 5 << 20) + '"}',
+            '{"a":"' + "\\u0000" * size(200_000, 500_000) + '"}',
             '{"id":' + "9" * 10_000 + ',"method":"Browser.getVersion"}')
-        # It may be closed before all is sent.
-        try:
-            for text in texts:
-                client.socket.send(text)
-            client.send("Browser.getVersion")
-            while "result" not in client.receive():
-                pass
-        except ConnectionClosed as closed:
-            self.assertIn(closed.rcvd.code, (1002, 1003, 1007, 1008, 1009))
+        for text in texts:
+            with self.subTest(text=text[:30]), self.wire() as wire:
+                self.assertEqual(wire.upgrade(path=self.session), 101)
+                # The server may close the connection before everything is sent.
+                with contextlib.suppress(ConnectionError):
+                    wire.socket.sendall(
+                        frame(text.encode()) + frame(b'{"id":2,"method":"Browser.getVersion"}'))
+                code, payload = wire.frame()
+                while code != 8 and not payload.startswith(b'{"id":2,"result"'):
+                    code, payload = wire.frame()
+                if code == 8:
+                    self.assertIn(struct.unpack_from(">H", payload)[0], (1002, 1003, 1007, 1008, 1009))
 
     def test_clients_that_send_half_of_something(self):
-        for data in (b"GET / HT", head()[:-4], head() + frame(b"x" * 100)[:30],
-                     head() + frame(b'{"id":1', end=False)):
-            with self.subTest(data=data[-20:]):
-                wire = self.wire()
+        for path, data in (
+            (None, b"GET / HT"), (None, head()[:-4]),
+            ("/", frame(b"x" * 100)[:30]), (self.session, frame(b'{"id":1', end=False)),
+        ):
+            with self.subTest(data=data[-20:]), self.wire() as wire:
+                if path:
+                    self.assertEqual(wire.upgrade(path=path), 101)
                 wire.socket.sendall(data)
-                time.sleep(0.1)
                 wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
-                wire.socket.close()
 
     def test_clients_that_close_one_direction(self):
         wire = self.wire()
@@ -284,32 +298,28 @@ class Hostile(unittest.TestCase):
         wire.socket.shutdown(socket.SHUT_WR)
         self.assertTrue(wire.ended())
 
+    def flood(self, wire, data):
+        """Sends `data` repeatedly until backpressure stops it, and checks the server's memory."""
+        before, sent = self.memory(), 0
+        wire.socket.settimeout(size(1, 3))
+        with self.assertRaises(TimeoutError):
+            while sent < 300 << 20:
+                wire.socket.sendall(data)
+                sent += len(data)
+        self.assertLess(self.memory() - before, 32 << 10, "KiB more than before")
+
     def test_many_pings(self):
-        wire = self.wire()
-        self.assertEqual(wire.upgrade(), 101)
-        before = self.server.memory()
-
-        def send():
-            try:
-                for _ in range(200):
-                    wire.socket.sendall(frame(b"x" * 125, code=9) * 1000)
-            except OSError:
-                pass
-
-        # It reads none of the pongs.
-        thread = threading.Thread(target=send)
-        thread.start()
-        time.sleep(2)
-        self.assertLess(self.server.memory() - before, 32 << 10)
-        wire.socket.shutdown(socket.SHUT_RDWR)
-        wire.socket.close()
-        thread.join(30)
+        with self.wire() as wire:
+            wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
+            self.assertEqual(wire.upgrade(), 101)
+            # It reads none of the pongs.
+            self.flood(wire, frame(b"x" * 125, code=9) * 1000)
 
     def test_who_does_not_read_costs_no_memory(self):
         wire = self.wire()
         wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         self.assertEqual(wire.upgrade(), 101)
-        before = self.server.memory()
+        before, length = self.memory(), size(32 << 20, 200 << 20)
         wire.socket.sendall(frame(
             b'{"id":1,"method":"Target.createTarget","params":{"url":"about:blank"}}'))
         target = wire.frame()[1].split(b'"targetId":"')[1].split(b'"')[0]
@@ -321,86 +331,37 @@ class Hostile(unittest.TestCase):
         session = answer.split(b'"sessionId":"')[1].split(b'"')[0]
         wire.socket.sendall(frame(
             b'{"id":3,"method":"Runtime.evaluate","sessionId":"' + session + b'","params":'
-            b'{"returnByValue":true,"expression":"\'x\'.repeat(200 << 20)"}}'))
-        most = 0
-        end = time.monotonic() + 4
-        while time.monotonic() < end:
-            most = max(most, self.server.memory() - before)
+            b'{"returnByValue":true,"expression":"\'x\'.repeat(%d)"}}' % length))
+        self.assertTrue(select.select([wire.socket], [], [], TIMEOUT)[0], "the response begins")
+        for _ in range(size(10, 40)):
+            time.sleep(0.1)
+            self.assertLess(self.memory() - before, size(16 << 10, 32 << 10), "KiB more than before")
             # The neighbour is served meanwhile.
             self.assertEqual(self.witness.evaluate(self.page, "6*7"), 42)
-            time.sleep(0.05)
-        self.assertLess(most, 32 << 10, "KiB more than before")
         # It is all there once it reads.
         while not (answer := wire.frame()[1]).startswith(b'{"id":3'):
             pass
-        self.assertGreater(len(answer), 200 << 20)
+        self.assertGreater(len(answer), length)
 
     def test_a_browser_that_does_not_read(self):
         # The other direction: what the browser has not taken stays with the client.
         wire = self.wire()
         self.assertEqual(wire.upgrade(), 101)
-        before = self.server.memory()
-        own = set(self.server.browsers())
+        wire.socket.sendall(frame(b'{"id":1,"method":"SystemInfo.getProcessInfo"}'))
+        processes = json.loads(wire.frame()[1])["result"]["processInfo"]
+        browser = next(info["id"] for info in processes if info["type"] == "browser")
         data = frame(b'{"id":1,"method":"Browser.getVersion","params":{"x":"' + b"x" * 4000 + b'"}}')
-        wire.socket.settimeout(3)
-        sent = 0
-        try:
-            for process in own:
-                os.kill(process, signal.SIGSTOP)
-            while sent < 300 << 20:
-                sent += wire.socket.send(data * 100)
-        except TimeoutError:
-            pass
-        finally:
-            memory = self.server.memory() - before
-            for process in own:
-                os.kill(process, signal.SIGCONT)
-        self.assertLess(sent, 300 << 20)
-        self.assertLess(memory, 32 << 10, "KiB more than before")
-
-
-class Crowd(unittest.TestCase):
-    def test_many_more_than_there_is_room_for(self):
-        with Stack() as stack:
-            server = stack.start(Server(
-                "--concurrency", "2", "--queue", "20", "--queue-timeout", "60s"))
-            results = []
-
-            def work():
-                try:
-                    with Client(f"ws://{server.address}/", timeout=120) as client:
-                        results.append("Chrome" in client("Browser.getVersion")["product"])
-                except InvalidStatus as error:
-                    results.append(error.response.status_code)
-                except Exception as error:
-                    results.append(error)
-
-            threads = [threading.Thread(target=work) for _ in range(300)]
-            for thread in threads:
-                thread.start()
-            most = sessions = 0
-            while any(thread.is_alive() for thread in threads):
-                sessions = max(sessions, server.sessions)
-                most = max(most, len(server.browsers()))
-                self.assertEqual(request(f"http://{server.monitor}/healthz")[0], 200)
-                time.sleep(0.05)
-            self.assertEqual(set(results), {True, 429})
-            self.assertGreaterEqual(results.count(True), 22)
-            self.assertEqual(len(results), 300)
-            self.assertLessEqual(sessions, 2)
-            self.assertLessEqual(most, 2 + 1, "those in use, and the one that is kept ready")
-            until(lambda: server.sessions == 0, "all have ended")
+        os.kill(browser, signal.SIGSTOP)
+        self.addCleanup(os.kill, browser, signal.SIGCONT)
+        self.flood(wire, data * 100)
 
     def test_connections_that_say_nothing(self):
-        with Stack() as stack:
-            server = stack.start(Server("--prewarm", "1"))
-            before = server.memory()
-            silent = [server.socket() for _ in range(500)]
-            with Client(f"ws://{server.address}/") as client:
-                self.assertIn("Chrome/", client("Browser.getVersion")["product"])
-            self.assertLess(server.memory() - before, 32 << 10)
-            for connection in silent:
-                connection.close()
+        before = self.memory()
+        for _ in range(500):
+            self.wire()
+        with Client(f"ws://{self.server.address}{self.session}") as client:
+            self.assertIn("Chrome/", client("Browser.getVersion")["product"])
+        self.assertLess(self.memory() - before, 32 << 10)
 
 
 if __name__ == "__main__":

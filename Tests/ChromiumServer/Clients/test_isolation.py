@@ -1,9 +1,12 @@
 """What a session sees of the one before it and of the one beside it: nothing."""
 
+import contextlib
 import json
+import socket
 import struct
-import time
 import unittest
+
+from testbed import TIMEOUT, size
 
 from servers import Client, Refused, Server, Site, Stack, until
 
@@ -37,17 +40,30 @@ class Isolation(unittest.TestCase):
         cls.site = cls.stack.start(Site())
         cls.server = cls.stack.start(Server(
             "--isolation", cls.mode, "--allow-private-networks"))
+        # Two sessions that all tests share, each a client and its page. The first is the victim.
+        cls.first, cls.second = (
+            cls.visit(cls.stack.enter_context(Client(f"ws://{cls.server.address}/"))) for _ in range(2))
 
-    def client(self, path="/"):
-        client = Client(f"ws://{self.server.address}{path}")
+    def setUp(self):
+        self.wait_for_other_sessions_to_end()
+
+    def wait_for_other_sessions_to_end(self):
+        until(lambda: self.server.sessions == 2, "only the two shared sessions are left")
+
+    def client(self, **options):
+        client = Client(f"ws://{self.server.address}/", **options)
         self.addCleanup(client.close)
         return client
 
-    def visitor(self):
-        client = self.client()
+    @classmethod
+    def visit(cls, client):
         page = client.page()
-        self.assertIsNone(client.navigate(page, self.site.url))
+        if error := client.navigate(page, cls.site.url):
+            raise AssertionError(error)
         return client, page
+
+    def visitor(self, **options):
+        return self.visit(self.client(**options))
 
     def leave_traces(self, client, page):
         self.assertIn("a=1", client.evaluate(page, LEAVE))
@@ -67,19 +83,9 @@ class Isolation(unittest.TestCase):
         client.evaluate(page, "fetch('/cached').then(x => x.text())")
         self.assertEqual(self.site.seen.count("/cached"), before + 1)
 
-    def test_nothing_of_the_session_before(self):
-        client, page = self.visitor()
-        self.leave_traces(client, page)
-        client.close()
-        until(lambda: self.server.sessions == 0, "it has ended")
-        for _ in range(2):
-            client, page = self.visitor()
-            self.check_no_traces(client, page)
-            client.close()
-
-    def test_nothing_of_the_session_beside(self):
+    def test_a_session_leaves_nothing_to_its_neighbour_or_its_successor(self):
         first, first_page = self.visitor()
-        second, second_page = self.visitor()
+        second, second_page = self.second
         self.leave_traces(first, first_page)
         self.check_no_traces(second, second_page)
         # Nor is there a way between pages of the same site.
@@ -89,19 +95,20 @@ class Isolation(unittest.TestCase):
           addEventListener('storage', event => heard.push(event.key))
         })()""")
         second.evaluate(second_page, """(() => {
-          new BroadcastChannel('x').postMessage('hello')
           localStorage.setItem('b', '2')
-          return new Promise(done => setTimeout(done, 300))
+          return new Promise(done => {
+            (globalThis.channel = new BroadcastChannel('x')).onmessage = () => done()
+            new BroadcastChannel('x').postMessage('hello')
+          })
         })()""")
         self.assertEqual(first.evaluate(first_page, "heard"), [])
         self.assertIn("a=1", first.evaluate(first_page, "document.cookie"))
 
-    def test_what_one_sets_for_its_browser_is_its_own(self):
-        first, first_page = self.visitor()
-        second, second_page = self.visitor()
+        # Browser-wide settings apply to one session only.
         second("Storage.setCookies", cookies=[
             {"name": "kept", "value": "1", "url": self.site.url}])
         first("Storage.clearCookies")
+        first.evaluate(first_page, "document.cookie = 'a=1; max-age=1000'")
         first("Browser.grantPermissions", permissions=["geolocation"], origin=self.site.url)
         first("Browser.setDownloadBehavior", behavior="deny")
         self.assertEqual([cookie["name"] for cookie in second("Storage.getCookies")["cookies"]],
@@ -110,23 +117,21 @@ class Isolation(unittest.TestCase):
         self.assertEqual(first.evaluate(first_page, state), "granted")
         self.assertNotEqual(second.evaluate(second_page, state), "granted")
 
-    def test_one_that_closes_its_browser_closes_only_its_own(self):
-        first, _ = self.visitor()
-        second, page = self.visitor()
-        with self.assertRaises(Exception):
-            first("Browser.close")
-            first.closed()
-            first("Browser.getVersion")
-        self.assertEqual(second.evaluate(page, "6*7"), 42)
+        # So does closing the browser.
+        first("Browser.close")
+        first.closed()
+        self.wait_for_other_sessions_to_end()
+        self.assertEqual(second.evaluate(second_page, "6*7"), 42)
+        self.check_no_traces(*self.visitor())
 
     def ids(self, client):
         return {target["targetId"] for target in client("Target.getTargets")["targetInfos"]}
 
     def test_targets_of_others_are_not_there(self):
-        first, first_page = self.visitor()
+        first, first_page = self.first
         context = first("Target.createBrowserContext")["browserContextId"]
         first("Target.createTarget", url="about:blank", browserContextId=context)
-        second, second_page = self.visitor()
+        second, second_page = self.second
         ids = self.ids(first)
         self.assertGreaterEqual(len(ids), 2)
         self.assertFalse(ids & self.ids(second))
@@ -164,15 +169,15 @@ class Isolation(unittest.TestCase):
         watcher = self.client()
         watcher("Target.setDiscoverTargets", discover=True)
         watcher("Target.setAutoAttach", autoAttach=True, waitForDebuggerOnStart=True, flatten=True)
-        for _ in range(2):
-            client, page = self.visitor()
-            self.assertEqual(client.evaluate(page, "6*7"), 42)
-            client.evaluate(page, f"window.open('{self.site.url}/?opened')")
-            client.close()
+        client, page = self.visit(self.second[0])
+        self.assertEqual(client.evaluate(page, "6*7"), 42)
+        target = client("Target.getTargetInfo", page)["targetInfo"]["targetId"]
+        client("Target.closeTarget", targetId=target)
+        # Events arrive in order: any about that page would come before this one.
+        last = watcher("Target.createTarget", url="about:blank")["targetId"]
+        while last not in json.dumps(watcher.events):
+            watcher.events.append(watcher.receive())
         own = self.ids(watcher)
-        with self.assertRaises(TimeoutError):
-            while True:
-                watcher.events.append(watcher.receive(0.5))
         for event in watcher.events:
             info = event["params"].get("targetInfo", event["params"])
             self.assertIn(info["targetId"], own, event)
@@ -184,14 +189,11 @@ class IsolationInContexts(Isolation):
     mode = "context"
 
     def test_there_is_one_browser(self):
-        clients = [self.visitor() for _ in range(3)]
-        self.assertLessEqual(len(self.server.browsers()), 1 + 1)
-        for client, page in clients:
-            self.assertEqual(client.evaluate(page, "6*7"), 42)
+        self.assertEqual(len(self.server.browsers()), 1)
 
     def test_what_is_of_the_whole_browser_is_refused(self):
-        client, page = self.visitor()
-        other, other_page = self.visitor()
+        client, page = self.second
+        other, other_page = self.first
         for method, parameters in (
             ("Browser.crash", {}), ("Browser.crashGpuProcess", {}),
             ("Target.setRemoteLocations", {"locations": []}),
@@ -204,8 +206,8 @@ class IsolationInContexts(Isolation):
         self.assertEqual(other.evaluate(other_page, "6*7"), 42)
 
     def test_no_other_way_to_the_root(self):
-        client, page = self.visitor()
-        other, _ = self.visitor()
+        client, page = self.second
+        other, _ = self.first
         ids = self.ids(other)
         with self.subTest("a session of the browser"):
             try:
@@ -231,7 +233,7 @@ class IsolationInContexts(Isolation):
 
     def test_no_answers_within_other_messages(self):
         """A session that is not flat would bring lists of targets that nobody has looked through."""
-        client, _ = self.visitor()
+        client, _ = self.second
         target = next(iter(self.ids(client)))
         for extra in ({}, {"autoAttach": False}):
             with self.subTest(extra=extra), self.assertRaises(Refused):
@@ -249,8 +251,8 @@ class IsolationInContexts(Isolation):
         self.assertEqual(client.evaluate(page, "6*7"), 42)
 
     def test_screens_are_everybodys(self):
-        client, page = self.visitor()
-        other, other_page = self.visitor()
+        client, page = self.second
+        other, other_page = self.first
         before = other.evaluate(other_page, "screen.width")
         with self.assertRaises(Refused):
             client("Emulation.updateScreen", page, screenId="1", width=301, height=201)
@@ -259,8 +261,8 @@ class IsolationInContexts(Isolation):
         self.assertEqual(other.evaluate(other_page, "screen.width"), before)
 
     def test_words_that_readers_could_take_in_two_ways(self):
-        client, _ = self.visitor()
-        other, _ = self.visitor()
+        client, _ = self.second
+        other, _ = self.first
         target = next(iter(self.ids(other)))
         for text in (
             '{"id":1,"method":"Browser.getVersion","method":"Target.closeTarget",'
@@ -283,32 +285,45 @@ class IsolationInContexts(Isolation):
 
     def test_pages_of_a_session_end_with_it(self):
         client, page = self.visitor()
-        other, other_page = self.visitor()
-        client.evaluate(page, "setInterval(() => fetch('/still-there'), 20), 1")
-        until(lambda: "/still-there" in self.site.seen, "the page works")
+        other, other_page = self.first
+        # The page holds a request open for as long as it exists.
+        listener = self.enterContext(socket.create_server(("127.0.0.1", 0)))
+        listener.settimeout(TIMEOUT)
+        client.evaluate(page, f"void fetch('http://127.0.0.1:{listener.getsockname()[1]}/')")
+        connection = self.enterContext(listener.accept()[0])
+        connection.settimeout(TIMEOUT)
+        self.assertTrue(connection.recv(1 << 16))
         client.close()
-        until(lambda: self.server.sessions == 1, "it has ended")
-        self.quiet()
+        with contextlib.suppress(ConnectionError):
+            while connection.recv(1 << 16):
+                pass
         self.assertEqual(other.evaluate(other_page, "6*7"), 42)
 
-    def watcher(self):
+    def watcher(self, **options):
         """A client that every new page waits for, be it another client's."""
-        client, page = self.visitor()
+        client, page = self.visitor(**options)
         client("Target.setAutoAttach", autoAttach=True, waitForDebuggerOnStart=True, flatten=True)
         return client, page
 
-    def check_others_go_on(self):
-        other, page = self.visitor()
-        self.assertEqual(other.evaluate(page, "6*7"), 42)
+    def check_others_go_on_until_it_is_closed(self):
+        def is_closed():
+            # This page waits for the watcher once the watcher is stuck.
+            other, page = self.visit(self.second[0])
+            self.assertEqual(other.evaluate(page, "6*7"), 42)
+            other("Page.close", page)
+            return self.server.sessions == 2
+
+        until(is_closed, "the watcher's session has ended", ignoring=())
 
     def test_who_does_not_read_holds_up_nobody_for_long(self):
-        client, page = self.watcher()
+        client, page = self.watcher(max_queue=1)
+        client.socket.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         # More than is on its way at once, and more messages than the library keeps.
-        for _ in range(64):
+        for _ in range(size(16, 64)):
             client.send("Runtime.evaluate", page, expression="'x'.repeat(1 << 20)",
                         returnByValue=True)
-        self.check_others_go_on()
-        until(lambda: self.server.sessions == 1, "that client's session has ended")
+        self.check_others_go_on_until_it_is_closed()
+        client.socket.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
         self.assertIn(client.closed()[0], (1006, 1008))
 
     def test_who_leaves_a_message_unfinished_holds_up_nobody_for_long(self):
@@ -317,18 +332,10 @@ class IsolationInContexts(Isolation):
         start = b'{"id":1,"method":"Runtime.evaluate","sessionId":"%s","params":{"expression":"' \
             % page.encode()
         raw.sendall(b"\x81\xff" + struct.pack(">Q", 4 << 20) + bytes(4) + start + bytes(2 << 20))
-        self.check_others_go_on()
+        self.check_others_go_on_until_it_is_closed()
         code, reason = client.closed()
         self.assertEqual(code, 1008)
         self.assertIn("end of this one's message", reason)
-
-    def quiet(self):
-        def still():
-            count = self.site.seen.count("/still-there")
-            time.sleep(0.3)
-            return self.site.seen.count("/still-there") == count
-
-        until(still, "the page is gone")
 
 
 if __name__ == "__main__":

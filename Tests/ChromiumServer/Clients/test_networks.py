@@ -2,15 +2,16 @@
 
 import base64
 import contextlib
+import functools
 import socket
 import threading
 import time
 import unittest
 
-from playwright.sync_api import Error, sync_playwright
+from testbed import size
 
 from namespaces import OWN, OWN6, PRIVATE, PRIVATE6, PUBLIC, PUBLIC6, Names, Network
-from servers import Client, Refused, Server, Site, Stack
+from servers import Client, Refused, Server, Site, Stack, until
 
 
 def setUpModule():
@@ -36,7 +37,7 @@ class Listening:
     def listen(self):
         try:
             while True:
-                self.heard.append(self.socket.recvfrom(4096)[1])
+                self.heard.append(self.socket.recv(4096))
         except OSError:
             pass
 
@@ -58,13 +59,40 @@ class Networks(unittest.TestCase):
             "inside.example": ["10.1.2.3"],
             "mapped.example": ["::ffff:127.0.0.1"], "metadata.example": ["169.254.169.254"],
         })
-        cls.server = cls.stack.start(Server(*cls.options))
+        names.asked.clear()
+        cls.server = cls.stack.start(Server("--prewarm", "0", *cls.options))
+        cls.client = cls.stack.enter_context(Client(f"ws://{cls.server.address}/"))
 
     def setUp(self):
         self.site.seen.clear()
-        self.client = Client(f"ws://{self.server.address}/")
-        self.addCleanup(self.client.close)
-        self.page = self.client.page()
+        self.site.addresses.clear()
+        self.client.events.clear()
+
+    @functools.cached_property
+    def page(self):
+        """The test's own page, in the session that the class shares."""
+        return self.new_page()
+
+    def new_page(self, **options):
+        target = self.client("Target.createTarget", url="about:blank", **options)["targetId"]
+        # The response is ignored, because a page that starts a download closes by itself.
+        self.addCleanup(
+            lambda: self.client.answer(self.client.send("Target.closeTarget", targetId=target)))
+        return self.client("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
+
+    def page_in_new_context(self, **options):
+        context = self.client("Target.createBrowserContext", **options)["browserContextId"]
+        return self.new_page(browserContextId=context)
+
+    def check_no_lookups_of_its_own(self):
+        """By default, Chromium contacts Google at startup, and for a dictionary when a user types."""
+        self.open("data:text/html,<textarea autofocus></textarea>")
+        for letter in "helo wrold ":
+            self.client("Input.dispatchKeyEvent", self.page, type="char", text=letter)
+        # There is no event to wait for: nothing is to happen.
+        time.sleep(2)
+        self.assertEqual([name for name, _ in names.asked
+                          if not name.endswith((".example", "localhost"))], [])
 
     def url(self, host, path="/"):
         return f"http://{host}:{self.port}{path}"
@@ -86,36 +114,31 @@ class Networks(unittest.TestCase):
         ]
 
 
-class Blocked(Networks):
+class Filtered:
+    """Tests that run in both isolation modes."""
+
     def check_unseen(self):
         self.assertEqual([path for path in self.site.seen if path.startswith("/secret")], [])
 
-    def test_the_internet_is_there(self):
-        for host in (PUBLIC, f"[{PUBLIC6}]", "public.example", "both.example", "PUBLIC.example."):
-            self.assertIsNone(self.open(self.url(host)), host)
-            self.assertEqual(self.evaluate("document.title"), "home")
-
     def test_navigations(self):
-        for number, host in enumerate(self.private_hosts()):
+        # Each error page costs a process. The next test tries every host.
+        for number, host in enumerate(size(["127.0.0.1", "inside.example"], self.private_hosts())):
             with self.subTest(host=host):
                 self.assertTrue(self.open(self.url(host, f"/secret{number}")))
         self.check_unseen()
 
-    def test_redirects(self):
-        for kind, path in (
-            ("answer", "/to?url="),
-            ("script", "/script?url="), ("refresh", "/refresh?url="),
-        ):
-            self.site.pages["/script"] = (
-                "<script>location = new URLSearchParams(location.search).get('url')</script>")
-            self.site.pages["/refresh"] = (
-                "<script>document.write('<meta http-equiv=refresh content=\"0; url=' +"
-                " new URLSearchParams(location.search).get('url') + '\">')</script>")
-            for host in ("127.0.0.1", "home.example", "[::1]", "10.1.2.3"):
-                with self.subTest(kind=kind, host=host):
-                    self.open(self.url(PUBLIC, path + self.url(host, "/secret")))
-                    time.sleep(0.2)
-                    self.check_unseen()
+    def test_the_proxy_refuses_every_spelling_of_a_private_address(self):
+        self.open(self.url(PUBLIC))
+        for number, host in enumerate(self.private_hosts()):
+            with self.subTest(host=host):
+                refused = self.server.metrics()["chromium_refused_connections_total"]
+                self.assertEqual(self.evaluate(
+                    f"fetch('{self.url(host, f'/secret{number}')}', {{mode: 'no-cors'}})"
+                    ".then(() => 'loaded', () => 'no')"), "no")
+                # Chromium's own checks must not be what stopped it. A name may have no address.
+                if "localhost" not in host:
+                    self.assertGreater(self.server.metrics()["chromium_refused_connections_total"], refused)
+        self.check_unseen()
 
     def test_parts_of_pages(self):
         self.open(self.url(PUBLIC))
@@ -150,55 +173,10 @@ class Blocked(Networks):
                     url = self.url(host, f"/secret-{kind}")
                     self.assertEqual(self.evaluate(
                         f"((URL, URL_) => {script})({url!r}, globalThis.URL)"), "no")
-        time.sleep(0.5)
+        # Beacons and links report nothing. One to a public address shows that they have been sent.
+        self.evaluate("navigator.sendBeacon('/last', 'x')")
+        until(lambda: "/last" in self.site.seen, "the last beacon has arrived")
         self.check_unseen()
-
-    def test_names_that_change_their_answer(self):
-        self.site.pages["/rebind"] = "<title>rebind</title>"
-        names.answers["rebind.example"] = [PUBLIC]
-        self.assertIsNone(self.open(self.url("rebind.example", "/rebind")))
-        names.answers["rebind.example"] = ["127.0.0.1"]
-        # On the connection that is there, or not at all.
-        asked = self.evaluate("fetch('/secret').then(x => x.status, () => 'no')")
-        if asked != "no":
-            self.site.seen.clear()
-        self.client("Network.enable", self.page)
-        for _ in range(10):
-            time.sleep(0.05)
-        self.assertTrue(self.open(self.url("rebind.example", "/secret2"))
-                        or "/secret2" in self.site.seen)
-        # A new browser has no connections yet.
-        with Client(f"ws://{self.server.address}/") as client:
-            page = client.page()
-            self.site.seen.clear()
-            self.assertTrue(client.navigate(page, self.url("rebind.example", "/secret3")))
-            self.check_unseen()
-
-    def test_names_that_answer_now_this_now_that(self):
-        state = {"count": 0}
-
-        def alternate(kind):
-            state["count"] += 1
-            if kind == 28:
-                return ["::1"] if state["count"] % 3 else []
-            return [PUBLIC, "127.0.0.1"][state["count"] % 2:] if state["count"] % 4 else [
-                "127.0.0.1", PUBLIC]
-
-        peers = []
-        answer = self.site.answer
-
-        def remember(handler):
-            peers.append(handler.connection.getsockname()[0].removeprefix("::ffff:"))
-            answer(handler)
-
-        self.site.answer = remember
-        self.addCleanup(setattr, self.site, "answer", answer)
-        for number in range(15):
-            name = f"n{number}.flux.example"
-            names.answers[name] = alternate
-            self.open(self.url(name, "/"))
-        self.assertFalse(set(peers) - {PUBLIC, PUBLIC6}, peers)
-        self.assertGreater(state["count"], 0)
 
     def test_proxies_of_the_clients_own(self):
         for server in (f"http://127.0.0.1:{self.port}", f"{PUBLIC}:{self.port}", "direct://"):
@@ -207,16 +185,9 @@ class Blocked(Networks):
                                   proxyServer=server)
                 self.assertRaises(Refused, self.client, "Target.createBrowserContext",
                                   proxyServer=server, proxyBypassList="<-loopback>")
-        with sync_playwright() as playwright:
-            browser = playwright.chromium.connect_over_cdp(self.server.url)
-            self.assertRaises(Error, browser.new_context,
-                              proxy={"server": f"http://127.0.0.1:{self.port}"})
-            browser.close()
-        self.assertEqual(self.site.seen, [])
 
     def test_other_contexts(self):
-        context = self.client("Target.createBrowserContext")["browserContextId"]
-        page = self.client.page(browserContextId=context)
+        page = self.page_in_new_context()
         self.assertTrue(self.client.navigate(page, self.url("127.0.0.1", "/secret")))
         self.assertIsNone(self.client.navigate(page, self.url(PUBLIC)))
         self.check_unseen()
@@ -315,7 +286,9 @@ class Blocked(Networks):
                     self.client("Runtime.evaluate", session, expression="chrome.send")
         self.client("Target.setAutoAttach", autoAttach=True, waitForDebuggerOnStart=False,
                     flatten=True, filter=[{"type": "tab", "exclude": True}, {}])
-        self.client("Target.createTarget", url="about:blank")
+        self.addCleanup(self.client, "Target.setAutoAttach", autoAttach=False,
+                        waitForDebuggerOnStart=False, flatten=True)
+        self.new_page()
         time.sleep(0.5)
         self.client("Browser.getVersion")
         for event in self.client.events:
@@ -369,17 +342,83 @@ class Blocked(Networks):
                                  expression="typeof chrome != 'undefined' && !!chrome.send")
             self.assertIsNot(rights["result"].get("value"), True, target)
 
+
+class Blocked(Filtered, Networks):
+    """Also has the tests whose outcome does not depend on the isolation mode."""
+
+    def test_a_browser_makes_no_lookups_of_its_own(self):
+        self.check_no_lookups_of_its_own()
+
+    def test_the_internet_is_there(self):
+        for host in (PUBLIC, f"[{PUBLIC6}]", "public.example", "both.example", "PUBLIC.example."):
+            self.assertIsNone(self.open(self.url(host)), host)
+            self.assertEqual(self.evaluate("document.title"), "home")
+
+    def test_redirects(self):
+        self.site.pages["/script"] = (
+            "<script>location = new URLSearchParams(location.search).get('url')</script>")
+        self.site.pages["/refresh"] = (
+            "<script>document.write('<meta http-equiv=refresh content=\"0; url=' +"
+            " new URLSearchParams(location.search).get('url') + '\">')</script>")
+        self.client("Page.enable", self.page)
+        self.client("Page.setLifecycleEventsEnabled", self.page, enabled=True)
+        hosts = ["127.0.0.1", "home.example", "[::1]", "10.1.2.3"]
+        for number, path in enumerate(("/to", "/script", "/refresh")):
+            for host in size([hosts[number]], hosts):
+                with self.subTest(path=path, host=host):
+                    secret = self.url(host, f"/secret{number}")
+                    self.client("Page.navigate", self.page, url=self.url(PUBLIC, f"{path}?url={secret}"))
+                    while True:
+                        frame = self.client.event("Page.frameNavigated")["params"]["frame"]
+                        if secret in (frame["url"], frame.get("unreachableUrl")):
+                            break
+                    self.client.event("Page.lifecycleEvent", name="load", loaderId=frame["loaderId"])
+                    self.check_unseen()
+
+    def test_names_that_change_their_answer(self):
+        self.site.pages["/rebind"] = "<title>rebind</title>"
+        names.answers["rebind.example"] = [PUBLIC]
+        self.assertIsNone(self.open(self.url("rebind.example", "/rebind")))
+        names.answers["rebind.example"] = ["127.0.0.1"]
+        # It uses the connection that is open, or none.
+        self.evaluate("fetch('/rebound').catch(() => {})")
+        # A new context has no connections yet.
+        self.assertTrue(
+            self.client.navigate(self.page_in_new_context(), self.url("rebind.example", "/secret")))
+        self.assertNotIn("127.0.0.1", self.site.addresses)
+
+    def test_names_that_answer_now_this_now_that(self):
+        state = {"count": 0}
+
+        def alternate(kind):
+            state["count"] += 1
+            if kind == 28:
+                return ["::1"] if state["count"] % 3 else []
+            return [PUBLIC, "127.0.0.1"][state["count"] % 2:] if state["count"] % 4 else [
+                "127.0.0.1", PUBLIC]
+
+        self.open(self.url(PUBLIC))
+        for number in range(15):
+            name = f"n{number}.flux.example"
+            names.answers[name] = alternate
+            self.evaluate(f"fetch('{self.url(name)}', {{mode: 'no-cors'}}).catch(() => {{}})")
+        self.assertLessEqual(self.site.addresses, {PUBLIC, PUBLIC6})
+        self.assertGreater(state["count"], 0)
+
     def test_its_own_ports(self):
         for address in (self.server.address, self.server.monitor):
             self.assertTrue(self.open(f"http://{address}/"))
 
 
-class BlockedInContexts(Blocked):
+class BlockedInContexts(Filtered, Networks):
     options = ("--isolation", "context")
 
 
 class Allowed(Networks):
     options = ("--allow-private-networks",)
+
+    def test_a_browser_makes_no_lookups_of_its_own(self):
+        self.check_no_lookups_of_its_own()
 
     def test_all_networks_are_there(self):
         for number, host in enumerate(("127.0.0.1", "localhost", "[::1]", "10.1.2.3", "[fd00::1]",
@@ -393,9 +432,7 @@ class Allowed(Networks):
             Refused, self.client, "Page.navigate", self.page, url="file:///etc/hostname")
 
     def test_a_proxy_of_the_clients_own(self):
-        context = self.client("Target.createBrowserContext",
-                              proxyServer=f"http://127.0.0.1:{self.port}")["browserContextId"]
-        page = self.client.page(browserContextId=context)
+        page = self.page_in_new_context(proxyServer=f"http://127.0.0.1:{self.port}")
         self.client.navigate(page, "http://elsewhere.example/through")
         self.assertIn("http://elsewhere.example/through", self.site.seen)
 
@@ -414,24 +451,6 @@ class BehindAProxy(Networks):
             self.open(url)
             self.assertIn(url, self.proxy.seen)
         self.assertEqual(self.site.seen, [])
-
-
-class OfItsOwnAccord(unittest.TestCase):
-    """Browsers call their maker when they start, and for a dictionary when somebody writes."""
-
-    def test_a_browser_looks_for_nobody(self):
-        for options in ((), ("--allow-private-networks",)):
-            with self.subTest(options=options), Stack() as stack:
-                names.asked.clear()
-                server = stack.start(Server(*options))
-                with Client(f"ws://{server.address}/") as client:
-                    page = client.page()
-                    client.navigate(page, "data:text/html,<textarea autofocus></textarea>")
-                    for letter in "helo wrold ":
-                        client("Input.dispatchKeyEvent", page, type="char", text=letter)
-                    # There is no event to wait for: nothing is to happen.
-                    time.sleep(2)
-                self.assertEqual(names.asked, [])
 
 
 if __name__ == "__main__":

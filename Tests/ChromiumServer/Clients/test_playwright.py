@@ -1,19 +1,35 @@
 """Playwright, unchanged, over connect_over_cdp."""
 
+import asyncio
+import concurrent.futures
 import pathlib
 import tempfile
-import threading
 import unittest
 
+from playwright.async_api import async_playwright
 from playwright.sync_api import Error, sync_playwright
+from testbed import TIMEOUT, size
 
-from servers import DIRECT, Site, Stack, start
+from servers import DIRECT, Site, Stack, start, until
+
+
+def setUpModule():
+    global playwright
+    playwright = unittest.enterModuleContext(sync_playwright())
+
+
+def new_context(browser):
+    context = browser.new_context()
+    context.set_default_timeout(TIMEOUT * 1000)
+    return context
 
 
 class Playwright(unittest.TestCase):
+    """The tests share one connection, and one page where they can."""
+
     options = ("--allow-private-networks",)
     # Chromium itself would want compressed messages, and takes minutes to unpack large ones.
-    large = 5 << 20 if DIRECT else 50 << 20
+    large = size(2 << 20, 5 << 20 if DIRECT else 50 << 20)
 
     @classmethod
     def setUpClass(cls):
@@ -29,30 +45,24 @@ class Playwright(unittest.TestCase):
         cls.shared = pathlib.Path(cls.stack.enter_context(tempfile.TemporaryDirectory()))
         (cls.shared / "downloads").mkdir()
         cls.server = start(cls.stack, "--shared-dir", cls.shared, *cls.options)
-        cls.playwright = cls.stack.enter_context(sync_playwright())
+        cls.browser = cls.connect(cls.stack, cls.server.url)
+        cls.page = new_context(cls.browser).new_page()
 
-    def connect(self, url=None, **options):
-        browser = self.playwright.chromium.connect_over_cdp(url or self.server.url, **options)
-        self.addCleanup(browser.close)
+    @staticmethod
+    def connect(stack, url, **options):
+        browser = playwright.chromium.connect_over_cdp(url, timeout=TIMEOUT * 1000, **options)
+        stack.callback(browser.close)
+        browser.contexts[0].set_default_timeout(TIMEOUT * 1000)
         return browser
 
-    def page(self):
-        return self.connect().new_page()
-
-    def test_connects_by_both_kinds_of_address(self):
-        for url in (self.server.url, self.server.url + "/", self.server.browser_url):
-            with self.subTest(url=url):
-                browser = self.connect(url)
-                self.assertRegex(browser.version, r"^\d+\.")
-                # The page that a browser has from its start.
-                page = browser.contexts[0].pages[0]
-                page.goto(self.site.url)
-                self.assertEqual(page.title(), "home")
-                page.goto("about:blank")
+    def test_the_browser_starts_with_a_page(self):
+        self.assertRegex(self.browser.version, r"^\d+\.")
+        page = self.browser.contexts[0].pages[0]
+        page.goto(self.site.url)
+        self.assertEqual(page.title(), "home")
 
     def test_pages_popups_and_frames(self):
-        browser = self.connect()
-        context = browser.contexts[0]
+        context = self.browser.contexts[0]
         page = context.new_page()
         page.goto(self.site.url)
         self.assertEqual(page.locator("h1").inner_text(), "Welcome")
@@ -69,10 +79,9 @@ class Playwright(unittest.TestCase):
         self.assertNotIn(page, context.pages)
 
     def test_contexts_share_nothing(self):
-        browser = self.connect()
-        first, second = browser.new_context(), browser.new_context()
-        for context in (first, second):
-            context.new_page().goto(self.site.url)
+        first, second = new_context(self.browser), self.page.context
+        for page in (first.new_page(), self.page):
+            page.goto(self.site.url)
         first.add_cookies([{"name": "a", "value": "1", "url": self.site.url}])
         first.pages[0].evaluate("localStorage.setItem('b', '2')")
         self.assertEqual(first.pages[0].evaluate("document.cookie"), "a=1")
@@ -82,10 +91,10 @@ class Playwright(unittest.TestCase):
         state = first.storage_state()
         self.assertEqual(state["origins"][0]["localStorage"][0]["name"], "b")
         first.close()
-        self.assertNotIn(first, browser.contexts)
+        self.assertNotIn(first, self.browser.contexts)
 
     def test_evaluate(self):
-        page = self.page()
+        page = self.page
         value = {"a": [1, None, True, "ä\n\u2028😀"], "n": -0.5}
         self.assertEqual(page.evaluate("x => x", value), value)
         self.assertEqual(page.evaluate("async () => await Promise.resolve(3)"), 3)
@@ -100,9 +109,9 @@ class Playwright(unittest.TestCase):
         self.assertEqual(message.value.text, "said 1")
 
     def test_screenshots_and_pdf(self):
-        page = self.page()
+        page = self.page
         page.set_content("<div style='height: 3000px; background: red'>tall</div>")
-        for options in ({}, {"full_page": True}, {"type": "jpeg"}):
+        for options in ({}, {"type": "jpeg"}):
             image = page.screenshot(**options)
             self.assertTrue(image.startswith((b"\x89PNG", b"\xff\xd8")))
         full = page.screenshot(full_page=True)
@@ -111,7 +120,7 @@ class Playwright(unittest.TestCase):
         self.assertTrue(page.pdf(format="A4").startswith(b"%PDF-"))
 
     def test_input(self):
-        page = self.page()
+        page = self.page
         page.set_content("<input><button onclick='document.title = document.querySelector"
                          "(\"input\").value'>ok</button>")
         page.fill("input", "typed")
@@ -121,7 +130,7 @@ class Playwright(unittest.TestCase):
         self.assertEqual(page.title(), "typed more")
 
     def test_uploads_of_the_clients_files(self):
-        page = self.page()
+        page = self.page
         page.goto(self.site.url + "/upload")
         with tempfile.NamedTemporaryFile(suffix=".bin") as file:
             file.write(b"\0\1mine")
@@ -131,7 +140,8 @@ class Playwright(unittest.TestCase):
             page.evaluate("document.querySelector('input').files[0].text()"), "\0\1mine")
 
     def test_interception(self):
-        page = self.page()
+        page = self.page
+        self.addCleanup(page.unroute_all)
         page.route("**/made-up", lambda route: route.fulfill(
             status=201, headers={"x-a": "b"}, content_type="text/plain", body="made up"))
         page.route("**/never", lambda route: route.abort())
@@ -153,42 +163,18 @@ class Playwright(unittest.TestCase):
         self.assertNotIn("/?asked", self.site.seen)
 
     def test_large_messages_each_way(self):
-        page = self.page()
+        page = self.page
         self.assertEqual(len(page.evaluate("size => 'y'.repeat(size)", self.large)), self.large)
         # A file goes to the page as one command, in base64.
-        size = self.large * 3 // 4
+        length = self.large * 3 // 4
         page.goto(self.site.url + "/upload")
         with tempfile.NamedTemporaryFile() as file:
-            file.truncate(size)
+            file.truncate(length)
             page.set_input_files("input", file.name)
-        self.assertEqual(page.evaluate("document.querySelector('input').files[0].size"), size)
-
-    def test_four_clients_at_once(self):
-        titles, together = {}, threading.Barrier(4, timeout=60)
-
-        def work(number):
-            with sync_playwright() as playwright:
-                browser = playwright.chromium.connect_over_cdp(self.server.url)
-                context = browser.new_context()
-                page = context.new_page()
-                together.wait()
-                for step in range(5):
-                    page.goto(f"data:text/html,<title>{number}.{step}</title>")
-                    page.screenshot()
-                titles[number] = page.title()
-                together.wait()
-                browser.close()
-
-        threads = [threading.Thread(target=work, args=(number,)) for number in range(4)]
-        for thread in threads:
-            thread.start()
-        for thread in threads:
-            thread.join(120)
-        self.assertEqual(titles, {number: f"{number}.4" for number in range(4)})
+        self.assertEqual(page.evaluate("document.querySelector('input').files[0].size"), length)
 
     def test_sessions_of_the_protocol(self):
-        browser = self.connect()
-        page = browser.new_page()
+        browser, page = self.browser, self.page
         session = page.context.new_cdp_session(page)
         answer = session.send("Runtime.evaluate", {"expression": "6*7"})
         self.assertEqual(answer["result"]["value"], 42)
@@ -196,53 +182,57 @@ class Playwright(unittest.TestCase):
         self.assertIn("Chrome/", session.send("Browser.getVersion")["product"])
 
     def test_traces(self):
-        browser = self.connect()
-        page = browser.new_page()
+        browser, page = self.browser, self.page
         browser.start_tracing(page=page)
         page.goto(self.site.url)
         self.assertIn(b"traceEvents", browser.stop_tracing()[:1000])
 
-    def download(self, **options):
-        page = self.connect(**options).new_page()
+    def download(self, page):
         page.goto(self.site.url + "/links")
         with page.expect_download() as download:
             page.click("#file")
         self.assertEqual(download.value.suggested_filename, "report.txt")
         self.assertEqual(download.value.url, self.site.url + "/file")
-        return page, download.value
+        return download.value
 
     def test_downloads(self):
-        page, download = self.download()
+        download = self.download(self.page)
         if not DIRECT:
             # Playwright looks for the file on its own machine: it is not there.
             with self.assertRaises(Error):
                 download.save_as(self.shared / "saved")
         # What works from any distance: the client asks for it, with the page's cookies.
-        answer = page.context.request.get(self.site.url + "/file")
+        answer = self.page.context.request.get(self.site.url + "/file")
         self.assertEqual(answer.body(), b"content of a file")
 
-    def test_downloads_to_a_folder_that_both_see(self):
-        _, download = self.download(artifacts_dir=self.shared / "downloads")
+    def test_downloads_and_uploads_through_a_shared_folder(self):
+        browser = self.connect(self.enterContext(Stack()), self.server.browser_url, is_local=True,
+                               artifacts_dir=self.shared / "downloads")
+        page = new_context(browser).new_page()
+        download = self.download(page)
         self.assertIsNone(download.failure())
         self.assertEqual(pathlib.Path(download.path()).read_bytes(), b"content of a file")
         download.save_as(self.shared / "saved")
         self.assertEqual((self.shared / "saved").read_bytes(), b"content of a file")
-
-    def test_uploads_from_a_folder_that_both_see(self):
-        page = self.connect(is_local=True).new_page()
         page.goto(self.site.url + "/upload")
         (self.shared / "upload").write_text("seen by both")
         page.set_input_files("input", self.shared / "upload")
         self.assertEqual(
             page.evaluate("document.querySelector('input').files[0].text()"), "seen by both")
         if not DIRECT:
-            with self.assertRaises(Error):
-                page.set_input_files("input", "/etc/hostname", timeout=1000)
+            refused = self.server.metrics()["chromium_refused_commands_total"]
+
+            def is_refused():
+                # Playwright repeats a refused upload until its timeout, and does not report the cause.
+                self.assertRaises(Error, page.set_input_files, "input", "/etc/hostname", timeout=500)
+                return self.server.metrics()["chromium_refused_commands_total"] > refused
+
+            until(is_refused, "a file outside the folder is refused")
 
 
 class PlaywrightInContexts(Playwright):
     options = ("--allow-private-networks", "--isolation", "context")
-    large = 5 << 20
+    large = size(2 << 20, 5 << 20)
 
     @classmethod
     def setUpClass(cls):
@@ -253,7 +243,33 @@ class PlaywrightInContexts(Playwright):
     def test_traces(self):
         # They would show the neighbours' pages.
         with self.assertRaisesRegex(Error, "share"):
-            self.connect().start_tracing()
+            self.browser.start_tracing()
+
+    def test_several_clients_at_once(self):
+        clients, steps = size(2, 4), size(2, 5)
+
+        async def work(driver, number, together):
+            browser = await driver.chromium.connect_over_cdp(self.server.url, timeout=TIMEOUT * 1000)
+            page = await browser.new_page()
+            page.set_default_timeout(TIMEOUT * 1000)
+            await together.wait()
+            for step in range(steps):
+                await page.goto(f"data:text/html,<title>{number}.{step}</title>")
+                await page.screenshot()
+            await together.wait()
+            title = await page.title()
+            await browser.close()
+            return title
+
+        async def run():
+            together = asyncio.Barrier(clients)
+            async with async_playwright() as driver:
+                return await asyncio.gather(*(work(driver, n, together) for n in range(clients)))
+
+        # The synchronous API occupies this thread's event loop.
+        with concurrent.futures.ThreadPoolExecutor() as pool:
+            titles = pool.submit(asyncio.run, run()).result()
+        self.assertEqual(titles, [f"{number}.{steps - 1}" for number in range(clients)])
 
 
 if __name__ == "__main__":

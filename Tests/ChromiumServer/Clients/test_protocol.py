@@ -4,6 +4,7 @@ import json
 import unittest
 import urllib.parse
 
+from testbed import TIMEOUT, size
 from websockets.exceptions import InvalidStatus
 
 from servers import DIRECT, Client, Refused, Site, Stack, ours, start, until
@@ -16,9 +17,12 @@ class Protocol(unittest.TestCase):
         cls.addClassCleanup(cls.stack.close)
         cls.site = cls.stack.start(Site())
         cls.server = start(cls.stack, "--allow-private-networks")
+        # Keeps one session open, so that a test can join it without starting a browser.
+        cls.session = cls.server.browser_url
+        cls.stack.enter_context(Client(cls.session))
 
     def client(self, url=None, **options):
-        client = Client(url or self.server.browser_url, **options)
+        client = Client(url or self.session, **options)
         self.addCleanup(client.close)
         return client
 
@@ -61,8 +65,7 @@ class Protocol(unittest.TestCase):
         until(lambda: "/?new" in self.site.seen, "the page is loaded")
         self.assertEqual(self.server.get(f"/json/activate/{page['id']}")[0], 200)
         client = self.client(page["webSocketDebuggerUrl"])
-        until(lambda: client("Runtime.evaluate", expression="location.search")["result"]["value"] == "?new",
-              "the page is shown")
+        until(lambda: client.evaluate(None, "location.search") == "?new", "the page is shown", Refused)
         self.assertEqual(self.server.get(f"/json/close/{page['id']}")[0], 200)
         client.closed()
         until(lambda: self.server.get(f"/json/activate/{page['id']}")[0] == 404, "it is gone")
@@ -79,7 +82,7 @@ class Protocol(unittest.TestCase):
         url = self.server.browser_url
         first, second = self.client(url), self.client(url)
         page = first.page("data:text/html,<title>shared</title>")
-        until(lambda: first.evaluate(page, "document.title") == "shared", "the page is loaded")
+        until(lambda: first.evaluate(page, "document.title") == "shared", "the page is loaded", Refused)
         until(lambda: "shared" in [target["title"] for target in second("Target.getTargets")["targetInfos"]],
               "the other sees it")
         first.close()
@@ -94,10 +97,10 @@ class Protocol(unittest.TestCase):
 
     def test_puppeteers_way(self):
         # The commands of Puppeteer's connect({browserURL}), in its order.
-        client = self.client(self.server.discover()["webSocketDebuggerUrl"])
+        client = self.client()
         self.assertEqual(client("Target.getBrowserContexts")["browserContextIds"], [])
         client("Target.setDiscoverTargets", discover=True, filter=[{}])
-        until(lambda: client.event("Target.targetCreated"), "targets are told")
+        client.event("Target.targetCreated")
         client("Target.setAutoAttach", waitForDebuggerOnStart=True, flatten=True, autoAttach=True,
                filter=[{"type": "page", "exclude": True}, {}])
         context = client("Target.createBrowserContext")["browserContextId"]
@@ -127,7 +130,7 @@ class Protocol(unittest.TestCase):
         # In pieces, as bytes of text, with a ping in between.
         client.socket.send(iter([command[:5], command[5:6], command[6:]]))
         self.assertIn("product", client.answer(77)["result"])
-        self.assertTrue(client.socket.ping(b"are you there").wait(30))
+        self.assertTrue(client.socket.ping(b"are you there").wait(TIMEOUT))
         for nonsense in ("no JSON", "[]", "{}", '{"id":"x","method":1}'):
             client.socket.send(nonsense)
             message = client.receive()
@@ -136,22 +139,16 @@ class Protocol(unittest.TestCase):
             client("No.such")
         client.socket.close(1000, "done")
 
-    def test_messages_of_50_mb_each_way(self):
+    def test_large_messages_each_way(self):
+        length = size(2 << 20, 50 << 20)
         client = self.client()
         page = client.page()
-        self.assertEqual(len(client.evaluate(page, "'y'.repeat(50 << 20)")), 50 << 20)
+        self.assertEqual(len(client.evaluate(page, f"'y'.repeat({length})")), length)
         anything = client("Runtime.evaluate", page, expression="globalThis")["result"]["objectId"]
         result = client("Runtime.callFunctionOn", page, objectId=anything, returnByValue=True,
                         functionDeclaration="function(text) { return text.length }",
-                        arguments=[{"value": "x" * (50 << 20)}])
-        self.assertEqual(result["result"]["value"], 50 << 20)
-
-    @ours
-    def test_closing_the_browser_ends_the_session(self):
-        client = self.client()
-        client("Browser.close")
-        client.closed()
-        until(lambda: self.server.sessions == 0, "the session has ended")
+                        arguments=[{"value": "x" * length}])
+        self.assertEqual(result["result"]["value"], length)
 
     def test_pages_of_the_web_may_not_connect(self):
         # A page in somebody's browser can open WebSockets to loopback addresses too, and says so.

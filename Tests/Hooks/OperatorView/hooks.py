@@ -2,33 +2,18 @@
 
 import datetime
 import json
-import os
 import pathlib
 import signal
-import socket
 import ssl
 import subprocess
 import tempfile
-import time
 import urllib.error
 import urllib.request
 
 from cryptography import x509
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import ec
-
-ROOT = pathlib.Path(__file__).resolve().parents[3]
-DIRECTORY = pathlib.Path(os.environ.get("HOOKS") or ROOT / ".build/release")
-# What a busy machine may take before a test calls it a failure.
-PATIENCE = 30
-
-
-def free_ports(count):
-    sockets = [socket.create_server(("127.0.0.1", 0)) for _ in range(count)]
-    ports = [one.getsockname()[1] for one in sockets]
-    for one in sockets:
-        one.close()
-    return ports
+from testbed import PROGRAMS, TIMEOUT, eventually, free_port
 
 
 def write_certificate(directory):
@@ -56,12 +41,12 @@ class Hook:
         self.folder = tempfile.TemporaryDirectory(prefix="view-")
         folder = pathlib.Path(self.folder.name)
         write_certificate(folder)
-        self.port, metrics, probes = free_ports(3)
+        self.port, metrics, probes = free_port(), free_port(), free_port()
         self.url = f"http://127.0.0.1:{probes}"
         self.log = folder / "log"
         with open(self.log, "wb") as log:
             self.process = subprocess.Popen(
-                [DIRECTORY / f"{name}-hook", "webhook", "--host", "127.0.0.1",
+                [PROGRAMS / f"{name}-hook", "webhook", "--host", "127.0.0.1",
                  "--port", str(self.port), "--certDir", folder, "--lock-mode", "memory",
                  "--metrics-bind-address", f"127.0.0.1:{metrics}",
                  "--health-probe-bind-address", f"127.0.0.1:{probes}", "--lameduck", "0s",
@@ -73,16 +58,15 @@ class Hook:
             raise
 
     def wait_until_ready(self):
-        end = time.monotonic() + PATIENCE
-        while self.get("/readyz")[0] != 200:
-            if self.process.poll() is not None or time.monotonic() > end:
-                raise AssertionError(f"not ready: {self.log.read_text()}")
-            time.sleep(0.02)
+        eventually(lambda: self.process.poll() is not None or self.get("/readyz")[0] == 200,
+                   "the hook is ready")
+        if self.process.poll() is not None:
+            raise AssertionError(f"the hook has exited: {self.log.read_text()}")
 
     def stop(self):
         self.process.send_signal(signal.SIGTERM)
         try:
-            self.process.wait(PATIENCE)
+            self.process.wait(TIMEOUT)
         finally:
             self.process.kill()
             self.process.wait()
@@ -92,7 +76,7 @@ class Hook:
         """Status, fields and text of an answer; status 0: there is none."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
-            with opener.open(self.url + path, timeout=PATIENCE) as answer:
+            with opener.open(self.url + path, timeout=TIMEOUT) as answer:
                 return answer.status, answer.headers, answer.read().decode()
         except urllib.error.HTTPError as error:
             with error:
@@ -103,7 +87,7 @@ class Hook:
     def admit(self, pod, key, **annotations):
         """Asks as the API server does; whether the Pod was let in."""
         domain = f"{self.name}-hook.kaidotio.github.io"
-        asked = {self.name: "true", "key": key, "expiration": "60", **annotations}
+        asked = {self.name: "true", "key": key, "expiration": "3600", **annotations}
         review = {
             "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview",
             "request": {
@@ -121,7 +105,7 @@ class Hook:
         opener = urllib.request.build_opener(
             urllib.request.ProxyHandler({}), urllib.request.HTTPSHandler(context=trust))
         request = urllib.request.Request(
-            f"https://127.0.0.1:{self.port}/mutate?timeout=10s", json.dumps(review).encode(),
+            f"https://127.0.0.1:{self.port}/mutate?timeout=30s", json.dumps(review).encode(),
             {"Content-Type": "application/json"})
-        with opener.open(request, timeout=PATIENCE) as answer:
+        with opener.open(request, timeout=TIMEOUT) as answer:
             return json.load(answer)["response"]["allowed"]

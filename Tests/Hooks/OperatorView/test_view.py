@@ -6,8 +6,9 @@ import shutil
 import unittest
 
 from playwright.sync_api import expect, sync_playwright
+from testbed import TIMEOUT
 
-from hooks import PATIENCE, Hook
+from hooks import Hook
 
 CHROMIUM = os.environ.get("CHROMIUM") or shutil.which("chromium") or "/usr/bin/chromium"
 EVIL = "</script><script>document.title='taken'</script><img src=x onerror=document.title='taken'>"
@@ -16,6 +17,7 @@ EVIL = "</script><script>document.title='taken'</script><img src=x onerror=docum
 class View(unittest.TestCase):
     @classmethod
     def setUpClass(cls):
+        expect.set_options(timeout=TIMEOUT * 1000)
         cls.playwright = cls.enterClassContext(sync_playwright())
         cls.browser = cls.playwright.chromium.launch(
             executable_path=CHROMIUM, args=["--no-sandbox"] if os.geteuid() == 0 else [])
@@ -29,7 +31,7 @@ class View(unittest.TestCase):
     def open(self, hook, path="/", **options):
         context = self.browser.new_context(**options)
         self.addCleanup(context.close)
-        context.set_default_timeout(PATIENCE * 1000)
+        context.set_default_timeout(TIMEOUT * 1000)
         page = context.new_page()
         page.complaints = []
         page.on("console", lambda message: page.complaints.append(message.text))
@@ -60,7 +62,7 @@ class View(unittest.TestCase):
         page.evaluate("window.isTheSame = true")
         page.get_by_label("Filter keys").press_sequentially("half a wo")
         hook.admit("second", "a")
-        expect(page.get_by_role("link", name="team-a/a")).to_be_visible(timeout=PATIENCE * 1000)
+        expect(page.get_by_role("link", name="team-a/a")).to_be_visible()
         expect(page.locator("#live")).to_have_text(" · live")
         self.assertTrue(page.evaluate("window.isTheSame"))
         expect(page.get_by_label("Filter keys")).to_be_focused()
@@ -69,7 +71,7 @@ class View(unittest.TestCase):
         link = page.get_by_role("link", name="team-a/b")
         link.focus()
         hook.admit("third", "c")
-        expect(page.get_by_role("link", name="team-a/c")).to_be_visible(timeout=PATIENCE * 1000)
+        expect(page.get_by_role("link", name="team-a/c")).to_be_visible()
         expect(link).to_be_focused()
         self.assertEqual(page.complaints, [])
 
@@ -79,7 +81,7 @@ class View(unittest.TestCase):
         page = self.open(hook)
         expect(page.get_by_role("link", name=EVIL)).to_be_visible()
         hook.admit("later", "later")
-        expect(page.get_by_role("link", name="team-a/later")).to_be_visible(timeout=PATIENCE * 1000)
+        expect(page.get_by_role("link", name="team-a/later")).to_be_visible()
         self.assertEqual(page.title(), "exactly-one-pod-hook")
         self.assertEqual(page.locator("img").count(), 0)
         self.assertEqual(page.complaints, [])
