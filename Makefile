@@ -1,56 +1,66 @@
-# The few commands people remember. `make` alone lists them.
+# The project's commands. `make` alone lists them.
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
 .DEFAULT_GOAL := help
-# What scripts/install-programs brings.
+# SwiftPM runs one build at a time, and uses all cores for it.
+.NOTPARALLEL:
+# scripts/install puts programs here.
 export PATH := $(CURDIR)/.build/tools:$(PATH)
 
-# Executables that are released, each with an image of the same name.
+# The released executables. Each has an image of the same name.
 PRODUCTS := exactly-one-pod-hook at-least-semaphore-pod-hook http-kvs exporter-merger redis-proxy \
   chrome-devtools-protocol-server cortex-api
+CONTROL_PLANE := kubectl kube-apiserver kube-controller-manager etcd-3.5 openssl python3
+TEST_PROGRAMS := $(CONTROL_PLANE) redis-server redis-6-server redis-8-server etcd etcdctl chromium curl \
+  ip pdftotext promtool prometheus-node-exporter prometheus-redis-exporter
+SWIFT_SOURCES := Sources Tests Benchmarks Package.swift
+# All tests and what they run. `--build-tests` would also build the tools of every dependency.
+TESTS := hippocampusPackageTests
+# Optimised builds have their own folders, so that they do not invalidate the build of demo and tests.
+STATIC := -c release --static-swift-stdlib --scratch-path .build/static
+SOAK_BUILD := -c release -Xswiftc -enable-testing --scratch-path .build/soak
 DIST := .build/dist
-SWIFT_SOURCES := $(wildcard Sources Tests Benchmarks Package.swift)
-# Tests and the demo run optimised code: it takes long to build, and a fraction of the time to run.
-# Where all is built for one run, not optimising saves more than it costs; that is no debug build, in
-# which the options' parser alone examines itself for a second whenever a process starts. Tests with
-# crowds and many repetitions are larger with `make test SOAK=1`.
-OPTIMISED := -c release -Xswiftc -enable-testing -Xswiftc -use-ld=lld \
-  $(if $(CI),-debug-info-format none -Xswiftc -Onone -Xcc -O0)
-# All tests, and all that they need. `--build-tests` would build every tool of every package too, such
-# as a compiler for protocol buffers.
-TESTS := --product hippocampusPackageTests
-# Arguments for `swift test`, such as TEST_ARGUMENTS='--filter RESPTests'.
-TEST_ARGUMENTS :=
 
 .PHONY: help
 help: ## List the commands
 	@awk -F ':.*## ' '/^[a-z0-9-]+:.*## / { printf "make %-15s %s\n", $$1, $$2 }' $(MAKEFILE_LIST)
 
 .PHONY: demo
-demo: dependencies ## Show the two hooks at work, with real Redis servers, webhooks and sidecars
-	@scripts/quietly build-demo swift build $(OPTIMISED) --product demo
+demo: ## Show both hooks at work, with real Redis servers, webhooks and sidecars
+	@[ -x .build/release/demo ] || echo "The first build takes about 5 minutes on two cores."
+	@echo "The demo itself takes about 40 seconds."
+	@scripts/install redis-server
+	@scripts/build demo
 	@.build/release/demo
 
-.PHONY: $(PRODUCTS) provider-constant
-$(PRODUCTS) provider-constant: # One program, as demo and tests build it.
-	@scripts/quietly "build-$@" swift build $(OPTIMISED) --product "$@"
-	@echo ".build/release/$@ is built"
-
 .PHONY: test
-test: dependencies ## Build and run all tests, those against real servers included
-	@scripts/quietly build-tests swift build $(OPTIMISED) $(TESTS)
-	@scripts/run-tests $(TEST_ARGUMENTS)
+test: build-tests ## Run all tests, or some: ONLY=KVS names folders in Tests/, FILTER=text names tests
+	@scripts/run-tests $(ONLY) --filter '$(FILTER)'
+
+.PHONY: soak
+soak: build-tests ## Run the tests at full size, optimised, with their timing checks; takes hours
+	@scripts/with-progress build-soak swift build $(SOAK_BUILD) --product $(TESTS)
+	@SOAK=1 PROGRAMS=.build/soak/release scripts/run-tests --jobs 1 $(ONLY) --filter '$(FILTER)'
 
 .PHONY: faults
-faults: dependencies ## Ten minutes of faults for the locks, then some for the semaphores; FAULT_SEED=… repeats them
-	@scripts/quietly build-tests swift build $(OPTIMISED) $(TESTS)
-	@SOAK=1 scripts/run-tests --filter LockFaultTests
-	@scripts/run-tests --filter 'FlawedStoreTests|LockHistoryTests|SemaphoreChaosTests'
+faults: build-tests ## Inject faults into locks and semaphores at full length; FAULT_SEED=… repeats a run
+	@SOAK=1 scripts/run-tests --jobs 1 Hooks/HookIntegrationTests/{LockFaultTests,SemaphoreChaosTests}
+
+.PHONY: build-tests
+build-tests: dependencies
+	@scripts/build $(TESTS)
+
+.PHONY: $(PRODUCTS) provider-constant
+$(PRODUCTS) provider-constant: # One program, built as for the demo and the tests.
+	@scripts/build $@
+	@echo ".build/release/$@ is built"
 
 .PHONY: lint
-lint: ## Check format and style of the sources, the scripts and the documents
+lint: ## Check format, style and the imports between components
+	@scripts/install python3
 	@swift format lint --strict --parallel --recursive $(SWIFT_SOURCES)
 	@scripts/check-sources
+	@scripts/check-imports
 	@python3 -B -m unittest discover -q -s Benchmarks
 
 .PHONY: format
@@ -58,67 +68,57 @@ format: ## Format the Swift sources in place
 	@swift format --in-place --parallel --recursive $(SWIFT_SOURCES)
 
 .PHONY: manifests
-manifests: ## Render everything in cluster/ and validate it, alerts too
-	@scripts/install-programs kubectl
+manifests: ## Render and validate everything in cluster/, including alerts
+	@scripts/install kubectl promtool redis-server
 	@python=$$(scripts/python-environment) \
 	  && "$$python" scripts/check-manifests && "$$python" scripts/check-observability \
 	  && "$$python" -B -m unittest discover -q -s scripts/manifest_checks_tests -t scripts
 
 .PHONY: reference
-reference: ## Write docs/reference/ from what the built executables say of themselves
+reference: ## Regenerate docs/reference/ from the built executables
 	@python3 scripts/generate-reference .build/release
 
 .PHONY: man
-man: ## Write pages for man(1) into .build/man
+man: ## Write manual pages into .build/man
 	@python3 scripts/generate-reference --man .build/man .build/release
 
 .PHONY: e2e
-e2e: dependencies ## Test the hooks in a cluster: a scripted one, or make e2e KUBECONFIG=FILE
-	@scripts/quietly build-demo swift build $(OPTIMISED) --product demo
-	@HOOK_EXECUTABLES="$(CURDIR)/.build/release" KUBECONFIG="$(KUBECONFIG)" \
-	  WEBHOOK_HOST="$(WEBHOOK_HOST)" "$$(scripts/python-environment)" -B Tests/Hooks/EndToEnd/run.py
-
-.PHONY: e2e-kubernetes
-e2e-kubernetes: dependencies ## The same with Kubernetes' own API server and controllers, started on this machine
-	@scripts/install-programs kube-apiserver kube-controller-manager
-	@"$$(scripts/python-environment)" -B Tests/Hooks/EndToEnd/control_plane.py $(MAKE) --no-print-directory e2e
+e2e: ## Test the hooks behind a local kube-apiserver, or in your cluster with KUBECONFIG=FILE
+	@scripts/install $(CONTROL_PLANE) redis-server
+	@scripts/build demo
+	@KUBECONFIG="$(KUBECONFIG)" WEBHOOK_HOST="$(WEBHOOK_HOST)" \
+	  "$$(scripts/python-environment)" -B Tests/Hooks/EndToEnd/run.py
 
 .PHONY: docs
-docs: dependencies ## Write the reference of the library modules (DocC) into .build/documentation
-	@scripts/quietly build-tests swift build $(OPTIMISED) $(TESTS)
+docs: build-tests ## Write the API reference of the libraries (DocC) into .build/documentation
 	@scripts/generate-documentation
 
 .PHONY: build
-build: ## Build static, stripped release binaries into .build/dist
+build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binaries into .build/dist
+
+dist-%:
 	@mkdir -p $(DIST)
-	@for product in $(PRODUCTS); do \
-	  scripts/quietly "release-$$product" \
-	    swift build -c release --static-swift-stdlib --product "$$product"; \
-	  cp "$$(swift build -c release --static-swift-stdlib --show-bin-path)/$$product" $(DIST)/; \
-	  strip --strip-all "$(DIST)/$$product"; \
-	  ls -lh "$(DIST)/$$product" | awk '{ print $$9, $$5 }'; \
-	done
+	@scripts/with-progress release-$* swift build $(STATIC) --product $*
+	@strip --strip-all -o $(DIST)/$* .build/static/release/$*
+	@ls -lh $(DIST)/$* | awk '{ print $$9, $$5 }'
 
 .PHONY: bench
-bench: bench-binaries ## Measure the release binaries beside others at the same work: Benchmarks/RESULTS.md; ONLY=http-kvs
+bench: bench-binaries ## Compare the release binaries with their peers: Benchmarks/RESULTS.md; ONLY=http-kvs
 	@Benchmarks/all $(ONLY)
 
 .PHONY: bench-quick
-bench-quick: bench-binaries ## The same in some minutes, to see that it works: .build/bench-quick/RESULTS.md
+bench-quick: bench-binaries ## Check in a few minutes that the benchmarks work: .build/bench-quick/RESULTS.md
 	@Benchmarks/all --quick $(ONLY)
 
 .PHONY: bench-binaries
-bench-binaries: build
-	@for product in admission-constant s3-constant exposition-parse provider-constant; do \
-	  scripts/quietly "release-$$product" \
-	    swift build -c release --static-swift-stdlib --product "$$product"; \
-	  cp "$$(swift build -c release --static-swift-stdlib --show-bin-path)/$$product" $(DIST)/; \
-	done
+bench-binaries: dependencies build dist-admission-constant dist-s3-constant dist-exposition-parse \
+  dist-provider-constant
 
 .PHONY: dependencies
-dependencies: ## Install what tests and demo need (Redis, etcd, Chromium, kubectl …)
-	@scripts/install-test-dependencies
+dependencies: ## Install the servers and clients that the tests use
+	@scripts/install $(TEST_PROGRAMS)
+	@scripts/python-environment >/dev/null
 
 .PHONY: clean
-clean: ## Remove everything that was built
+clean: ## Remove everything that was built or downloaded
 	@rm -rf .build

@@ -36,10 +36,10 @@ def wait_for_port(port, process, limit=20):
 
 
 def install(*commands):
-    """What is missing, with all that the tests need."""
+    """Installs those of the commands that are missing."""
     os.environ["PATH"] += ":/usr/sbin:/usr/local/sbin"
     if not all(map(shutil.which, commands)):
-        subprocess.run([ROOT / "scripts/install-test-dependencies", *commands], check=True)
+        subprocess.run([ROOT / "scripts/install", *commands], check=True)
 
 
 def record(scenario, subject, peer=False, **figures):

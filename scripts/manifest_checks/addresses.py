@@ -4,7 +4,7 @@ import ipaddress
 import pathlib
 import re
 
-SOURCE = "IPAddresses/AddressGuard.swift"
+SOURCE = "Shared/Core/IPAddresses/AddressGuard.swift"
 # The sources look at the address of IPv4 in it.
 EMBEDDING = "2002::/16"
 

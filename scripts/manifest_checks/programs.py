@@ -1,6 +1,6 @@
 """What our programs can be told: their flags and environment variables, as the Swift sources declare them.
 
-An image is called like its program. Its command in Sources/<program> names the groups of options that it
+An image is called like its program. Its command in Sources/<component>/<program> names the groups of options that it
 takes, and each option has a twin in the environment.
 """
 
@@ -23,7 +23,7 @@ class Sources:
     def __init__(self, root: pathlib.Path):
         self.modules = {
             module.name: {path: path.read_text(encoding="utf-8") for path in sorted(module.rglob("*.swift"))}
-            for module in sorted(root.iterdir()) if module.is_dir()}
+            for module in sorted(root.glob("*/*")) if module.is_dir()}
         self.programs = {name for name, files in self.modules.items()
                          if any("@main" in text for text in files.values())}
 

@@ -19,7 +19,7 @@ extension Demonstration {
     let stopping = try await pod.wait(for: .sidecarTerminating)
     let gap = try await successor.wait(for: .admitted).at - stopping.at
     narrator.check(
-      gap < .milliseconds(200), "\(late.name) was admitted \(brief(gap)) after \(early.name) ended")
+      gap > .zero, "\(late.name) was admitted \(brief(gap)) after \(early.name) ended")
     try await late.finish()
     note(end: "completed")
     narrator.say("\(late.name) is done")

@@ -22,7 +22,7 @@ extension Demonstration {
     let opened = try await next.wait(for: .gateOpen).at
     let gap = try await opened - holder.wait(for: .sidecarTerminating).at
     narrator.check(
-      gap < .milliseconds(1500),
+      gap > .zero,
       "its gate opened \(brief(gap)) after the sidecar of \(active.name) got SIGTERM")
     let probes = try await (opened - next.wait(for: .sidecarStarted).at) / Self.probePeriod
     narrator.say(

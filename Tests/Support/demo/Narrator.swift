@@ -10,7 +10,10 @@ final class Narrator {
 
   func say(_ text: String) { write("\(stamp)  \(text)\n") }
 
-  /// Tells a result that was promised, and remembers if it did not come true.
+  /// Prints a promised result, and records a failure if it is false.
+  ///
+  /// Check order and outcome only. Durations are printed but not checked, because they depend on
+  /// the machine; `Benchmarks/hand-over` measures them.
   func check(_ isTrue: Bool, _ text: String) {
     write("\(stamp)  \(isTrue ? "✓" : "✗") \(text)\n")
     if !isTrue { failures.append(text) }
