@@ -1,32 +1,24 @@
-/// A Kubernetes API server on 127.0.0.1 without nodes, in memory (`scripts/kubernetes_server`).
+/// A kube-apiserver on 127.0.0.1, without controllers or nodes.
 package struct KubernetesServer: Sendable {
-  /// The file that says where it is, in JSON.
+  /// The path of an administrator's kubeconfig, in JSON.
   package let kubeconfig: String
-  private let process: LocalProcess
-
-  /// What it logged lately.
-  package var output: [String] { process.output }
-
-  fileprivate init(kubeconfig: String, process: LocalProcess) {
-    self.kubeconfig = kubeconfig
-    self.process = process
-  }
 }
 
 extension LocalProcesses {
-  /// Starts an API server; returns once it serves.
-  ///
-  /// - Parameter arguments: further ones, such as `--version 1.35`.
-  package func startKubernetesServer(_ arguments: String...) async throws -> KubernetesServer {
-    let kubeconfig = try newDirectory("kubernetes") + "/kubeconfig"
+  /// Starts etcd and kube-apiserver with `control_plane.py`, and returns once they are ready.
+  package func startKubernetesServer() async throws -> KubernetesServer {
+    let folder = try newDirectory("kubernetes")
+    let server = KubernetesServer(kubeconfig: "\(folder)/kubeconfig")
     let process = try await start(
       LocalProcess.Command(
         name: "kubernetes", executable: Repository.python,
-        arguments: [Repository.pythonScript("kubernetes_server"), "--kubeconfig", kubeconfig] + arguments,
-        environment: ["PYTHONDONTWRITEBYTECODE": "1"], installHint: Repository.installHint))
-    try await withDeadline(.seconds(90), "the Kubernetes API server is ready") {
-      try await process.line(containing: "ready")
+        arguments: [
+          Repository.pythonScript("control_plane.py"), "--kubeconfig", server.kubeconfig,
+        ],
+        environment: ["TMPDIR": folder], installHint: Repository.installHint))
+    try await withDeadline(.seconds(240), "the Kubernetes API server is ready") {
+      try await process.line(containing: "The cluster is ready")
     }
-    return KubernetesServer(kubeconfig: kubeconfig, process: process)
+    return server
   }
 }
