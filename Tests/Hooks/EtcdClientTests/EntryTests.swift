@@ -2,6 +2,7 @@ import EtcdClient
 import Glibc
 import LocalServers
 import Synchronization
+import TestSupport
 import Testing
 
 /// TLS, and users with passwords.
@@ -128,11 +129,17 @@ import Testing
 
   private func expectFailure(_ server: EtcdServer, _ tls: EtcdTLS, _ reason: String) async throws {
     try await withClient([server], configure: { $0.tls = tls }) { client in
-      let error = await #expect(throws: EtcdError.self) {
-        try await client.get("key", timeout: .seconds(3))
+      // The client retries until the deadline, which may expire before the handshake has failed.
+      try await waitUntil("the error names the reason: \(reason)") {
+        let error = await #expect(throws: EtcdError.self) {
+          try await client.get("key", timeout: .milliseconds(300))
+        }
+        try #require(error?.kind == .unavailable)
+        let reasons = (error?.failures ?? []).map(\.reason)
+        return reasons.contains {
+          !$0.hasSuffix("in time") && (reason.isEmpty || $0.contains(reason))
+        }
       }
-      #expect(error?.kind == .unavailable)
-      #expect(reason.isEmpty || "\(error as Any)".contains(reason), "\(error as Any)")
     }
   }
 
@@ -145,7 +152,8 @@ import Testing
       let servers = try await processes.startEtcdServers(
         1,
         EtcdServer.Settings(
-          certificates: certificates, requiresClientCertificate: requiresClientCertificate))
+          certificates: certificates, requiresClientCertificate: requiresClientCertificate,
+          heartbeatMilliseconds: 20))
       try await body(servers[0], certificates)
     }
   }

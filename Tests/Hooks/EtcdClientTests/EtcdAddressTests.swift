@@ -1,4 +1,5 @@
 import EtcdClient
+import TestSupport
 import Testing
 
 @Suite struct EtcdAddressTests {
@@ -51,7 +52,7 @@ import Testing
   @Test func anyTextIsAnAddressOrAFault() throws {
     var random = SystemRandomNumberGenerator()
     let alphabet = Array("ab.-:/[]@%1290 \u{301}é#?http").map(String.init) + ["://", "https://"]
-    for _ in 0..<2000 {
+    for _ in 0..<Soak.size(500, soaking: 2000) {
       let text = (0..<Int.random(in: 0...8, using: &random))
         .map { _ in alphabet.randomElement(using: &random) ?? "" }.joined()
       guard let address = try? EtcdAddress(parsing: text) else { continue }

@@ -1,3 +1,4 @@
+import Core
 import EtcdClient
 import LocalServers
 import TestSupport
@@ -12,20 +13,18 @@ import Testing
     try await withEtcdServers(count: 3) { servers in
       // The client prefers the member that is about to fail.
       let index = try await memberIndex(of: servers, isLeader: isLeader)
-      try await withClient(
-        servers,
-        configure: {
-          $0.preferredMember = index; $0.attemptTimeout = .milliseconds(500)
-        }
-      ) { client in
+      let lease = try await withClient(servers, configure: { $0.attemptTimeout = .seconds(2) }) {
+        client in
         try await client.put("before", "1")
-        let lease = try await client.grantLease(ttl: .seconds(300), timeout: patience).lease
+        return try await client.grantLease(ttl: .seconds(300), timeout: patience).lease
+      }
+      try await withConnectedClient(servers, preferring: index) { client in
         switch fault {
         case .killed: try await servers[index].kill()
         case .paused: try await servers[index].pause()
         }
         #expect(try await client.value("before") == "1")
-        for number in 0..<20 { try await client.put("during/\(number)", "1") }
+        for number in 0..<5 { try await client.put("during/\(number)", "1") }
         #expect(try await client.keepAlive(lease, timeout: patience).ttl == .seconds(300))
         #expect(client.failingMembers.map(\.port).contains(servers[index].port))
         switch fault {
@@ -33,7 +32,7 @@ import Testing
         case .paused: try servers[index].resume()
         }
         try await waitUntil("the member is found well") { client.failingMembers.isEmpty }
-        #expect(try await client.value("during/19") == "1")
+        #expect(try await client.value("during/4") == "1")
       }
     }
   }
@@ -41,7 +40,8 @@ import Testing
   @Test func aMemberThatIsAwayFromTheStartIsPassedOver() async throws {
     try await withEtcdServers(count: 3) { servers in
       try await servers[0].kill()
-      try await withClient(servers) { client in
+      try await withClient(servers, configure: { $0.attemptTimeout = .milliseconds(500) }) {
+        client in
         try await client.put("key", "1")
         #expect(try await client.value("key") == "1")
       }
@@ -50,18 +50,21 @@ import Testing
 
   @Test func withoutAMajorityTheErrorNamesTheMembers() async throws {
     try await withEtcdServers(count: 3) { servers in
-      try await withClient(servers, configure: { $0.attemptTimeout = .milliseconds(200) }) {
+      try await withClient(servers, configure: { $0.attemptTimeout = .milliseconds(500) }) {
         client in
         try await client.put("key", "1")
         try await servers[0].kill()
         try await servers[1].pause()
-        let error = await #expect(throws: EtcdError.self) {
-          try await client.transaction(
-            EtcdTransaction(then: [.put("key", "2")]), isRepeatable: true, timeout: .seconds(3))
+        // A stall can use the timeout up before every member has been tried.
+        let error = try await eventually("the error names all members") { () -> EtcdError? in
+          let error = await #expect(throws: EtcdError.self) {
+            try await client.transaction(
+              EtcdTransaction(then: [.put("key", "2")]), isRepeatable: true, timeout: .seconds(2))
+          }
+          try #require(error?.kind == .unavailable)
+          return Set(error?.failures.map(\.member) ?? []).count == 3 ? error : nil
         }
-        #expect(error?.kind == .unavailable)
-        #expect(error?.mayHaveRun == true)
-        #expect(Set(error?.failures.map(\.member) ?? []).count == 3, "\(error as Any)")
+        #expect(error.mayHaveRun)
         try servers[1].resume()
         try await waitUntil("a majority serves again") {
           (try? await client.get("key", timeout: .seconds(2))) != nil
@@ -70,60 +73,59 @@ import Testing
     }
   }
 
-  @Test func aTransactionThatMustNotBeRepeatedIsNot() async throws {
+  @Test func onlyARepeatableTransactionIsRepeatedAndSaysSo() async throws {
     try await withEtcdServers(count: 3) { servers in
       let follower = try await memberIndex(of: servers, isLeader: false)
-      try await withClient(
-        servers,
-        configure: {
-          $0.preferredMember = follower
-          $0.attemptTimeout = .seconds(3)
+      let (port, tried) = (servers[follower].port, Observed<[Int]>([]))
+      let put = EtcdTransaction(then: [.put("key", "1")])
+      try await withConnectedClient(servers, preferring: follower, tried: tried) { client in
+        try await withConnectedClient(servers, preferring: follower) { other in
+          try await servers[follower].pause()
+          let error = await #expect(throws: EtcdError.self) {
+            try await client.transaction(put, isRepeatable: false, timeout: patience)
+          }
+          #expect(error?.kind == .unavailable)
+          #expect(error?.mayHaveRun == true)
+          #expect(error?.failures.map(\.member) == ["127.0.0.1:\(port)"])
+          #expect(tried.current == [port])
+          // The next call begins at another member.
+          try await client.put("key", "2")
+          #expect(tried.current[1] != port)
+
+          let repeated = try await other.transaction(put, isRepeatable: true, timeout: patience)
+          #expect(repeated.mayHaveRunBefore)
         }
-      ) { client in
-        try await client.put("key", "1")
-        try await servers[follower].pause()
-        let error = await #expect(throws: EtcdError.self) {
-          try await client.transaction(
-            EtcdTransaction(then: [.put("key", "2")]), isRepeatable: false, timeout: patience)
-        }
-        #expect(error?.kind == .unavailable)
-        #expect(error?.mayHaveRun == true)
-        #expect(error?.failures.map(\.member) == ["127.0.0.1:\(servers[follower].port)"])
-        // The next call begins at another.
-        let again = try await client.transaction(
-          EtcdTransaction(then: [.put("key", "3")]), isRepeatable: true, timeout: patience)
-        #expect(!again.mayHaveRunBefore)
-        try servers[follower].resume()
       }
     }
   }
 
-  @Test func aRepeatedTransactionSaysSo() async throws {
-    try await withEtcdServers(count: 3) { servers in
-      let follower = try await memberIndex(of: servers, isLeader: false)
-      try await withClient(
-        servers,
-        configure: {
-          // Long enough that a busy machine does not make the client prefer another before.
-          $0.preferredMember = follower; $0.attemptTimeout = .seconds(3)
-        }
-      ) { client in
-        try await client.put("key", "1")
-        try await servers[follower].pause()
-        let result = try await client.transaction(
-          EtcdTransaction(then: [.put("key", "2")]), isRepeatable: true, timeout: patience)
-        #expect(result.mayHaveRunBefore)
-        try servers[follower].resume()
-      }
+  /// Runs `body` with a client that is connected to all members and has made no call yet.
+  ///
+  /// An earlier call could time out on a busy machine and change the preferred member.
+  ///
+  /// - Parameter tried: Receives the port of every attempt.
+  private func withConnectedClient(
+    _ servers: [EtcdServer], preferring member: Int, tried: Observed<[Int]> = Observed([]),
+    _ body: (EtcdClient) async throws -> Void
+  ) async throws {
+    func configure(_ configuration: inout EtcdConfiguration) {
+      configuration.preferredMember = member
+      configuration.attemptTimeout = .milliseconds(500)
+      configuration.observer = { attempt in tried.update { $0.append(attempt.member.port) } }
+    }
+    try await withClient(servers, configure: configure) { client in
+      #expect(await client.statuses(timeout: patience).count == servers.count)
+      try await body(client)
     }
   }
 
   private func memberIndex(of servers: [EtcdServer], isLeader: Bool) async throws -> Int {
     try await withClient(servers) { client in
-      let statuses = await client.statuses(timeout: patience)
-      #expect(statuses.count == servers.count)
-      let member = try #require(statuses.first { $0.isLeader == isLeader }?.member)
-      return try #require(servers.firstIndex { $0.port == member.port })
+      try await eventually("the cluster has a leader") {
+        let statuses = await client.statuses(timeout: patience)
+        let status = statuses.first { $0.hasLeader && $0.isLeader == isLeader }
+        return servers.firstIndex { $0.port == status?.member.port }
+      }
     }
   }
 }

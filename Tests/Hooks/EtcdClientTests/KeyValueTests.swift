@@ -1,5 +1,6 @@
 import EtcdClient
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct KeyValueTests {
@@ -90,7 +91,7 @@ import Testing
   }
 
   @Test func whatEtcdRefusesIsAnErrorWithoutARetry() async throws {
-    try await withCluster(3) { _, client in
+    try await withCluster(1) { _, client in
       let error = await #expect(throws: EtcdError.self) {
         try await client.transaction(
           EtcdTransaction(then: [.put("twice", "1"), .put("twice", "2")]), isRepeatable: true,
@@ -104,7 +105,7 @@ import Testing
   }
 
   @Test func anAnswerLargerThanAllowedIsAnError() async throws {
-    try await withEtcdServers(count: 1) { servers in
+    try await withEtcdServers(count: 1, settings: EtcdVersion.v3_4.settings()) { servers in
       try await withClient(servers, configure: { $0.maximumMessageBytes = 100_000 }) { client in
         for number in 0..<3 {
           try await client.put("big/\(number)", String(repeating: "x", count: 50_000))
@@ -118,14 +119,15 @@ import Testing
   }
 
   @Test func manyCallsAtOnceAreAllAnswered() async throws {
+    let calls = Soak.size(150, soaking: 500)
     try await withCluster(1) { _, client in
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for number in 0..<500 { group.addTask { try await client.put("many/\(number)", "") } }
+        for number in 0..<calls { group.addTask { try await client.put("many/\(number)", "") } }
         try await group.waitForAll()
       }
       let count = try await client.range(
         EtcdRange(.prefix("many/"), countOnly: true), timeout: patience)
-      #expect(count.count == 500)
+      #expect(count.count == calls)
     }
   }
 

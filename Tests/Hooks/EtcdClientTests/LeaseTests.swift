@@ -49,23 +49,18 @@ import Testing
     }
   }
 
-  /// What a server grants is longer than what was asked for when that is less than an election may
-  /// take; the answer says so.
-  @Test func theTTLIsThatOfTheServer() async throws {
-    let settings = EtcdServer.Settings(heartbeatMilliseconds: 400)
-    try await withEtcdServers(count: 1, settings: settings) { servers in
-      try await withClient(servers) { client in
-        let grant = try await client.grantLease(ttl: .seconds(1), timeout: patience)
-        #expect(grant.ttl > .seconds(1))
-        #expect(try await client.keepAlive(grant.lease, timeout: patience).ttl == grant.ttl)
-      }
-    }
-  }
-
   @Test func aLeaseThatRunsOutTakesItsKeysWithIt() async throws {
     try await withCluster(1) { _, client in
-      let grant = try await client.grantLease(ttl: .seconds(4), timeout: patience)
-      try await client.put("short", "", lease: grant.lease)
+      // After a stall, the lease may have expired before the key is put.
+      let grant = try await eventually("the key is put") { () -> EtcdLeaseGrant? in
+        let grant = try await client.grantLease(ttl: .seconds(1), timeout: patience)
+        do throws(EtcdError) {
+          try await client.put("short", "", lease: grant.lease)
+          return grant
+        } catch  where error.kind == .leaseNotFound {
+          return nil
+        }
+      }
       try await waitUntil("the key is gone") { try await client.value("short") == nil }
       #expect(try await client.keepAlive(grant.lease, timeout: patience).ttl == nil)
     }

@@ -1,5 +1,6 @@
 import NIOCore
 import NIOEmbedded
+import TestSupport
 import Testing
 
 @testable import EtcdClient
@@ -19,7 +20,7 @@ import Testing
       Self.frame(6, flags: 1, opaque), Self.frame(1, [6, 6, 6]),
     ]
     let input = others.flatMap { ping + $0 + ping }
-    for size in 1...input.count {
+    for size in Array(1..<Soak.size(40, soaking: input.count)) + [input.count] {
       let channel = EmbeddedChannel()
       try channel.pipeline.syncOperations.addHandler(PingAnswering())
       for start in stride(from: 0, to: input.count, by: size) {

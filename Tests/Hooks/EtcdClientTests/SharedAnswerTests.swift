@@ -17,7 +17,7 @@ import Testing
     let (gate, open) = AsyncStream.makeStream(of: Int.self)
     let answer = SharedAnswer { await gate.first { _ in true } }
     #expect(await answer.value(within: .milliseconds(1)) == nil)
-    let task = Task { await answer.value(within: .seconds(60)) }
+    let task = Task { await answer.value(within: .seconds(3600)) }
     task.cancel()
     #expect(await task.value == nil)
     open.yield(7)

@@ -19,8 +19,10 @@ enum EtcdVersion: CaseIterable, CustomTestStringConvertible {
 
   var testDescription: String { "\(self)" }
 
-  func settings(certificates: TestCertificates? = nil) throws -> EtcdServer.Settings {
-    var settings = EtcdServer.Settings(certificates: certificates)
+  func settings(members: Int = 1) -> EtcdServer.Settings {
+    var settings = EtcdServer.Settings(arguments: ["--bcrypt-cost", "4"])
+    // A lone member cannot lose an election, and starts sooner with a short election timeout.
+    if members == 1 { settings.heartbeatMilliseconds = 20 }
     if self == .v3_5 { settings.executable = Repository.tool("etcd-3.5") }
     return settings
   }
@@ -38,7 +40,9 @@ func withClient<Result: Sendable>(
   var configuration = EtcdConfiguration(
     addresses: try servers.map { try EtcdAddress(parsing: $0.address) })
   configuration.preferredMember = 0
-  configuration.attemptTimeout = .seconds(2)
+  configuration.attemptTimeout = patience
+  configuration.keepaliveInterval = .seconds(3600)
+  configuration.reconnectDelays = .milliseconds(20) ... .milliseconds(100)
   configure(&configuration)
   let client = EtcdClient(
     configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
@@ -57,7 +61,7 @@ func withCluster<Result: Sendable>(
   configure: (inout EtcdConfiguration) -> Void = { _ in },
   _ body: ([EtcdServer], EtcdClient) async throws -> Result
 ) async throws -> Result {
-  try await withEtcdServers(count: count, settings: version.settings()) { servers in
+  try await withEtcdServers(count: count, settings: version.settings(members: count)) { servers in
     try await withClient(servers, configure: configure) { try await body(servers, $0) }
   }
 }

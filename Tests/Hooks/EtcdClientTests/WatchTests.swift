@@ -35,7 +35,8 @@ import Testing
   }
 
   @Test func aWatchGoesOnAtAnotherMember() async throws {
-    try await withCluster(3, configure: { $0.keepaliveInterval = .seconds(2) }) { servers, client in
+    try await withCluster(3, configure: { $0.attemptTimeout = .milliseconds(500) }) {
+      servers, client in
       try await withThrowingTaskGroup(of: [EtcdEvent].self) { group in
         let (started, continuation) = AsyncStream.makeStream(of: Int.self)
         group.addTask {
@@ -43,8 +44,10 @@ import Testing
           try await client.watch(.prefix("w/"), onStart: { continuation.yield(-1) }) { batch in
             seen.withLock { events in
               events += batch
-              continuation.yield(events.count)
-              return events.count < 20
+              // A put that was repeated at another member causes a second event.
+              let count = Set(events.compactMap(\.putKey)).count
+              continuation.yield(count)
+              return count < 20
             }
           }
           return seen.withLock { $0 }
@@ -56,7 +59,8 @@ import Testing
         try await servers[0].kill()
         for number in 10..<20 { try await client.put("w/\(number)", "") }
         let events = try #require(try await group.next())
-        #expect(Set(events.map(\.revision)).count == 20)
+        // Every revision exactly once, in order.
+        #expect(zip(events, events.dropFirst()).allSatisfy { $0.revision + 1 == $1.revision })
       }
     }
   }
@@ -95,4 +99,8 @@ import Testing
       }
     }
   }
+}
+
+extension EtcdEvent {
+  fileprivate var putKey: [UInt8]? { if case .put(let put) = change { put.key } else { nil } }
 }

@@ -81,7 +81,7 @@ package final class EtcdServer: Sendable {
   /// it serves clients, which takes a majority of the cluster.
   package func restart() async throws {
     try await kill()
-    try await withDeadline(.seconds(30), "\(name) starts again") { [self] in
+    try await withDeadline(.seconds(120), "\(name) starts again") { [self] in
       while true {
         do {
           try await launch()
@@ -108,7 +108,8 @@ package final class EtcdServer: Sendable {
 
   /// Starts `etcdctl` against this member.
   package func startEtcdctl(_ arguments: [String]) async throws -> LocalProcess {
-    var options = ["--endpoints", address]
+    // The default timeouts of 2 s and 5 s can expire on a busy machine.
+    var options = ["--endpoints", address, "--dial-timeout", "60s", "--command-timeout", "60s"]
     if let certificates = settings.certificates {
       options += ["--cacert", certificates.authorityPath]
       options += ["--cert", certificates.certificatePath, "--key", certificates.keyPath]
@@ -132,7 +133,7 @@ package final class EtcdServer: Sendable {
   /// By its own word, written when it has joined the cluster and serves clients.
   fileprivate func waitUntilReady() async throws {
     let process = try running()
-    try await withDeadline(.seconds(60), "\(name) is ready") {
+    try await withDeadline(.seconds(120), "\(name) is ready") {
       // "serving client traffic securely" or "insecurely".
       try await process.line(containing: "serving client traffic")
     }

@@ -109,7 +109,7 @@ package final class RedisServer: Sendable {
   package func restart(empty: Bool = false) async throws {
     try await kill()
     if empty { try await removeData() }
-    try await withDeadline(.seconds(30), "\(name) starts again") { [self] in
+    try await withDeadline(.seconds(120), "\(name) starts again") { [self] in
       while true {
         do {
           let next = try await Self.launch(
@@ -146,7 +146,7 @@ package final class RedisServer: Sendable {
     // Its own word, written once the port is bound and the data is loaded. A PING could be
     // answered by another server that took the port first.
     do {
-      try await withDeadline(.seconds(30), "\(name) accepts connections") {
+      try await withDeadline(.seconds(120), "\(name) accepts connections") {
         try await process.line(containing: "Ready to accept connections")
       }
     } catch let error as LocalServersError where error.message.contains("Bad directive") {

@@ -1,4 +1,5 @@
 import Coordination
+import TestSupport
 import Testing
 
 @Suite(.sharedServers) struct HoldingTests {
@@ -78,18 +79,23 @@ import Testing
   func aLockFreesItselfNotBeforeItsLeaseIsOver(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "expires")
-    let first = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(4))
+    let first = try await store.take(key, as: .pod("a", uid: "u1"))
     #expect(
       try await store.recordOpened(key, token: first.token, podUID: "u1", deadline: later))
+    // Only this step runs under the short lease. If that ends first, the call fails or finds the
+    // lock free.
+    let shortened = try await eventually("the lease is shortened") {
+      try? await store.extend(key, first.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
+    }
     var second: LockLease?
     while second == nil {
       let acquisition = try await store.acquire(
         key, as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: later)
       if let lease = acquisition.lease {
-        #expect(time.now >= first.validUntil)
+        if let short = shortened.lease { #expect(time.now >= short.validUntil) }
         second = lease
       } else {
-        try await Task.sleep(for: .milliseconds(10))
+        try await Task.sleep(for: .milliseconds(50))
       }
     }
     // Attempts while the servers forgot the lock one by one count too.

@@ -91,7 +91,7 @@ import Testing
     }
   }
 
-  @Test(arguments: StoreKind.allCases)
+  @Test(arguments: [StoreKind.memory, .oneServer, .etcd])
   func aPlaceEndsWithItsWaiter(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "silent")
@@ -104,7 +104,9 @@ import Testing
     _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
     // Who is not heard of any more is in nobody's way after a few seconds, and not before.
     try await waitUntil("a newcomer gets the lock") {
-      try await store.acquire(key, as: .pod("new"), ttl: .seconds(300), deadline: later).lease
+      try await Task.sleep(for: .milliseconds(250))
+      return try await store.acquire(key, as: .pod("new"), ttl: .seconds(300), deadline: later)
+        .lease
         != nil
     }
     #expect(time.now - lastSeen >= Waiter.lifetime - .seconds(1))

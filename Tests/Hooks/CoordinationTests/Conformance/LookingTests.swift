@@ -1,4 +1,5 @@
 import Coordination
+import TestSupport
 import Testing
 
 @Suite(.sharedServers) struct LookingTests {
@@ -65,7 +66,9 @@ import Testing
   @Test(arguments: StoreKind.allCases)
   func manyKeysAreListedInOrder(kind: StoreKind) async throws {
     let store = try store(kind)
-    let keys = (1000..<1400).map { NamespacedKey(namespace: "listed", key: "\($0)") }
+    let keys = (1000..<Soak.size(1040, soaking: 1400)).map {
+      NamespacedKey(namespace: "listed", key: "\($0)")
+    }
     for key in keys.shuffled() { _ = try await store.take(key) }
     #expect(try await store.keys(deadline: later).filter { $0.namespace == "listed" } == keys)
   }

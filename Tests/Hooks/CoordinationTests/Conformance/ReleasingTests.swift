@@ -48,7 +48,7 @@ import Testing
   func givingBackDoesNotTouchTheNextLockOfTheSameKey(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "given-back-late")
-    for _ in 0..<50 {
+    for _ in 0..<Soak.size(10, soaking: 50) {
       let first = try await store.take(key)
       _ = try await store.release(key, token: first.token, podUID: nil, deadline: later)
       store.giveBack(key, token: first.token, podUID: nil)

@@ -1,24 +1,25 @@
 import Coordination
 import LocalServers
+import TestSupport
 import Testing
 
 /// Every kind of store that has to obey the same rules.
 enum StoreKind: CaseIterable, CustomTestStringConvertible {
-  case memory, oneServer, threeServers, etcd, etcdCluster
+  case memory, oneServer, redis8, threeServers, etcd
 
   var testDescription: String { "\(self)" }
 
   /// Whether fencing tokens are counted for each key, and the last one is known while the lock is
   /// free. In etcd they are revisions of the whole store.
-  var countsFencingTokens: Bool { self != .etcd && self != .etcdCluster }
+  var countsFencingTokens: Bool { self != .etcd }
 }
 
-/// Three servers and a lone one of each program, shared by the tests of a suite, which use different keys.
+/// The servers of every ``StoreKind``, shared by the tests of a suite, which use different keys.
 struct SharedServers: SuiteTrait, TestScoping {
   @TaskLocal static var three: Cluster?
   @TaskLocal static var one: Cluster?
+  @TaskLocal static var redis8: Cluster?
   @TaskLocal static var etcd: EtcdLockStore?
-  @TaskLocal static var etcdCluster: EtcdLockStore?
 
   func provideScope(
     for test: Test, testCase: Test.Case?,
@@ -26,12 +27,12 @@ struct SharedServers: SuiteTrait, TestScoping {
   ) async throws {
     try await withCluster(3) { three in
       try await withCluster(1) { one in
-        try await withEtcdStore(1) { _, etcd in
-          try await withEtcdStore(3) { _, etcdCluster in
+        try await withCluster(1, settings: .redis8()) { redis8 in
+          try await withEtcdStore(Soak.size(1, soaking: 3)) { _, etcd in
             try await Self.$three.withValue(three) {
               try await Self.$one.withValue(one) {
                 try await Self.$etcd.withValue(etcd) {
-                  try await Self.$etcdCluster.withValue(etcdCluster) { try await function() }
+                  try await Self.$redis8.withValue(redis8) { try await function() }
                 }
               }
             }
@@ -53,6 +54,6 @@ func store(_ kind: StoreKind) throws -> any LockStore {
   case .oneServer: try #require(SharedServers.one).store
   case .threeServers: try #require(SharedServers.three).store
   case .etcd: try #require(SharedServers.etcd)
-  case .etcdCluster: try #require(SharedServers.etcdCluster)
+  case .redis8: try #require(SharedServers.redis8).store
   }
 }

@@ -77,7 +77,7 @@ import Testing
   private func move(_ name: String, with client: EtcdClient, at server: EtcdServer) async throws
     -> EtcdLeaseGrant
   {
-    let grant = try await client.grantLease(ttl: .seconds(60), timeout: .seconds(60))
+    let grant = try await client.grantLease(ttl: .seconds(600), timeout: .seconds(60))
     try await server.etcdctl(
       "put", name, "--ignore-value", "--lease", String(grant.lease.id, radix: 16))
     return grant

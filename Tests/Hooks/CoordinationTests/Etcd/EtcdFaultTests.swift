@@ -5,65 +5,63 @@ import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdFaultTests {
-  enum Fault: CaseIterable { case killed, paused }
-
-  /// Which of three members fails: the one that the store talks to, or the leader.
-  @Test(arguments: Fault.allCases, [0, 1, 2])
-  func oneMemberOfThreeChangesNoDecision(fault: Fault, victim: Int) async throws {
-    try await withEtcdStore(
-      3,
-      configure: {
-        $0.preferredMember = 0; $0.attemptTimeout = .milliseconds(500)
+  /// The store prefers the member that fails.
+  @Test(arguments: EtcdFault.allCases)
+  func oneMemberOfThreeChangesNoDecision(fault: EtcdFault) async throws {
+    try await withEtcdServers(count: 3) { servers in
+      let victim = try await fault.victim(among: servers)
+      func configure(_ configuration: inout EtcdConfiguration) {
+        configuration.preferredMember = victim
+        configuration.attemptTimeout = .milliseconds(500)
       }
-    ) { servers, store in
-      let kept = NamespacedKey(namespace: "team", key: "kept")
-      let lease = try await store.take(kept, as: .pod("a", uid: "u1"))
-      let claimed = NamespacedKey(namespace: "team", key: "claimed")
-      let claim = try await store.take(claimed)
-      switch fault {
-      case .killed: try await servers[victim].kill()
-      case .paused: try await servers[victim].pause()
+      try await withEtcdStore(on: servers, configure: configure) { store in
+        let kept = NamespacedKey(namespace: "team", key: "kept")
+        let lease = try await store.take(kept, as: .pod("a", uid: "u1"))
+        let claimed = NamespacedKey(namespace: "team", key: "claimed")
+        let claim = try await store.take(claimed)
+        try await fault.begin(at: servers[victim])
+        let taken = try await store.acquire(
+          kept, as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: later)
+        #expect(taken.owner?.record.token == lease.token)
+        let extended = try await store.extend(kept, lease.token, as: .pod("a", uid: "u1"))
+        #expect(extended.lease?.fencingToken == lease.fencingToken)
+        let bound = try await store.extend(claimed, claim.token, as: .pod("c", uid: "u3"))
+        #expect(bound.lease?.fencingToken == claim.fencingToken)
+        for number in 0..<Soak.size(4, soaking: 20) {
+          let key = NamespacedKey(namespace: "team", key: "during-\(number)")
+          let next = try await store.take(key)
+          #expect(try await store.release(key, token: next.token, podUID: nil, deadline: later))
+          #expect(try await store.isFree(key))
+        }
+        #expect(try await store.release(kept, token: lease.token, podUID: "u1", deadline: later))
+        try await store.check(deadline: later)
+        try await fault.end(at: servers[victim])
+        #expect(try await store.isFree(kept))
+        #expect(try await store.isHeld(claimed, by: claim.token))
+        #expect(
+          try await store.take(kept, as: .pod("d", uid: "u4")).fencingToken > lease.fencingToken)
       }
-      let taken = try await store.acquire(
-        kept, as: .pod("b"), ttl: .seconds(300), deadline: later)
-      #expect(taken.owner?.record.token == lease.token)
-      let extended = try await store.extend(kept, lease.token, as: .pod("a", uid: "u1"))
-      #expect(extended.lease?.fencingToken == lease.fencingToken)
-      let bound = try await store.extend(claimed, claim.token, as: .pod("c", uid: "u3"))
-      #expect(bound.lease?.fencingToken == claim.fencingToken)
-      for number in 0..<20 {
-        let key = NamespacedKey(namespace: "team", key: "during-\(number)")
-        let next = try await store.take(key)
-        #expect(try await store.release(key, token: next.token, podUID: nil, deadline: later))
-        #expect(try await store.isFree(key))
-      }
-      #expect(try await store.release(kept, token: lease.token, podUID: "u1", deadline: later))
-      try await store.check(deadline: later)
-      switch fault {
-      case .killed: try await servers[victim].restart()
-      case .paused: try servers[victim].resume()
-      }
-      #expect(try await store.isFree(kept))
-      #expect(try await store.isHeld(claimed, by: claim.token))
-      #expect(
-        try await store.take(kept, as: .pod("d", uid: "u4")).fencingToken > lease.fencingToken)
     }
   }
 
   @Test func withoutAMajorityNothingIsGrantedAndTheMembersAreNamed() async throws {
-    try await withEtcdStore(3, configure: { $0.attemptTimeout = .milliseconds(300) }) {
+    try await withEtcdStore(3, configure: { $0.attemptTimeout = .milliseconds(500) }) {
       servers, store in
       let key = NamespacedKey(namespace: "team", key: "no-majority")
       let lease = try await store.take(key, as: .pod("a", uid: "u1"))
       try await servers[0].kill()
       try await servers[1].pause()
-      let soon = { time.now + .seconds(3) }
-      let error = try await storeError {
-        try await store.acquire(key, as: .pod("b", uid: "u2"), ttl: .seconds(60), deadline: soon())
+      // A stall can use the deadline up before every member has been tried.
+      try await waitUntil("the error names all members") {
+        let error = try await storeError {
+          try await store.acquire(
+            key, as: .pod("b", uid: "u2"), ttl: .seconds(60), deadline: time.now + .seconds(2))
+        }
+        #expect(error.kind == .noQuorum)
+        #expect(error.quorum == 2 && error.members == 3)
+        return error.failures.count == 3
       }
-      #expect(error.kind == .noQuorum)
-      #expect(error.quorum == 2 && error.members == 3)
-      #expect(error.failures.count == 3, "\(error)")
+      let soon = { time.now + .milliseconds(600) }
       let claim = try await storeError {
         try await store.acquire(key, as: .pod("c"), ttl: .seconds(60), deadline: soon())
       }
@@ -101,43 +99,41 @@ import Testing
 
   /// Contenders that come and go while members are paused in turn: never two holders at once.
   @Test func atMostOneHoldsWhileMembersPauseInTurn() async throws {
-    try await withEtcdStore(3, configure: { $0.attemptTimeout = .milliseconds(200) }) {
+    try await withEtcdStore(3, configure: { $0.attemptTimeout = .milliseconds(400) }) {
       servers, store in
       let key = NamespacedKey(namespace: "team", key: "contended")
       let witness = Witness()
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for number in 0..<6 {
+        defer { group.cancelAll() }
+        for number in 0..<Soak.size(3, soaking: 6) {
           group.addTask {
             let uid = "u\(number)"
-            let end = time.now + .seconds(6)
-            while time.now < end {
+            while true {
               let acquisition = try? await store.acquire(
                 key, as: .pod("p", uid: uid), ttl: .seconds(60), deadline: time.now + .seconds(2))
               guard let lease = acquisition?.lease else {
-                try await Task.sleep(for: .milliseconds(5))
+                try await Task.sleep(for: .milliseconds(100))
                 continue
               }
               await witness.enter(lease.fencingToken)
               // Long enough for a second holder to be seen.
-              try await Task.sleep(for: .milliseconds(20))
+              try await Task.sleep(for: .milliseconds(50))
               await witness.leave()
               while (try? await store.release(
                 key, token: lease.token, podUID: uid, deadline: time.now + .seconds(5))) == nil
-              {}
+              { try Task.checkCancellation() }
             }
           }
         }
-        group.addTask {
-          for server in servers + servers {
-            try await server.pause()
-            try await Task.sleep(for: .milliseconds(700))
-            try server.resume()
-          }
+        for turn in 0..<Soak.size(3, soaking: 6) {
+          try await servers[turn % 3].pause()
+          try await Task.sleep(for: .milliseconds(700))
+          try servers[turn % 3].resume()
         }
-        try await group.waitForAll()
+        let entries = await witness.entries
+        try await waitUntil("the lock changes hands again") { await witness.entries > entries + 1 }
       }
       #expect(await witness.overlaps == 0)
-      #expect(await witness.entries > 0)
       #expect(await witness.isGrowing)
     }
   }

@@ -19,7 +19,7 @@ import Testing
     let letters = ["a", "/", "%", "2", "F", " ", "\n", "é", "e\u{301}", "\u{301}", "鍵", "\u{0}"]
     // By their bytes, as etcd compares: `é` may be written in two ways.
     var names: [[UInt8]: NamespacedKey] = [:]
-    for _ in 0..<5000 {
+    for _ in 0..<Soak.size(500, soaking: 5000) {
       let text = (0..<Int.random(in: 1...6, using: &random))
         .map { _ in letters.randomElement(using: &random) ?? "" }.joined()
       let key = NamespacedKey(namespace: "team-1", key: text)

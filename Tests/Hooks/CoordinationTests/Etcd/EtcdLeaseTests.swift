@@ -19,6 +19,7 @@ import Testing
         key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(1))
       let extended = try #require(next.lease)
       #expect(extended.validUntil > lease.validUntil)
+      try await time.sleep(until: extended.validUntil - .milliseconds(300))
       try await waitUntil("the lock frees itself") { try await store.isFree(key) }
       #expect(time.now >= extended.validUntil)
       #expect(try await store.extend(key, lease.token, as: .pod("a", uid: "u1")).isNotHeld)
@@ -26,7 +27,7 @@ import Testing
   }
 
   @Test func claimsShareALeaseButNeverForTheSameKey() async throws {
-    try await withEtcdStore(1) { servers, store in
+    try await withEtcdStore(1, clock: StoppedTime()) { servers, store in
       var tokens: Set<Token> = []
       for _ in 0..<10 {
         let claim = try await store.take(key)
@@ -34,13 +35,13 @@ import Testing
         #expect(try await store.release(key, token: claim.token, podUID: nil, deadline: later))
       }
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for number in 0..<200 {
+        for number in 0..<40 {
           group.addTask { _ = try await store.take(.init(namespace: "team", key: "\(number)")) }
         }
         try await group.waitForAll()
       }
       let leases = try await servers[0].etcdctl("lease", "list").count
-      #expect(leases < 100)
+      #expect(leases < 20)
       // One's end is not another's.
       let two = NamespacedKey(namespace: "team", key: "1")
       let claim = try await store.take(.init(namespace: "team", key: "more"))
@@ -57,18 +58,18 @@ import Testing
     try await withEtcdStore(1) { servers, store in
       let lease = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(300))
       let short = try await store.extend(
-        key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(20))
-      #expect(try #require(short.lease).validUntil < time.now + .seconds(21))
+        key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
+      #expect(try #require(short.lease).validUntil < time.now + .seconds(101))
       #expect(short.lease?.fencingToken == lease.fencingToken)
       let owner = try await store.inspect(key, podUID: nil, deadline: later).owner
-      #expect(try #require(owner?.timeLeft) <= .seconds(20))
+      #expect(try #require(owner?.timeLeft) <= .seconds(100))
       try await waitUntil("the old lease is gone") {
         try await servers[0].etcdctl("lease", "list").count == 2
       }
       // Another process, such as a sidecar that was restarted, goes on with it.
       try await withEtcdStore(on: servers) { other in
         let next = try await other.extend(
-          key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(20))
+          key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
         #expect(next.lease?.fencingToken == lease.fencingToken)
       }
     }

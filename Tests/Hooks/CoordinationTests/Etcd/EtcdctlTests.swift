@@ -10,7 +10,7 @@ import Testing
   @Test func etcdctlWaitsForUsAndGetsTheLockAfterOurRelease() async throws {
     try await withEtcdStore(1) { servers, store in
       let ours = try await store.take(key, as: .pod("a", uid: "u1"))
-      let process = try await servers[0].startEtcdctl(["lock", "team/shared"])
+      let process = try await servers[0].startEtcdctl(["lock", "--ttl", "300", "team/shared"])
       // Its key waits behind ours.
       try await waitUntil("etcdctl contends") {
         try await servers[0].etcdctl("get", "--prefix", "--keys-only", "team/shared/")
@@ -39,8 +39,8 @@ import Testing
   }
 
   @Test func whatEtcdctlHoldsIsTaken() async throws {
-    try await withEtcdStore(3) { servers, store in
-      let process = try await servers[1].startEtcdctl(["lock", "--ttl", "300", "team/shared"])
+    try await withEtcdStore(1) { servers, store in
+      let process = try await servers[0].startEtcdctl(["lock", "--ttl", "300", "team/shared"])
       let name = try await process.line(containing: "team/shared/")
       let taken = try await store.acquire(
         key, as: .pod("a"), ttl: .seconds(60), deadline: later)

@@ -8,7 +8,7 @@ import Testing
 @Suite struct LeasePoolTests {
   /// A pool whose clock moves on by `delay` while a lease is granted.
   private func pool(
-    delay: Duration, _ clock: ShiftedTime, _ granted: Observed<Int>
+    delay: Duration, _ clock: StoppedTime, _ granted: Observed<Int>
   ) -> LeasePool {
     LeasePool(time: clock) { ttl, _ in
       let start = clock.now
@@ -23,7 +23,7 @@ import Testing
   }
 
   @Test func aLeaseIsSharedByAllWhoDoNotMind() async throws {
-    let (clock, granted) = (ShiftedTime(), Observed(0))
+    let (clock, granted) = (StoppedTime(), Observed(0))
     let pool = pool(delay: .zero, clock, granted)
     let ttl = Duration.seconds(60)
     let key = NamespacedKey(namespace: "team", key: "a")
@@ -45,7 +45,7 @@ import Testing
 
   /// Else nobody would ever get one from an etcd that takes so long.
   @Test func aLeaseThatWasSlowToComeIsUsedAllTheSame() async throws {
-    let (clock, granted) = (ShiftedTime(), Observed(0))
+    let (clock, granted) = (StoppedTime(), Observed(0))
     let pool = pool(delay: LeasePool.sharingTime * 3, clock, granted)
     let ttl = Duration.seconds(60)
     let lease = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))

@@ -23,7 +23,7 @@ import Testing
   @Test func withoutAMistakeNothingIsReported() async throws {
     try await withWorkers(nil) { register in
       try await waitUntil("many have held the lock, and some wrote too late") {
-        register.history.runs.count >= 30 && register.refused > 0
+        register.history.runs.count >= Soak.size(10, soaking: 30) && register.refused > 0
       }
       #expect(register.history.findings(Self.bound).isEmpty)
     }
@@ -68,6 +68,8 @@ import Testing
       let holder = Holder.pod(name, uid: name)
       guard var lease = try await store.acquire(as: holder) else { return }
       let start = time.now
+      // A holder that was stalled for the whole lease does not start.
+      guard start < lease.validUntil else { return }
       var end: Duration?
       // It knows its deadline, and stops there.
       defer {

@@ -6,6 +6,8 @@ import TestSupport
 import Testing
 
 /// What was half-taken goes back: after a cancellation, over a restart, during a shutdown.
+///
+/// A store retries a release for five seconds. On a stopped clock, a slow restart cannot use them up.
 @Suite(.serialized) struct GivingBackTests {
   private let key = NamespacedKey(namespace: "team", key: "half-taken")
 
@@ -37,12 +39,14 @@ import Testing
   @Test func acquiresCancelledAtAnyMomentLeaveNothing() async throws {
     try await withCluster(3) { cluster in
       let store = cluster.store
-      let keys = (0..<150).map { NamespacedKey(namespace: "team", key: "cancelled-\($0)") }
+      let keys = (0..<Soak.size(30, soaking: 150)).map {
+        NamespacedKey(namespace: "team", key: "cancelled-\($0)")
+      }
       for (turn, key) in keys.enumerated() {
         let attempt = Task {
           try await store.acquire(key, as: .pod("a"), ttl: .seconds(300), deadline: later)
         }
-        for _ in 0..<(turn * 3) { await Task.yield() }
+        for _ in 0..<(turn * 450 / keys.count) { await Task.yield() }
         attempt.cancel()
         switch await attempt.result {
         case .success(let acquisition):
@@ -58,11 +62,11 @@ import Testing
   }
 
   @Test func aServerThatRestartsWithTheLockIsToldToo() async throws {
-    try await withCluster(1, settings: .init(appendOnly: true)) { cluster in
+    try await withCluster(1, settings: .init(appendOnly: true), clock: StoppedTime()) { cluster in
       let lease = try await cluster.store.take(key)
       try await cluster.servers[0].kill()
       try await waitUntil("the connection is gone") {
-        (try? await cluster.store.check(deadline: time.now + .seconds(20))) == nil
+        (try? await cluster.store.check(deadline: later)) == nil
       }
       cluster.store.giveBack(key, token: lease.token, podUID: nil)
       try await cluster.servers[0].restart()
@@ -72,7 +76,7 @@ import Testing
   }
 
   @Test func aServerThatWasAwayWhenAllOthersReleasedForgetsTheLockToo() async throws {
-    try await withCluster(3, settings: .init(appendOnly: true)) { cluster in
+    try await withCluster(3, settings: .init(appendOnly: true), clock: StoppedTime()) { cluster in
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       try await cluster.spread(lease, key)
       try await cluster.servers[2].kill()
@@ -86,7 +90,7 @@ import Testing
 
   /// A server that is there but refuses for a moment is asked again.
   @Test func aServerThatIsBusyIsToldAgain() async throws {
-    try await withCluster(1) { cluster in
+    try await withCluster(1, clock: StoppedTime()) { cluster in
       let redis = cluster.direct[0]
       let blocking = client(of: cluster.servers[0])
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -119,7 +123,9 @@ import Testing
       let store = RedlockStore(
         lanes: [lane(cluster.servers.map(client))], configuration: .patient, logger: .silent)
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
-      let keys = (0..<300).map { NamespacedKey(namespace: "team", key: "queued-\($0)") }
+      let keys = (0..<Soak.size(50, soaking: 300)).map {
+        NamespacedKey(namespace: "team", key: "queued-\($0)")
+      }
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
         var leases: [LockLease] = []

@@ -5,52 +5,61 @@ import TestSupport
 import Testing
 
 /// Too few servers answer: an error in time, and nothing stays taken.
-@Suite(.serialized) struct NoQuorumTests {
+@Suite(.timeLimit(.minutes(5))) struct NoQuorumTests {
   private let key = NamespacedKey(namespace: "team", key: "undecided")
+
+  /// A call to a store, and the key that its error has to name.
+  private struct Call: Sendable {
+    let key: NamespacedKey?
+    let run: @Sendable () async throws -> Void
+  }
 
   @Test(arguments: [Fault.killed, .paused])
   func twoServersDownAreNamed(fault: Fault) async throws {
     let settings = RedisServer.Settings(appendOnly: true)
-    let patience = RedlockStore.Configuration.nodeTimeout(.seconds(1))
-    try await withCluster(3, stores: [patience], settings: settings) { cluster in
+    // Only the node timeout detects a paused server. The calls wait for it concurrently.
+    let impatient: RedlockStore.Configuration =
+      fault == .paused ? .nodeTimeout(.seconds(5)) : .patient
+    try await withCluster(3, stores: [.patient, impatient], settings: settings) { cluster in
+      let (key, store, holder) = (key, cluster.stores[1], Holder.pod("a", uid: "u1"))
       let held = NamespacedKey(namespace: "team", key: "held")
-      let lease = try await cluster.store.take(held, as: .pod("a", uid: "u1"))
+      let lease = try await cluster.store.take(held, as: holder)
+      let down = Set(cluster.servers[..<2].map(\.address))
+      let (ttl, deadline) = (Duration.seconds(300), time.now + .seconds(3600))
+      let calls = [
+        Call(key: key) {
+          _ = try await store.acquire(key, as: .pod("b"), ttl: ttl, deadline: deadline)
+        },
+        Call(key: held) {
+          _ = try await store.acquire(held, as: .pod("b"), ttl: ttl, deadline: deadline)
+        },
+        Call(key: held) {
+          _ = try await store.extend(
+            held, .init(token: lease.token), as: holder, ttl: ttl, deadline: deadline)
+        },
+        Call(key: held) {
+          _ = try await store.recordOpened(
+            held, token: lease.token, podUID: "u1", deadline: deadline)
+        },
+        Call(key: held) { try await store.forgetOpened(held, podUID: "u1", deadline: deadline) },
+        Call(key: held) { _ = try await store.inspect(held, podUID: nil, deadline: deadline) },
+        Call(key: nil) { _ = try await store.keys(deadline: deadline) },
+        Call(key: nil) { try await store.check(deadline: deadline) },
+      ]
       try await cluster.with(fault, at: 0) {
         try await cluster.with(fault, at: 1) {
-          let down = Set(cluster.servers[..<2].map(\.address))
-          func check(
-            _ key: NamespacedKey?, _ body: (Duration) async throws -> some Any
-          ) async throws {
-            let deadline = time.now + .seconds(30)
-            let error = try await storeError { try await body(deadline) }
-            #expect(time.now < deadline)
-            #expect(error.kind == .noQuorum)
-            #expect(error.key == key)
-            #expect(error.quorum == 2 && error.members == 3)
-            #expect(Set(error.failures.map(\.member)) == down)
-            #expect(down.allSatisfy { error.description.contains($0) })
+          try await withThrowingDiscardingTaskGroup { group in
+            for call in calls {
+              group.addTask {
+                let error = try await storeError { try await call.run() }
+                #expect(error.kind == .noQuorum)
+                #expect(error.key == call.key)
+                #expect(error.quorum == 2 && error.members == 3)
+                #expect(Set(error.failures.map(\.member)) == down)
+                #expect(down.allSatisfy { error.description.contains($0) })
+              }
+            }
           }
-          let store = cluster.store
-          try await check(key) {
-            try await store.acquire(key, as: .pod("b"), ttl: .seconds(300), deadline: $0)
-          }
-          try await check(held) {
-            try await store.acquire(held, as: .pod("b"), ttl: .seconds(300), deadline: $0)
-          }
-          try await check(held) {
-            try await store.extend(
-              held, .init(token: lease.token), as: .pod("a", uid: "u1"), ttl: .seconds(300),
-              deadline: $0)
-          }
-          try await check(held) {
-            try await store.recordOpened(held, token: lease.token, podUID: "u1", deadline: $0)
-          }
-          try await check(held) {
-            try await store.forgetOpened(held, podUID: "u1", deadline: $0)
-          }
-          try await check(held) { try await store.inspect(held, podUID: nil, deadline: $0) }
-          try await check(nil) { try await store.keys(deadline: $0) }
-          try await check(nil) { try await store.check(deadline: $0) }
         }
       }
       try await cluster.waitUntilNothingIsLeft(of: key)
@@ -62,15 +71,14 @@ import Testing
 
   @Test(arguments: [1, 3])
   func redisHangsBeyondTheDeadline(servers: Int) async throws {
-    try await withCluster(servers) { cluster in
+    let clock = StoppedTime()
+    try await withCluster(servers, clock: clock) { cluster in
       for server in cluster.servers { try await server.pause() }
-      let start = time.now
+      // The node timeout is an hour, so only the deadline can end the call.
       let error = try await storeError {
         try await cluster.store.acquire(
-          key, as: .pod("a"), ttl: .seconds(300), deadline: start + .seconds(2))
+          key, as: .pod("a"), ttl: .seconds(300), deadline: clock.now + .seconds(1))
       }
-      // The node time-out is 20 s: it is the deadline that counts.
-      #expect(time.now - start < .seconds(10))
       #expect(error.kind == .noQuorum)
       #expect(!error.failures.isEmpty)
       for server in cluster.servers { server.resume() }

@@ -6,58 +6,61 @@ import Testing
 
 /// One of three servers is in trouble: no decision changes.
 @Suite(.serialized) struct OneServerFaultTests {
-  /// Decisions that fall with a quorum do not wait for the third server. (The time-out is as long
-  /// as no busy machine is slow.)
-  @Test(arguments: Fault.allCases, 0..<3)
+  /// A decision by a quorum does not wait for the third server, whose timeout is an hour.
+  @Test(arguments: zip(Fault.allCases, 0..<3))
   func decisionsFallWithoutTheThirdServer(fault: Fault, node: Int) async throws {
     let settings = RedisServer.Settings(appendOnly: true)
-    let nodeTimeout = Duration.seconds(15)
-    try await withCluster(3, stores: [.nodeTimeout(nodeTimeout)], settings: settings) { cluster in
+    try await withCluster(3, settings: settings) { cluster in
       let store = cluster.store
       let free = NamespacedKey(namespace: "team", key: "free")
       let held = NamespacedKey(namespace: "team", key: "held")
       let before = try await store.take(held, as: .pod("a", uid: "u1"))
       try await cluster.spread(before, held)
       try await cluster.with(fault, at: node) {
-        let start = time.now
-        let lease = try await store.take(free, as: .pod("b", uid: "u2"))
-        let taken = try await store.acquire(
-          held, as: .pod("c"), ttl: .seconds(90), deadline: later)
-        #expect(taken.owner?.record.token == before.token)
-        let mine = try await store.acquire(
-          free, as: .pod("c"), ttl: .seconds(90), deadline: later)
-        #expect(mine.owner?.record.token == lease.token)
-        #expect(
-          try await store.recordOpened(held, token: before.token, podUID: "u1", deadline: later))
-        try await store.check(deadline: later)
-        #expect(time.now - start < nodeTimeout)
+        try await withDeadline(.seconds(60), "all decisions are made") {
+          let lease = try await store.take(free, as: .pod("b", uid: "u2"))
+          let taken = try await store.acquire(
+            held, as: .pod("c"), ttl: .seconds(90), deadline: later)
+          #expect(taken.owner?.record.token == before.token)
+          let mine = try await store.acquire(
+            free, as: .pod("c"), ttl: .seconds(90), deadline: later)
+          #expect(mine.owner?.record.token == lease.token)
+          #expect(
+            try await store.recordOpened(held, token: before.token, podUID: "u1", deadline: later))
+          try await store.check(deadline: later)
+        }
       }
     }
   }
 
   /// What asks all servers gives one that is silent its time and no more.
-  @Test(arguments: Fault.allCases, 0..<3)
+  @Test(arguments: zip(Fault.allCases, 0..<3))
   func theHolderKeepsAndReleasesItsLock(fault: Fault, node: Int) async throws {
     let settings = RedisServer.Settings(appendOnly: true)
-    let patience = RedlockStore.Configuration.nodeTimeout(.seconds(1))
-    try await withCluster(3, stores: [patience], settings: settings) { cluster in
-      let store = cluster.store
+    // Only the node timeout detects a paused server. The calls wait for it concurrently.
+    let impatient: RedlockStore.Configuration =
+      fault == .paused ? .nodeTimeout(.seconds(5)) : .patient
+    try await withCluster(3, stores: [.patient, impatient], settings: settings) { cluster in
+      let store = cluster.stores[1]
       let key = NamespacedKey(namespace: "team", key: "held")
       let holder = Holder.pod("a", uid: "u1")
-      let lease = try await store.take(key, as: holder)
+      let lease = try await cluster.store.take(key, as: holder)
       try await cluster.spread(lease, key)
       #expect(try await store.recordOpened(key, token: lease.token, podUID: "u1", deadline: later))
       try await cluster.with(fault, at: node) {
-        for knowing in [nil, lease.fencingToken] {
-          let next = try await store.extend(key, lease.token, as: holder, knowing: knowing)
+        async let found = store.extend(key, lease.token, as: holder)
+        async let kept = store.extend(key, lease.token, as: holder, knowing: lease.fencingToken)
+        async let copy = store.extend(key, lease.token, as: .pod("a", uid: "u2"))
+        async let inspected = store.inspect(key, podUID: "u1", deadline: later)
+        async let listed = store.keys(deadline: later)
+        for next in try await [found, kept] {
           #expect(next.lease?.fencingToken == lease.fencingToken)
         }
-        let copy = try await store.extend(key, lease.token, as: .pod("a", uid: "u2"))
-        #expect(copy.owner?.record.holder == holder)
-        let snapshot = try await store.inspect(key, podUID: "u1", deadline: later)
+        let (refused, snapshot, keys) = try await (copy, inspected, listed)
+        #expect(refused.owner?.record.holder == holder)
         #expect(snapshot.owner?.record.token == lease.token)
         #expect(snapshot.isOpened)
-        #expect(try await store.keys(deadline: later) == [key])
+        #expect(keys == [key])
         #expect(try await store.release(key, token: lease.token, podUID: "u1", deadline: later))
         let next = try await store.take(key, as: .pod("b", uid: "u3"))
         #expect(next.fencingToken > lease.fencingToken)

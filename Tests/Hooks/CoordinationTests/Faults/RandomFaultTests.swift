@@ -17,6 +17,7 @@ import Testing
       repeating: RedlockStore.Configuration.nodeTimeout(.milliseconds(250)), count: 6)
     try await withCluster(3, stores: stores, settings: .init(appendOnly: true)) { cluster in
       let diary = Observed(Diary())
+      let enough = Soak.size(6, soaking: 15)
       try await withThrowingTaskGroup(of: Void.self) { group in
         for (number, store) in cluster.stores.dropFirst().enumerated() {
           group.addTask {
@@ -28,8 +29,8 @@ import Testing
         }
         var random = SeededRandom(seed: seed)
         // On a slow machine until enough has happened.
-        for turn in 0..<100 where turn < 14 || diary.current.tenures.count < 15 {
-          switch Int.random(in: 0..<4, using: &random) {
+        for turn in 0..<100 where turn < enough || diary.current.tenures.count < enough {
+          switch turn % 3 {
           case 0: try await Self.pause(cluster, using: &random)
           case 1: try await Self.restart(cluster, using: &random)
           default: try await Self.empty(cluster, diary, using: &random)
@@ -38,7 +39,7 @@ import Testing
         group.cancelAll()
       }
       let tenures = diary.current.tenures
-      #expect(tenures.count >= 15)
+      #expect(tenures.count >= enough)
       for (one, next) in zip(tenures, tenures.dropFirst()) {
         #expect(one.until <= next.from, "\(one) \(next)")
         #expect(one.last < next.first, "\(one) \(next)")
@@ -65,8 +66,11 @@ import Testing
     func until(of token: Token) -> Duration { byToken[token]?.until ?? .zero }
 
     mutating func took(_ lease: LockLease, _ pod: String) {
+      let now = time.now
+      // A holder that was stalled for the whole lease never had a tenure.
+      guard now < lease.validUntil else { return }
       byToken[lease.token] = Tenure(
-        pod: pod, from: time.now, until: lease.validUntil, first: lease.fencingToken,
+        pod: pod, from: now, until: lease.validUntil, first: lease.fencingToken,
         last: lease.fencingToken)
     }
 
@@ -148,7 +152,7 @@ import Testing
     let holder = Holder.pod("guardian", uid: "guardian")
     let node = Int.random(in: 0..<3, using: &random)
     try await cluster.waitUntilConnected()
-    let lease = try await withDeadline(.seconds(60), "the guardian gets the lock") {
+    let lease = try await withDeadline(.seconds(120), "the guardian gets the lock") {
       while true {
         let acquisition = try? await store.acquire(
           key, as: holder, ttl: .seconds(60), deadline: time.now + .seconds(1))

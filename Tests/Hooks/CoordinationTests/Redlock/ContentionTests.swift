@@ -1,6 +1,7 @@
 import Coordination
 import Core
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite struct ContentionTests {
@@ -9,13 +10,14 @@ import Testing
   /// Ten contenders share each store; the stores ask the servers in different orders, so that
   /// votes split.
   @Test(arguments: [1, 3])
-  func of200ContendersExactlyOneWinsEveryRound(servers: Int) async throws {
-    let stores = Array(repeating: RedlockStore.Configuration.patient, count: 20)
+  func ofManyContendersExactlyOneWinsEveryRound(servers: Int) async throws {
+    let stores = Array(
+      repeating: RedlockStore.Configuration.patient, count: Soak.size(4, soaking: 20))
     try await withCluster(servers, stores: stores) { cluster in
       var last: UInt64 = 0
-      for round in 0..<12 {
+      for round in 0..<Soak.size(4, soaking: 12) {
         let results = await withTaskGroup { group in
-          for contender in 0..<200 {
+          for contender in 0..<10 * stores.count {
             group.addTask {
               let store = cluster.stores[contender % cluster.stores.count]
               return await Self.contend(on: store, as: "pod-\(contender)")
@@ -47,8 +49,9 @@ import Testing
     let stores = Array(repeating: RedlockStore.Configuration.patient, count: 8)
     try await withCluster(3, stores: stores) { cluster in
       let hands = Observed(Hands())
+      let contenders = Soak.size(16, soaking: 40)
       try await withThrowingDiscardingTaskGroup { group in
-        for contender in 0..<40 {
+        for contender in 0..<contenders {
           group.addTask {
             let store = cluster.stores[contender % 8]
             while true {
@@ -69,7 +72,7 @@ import Testing
         }
       }
       let given = hands.current.tokens
-      #expect(given.count == 40)
+      #expect(given.count == contenders)
       #expect(zip(given, given.dropFirst()).allSatisfy { $0 < $1 }, "\(given)")
     }
   }

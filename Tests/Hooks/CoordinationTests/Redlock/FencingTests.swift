@@ -12,7 +12,7 @@ import Testing
     try await withCluster(3, stores: [.patient, .patient, .patient]) { cluster in
       var random = SeededRandom(seed: 7)
       var last: UInt64 = 0
-      for round in 0..<60 {
+      for round in 0..<Soak.size(20, soaking: 60) {
         // What failed attempts leave behind.
         let node = Int.random(in: 0..<3, using: &random)
         let step = String(Int.random(in: 0...20, using: &random))
@@ -90,7 +90,7 @@ import Testing
   @Test func aServerThatComesBackEmptyDoesNotTurnTheCounterBack() async throws {
     try await withCluster(3) { cluster in
       var last: UInt64 = 0
-      for round in 0..<6 {
+      for round in 0..<Soak.size(3, soaking: 6) {
         let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
         #expect(lease.fencingToken > last)
         last = lease.fencingToken

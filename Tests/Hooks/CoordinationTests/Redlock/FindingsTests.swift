@@ -2,7 +2,7 @@ import Coordination
 import LocalServers
 import Testing
 
-@Suite struct FindingsTests {
+@Suite(.timeLimit(.minutes(5))) struct FindingsTests {
   @Test func serversThatKeepTheirDataAreFine() async throws {
     try await withCluster(3, settings: .init(appendOnly: true)) { cluster in
       #expect(await cluster.store.findings(deadline: later).isEmpty)
@@ -45,9 +45,8 @@ import Testing
   @Test func serversThatAreGoneCostNoMoreThanTheDeadline() async throws {
     try await withCluster(1) { cluster in
       try await cluster.servers[0].pause()
-      let start = time.now
-      #expect(await cluster.store.findings(deadline: start + .milliseconds(200)).isEmpty)
-      #expect(time.now - start < .seconds(10))
+      // The node timeout is an hour, so only the deadline can end the call.
+      #expect(await cluster.store.findings(deadline: time.now + .milliseconds(200)).isEmpty)
     }
   }
 }

@@ -12,22 +12,31 @@ import Testing
     let cluster = try lone()
     let key = NamespacedKey(namespace: "team", key: "layout")
     let lease = try await cluster.store.take(
-      key, as: .pod("a", uid: "u1"), ttl: .seconds(100))
+      key, as: .pod("a", uid: "u1"), ttl: .seconds(1000))
     _ = try await cluster.store.recordOpened(
       key, token: lease.token, podUID: "u1", deadline: later)
     let redis = cluster.direct[0]
     let value = try await redis.ask("GET", "team/layout").string
     #expect(value == LockRecord(token: lease.token, holder: .pod("a", uid: "u1")).text)
     let lockLife = try await redis.ask("PTTL", "team/layout").integer
-    #expect((90_000...100_000).contains(try #require(lockLife)))
+    #expect((800_000...1_000_000).contains(try #require(lockLife)))
     let month: Int64 = 30 * 24 * 3_600_000
     #expect(try await redis.ask("GET", "_fence/team/layout").integer == 1)
     for key in ["_fence/team/layout", "_opened/team/layout/u1"] {
       let life = try #require(try await redis.ask("PTTL", key).integer)
-      #expect((month - 60_000...month + 100_000).contains(life), "\(key)")
+      #expect((month - 200_000...month + 1_000_000).contains(life), "\(key)")
     }
     #expect(
       try await redis.ask("GET", "_opened/team/layout/u1").string == lease.token.text)
+  }
+
+  /// One step of `SCAN` covers about 1,000 keys.
+  @Test func locksAreListedAcrossScanSteps() async throws {
+    let cluster = try lone()
+    try await cluster.direct[0].ask(
+      "EVAL", "for number = 1, 2500 do redis.call('SET', 'scanned/' .. number, 'token') end", "0")
+    let keys = try await cluster.store.keys(deadline: later)
+    #expect(keys.count(where: { $0.namespace == "scanned" }) == 2500)
   }
 
   @Test func aBareTokenOfAnotherImplementationIsALock() async throws {

@@ -12,7 +12,7 @@ import Testing
     let redis: RedisClient
     let key: NamespacedKey
     let keys: RedlockKeys
-    let timeout = Duration.seconds(30)
+    let timeout = Duration.seconds(120)
   }
 
   private func subject(_ name: String) throws -> Subject {
@@ -29,11 +29,11 @@ import Testing
       let record = LockRecord(token: .random(), holder: holder)
       guard
         case .ours(counter) = try await subject.node.acquire(
-          subject.keys, record: record, ttl: .seconds(9), waiter: nil, timeout: subject.timeout)
+          subject.keys, record: record, ttl: .seconds(90), waiter: nil, timeout: subject.timeout)
       else { return #expect(Bool(false), "not granted as number \(counter)") }
       guard
         case .others(let owner) = try await subject.node.acquire(
-          subject.keys, record: LockRecord(token: .random(), holder: holder), ttl: .seconds(9),
+          subject.keys, record: LockRecord(token: .random(), holder: holder), ttl: .seconds(90),
           waiter: nil, timeout: subject.timeout)
       else { return #expect(Bool(false), "granted twice") }
       #expect(owner.record == record)
@@ -48,7 +48,7 @@ import Testing
     let token = Token.random()
     func raise(_ token: Token, _ counter: UInt64) async throws -> UInt64? {
       try await subject.node.raise(
-        subject.keys, token: token, to: counter, ttl: .seconds(9), timeout: subject.timeout)
+        subject.keys, token: token, to: counter, ttl: .seconds(90), timeout: subject.timeout)
     }
     #expect(try await raise(token, 5) == nil)
     #expect(try await subject.redis.ask("EXISTS", subject.keys.fence).integer == 0)

@@ -17,13 +17,15 @@ import Testing
   }
 
   @Test func aVoteThatStaysSplitIsContention() async throws {
-    try await withCluster(3) { cluster in
+    // The second attempt would begin after the deadline.
+    var configuration = RedlockStore.Configuration.patient
+    configuration.retryDelay = .seconds(3600)
+    try await withCluster(3, stores: [configuration]) { cluster in
       try await cluster.direct[0].ask("SET", key.description, "x")
       try await cluster.direct[1].ask("SET", key.description, "y")
-      let start = time.now
       let error = try await storeError {
         try await cluster.store.acquire(
-          key, as: .pod("a"), ttl: .seconds(90), deadline: start + .seconds(6))
+          key, as: .pod("a"), ttl: .seconds(90), deadline: later)
       }
       #expect(error.kind == .contended)
       #expect(error.failures.isEmpty)
@@ -36,13 +38,14 @@ import Testing
     }
   }
 
+  /// The deadline cuts the second attempt short, so the error has to describe the first.
   @Test func aSplitVoteNamesTheServerThatIsDown() async throws {
-    try await withCluster(3) { cluster in
+    try await withCluster(3, clock: OversleepingTime()) { cluster in
       try await cluster.direct[0].ask("SET", key.description, "x")
       try await cluster.servers[1].kill()
       let error = try await storeError {
         try await cluster.store.acquire(
-          key, as: .pod("a"), ttl: .seconds(90), deadline: time.now + .seconds(6))
+          key, as: .pod("a"), ttl: .seconds(90), deadline: later)
       }
       #expect(error.kind == .contended)
       #expect(error.failures.map(\.member) == [cluster.servers[1].address])

@@ -7,7 +7,7 @@ extension RedlockStore {
   /// store sent before has then been run.
   func reachesAllServers() async -> Bool {
     for node in nodes {
-      guard (try? await node.ping(timeout: .seconds(5))) != nil else { return false }
+      guard (try? await node.ping(timeout: .seconds(60))) != nil else { return false }
     }
     return true
   }

@@ -20,15 +20,15 @@ struct Cluster: Sendable {
 ///   store names the servers in another order.
 func withCluster<Result: Sendable>(
   _ count: Int, stores: [RedlockStore.Configuration] = [.patient],
-  settings: RedisServer.Settings = RedisServer.Settings(),
+  settings: RedisServer.Settings = RedisServer.Settings(), clock: any MonotonicTime = SystemTime(),
   _ body: (Cluster) async throws -> Result
 ) async throws -> Result {
   try await withRedisServers(count: count, settings: settings) { servers in
-    try await withStores(on: servers, stores) { try await body($0) }
+    try await withStores(on: servers, stores, clock: clock) { try await body($0) }
   }
 }
 
-/// Like ``withCluster(_:stores:settings:_:)``, on servers that run already.
+/// Like ``withCluster(_:stores:settings:clock:_:)``, on servers that run already.
 func withStores<Result: Sendable>(
   on servers: [RedisServer], _ configurations: [RedlockStore.Configuration] = [.patient],
   clock: any MonotonicTime = SystemTime(), _ body: (Cluster) async throws -> Result
@@ -57,11 +57,12 @@ func lane(_ clients: [RedisClient]) -> RedlockStore.Lane {
   RedlockStore.Lane(eventLoop: MultiThreadedEventLoopGroup.singleton.any(), clients: clients)
 }
 
-/// A client that is quick to come back.
+/// A client that reconnects quickly and never gives a connection up by itself.
 func client(of server: RedisServer) -> RedisClient {
   var configuration = RedisConfiguration(
     address: RedisAddress(host: "127.0.0.1", port: server.port))
-  configuration.connectTimeout = .seconds(20)
+  configuration.connectTimeout = .seconds(60)
+  configuration.stallLimit = .seconds(3600)
   configuration.reconnectDelays = .milliseconds(5) ... .milliseconds(50)
   return RedisClient(
     configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
@@ -75,13 +76,13 @@ extension RedisClient {
   @discardableResult
   func ask(_ name: String, _ arguments: String...) async throws -> RESPValue {
     try await send(
-      RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(30))
+      RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(120))
   }
 }
 
 extension RedlockStore.Configuration {
-  /// For answers that a busy machine may delay.
-  static var patient: Self { nodeTimeout(.seconds(20)) }
+  /// A timeout that never expires: only the deadline of a call limits it.
+  static var patient: Self { nodeTimeout(.seconds(3600)) }
 
   static func nodeTimeout(_ timeout: Duration) -> Self {
     var configuration = Self()

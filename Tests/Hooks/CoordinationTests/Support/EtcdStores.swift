@@ -3,15 +3,54 @@ import EtcdClient
 import LocalServers
 import Logging
 import NIOPosix
+import TestSupport
+
+extension EtcdServer.Settings {
+  /// Settings for a cluster of `count` members. A lone member cannot lose an election, so it gets
+  /// a short election timeout and starts sooner.
+  static func members(_ count: Int) -> Self {
+    count == 1 ? Self(heartbeatMilliseconds: 20) : Self()
+  }
+}
+
+/// What happens to one member of a three-member cluster.
+enum EtcdFault: CaseIterable {
+  case leaderKilled, leaderPaused, followerPaused
+
+  /// Returns the index of a member that has the role which this fault affects.
+  func victim(among servers: [EtcdServer]) async throws -> Int {
+    try await withEtcdClient(servers) { client in
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        defer { group.cancelAll() }
+        group.addTask { try await client.run() }
+        return try await eventually("the cluster has a leader") {
+          let statuses = await client.statuses(timeout: .seconds(60))
+          let status = statuses.first { $0.hasLeader && $0.isLeader == (self != .followerPaused) }
+          return servers.firstIndex { $0.port == status?.member.port }
+        }
+      }
+    }
+  }
+
+  func begin(at server: EtcdServer) async throws {
+    if self == .leaderKilled { try await server.kill() } else { try await server.pause() }
+  }
+
+  func end(at server: EtcdServer) async throws {
+    if self == .leaderKilled { try await server.restart() } else { try server.resume() }
+  }
+}
 
 /// Runs `body` with a cluster of etcd and a store on it.
 func withEtcdStore<Result: Sendable>(
-  _ count: Int, settings: EtcdServer.Settings = EtcdServer.Settings(),
+  _ count: Int, settings: EtcdServer.Settings? = nil, clock: any MonotonicTime = SystemTime(),
   configure: (inout EtcdConfiguration) -> Void = { _ in },
   _ body: ([EtcdServer], EtcdLockStore) async throws -> Result
 ) async throws -> Result {
-  try await withEtcdServers(count: count, settings: settings) { servers in
-    try await withEtcdStore(on: servers, configure: configure) { try await body(servers, $0) }
+  try await withEtcdServers(count: count, settings: settings ?? .members(count)) { servers in
+    try await withEtcdStore(on: servers, clock: clock, configure: configure) {
+      try await body(servers, $0)
+    }
   }
 }
 
@@ -41,8 +80,9 @@ func withEtcdClient<Result: Sendable>(
 ) async throws -> Result {
   var configuration = EtcdConfiguration(
     addresses: try servers.map { try EtcdAddress(parsing: $0.address) })
-  // For answers that a busy machine may delay.
-  configuration.attemptTimeout = .seconds(2)
+  configuration.attemptTimeout = .seconds(60)
+  configuration.keepaliveInterval = .seconds(3600)
+  configuration.reconnectDelays = .milliseconds(20) ... .milliseconds(100)
   configure(&configuration)
   let client = EtcdClient.measured(
     configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,

@@ -6,7 +6,7 @@ import Testing
 let time = SystemTime()
 
 /// A deadline that only a hang reaches.
-var later: Duration { time.now + .seconds(60) }
+var later: Duration { time.now + .seconds(120) }
 
 extension Holder {
   static func pod(_ name: String, uid: String? = nil) -> Holder {

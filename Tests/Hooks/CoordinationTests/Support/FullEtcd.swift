@@ -2,7 +2,8 @@ import LocalServers
 import TestSupport
 
 extension EtcdServer.Settings {
-  static let smallQuota = Self(arguments: ["--quota-backend-bytes", "200000"])
+  static let smallQuota = Self(
+    heartbeatMilliseconds: 20, arguments: ["--quota-backend-bytes", "200000"])
 }
 
 extension EtcdServer {

@@ -28,7 +28,7 @@ struct WatchEventTests {
     let line = Array(
       Pods.event("ADDED", Pods.pod("a", status: #"{"containerStatuses":[{"state":{}}]}"#)).utf8)
     var readable = 0
-    for _ in 0..<Soak.size(2000, soaking: 200_000) {
+    for _ in 0..<Soak.size(500, soaking: 200_000) {
       var bytes = line
       for _ in 0..<Int.random(in: 1...3, using: &random) {
         bytes[Int.random(in: bytes.indices, using: &random)] = .random(

@@ -1,4 +1,5 @@
 import Coordination
+import TestSupport
 import Testing
 
 @Suite(.sharedQueues) struct LengthTests {
@@ -61,12 +62,12 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func aHundredThousandPermitsAreAsGoodAsTen(kind: SemaphoreKind) async throws {
+  func thousandsOfPermitsAreAsGoodAsTen(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "long")
-    // In etcd each placeholder is a key with its history: so many take seconds, on a busy machine
-    // minutes.
-    let most = kind.usesLeases ? 10_000 : 100_000
+    // More than one etcd transaction writes (1,000), and more than Lua's `unpack` returns (8,000).
+    let most =
+      kind.usesLeases ? Soak.size(2100, soaking: 10_000) : Soak.size(10_000, soaking: 100_000)
     #expect(try await store.settle(key, most).numbers == [most, most, 0])
     let token = try #require(try await store.pop(key, most))
     #expect(try await store.settle(key, most).numbers == [most, most - 1, 1])

@@ -1,4 +1,5 @@
 import Coordination
+import TestSupport
 import Testing
 
 @Suite(.sharedQueues) struct SemaphoreLookingTests {
@@ -30,12 +31,18 @@ import Testing
       tokens.append(try await store.permit(key, of: 9, as: .pod("p\(pod)", uid: "p\(pod)")))
       try await subject.pass(store.staleAfter * 0.1, key)
     }
-    _ = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
-    let permits = try await store.permits(key)
-    #expect(permits.map(\.token) == [tokens[0], tokens[2], tokens[3], tokens[1]])
+    // etcd measures silence on its own clock, in whole seconds, so the order changes with a delay.
+    let permits = try await eventually("the last heartbeat is listed last") {
+      [tokens] () -> [Permit]? in
+      if kind.usesLeases { try await Task.sleep(for: .milliseconds(250)) }
+      _ = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
+      let permits = try await store.permits(key)
+      return permits.map(\.token) == [tokens[0], tokens[2], tokens[3], tokens[1]] ? permits : nil
+    }
     #expect(permits.map { $0.holder?.pod } == ["p0", "p2", "p3", "p1"])
     let first = try #require(permits.first)
-    #expect(first.silence >= store.staleAfter * 0.4 && first.silence < store.staleAfter * 0.9)
+    #expect(first.silence >= (kind.usesLeases ? .seconds(1) : store.staleAfter * 0.4))
+    #expect(first.silence < store.staleAfter * 0.9)
     #expect(try #require(permits.last).silence < store.staleAfter * 0.1)
     let counts = try await store.counts(key)
     #expect(counts.oldest?.token == tokens[0])
@@ -59,8 +66,8 @@ import Testing
   func allOfManyHoldersAreListed(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "many")
-    // More than are asked for at once.
-    let count = kind.usesLeases ? 1100 : 2500
+    // A page has 1,000 entries. `EtcdSemaphoreLayoutTests` fills etcd's pages more cheaply.
+    let count = Soak.size(kind == .redis ? 1100 : 32, soaking: kind.usesLeases ? 1100 : 2500)
     _ = try await store.settle(key, count)
     let tokens = try await withThrowingTaskGroup(of: [Token?].self) { group in
       let clients = 16
@@ -75,17 +82,20 @@ import Testing
       }
       return try await group.reduce(into: Set()) { $0.formUnion($1) }
     }
+    let start = time.now
     let permits = try await store.permits(key)
+    // Each page is measured when it is read.
+    let skew = time.now - start
     #expect(permits.count == count)
     #expect(Set(permits.map(\.token)) == tokens)
     #expect(Set(permits.map { $0.holder?.pod }).count == count)
-    #expect(zip(permits, permits.dropFirst()).allSatisfy { $0.silence >= $1.silence - .seconds(5) })
+    #expect(zip(permits, permits.dropFirst()).allSatisfy { $0.silence >= $1.silence - skew })
   }
 
   @Test(arguments: SemaphoreKind.allCases)
   func manyKeysAreListedInOrder(kind: SemaphoreKind) async throws {
     let store = try store(kind)
-    let keys = (1000..<(kind.usesLeases ? 1060 : 1300)).map {
+    let keys = (1000..<Soak.size(1021, soaking: kind.usesLeases ? 1060 : 1300)).map {
       NamespacedKey(namespace: "listed", key: "\($0)")
     }
     for (place, key) in keys.enumerated().shuffled() {

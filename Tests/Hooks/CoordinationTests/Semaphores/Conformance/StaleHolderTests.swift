@@ -23,7 +23,7 @@ import Testing
     }
     #expect(try await store.pop(key, 2) == nil)
 
-    let settled = try await store.settle(key, 2, untilReclaimed: 1)
+    let settled = try await store.settle(key, 2)
     #expect(settled.numbers == [2, 1, 1])
     #expect(settled.stale == 0 && settled.reclaimed == 1)
     #expect(settled.oldest?.token == other)
@@ -62,13 +62,27 @@ import Testing
     try await subject.pass(store.staleAfter * 0.3, key)
     #expect(try await store.settle(key, 2).reclaimed == 0)
     try await subject.pass(store.staleAfter * 0.3, key)
-    #expect(try await store.settle(key, 2, untilReclaimed: 1).numbers == [2, 1, 1])
+    #expect(try await store.settle(key, 2).numbers == [2, 1, 1])
     #expect(try await store.heartbeat(key, try #require(claim), as: .pod("a")).isLost)
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
     // A longer lifetime than that of a heartbeat there is not.
     _ = try await store.pop(key, 2, lifetime: store.staleAfter * 9)
     try await subject.pass(store.staleAfter * 1.1, key)
-    #expect(try await store.settle(key, 2, untilReclaimed: 3).numbers == [2, 2, 0])
+    #expect(try await store.settle(key, 2).numbers == [2, 2, 0])
+  }
+
+  @Test(arguments: SemaphoreKind.allCases)
+  func aPermitTakenWithAUIDOutlivesItsLifetimeAfterAHeartbeat(kind: SemaphoreKind) async throws {
+    let subject = try subject(kind)
+    let store = subject.store
+    let key = NamespacedKey(namespace: "team", key: "outlives")
+    _ = try await store.settle(key, 1)
+    let token = try #require(
+      try await store.pop(key, 1, as: holder, lifetime: store.staleAfter * 0.2))
+    #expect(try await store.heartbeat(key, token, as: holder) == .alive)
+    try await subject.pass(store.staleAfter * 0.5, key)
+    #expect(try await store.settle(key, 1).numbers == [1, 0, 1])
+    #expect(try await store.heartbeat(key, token, as: holder) == .alive)
   }
 
   @Test(arguments: SemaphoreKind.allCases)
@@ -80,7 +94,7 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "lost")
     let token = try await store.permit(key, of: 1, as: holder)
     try await subject.pass(store.staleAfter * 1.1, key)
-    let retaken = try await store.permitSoon(key, of: 1, as: next)
+    let retaken = try await store.permit(key, of: 1, as: next)
     try await subject.pass(store.staleAfter * 0.5, key)
     let told = try #require(try await store.heartbeat(key, token, as: holder).overLength)
     #expect(told >= store.staleAfter * 0.5 && told < store.staleAfter)
@@ -105,7 +119,7 @@ import Testing
     let first = try await store.permit(key, of: 3, as: holder)
     try await subject.pass(store.staleAfter * 1.1, key)
     // There were other free ones, and are.
-    _ = try await store.settle(key, 3, untilReclaimed: 1)
+    _ = try await store.settle(key, 3)
     let second = try await store.permit(key, of: 3, as: next)
     try await subject.pass(store.staleAfter * 0.5, key)
     #expect(try await store.heartbeat(key, first, as: holder) == .lost(overLength: .zero))
@@ -126,10 +140,10 @@ import Testing
       tokens.append(try await store.permit(key, of: 3, as: .pod("p\(pod)", uid: "p\(pod)")))
       try await subject.pass(store.staleAfter * 0.4, key)
     }
-    #expect(try await store.settle(key, 3, untilReclaimed: 1).reclaimed == 1)
+    #expect(try await store.settle(key, 3).reclaimed == 1)
     #expect(try await store.heartbeat(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
     try await subject.pass(store.staleAfter * 0.4, key)
-    #expect(try await store.settle(key, 3, untilReclaimed: 2).reclaimed == 2)
+    #expect(try await store.settle(key, 3).reclaimed == 2)
     // One is alive, one new: of the two dead, one has a free slot still.
     #expect(try await store.pop(key, 3, as: next) != nil)
     try await subject.pass(store.staleAfter * 0.1, key)
@@ -151,7 +165,7 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "ended")
     let token = try await store.permit(key, of: 1, as: holder)
     try await subject.pass(store.staleAfter * 1.1, key)
-    let retaken = try await store.permitSoon(key, of: 1, as: next)
+    let retaken = try await store.permit(key, of: 1, as: next)
     try await subject.pass(store.staleAfter * 0.5, key)
     // Whoever only clears away, without having run, does not count.
     #expect(try await !store.release(key, token))

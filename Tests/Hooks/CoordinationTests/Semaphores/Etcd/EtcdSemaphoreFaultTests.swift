@@ -5,46 +5,34 @@ import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreFaultTests {
-  enum Fault: CaseIterable { case killed, paused }
-
   private let key = NamespacedKey(namespace: "team", key: "kept")
 
-  /// Which of three members fails: one of them is the leader, one the member that is asked first.
-  @Test(arguments: Fault.allCases, [0, 1, 2])
-  func oneMemberOfThreeLosesAndDoublesNoPermit(fault: Fault, victim: Int) async throws {
-    func configure(_ configuration: inout EtcdConfiguration) {
-      configuration.preferredMember = 0
-      configuration.attemptTimeout = .milliseconds(300)
-    }
-    try await withEtcdSemaphores(3, stores: 2, staleAfter: .seconds(20), configure: configure) {
-      servers, stores in
-      // Whose holders outlive a machine that stands still for a while.
-      try await withEtcdSemaphores(on: servers, staleAfter: .seconds(600), configure: configure) {
-        patient in
+  /// The stores prefer the member that fails.
+  @Test(arguments: EtcdFault.allCases)
+  func oneMemberOfThreeLosesAndDoublesNoPermit(fault: EtcdFault) async throws {
+    try await withEtcdServers(count: 3) { servers in
+      let victim = try await fault.victim(among: servers)
+      func configure(_ configuration: inout EtcdConfiguration) {
+        configuration.preferredMember = victim
+        configuration.attemptTimeout = .milliseconds(500)
+      }
+      try await withEtcdSemaphores(on: servers, stores: 3, configure: configure) { stores in
         let length = 8
-        let bound = try await patient[0].permit(key, of: length, as: .pod("a", uid: "u1"))
-        let claim = try await patient[0].permit(key, of: length)
+        let bound = try await stores[2].permit(key, of: length, as: .pod("a", uid: "u1"))
+        let claim = try await stores[2].permit(key, of: length)
         // Permits are taken and given back while the member fails.
         try await withThrowingTaskGroup(of: Void.self) { group in
-          for client in 0..<6 {
+          for client in 0..<Soak.size(4, soaking: 6) {
             group.addTask { try await takeAndGiveBack(client, stores[client % 2], of: length) }
           }
-          group.addTask {
-            switch fault {
-            case .killed: try await servers[victim].kill()
-            case .paused: try await servers[victim].pause()
-            }
-          }
+          group.addTask { try await fault.begin(at: servers[victim]) }
           try await group.waitForAll()
         }
         // What could not be given back frees itself.
-        try await settle(length, patient[0], keeping: [bound: "u1", claim: "u2"])
-        switch fault {
-        case .killed: try await servers[victim].restart()
-        case .paused: try servers[victim].resume()
-        }
+        try await settle(length, stores[2], keeping: [bound: "u1", claim: "u2"])
+        try await fault.end(at: servers[victim])
         // What the member had before it stood still is not done now.
-        try await settle(length, patient[0], keeping: [bound: "u1", claim: "u2"])
+        try await settle(length, stores[2], keeping: [bound: "u1", claim: "u2"])
         #expect(Set(try await stores[0].permits(key).map(\.token)) == [bound, claim])
       }
     }
@@ -53,11 +41,11 @@ import Testing
   private func takeAndGiveBack(
     _ client: Int, _ store: EtcdSemaphoreStore, of length: Int
   ) async throws {
-    for round in 0..<12 {
+    for round in 0..<Soak.size(4, soaking: 12) {
       let uid = "u\(client)-\(round)"
       let holder = Holder.pod("p", uid: round % 2 == 0 ? uid : nil)
       let popped = try? await store.pop(
-        key, length: length, ahead: nil, as: holder, lifetime: .seconds(20),
+        key, length: length, ahead: nil, as: holder, lifetime: .seconds(600),
         deadline: time.now + .seconds(2))
       guard let token = popped ?? nil else { continue }
       _ = try await store.heartbeat(key, token, as: .pod("p", uid: uid))
@@ -71,7 +59,7 @@ import Testing
     }
   }
 
-  /// Waits until only these are in flight, and never more than there should be.
+  /// Expires all other permits, and waits until exactly their number is free again.
   private func settle(
     _ length: Int, _ store: EtcdSemaphoreStore, keeping kept: [Token: String]
   ) async throws {
@@ -81,34 +69,41 @@ import Testing
         let beat = try await store.heartbeat(key, token, as: .pod("p", uid: uid))
         #expect(beat == .alive)
       }
+      try await store.expirePermits(of: key) { name, _ in
+        !kept.keys.contains { name.hasSuffix($0.text) }
+      }
       let numbers = try await store.settle(key, length).numbers
       return numbers == [length, length - kept.count, kept.count]
     }
   }
 
   @Test func withoutAMajorityNothingIsTakenAndTheMembersAreNamed() async throws {
-    try await withEtcdSemaphores(3, configure: { $0.attemptTimeout = .milliseconds(300) }) {
+    try await withEtcdSemaphores(3, configure: { $0.attemptTimeout = .milliseconds(500) }) {
       servers, stores in
       let store = stores[0]
       let token = try await store.permit(key, of: 3, as: .pod("a", uid: "u1"))
       try await servers[0].kill()
       try await servers[1].pause()
-      let error = try await storeError {
-        try await store.pop(
-          key, length: 3, ahead: nil, as: .pod("b"), lifetime: .seconds(60),
-          deadline: time.now + .seconds(3))
+      // A stall can use the deadline up before every member has been tried.
+      try await waitUntil("the error names all members") {
+        let error = try await storeError {
+          try await store.pop(
+            key, length: 3, ahead: nil, as: .pod("b"), lifetime: .seconds(60),
+            deadline: time.now + .seconds(2))
+        }
+        #expect(error.kind == .noQuorum)
+        #expect(error.quorum == 2 && error.members == 3)
+        return error.failures.count == 3
       }
-      #expect(error.kind == .noQuorum)
-      #expect(error.quorum == 2 && error.members == 3)
-      #expect(error.failures.count == 3, "\(error)")
+      let soon = { time.now + .milliseconds(600) }
       _ = try await storeError {
-        try await store.settle(key, length: 3, deadline: time.now + .seconds(2))
+        try await store.settle(key, length: 3, deadline: soon())
       }
       _ = try await storeError {
         try await store.heartbeat(
-          key, token: token, as: .pod("a", uid: "u1"), deadline: time.now + .seconds(2))
+          key, token: token, as: .pod("a", uid: "u1"), deadline: soon())
       }
-      _ = try await storeError { try await store.check(deadline: time.now + .seconds(2)) }
+      _ = try await storeError { try await store.check(deadline: soon()) }
       try servers[1].resume()
       try await servers[0].restart()
       #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
@@ -125,7 +120,8 @@ import Testing
       _ = try await store.settle(key, 20)
       // So that the lease of claims is there, and the attempts get as far as they can.
       #expect(try await store.release(key, try #require(try await store.pop(key, 20))))
-      for turn in 0..<10 {
+      let turns = Soak.size(4, soaking: 10)
+      for turn in 0..<turns {
         let tasks = (0..<2).map { _ in
           Task {
             try await store.pop(
@@ -133,7 +129,7 @@ import Testing
               deadline: time.now + .milliseconds(300))
           }
         }
-        for _ in 0..<(turn * 20) { await Task.yield() }
+        for _ in 0..<(turn * 200 / turns) { await Task.yield() }
         try await servers[0].pause()
         if turn % 2 == 0 { for task in tasks { task.cancel() } }
         for task in tasks {
@@ -154,19 +150,20 @@ import Testing
   @Test func aDeadlineInTheMiddleOfFillingLeavesTrueNumbers() async throws {
     try await withEtcdSemaphores(1) { _, stores in
       let store = stores[0]
+      let length = Soak.size(3000, soaking: 20_000)
       var turns = 0
       while true {
         do {
           _ = try await store.settle(
-            key, length: 20_000, deadline: time.now + .milliseconds(100 * (turns + 1)))
+            key, length: length, deadline: time.now + .milliseconds(100 * (turns + 1)))
           break
         } catch {
           turns += 1
           let counts = try await store.counts(key)
-          #expect(counts.queue <= 20_000)
+          #expect(counts.queue <= length)
         }
       }
-      #expect(try await store.settle(key, 20_000).numbers == [20_000, 20_000, 0])
+      #expect(try await store.settle(key, length).numbers == [length, length, 0])
       #expect(try await store.counts(key).reclaimed == 0)
     }
   }

@@ -57,7 +57,7 @@ import Testing
   }
 
   @Test func whatIsInEtcdIsWhatTheLayoutSays() async throws {
-    try await withEtcdServers(count: 1) { servers in
+    try await withEtcdServers(count: 1, settings: .members(1)) { servers in
       try await withEtcdSemaphores(on: servers, prefix: "hooks/") { stores in
         let key = NamespacedKey(namespace: "team", key: "a/b")
         let token = try await stores[0].permit(key, of: 3, as: .pod("a", uid: "u1"))
@@ -92,7 +92,7 @@ import Testing
       let token = try await stores[0].permit(key, of: 300)
       for lease in try await servers[0].leases() {
         let state = try await servers[0].etcdctl("lease", "timetolive", lease, "--keys")
-        #expect(state.contains { $0.contains("(86400s)") || $0.contains("(61s)") })
+        #expect(state.contains { $0.contains("(86400s)") || $0.contains("(601s)") })
       }
       // As if nobody had used it for a day.
       for lease in try await servers[0].leases() {
@@ -118,6 +118,23 @@ import Testing
         _ = try await store.settle(key, (place + 1) * 3)
       }
       #expect(try await servers[0].leases().count == 1)
+    }
+  }
+
+  /// A page has 1,000 entries.
+  @Test func permitsAreListedAcrossPages() async throws {
+    try await withEtcdSemaphores(1) { _, stores in
+      let (store, key) = (stores[0], NamespacedKey(namespace: "team", key: "paged"))
+      let tokens = (0..<1100).map { Token("permit-\($0)") }
+      let keys = store.keys(of: key)
+      for start in stride(from: 0, to: tokens.count, by: 100) {
+        let puts = tokens[start..<start + 100].map {
+          EtcdTransaction.Operation.put(keys.permit($0), "")
+        }
+        _ = try await store.transact(EtcdTransaction(then: puts), later)
+      }
+      let listed = try await store.permits(key).map(\.token)
+      #expect(listed.count == tokens.count && Set(listed) == Set(tokens))
     }
   }
 

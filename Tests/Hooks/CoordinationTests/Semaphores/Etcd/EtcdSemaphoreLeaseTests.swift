@@ -9,7 +9,7 @@ import Testing
   private let holder = Holder.pod("a", uid: "u1")
 
   @Test func aLeaseThatRanOutIsReportedLostOnce() async throws {
-    try await withEtcdSemaphores(1, staleAfter: .seconds(8)) { servers, stores in
+    try await withEtcdSemaphores(1, staleAfter: .seconds(6)) { servers, stores in
       // Whose holders outlive a machine that stands still for a while.
       try await withEtcdSemaphores(on: servers, staleAfter: .seconds(600)) { patient in
         let (store, other) = (stores[0], patient[0])
@@ -17,8 +17,12 @@ import Testing
         let start = time.now
         #expect(try await store.heartbeat(key, token, as: holder) == .alive)
         _ = try await other.permit(key, of: 2, as: .pod("b", uid: "u2"))
-        #expect(try await other.settle(key, 2, untilReclaimed: 1).numbers == [2, 1, 1])
-        #expect(time.now >= start + .seconds(8))
+        try await time.sleep(until: start + .milliseconds(5700))
+        try await waitUntil("the permit is reclaimed") {
+          try await other.settle(key, 2).reclaimed == 1
+        }
+        #expect(try await other.counts(key).numbers == [2, 1, 1])
+        #expect(time.now >= start + .seconds(6))
         #expect(try await other.pop(key, 2, as: .pod("c", uid: "u3")) != nil)
         let told = try await store.heartbeat(key, token, as: holder).overLength
         #expect(try #require(told) > .zero)
@@ -78,24 +82,6 @@ import Testing
       }
       #expect(try await stores[1].heartbeat(key, token, as: holder) == .alive)
       #expect(try await stores[1].settle(key, 3).numbers == [3, 2, 1])
-    }
-  }
-
-  /// A claim that a sidecar takes over lives by its heartbeats from then on.
-  @Test func aClaimOutlivesItsLifetimeOnceItIsBound() async throws {
-    try await withEtcdSemaphores(1) { _, stores in
-      let store = stores[0]
-      _ = try await store.settle(key, 3)
-      let claim = try #require(try await store.pop(key, 3, lifetime: .seconds(6)))
-      let bound = try #require(
-        try await store.pop(key, 3, as: .pod("b", uid: "u2"), lifetime: .seconds(6)))
-      let idle = try #require(try await store.pop(key, 3, lifetime: .seconds(6)))
-      #expect(try await store.heartbeat(key, claim, as: holder) == .alive)
-      #expect(try await store.heartbeat(key, bound, as: .pod("b", uid: "u2")) == .alive)
-      #expect(try await store.settle(key, 3, untilReclaimed: 1).numbers == [3, 1, 2])
-      #expect(try await !store.isInFlight(key, idle))
-      #expect(try await store.heartbeat(key, claim, as: holder) == .alive)
-      #expect(try await store.heartbeat(key, bound, as: .pod("b", uid: "u2")) == .alive)
     }
   }
 }

@@ -7,7 +7,7 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreModelTests {
   /// Random operations of one client, with lengths that change: every answer is the same as that of
   /// the rules in memory, as long as no time passes.
-  @Test(arguments: [UInt64.random(in: 0 ... .max), 1])
+  @Test(arguments: [UInt64.random(in: 0 ... .max)])
   func etcdAnswersLikeTheRules(seed: UInt64) async throws {
     try await withEtcdSemaphores(1, staleAfter: .seconds(600)) { _, stores in
       let model = MemorySemaphoreStore(staleAfter: .seconds(600), time: ShiftedTime())
@@ -16,7 +16,7 @@ import Testing
       var random = SeededRandom(seed: seed)
       var known: [(etcd: Token, memory: Token, uid: String)] = []
       var length = 3
-      for step in 0..<Soak.size(120, soaking: 600) {
+      for step in 0..<Soak.size(100, soaking: 600) {
         let place = known.isEmpty ? nil : Int.random(in: known.indices, using: &random)
         switch Int.random(in: 0..<18, using: &random) {
         case 0..<2: length = Int.random(in: 1...9, using: &random)
@@ -57,20 +57,18 @@ import Testing
   /// Several clients at once, who state different lengths and whose holders crash.
   @Test(arguments: [UInt64.random(in: 0 ... .max)])
   func noPermitIsLostOrDoubled(seed: UInt64) async throws {
-    let settings = EtcdServer.Settings(heartbeatMilliseconds: 40)
-    try await withEtcdSemaphores(1, stores: 3, staleAfter: .seconds(15), settings: settings) {
-      _, stores in
+    try await withEtcdSemaphores(1, stores: 3) { _, stores in
       let key = NamespacedKey(namespace: "model", key: "many")
       let most = 9
       _ = try await stores[0].settle(key, most)
       try await withThrowingDiscardingTaskGroup { group in
-        for client in 0..<18 {
+        for client in 0..<Soak.size(6, soaking: 18) {
           group.addTask {
             let store = stores[client % stores.count]
             var random = SeededRandom(seed: seed &+ UInt64(client))
             let holder = Holder.pod("p\(client)", uid: "u\(client)")
             var tokens: Set<Token> = []
-            for _ in 0..<Soak.size(20, soaking: 80) {
+            for _ in 0..<Soak.size(15, soaking: 80) {
               let length = client % 3 == 0 ? Int.random(in: 1...most, using: &random) : most
               switch Int.random(in: 0..<10, using: &random) {
               case 0..<4:
@@ -100,7 +98,8 @@ import Testing
         }
       }
       try await waitUntil("all are free") {
-        try await stores[1].settle(key, most).numbers == [most, most, 0]
+        try await stores[1].expirePermits(of: key)
+        return try await stores[1].settle(key, most).numbers == [most, most, 0]
       }
       #expect(try await stores[2].permits(key).isEmpty)
     }

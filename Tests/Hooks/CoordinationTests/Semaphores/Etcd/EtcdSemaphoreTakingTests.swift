@@ -23,20 +23,20 @@ import Testing
     }
   }
 
-  @Test(arguments: [1, 3])
-  func aHundredAtOnceWithAHundredPermitsAreAllGranted(members: Int) async throws {
-    try await withReplicas(members: members) { replicas, stores, servers in
+  @Test func asManyAtOnceAsThereArePermitsAreAllGranted() async throws {
+    let count = Soak.size(24, soaking: 100)
+    try await withReplicas(members: Soak.size(1, soaking: 3)) { replicas, stores, servers in
       let key = key
       let results = await withTaskGroup { group in
-        for pod in 0..<100 {
-          group.addTask { await replicas[pod % 2].result(key, 100, as: .pod("p\(pod)")) }
+        for pod in 0..<count {
+          group.addTask { await replicas[pod % 2].result(key, count, as: .pod("p\(pod)")) }
         }
         return await group.reduce(into: []) { $0.append($1) }
       }
       #expect(results.compactMap(\.error).isEmpty, "\(results.compactMap(\.error))")
-      #expect(Set(results.compactMap(\.token)).count == 100)
-      #expect(try await replicas[0].take(key, 100).counts?.numbers == [100, 0, 100])
-      #expect(try await stores[1].counts(key).numbers == [100, 0, 100])
+      #expect(Set(results.compactMap(\.token)).count == count)
+      #expect(try await replicas[0].take(key, count).counts?.numbers == [count, 0, count])
+      #expect(try await stores[1].counts(key).numbers == [count, 0, count])
       // Nothing is left of the lock.
       try await waitUntil("the lock is free") { try await servers[0].names("team/").isEmpty }
     }
@@ -47,7 +47,7 @@ import Testing
       let key = key
       for length in [1, 2, 7] {
         let results = await withTaskGroup { group in
-          for pod in 0..<60 {
+          for pod in 0..<Soak.size(14, soaking: 60) {
             group.addTask { await replicas[pod % 2].result(key, length, as: .pod("p\(pod)")) }
           }
           return await group.reduce(into: []) { $0.append($1) }

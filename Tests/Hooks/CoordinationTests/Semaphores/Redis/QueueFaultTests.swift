@@ -7,7 +7,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@Suite(.serialized) struct QueueFaultTests {
+@Suite(.timeLimit(.minutes(5))) struct QueueFaultTests {
   private let key = NamespacedKey(namespace: "team", key: "fault")
 
   private struct StoreService: Service {
@@ -89,10 +89,10 @@ import Testing
     try await withQueue { queue in
       let store = queue.store
       _ = try await store.settle(key, 200)
-      for turn in 0..<150 {
+      for yields in stride(from: 0, to: 450, by: Soak.size(15, soaking: 3)) {
         let key = key
         let attempt = Task { try await store.pop(key, 200) }
-        for _ in 0..<(turn * 3) { await Task.yield() }
+        for _ in 0..<yields { await Task.yield() }
         attempt.cancel()
         switch await attempt.result {
         case .success(let token): store.giveBack(key, token: try #require(token), podUID: nil)
@@ -104,11 +104,12 @@ import Testing
   }
 
   @Test func aServerThatRestartsWithThePermitIsToldToo() async throws {
-    try await withQueue(settings: .init(appendOnly: true)) { queue in
+    // On a stopped clock, a slow restart cannot use up the time for which a release is retried.
+    try await withQueue(settings: .init(appendOnly: true), clock: StoppedTime()) { queue in
       let token = try await queue.store.permit(key, of: 3)
       try await queue.server.kill()
       try await waitUntil("the connection is gone") {
-        (try? await queue.store.check(deadline: time.now + .seconds(20))) == nil
+        (try? await queue.store.check(deadline: later)) == nil
       }
       queue.store.giveBack(key, token: token, podUID: nil)
       try await queue.server.restart()
@@ -117,6 +118,7 @@ import Testing
   }
 
   @Test func aGracefulShutdownGivesBackWhatIsQueued() async throws {
+    let length = Soak.size(50, soaking: 300)
     try await withQueue { queue in
       let store = RedisSemaphoreStore(
         lanes: [
@@ -127,15 +129,15 @@ import Testing
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
-        _ = try await store.settle(key, 300)
-        for _ in 0..<300 {
-          let token = try #require(try await store.pop(key, 300))
+        _ = try await store.settle(key, length)
+        for _ in 0..<length {
+          let token = try #require(try await store.pop(key, length))
           store.giveBack(key, token: token, podUID: nil)
         }
         await services.triggerGracefulShutdown()
         try await group.waitForAll()
       }
-      #expect(try await queue.numbers(key) == [300, 0])
+      #expect(try await queue.numbers(key) == [length, 0])
     }
   }
 
@@ -143,7 +145,7 @@ import Testing
     try await withQueue { queue in
       _ = try await queue.store.settle(key, 3)
       try await queue.server.pause()
-      let start = time.now
+      // The command timeout is an hour, so only the deadlines can end the calls.
       for error in [
         try await storeError {
           try await queue.store.settle(key, length: 3, deadline: time.now + .milliseconds(100))
@@ -158,7 +160,6 @@ import Testing
         #expect(error.kind == .noQuorum)
       }
       #expect(await queue.store.findings(deadline: time.now + .milliseconds(100)).isEmpty)
-      #expect(time.now - start < .seconds(10))
     }
   }
 }

@@ -109,12 +109,13 @@ import Testing
     try await queue.age(key, by: .seconds(121))
     _ = try await store.settle(key, 3000)
     try await queue.age(key, by: .seconds(24 * 3600))
+    let count = Soak.size(1100, soaking: 2200)
     let tokens = try await withThrowingTaskGroup(of: Token?.self) { group in
-      for _ in 0..<2200 { group.addTask { try await store.pop(key, 3000) } }
+      for _ in 0..<count { group.addTask { try await store.pop(key, 3000) } }
       return try await group.reduce(into: []) { $0.append($1) }
     }
     try await queue.age(key, by: .seconds(121))
-    #expect(try await store.settle(key, 3000).reclaimed == 2201)
+    #expect(try await store.settle(key, 3000).reclaimed == count + 1)
     #expect(try await queue.direct.ask("ZCARD", "reclaimed/\(key)").integer == 1000)
     #expect(
       try await queue.direct.ask("ZSCORE", "reclaimed/\(key)", old.text).isNull)
@@ -127,9 +128,9 @@ import Testing
     #expect(try await store.counts(key).numbers == [3000, 3000, 0])
   }
 
-  @Test(arguments: [SemaphoreKind.redis, .redis6])
+  @Test(arguments: SemaphoreKind.redisVersions)
   func whatChangesNothingWritesNothing(kind: SemaphoreKind) async throws {
-    try await withQueue(settings: kind == .redis6 ? .redis6() : .init()) { queue in
+    try await withQueue(settings: kind.redisSettings) { queue in
       func changes() async throws -> Substring? {
         try await queue.direct.ask("INFO", "persistence").string?
           .split(whereSeparator: \.isNewline)
@@ -203,9 +204,9 @@ import Testing
     #expect(try await queue.store.permits(key).map(\.token) == [token])
   }
 
-  @Test(arguments: [SemaphoreKind.redis, .redis6])
+  @Test(arguments: SemaphoreKind.redisVersions)
   func aServerThatForgotTheScriptsGetsThemAgain(kind: SemaphoreKind) async throws {
-    try await withQueue(settings: kind == .redis6 ? .redis6() : .init()) { queue in
+    try await withQueue(settings: kind.redisSettings) { queue in
       let key = NamespacedKey(namespace: "team", key: "flushed")
       func flush() async throws { try await queue.direct.ask("SCRIPT", "FLUSH") }
       for _ in 0..<3 {

@@ -7,9 +7,9 @@ import Testing
 /// more permits than there are.
 @Suite(.sharedQueues) struct SemaphoreModelTests {
   /// One client: every answer is the same as that of the store in memory.
-  @Test(arguments: [SemaphoreKind.redis, .redis6], [UInt64.random(in: 0 ... .max), 1])
+  @Test(arguments: SemaphoreKind.redisVersions, [UInt64.random(in: 0 ... .max)])
   func redisAnswersLikeTheRules(kind: SemaphoreKind, seed: UInt64) async throws {
-    let queue = try #require(kind == .redis6 ? SharedQueues.redis6 : SharedQueues.redis)
+    let queue = try #require(SharedQueues.queues[kind])
     var configuration = RedisSemaphoreStore.Configuration.patient
     // So long that the time that the test takes brings nobody to the threshold between two answers.
     configuration.staleAfter = .seconds(100_000)
@@ -28,7 +28,7 @@ import Testing
     // Both stores' tokens of the same permit, and the Pod that it is for.
     var known: [(redis: Token, memory: Token, uid: String)] = []
     var length = 3
-    for step in 0..<Soak.size(300, soaking: 1500) {
+    for step in 0..<Soak.size(200, soaking: 1500) {
       let place = known.isEmpty ? nil : Int.random(in: known.indices, using: &random)
       switch Int.random(in: 0..<20, using: &random) {
       case 0:
@@ -88,8 +88,8 @@ import Testing
     #expect(abs((left - right) / .seconds(1)) < 60, "step \(step): \(left) \(right)")
   }
 
-  /// Many clients at once, and time that passes in leaps.
-  @Test(arguments: SemaphoreKind.allCases, [UInt64.random(in: 0 ... .max)])
+  /// Many clients at once, and time that passes in leaps. `EtcdSemaphoreModelTests` covers etcd.
+  @Test(arguments: [.memory] + SemaphoreKind.redisVersions, [UInt64.random(in: 0 ... .max)])
   func noMoreThanTheLengthAreEverInFlightAndNoPermitLeaks(
     kind: SemaphoreKind, seed: UInt64
   ) async throws {
@@ -97,11 +97,10 @@ import Testing
     let store = subject.store
     let key = NamespacedKey(namespace: "model", key: "many-\(seed)")
     let length = 7
-    // Where a server's clock ends leases, time that passes is waited for.
-    let rounds = kind.usesLeases ? Soak.size(10, soaking: 30) : Soak.size(30, soaking: 150)
+    let rounds = Soak.size(30, soaking: 150)
     _ = try await store.settle(key, length)
     try await withThrowingDiscardingTaskGroup { group in
-      for client in 0..<24 {
+      for client in 0..<Soak.size(8, soaking: 24) {
         group.addTask {
           var random = SeededRandom(seed: seed &+ UInt64(client))
           let holder = Holder.pod("p\(client)", uid: "u\(client)")

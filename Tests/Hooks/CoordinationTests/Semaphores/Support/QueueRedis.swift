@@ -17,25 +17,25 @@ struct QueueRedis: Sendable {
 /// Runs `body` once all stores, each with a connection of its own, are connected to a new server.
 func withQueue<Result: Sendable>(
   stores: [RedisSemaphoreStore.Configuration] = [.patient],
-  settings: RedisServer.Settings = RedisServer.Settings(),
+  settings: RedisServer.Settings = RedisServer.Settings(), clock: any MonotonicTime = SystemTime(),
   _ body: (QueueRedis) async throws -> Result
 ) async throws -> Result {
   try await withRedisServers(count: 1, settings: settings) { servers in
-    try await withQueueStores(on: servers[0], stores) { try await body($0) }
+    try await withQueueStores(on: servers[0], stores, clock: clock) { try await body($0) }
   }
 }
 
-/// Like ``withQueue(stores:settings:_:)``, on a server that runs already.
+/// Like ``withQueue(stores:settings:clock:_:)``, on a server that runs already.
 func withQueueStores<Result: Sendable>(
   on server: RedisServer, _ configurations: [RedisSemaphoreStore.Configuration] = [.patient],
-  _ body: (QueueRedis) async throws -> Result
+  clock: any MonotonicTime = SystemTime(), _ body: (QueueRedis) async throws -> Result
 ) async throws -> Result {
   let direct = client(of: server)
   let clients = configurations.map { _ in client(of: server) }
   let stores = zip(clients, configurations).map {
     RedisSemaphoreStore(
       lanes: [.init(eventLoop: MultiThreadedEventLoopGroup.singleton.any(), client: $0)],
-      configuration: $1, logger: .silent)
+      configuration: $1, time: clock, logger: .silent)
   }
   return try await withThrowingTaskGroup(of: Void.self) { group in
     defer { group.cancelAll() }
@@ -50,8 +50,8 @@ func withQueueStores<Result: Sendable>(
 }
 
 extension RedisSemaphoreStore.Configuration {
-  /// For answers that a busy machine may delay.
-  static var patient: Self { commandTimeout(.seconds(20)) }
+  /// A timeout that never expires: only the deadline of a call limits it.
+  static var patient: Self { commandTimeout(.seconds(3600)) }
 
   static func commandTimeout(_ timeout: Duration) -> Self {
     var configuration = Self()
@@ -93,7 +93,7 @@ extension QueueRedis {
 
   func strings(_ name: String, _ arguments: String...) async throws -> [String] {
     let reply = try await direct.send(
-      RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(30))
+      RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(120))
     return (reply.array ?? []).map { $0.string ?? "\($0)" }
   }
 

@@ -1,71 +1,61 @@
-import Coordination
+import Core
+import EtcdClient
 import LocalServers
+import Logging
+import TestSupport
 import Testing
+
+@testable import Coordination
 
 /// Every kind of store that has to obey the same rules about permits.
 enum SemaphoreKind: CaseIterable, CustomTestStringConvertible {
-  case memory, redis, redis6, etcd, etcdCluster
+  case memory, redis, redis6, redis8, etcd
+
+  static let redisVersions: [Self] = [.redis, .redis6, .redis8]
 
   var testDescription: String { "\(self)" }
 
-  /// Whether holders are reclaimed by leases that run out, and not by who settles the key: then none
-  /// is stale, and no store can be made older, so that tests take their time.
-  var usesLeases: Bool { self == .etcd || self == .etcdCluster }
+  /// Whether holders are reclaimed by expiring leases, and not when the key is settled. No holder is
+  /// ever stale in such a store.
+  var usesLeases: Bool { self == .etcd }
+
+  /// The server settings for one of the ``redisVersions``.
+  var redisSettings: RedisServer.Settings {
+    self == .redis6 ? .redis6() : self == .redis8 ? .redis8() : RedisServer.Settings()
+  }
 }
 
-/// A store, and the power to let time pass in it.
+/// A store in which a test can let time pass.
 struct SemaphoreSubject: Sendable {
+  /// So long that the real duration of a test does not matter.
+  static let staleAfter = Duration.seconds(3600)
+
   let store: any SemaphoreStore
-  /// Makes all that the store knows about a key this much older; tests give it in terms of
-  /// ``SemaphoreStore/staleAfter``.
+  /// Makes everything that the store knows about a key this much older.
   let pass: @Sendable (Duration, NamespacedKey) async throws -> Void
 }
 
-/// A server or cluster of each kind, shared by the tests of a suite, which use different keys.
+/// The servers of every ``SemaphoreKind``, shared by the tests of a suite, which use different keys.
 struct SharedQueues: SuiteTrait, TestScoping {
-  @TaskLocal static var redis: QueueRedis?
-  @TaskLocal static var redis6: QueueRedis?
+  /// Each has two stores: one with the default `staleAfter`, and one for ``SemaphoreSubject``.
+  @TaskLocal static var queues: [SemaphoreKind: QueueRedis] = [:]
   @TaskLocal static var etcd: EtcdSemaphoreStore?
-  @TaskLocal static var etcdCluster: EtcdSemaphoreStore?
-  /// On the same servers, for tests in which no time passes, however busy the machine is.
-  @TaskLocal static var slowEtcd: EtcdSemaphoreStore?
-  @TaskLocal static var slowEtcdCluster: EtcdSemaphoreStore?
 
-  /// A tenth of it is more than the second that etcd counts leases in, also on a busy machine.
-  static let staleAfterInEtcd = Duration.seconds(20)
+  static var redis: QueueRedis? { queues[.redis] }
 
   func provideScope(
     for test: Test, testCase: Test.Case?,
     performing function: @Sendable @concurrent () async throws -> Void
   ) async throws {
-    try await withQueue { redis in
-      try await withQueue(settings: .redis6()) { redis6 in
-        try await Self.$redis.withValue(redis) {
-          try await Self.$redis6.withValue(redis6) { try await withEtcd(function) }
-        }
-      }
-    }
-  }
-}
-
-extension SharedQueues {
-  private func withEtcd(
-    _ function: @Sendable @concurrent () async throws -> Void
-  ) async throws {
-    let slow = Duration.seconds(600)
-    try await withEtcdSemaphores(1, staleAfter: Self.staleAfterInEtcd) { servers, one in
-      try await withEtcdSemaphores(on: servers, staleAfter: slow) { slowOne in
-        // An election would make all silences begin anew: a busy second is no reason for one.
-        try await withEtcdSemaphores(
-          3, staleAfter: Self.staleAfterInEtcd, settings: .init(heartbeatMilliseconds: 300)
-        ) { servers, three in
-          try await withEtcdSemaphores(on: servers, staleAfter: slow) { slowThree in
-            try await Self.$etcd.withValue(one[0]) {
-              try await Self.$etcdCluster.withValue(three[0]) {
-                try await Self.$slowEtcd.withValue(slowOne[0]) {
-                  try await Self.$slowEtcdCluster.withValue(slowThree[0]) { try await function() }
-                }
-              }
+    var slow = RedisSemaphoreStore.Configuration.patient
+    slow.staleAfter = SemaphoreSubject.staleAfter
+    let stores = [.patient, slow]
+    try await withQueue(stores: stores) { redis in
+      try await withQueue(stores: stores, settings: .redis6()) { redis6 in
+        try await withQueue(stores: stores, settings: .redis8()) { redis8 in
+          try await withEtcdSemaphores(Soak.size(1, soaking: 3)) { _, etcd in
+            try await Self.$queues.withValue([.redis: redis, .redis6: redis6, .redis8: redis8]) {
+              try await Self.$etcd.withValue(etcd[0]) { try await function() }
             }
           }
         }
@@ -80,33 +70,47 @@ extension Trait where Self == SharedQueues {
 
 /// A store of this kind in which no time passes. Needs ``SharedQueues`` around it.
 func store(_ kind: SemaphoreKind) throws -> any SemaphoreStore {
-  switch kind {
-  case .memory, .redis, .redis6: try subject(kind).store
-  case .etcd: try #require(SharedQueues.slowEtcd)
-  case .etcdCluster: try #require(SharedQueues.slowEtcdCluster)
-  }
+  if kind == .etcd { return try #require(SharedQueues.etcd) }
+  return try subject(kind).store
 }
 
-/// A store of this kind. Needs ``SharedQueues`` around it.
+/// A store of this kind in which time can pass. Needs ``SharedQueues`` around it.
 func subject(_ kind: SemaphoreKind) throws -> SemaphoreSubject {
-  func subject(_ queue: QueueRedis?) throws -> SemaphoreSubject {
-    let queue = try #require(queue)
-    return SemaphoreSubject(store: queue.store) { try await queue.age($1, by: $0) }
-  }
-  func subject(_ store: EtcdSemaphoreStore?) throws -> SemaphoreSubject {
-    SemaphoreSubject(store: try #require(store)) { duration, _ in
-      try await time.sleep(for: duration)
-    }
-  }
   switch kind {
   case .memory:
     let clock = ShiftedTime()
-    return SemaphoreSubject(store: MemorySemaphoreStore(time: clock)) { duration, _ in
-      clock.advance(by: duration)
+    let store = MemorySemaphoreStore(staleAfter: SemaphoreSubject.staleAfter, time: clock)
+    return SemaphoreSubject(store: store) { duration, _ in clock.advance(by: duration) }
+  case .redis, .redis6, .redis8:
+    let queue = try #require(SharedQueues.queues[kind])
+    return SemaphoreSubject(store: queue.stores[1]) { try await queue.age($1, by: $0) }
+  case .etcd: return etcdSubject(client: try #require(SharedQueues.etcd).client)
+  }
+}
+
+/// A store on etcd whose clock the test advances.
+///
+/// etcd's own clock cannot be set, so passing time revokes the leases that would have expired.
+/// `EtcdSemaphoreLeaseTests` waits for a real expiry. The store does not run its background releases.
+private func etcdSubject(client: EtcdClient) -> SemaphoreSubject {
+  let clock = ShiftedTime()
+  // Starts in the past, so that deadlines on the machine's clock stay in the future.
+  clock.advance(by: .seconds(-86_400))
+  var configuration = EtcdSemaphoreStore.Configuration()
+  configuration.staleAfter = SemaphoreSubject.staleAfter
+  let store = EtcdSemaphoreStore(
+    client: client, configuration: configuration, time: clock, logger: .silent)
+  let firstSeen = Observed<[EtcdLease: Duration]>([:])
+  return SemaphoreSubject(store: store) { duration, key in
+    let before = clock.now
+    clock.advance(by: duration)
+    try await store.expirePermits(of: key) { name, lease in
+      if let held = store.known(name) { return held.validUntil <= clock.now }
+      // The lease of an unbound claim is never renewed.
+      let start = firstSeen.current[lease] ?? before
+      firstSeen.update { $0[lease] = start }
+      let ttl = try await client.timeToLive(of: lease, timeout: .seconds(60)).grantedTTL
+      return start + ttl <= clock.now
     }
-  case .redis: return try subject(SharedQueues.redis)
-  case .redis6: return try subject(SharedQueues.redis6)
-  case .etcd: return try subject(SharedQueues.etcd)
-  case .etcdCluster: return try subject(SharedQueues.etcdCluster)
   }
 }

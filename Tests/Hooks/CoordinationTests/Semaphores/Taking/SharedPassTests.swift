@@ -10,9 +10,10 @@ import Testing
   private let key = NamespacedKey(namespace: "team", key: "shared")
   private let store = GatedStore()
   private let locks = MemoryLockStore(time: time)
+  private let clock = StoppedTime()
   private let semaphore: Semaphore
 
-  init() { semaphore = Semaphore(store: store, locks: locks, name: "test", time: time) }
+  init() { semaphore = Semaphore(store: store, locks: locks, name: "test", time: clock) }
 
   private func follow(_ count: Int) async throws {
     let (semaphore, key) = (semaphore, key)
@@ -102,9 +103,11 @@ import Testing
 
   @Test func aLeaderAtItsDeadlineHandsOn() async throws {
     let token = try await holdLock()
-    let leader = caller(deadline: time.now + .seconds(3))
+    let leader = caller(deadline: clock.now + .seconds(10))
     try await follow(0)
     let others = (0..<10).map { _ in caller() }
+    try await follow(10)
+    clock.advance(by: .seconds(10))
     let error = try #require(await leader.value.error)
     #expect(error.isLockHeld && error.description.contains("other"))
     try await freeLock(token)
@@ -167,10 +170,12 @@ import Testing
     store.state.update { $0.isOpen = false }
     let leader = caller()
     try await asked(1)
-    let error = try #require(
-      await caller(deadline: time.now + .milliseconds(50)).value.error)
+    let follower = caller(deadline: clock.now + .seconds(10))
+    try await follow(1)
+    clock.advance(by: .seconds(10))
+    let error = try #require(await follower.value.error)
     #expect(error.isBusy && error.description.contains("try again"))
-    #expect(await caller(deadline: time.now - .seconds(1)).value.error?.isBusy == true)
+    #expect(await caller(deadline: clock.now - .seconds(1)).value.error?.isBusy == true)
     store.state.update { $0.isOpen = true }
     #expect(await leader.value.token != nil)
   }
@@ -178,9 +183,12 @@ import Testing
   @Test func aFollowerAtItsDeadlineIsToldWhoHasTheLock() async throws {
     let token = try await holdLock()
     let leader = caller()
-    try await follow(0)
-    let error = try #require(
-      await caller(deadline: time.now + .seconds(1)).value.error)
+    // The leader has then seen who holds the lock.
+    try await clock.waitForPause()
+    let follower = caller(deadline: clock.now + .seconds(10))
+    try await follow(1)
+    clock.advance(by: .seconds(10))
+    let error = try #require(await follower.value.error)
     #expect(error.isLockHeld && error.description.contains("other"))
     try await freeLock(token)
     #expect(await leader.value.token != nil)
@@ -188,9 +196,16 @@ import Testing
 
   @Test func followersThatBecomeLeadersWithoutTimeHandOnTo() async throws {
     let token = try await holdLock()
-    let deadlines = (1...10).map { time.now + .milliseconds(40 * $0) }
-    let callers = deadlines.map { caller(deadline: $0) } + [caller()]
-    for caller in callers.dropLast() { #expect(await caller.value.error != nil) }
+    var callers: [Task<Result<Semaphore.Take, SemaphoreError>, Never>] = []
+    for place in 0...10 {
+      callers.append(caller(deadline: clock.now + .seconds(5 * (place + 1))))
+      try await follow(place)
+    }
+    // Each step passes the deadlines of the leader and of its successor.
+    for place in stride(from: 0, to: 10, by: 2) {
+      clock.advance(by: .seconds(10))
+      for caller in callers[place...place + 1] { #expect(await caller.value.error != nil) }
+    }
     try await freeLock(token)
     #expect(await callers[10].value.token != nil)
     #expect(semaphore.passes.followers(of: key) == nil)

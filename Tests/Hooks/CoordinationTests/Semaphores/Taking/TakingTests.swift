@@ -10,7 +10,7 @@ import Testing
 
   /// - Parameter lockServers: 0: the lock is on the queue Redis too, under a prefix.
   private func withReplicas(
-    _ count: Int, lockServers: Int = 1,
+    _ count: Int, lockServers: Int = 1, clock: any MonotonicTime = SystemTime(),
     _ body: ([Semaphore], QueueRedis, Cluster) async throws -> Void
   ) async throws {
     let locks = Array(repeating: RedlockStore.Configuration.patient, count: count)
@@ -18,7 +18,7 @@ import Testing
     try await withCluster(lockServers, stores: locks) { cluster in
       try await withQueue(stores: queues) { queue in
         let replicas = zip(queue.stores, cluster.stores).map {
-          Semaphore(store: $0, locks: $1, name: "at-least-semaphore-pod-hook", time: time)
+          Semaphore(store: $0, locks: $1, name: "at-least-semaphore-pod-hook", time: clock)
         }
         try await body(replicas, queue, cluster)
       }
@@ -76,9 +76,9 @@ import Testing
       let key = key
       let holders = Observed((now: 0, most: 0))
       try await withThrowingDiscardingTaskGroup { group in
-        for pod in 0..<24 {
+        for pod in 0..<Soak.size(10, soaking: 24) {
           group.addTask {
-            for _ in 0..<8 {
+            for _ in 0..<Soak.size(3, soaking: 8) {
               var token: Token?
               while token == nil {
                 token = try await replicas[pod % 2].take(key, 3, as: .pod("p\(pod)")).token
@@ -129,34 +129,35 @@ import Testing
 
   @Test func aLockWhoseHolderCrashedIsWaitedFor() async throws {
     try await withReplicas(2) { replicas, _, cluster in
-      let crashed = try await cluster.stores[0].take(
-        key, as: Holder(pod: "", owner: "at-least-semaphore-pod-hook", since: 1),
-        ttl: .seconds(2))
+      let crashed = LockRecord(
+        token: .random(), holder: Holder(pod: "", owner: "at-least-semaphore-pod-hook", since: 1))
+      let start = time.now
+      try await cluster.direct[0].ask("SET", "\(key)", crashed.text, "PX", "500")
       let key = key
       let results = await withTaskGroup { group in
         for pod in 0..<10 { group.addTask { await replicas[pod % 2].result(key, 10) } }
         return await group.reduce(into: []) { $0.append($1) }
       }
-      #expect(time.now >= crashed.validUntil)
+      #expect(time.now >= start + .milliseconds(490))
       #expect(results.compactMap(\.token).count == 10)
     }
   }
 
   @Test func atTheDeadlineTheHolderOfTheLockIsNamed() async throws {
-    try await withReplicas(1) { replicas, queue, cluster in
+    try await withReplicas(1, clock: OversleepingTime()) { replicas, queue, cluster in
       _ = try await cluster.stores[0].take(
         key, as: Holder(pod: "", owner: "somebody", since: 1), ttl: .seconds(600))
       let error = try await semaphoreError {
-        try await replicas[0].take(key, 3, deadline: time.now + .seconds(2))
+        try await replicas[0].take(key, 3)
       }
       #expect(error.isLockHeld)
       #expect(error.description.contains("somebody") && error.description.contains("\(key)"))
-      #expect((570...600).contains { error.description.contains("frees itself in \($0) s") })
+      #expect((400...600).contains { error.description.contains("frees itself in \($0) s") })
       #expect(try await queue.store.counts(key).length == nil)
       // What another implementation took is waited for as well.
       try await cluster.direct[0].ask("SET", "\(key)", "bare-token")
       let other = try await semaphoreError {
-        try await replicas[0].take(key, 3, deadline: time.now + .seconds(2))
+        try await replicas[0].take(key, 3)
       }
       #expect(other.description.contains("another implementation"))
       #expect(other.description.contains("no time to live"))
@@ -186,20 +187,22 @@ import Testing
       _ = try await queue.store.settle(key, 5)
       for server in [queue.server, cluster.servers[0]] {
         try await server.pause()
-        let results = await withTaskGroup { group in
-          for _ in 0..<20 {
-            group.addTask {
-              await replicas[0].result(key, 5, deadline: time.now + .milliseconds(500))
+        // A stall can use the deadline up before a request reaches the paused server.
+        try await waitUntil("an error names the server") {
+          let results = await withTaskGroup { group in
+            for _ in 0..<20 {
+              group.addTask {
+                await replicas[0].result(key, 5, deadline: time.now + .milliseconds(500))
+              }
             }
+            return await group.reduce(into: []) { $0.append($1) }
           }
-          return await group.reduce(into: []) { $0.append($1) }
+          #expect(results.compactMap(\.token).isEmpty)
+          return results.compactMap(\.error).contains { $0.description.contains(server.address) }
         }
-        #expect(results.compactMap(\.token).isEmpty)
-        let errors = results.compactMap(\.error)
-        #expect(errors.contains { $0.description.contains(server.address) })
         server.resume()
         try await waitUntil("all is free again") {
-          let taken = await replicas[0].result(key, 5, deadline: time.now + .seconds(20)).token
+          let taken = await replicas[0].result(key, 5).token
           guard let taken else { return false }
           guard try await queue.store.release(key, taken) else { return false }
           return try await queue.store.counts(key).numbers == [5, 5, 0]
@@ -211,11 +214,11 @@ import Testing
   @Test func takesCancelledAtAnyMomentLeaveNothing() async throws {
     try await withReplicas(2) { replicas, queue, cluster in
       let key = key
-      for turn in 0..<100 {
+      for yields in stride(from: 0, to: 400, by: Soak.size(16, soaking: 4)) {
         let attempts = (0..<4).map { pod in
           Task { await replicas[pod % 2].result(key, 1000, as: .pod("p\(pod)")) }
         }
-        for _ in 0..<(turn * 4) { await Task.yield() }
+        for _ in 0..<yields { await Task.yield() }
         for attempt in attempts.shuffled() { attempt.cancel() }
         for attempt in attempts {
           let result = await attempt.value
