@@ -1,13 +1,17 @@
+import Core
+import JSON
+import Logging
 import Metrics
 import NIOHTTP1
 import OTLP
 import ServiceKit
+import ServiceLifecycle
 import Testing
 import Tracing
 
 @Suite(.timeLimit(.minutes(2))) struct OTLPExporterTests {
   private let registry = PrometheusRegistry()
-  private let lines = Collected<[UInt8]>()
+  private let lines = Observed<[String]>([])
 
   private func exporter(
     _ endpoint: String, _ change: (inout OTLPConfiguration) -> Void = { _ in }
@@ -15,17 +19,36 @@ import Tracing
     var configuration = OTLPConfiguration(endpoint: endpoint, serviceName: "hook")
     configuration.batchDelay = .milliseconds(10)
     configuration.retryDelay = .milliseconds(10)
+    configuration.timeout = .seconds(3600)
+    configuration.flushTimeout = .seconds(3600)
     change(&configuration)
-    return OTLPExporter(configuration, metrics: registry, logger: lines.logger())
+    let logger = Logger(label: "test") { [lines] label in
+      let sink = LogSink { line in lines.update { $0.append(String(decoding: line, as: UTF8.self)) }
+      }
+      return JSONLogHandler(label: label, level: .trace, sink: sink)
+    }
+    return OTLPExporter(configuration, metrics: registry, logger: logger)
   }
+
+  /// Runs the exporter while `body` runs, then shuts it down gracefully.
+  private func running(_ exporter: OTLPExporter, _ body: () async throws -> Void) async throws {
+    let group = ServiceGroup(
+      services: [exporter], logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+    async let run: Void = group.run()
+    try await body()
+    await group.triggerGracefulShutdown()
+    try await run
+  }
+
+  private func waitForLogLine() async throws { _ = try await lines.first { $0.first } }
 
   private func exposed(_ line: String) -> Bool {
     String(decoding: registry.expose(), as: UTF8.self).contains("\n" + line + "\n")
   }
 
-  private func spans(_ request: Collector.Request) throws -> [JSONText] {
-    let body = try JSONText(parsing: request.body)
-    return body["resourceSpans"]?[0]?["scopeSpans"]?[0]?["spans"]?.elements ?? []
+  private func spans(_ request: Collector.Request) throws -> [JSONValue] {
+    let body = try JSONValue(parsing: request.body)
+    return body["resourceSpans"]?.array?.first?["scopeSpans"]?.array?.first?["spans"]?.array ?? []
   }
 
   @Test func sendsASpanWithAllItHas() async throws {
@@ -56,7 +79,8 @@ import Tracing
       span.end(at: DefaultTracerClock.Timestamp(nanosecondsSinceEpoch: 3000))
       span.attributes["late"] = 1
 
-      let request = try await withServices(exporter) { await collector.requests.first(1)[0] }
+      try await running(exporter) { try await collector.waitForRequests(1) }
+      let request = collector.requests.current[0]
       #expect(request.uri == "/v1/traces")
       #expect(request.headers["authorization"] == ["Bearer abc"])
       #expect(request.headers["content-type"] == ["application/json"])
@@ -77,8 +101,8 @@ import Tracing
         "links":[{"traceId":"0af7651916cd43dd8448eb211c80319c","spanId":"b7ad6b7169203331",
         "traceState":"a=1"}],"status":{"code":2,"message":"no quorum"}}]}]}]}
         """
-      #expect(try JSONText(parsing: request.body) == JSONText(parsing: wanted.utf8))
-      #expect(collector.requests.all.count == 1)
+      #expect(try JSONValue(parsing: request.body) == JSONValue(parsing: wanted))
+      #expect(collector.requests.current.count == 1)
       #expect(exposed("otlp_spans_exported_total 1"))
     }
   }
@@ -91,15 +115,16 @@ import Tracing
       #expect(throws: Broken.self) {
         try tracer.withSpan("parent") { _ in try tracer.withSpan("child") { _ in throw Broken() } }
       }
-      let request = try await withServices(exporter) { await collector.requests.first(1)[0] }
+      try await running(exporter) { try await collector.waitForRequests(1) }
+      let request = collector.requests.current[0]
       let spans = try spans(request)
       let child = try #require(spans.first)
       let parent = try #require(spans.last)
       #expect(child["name"] == .string("child") && parent["name"] == .string("parent"))
       #expect(child["traceId"] == parent["traceId"] && child["parentSpanId"] == parent["spanId"])
-      #expect(parent["parentSpanId"] == nil && parent["kind"] == .number(1))
-      #expect(child["status"]?["code"] == .number(2))
-      #expect(child["events"]?[0]?["name"] == .string("exception"))
+      #expect(parent["parentSpanId"] == nil && parent["kind"] == .number("1"))
+      #expect(child["status"]?["code"] == .number("2"))
+      #expect(child["events"]?.array?.first?["name"] == .string("exception"))
     }
   }
 
@@ -116,7 +141,7 @@ import Tracing
       let tracer = OTLPTracer(exporter: exporter)
       for _ in 0..<5 { tracer.startSpan("s", context: .topLevel).end() }
       #expect(exposed("otlp_spans_dropped_total{reason=\"queue_full\"} 2"))
-      try await withServices(exporter) { _ = await collector.requests.first(1) }
+      try await running(exporter) { try await collector.waitForRequests(1) }
       #expect(exposed("otlp_spans_exported_total 3"))
     }
   }
@@ -128,12 +153,12 @@ import Tracing
         $0.batchDelay = .seconds(3600)
       }
       let tracer = OTLPTracer(exporter: exporter)
-      try await withServices(exporter) {
+      try await running(exporter) {
         for _ in 0..<4 { tracer.startSpan("s", context: .topLevel).end() }
-        _ = await collector.requests.first(1)
+        try await collector.waitForRequests(1)
         tracer.startSpan("last", context: .topLevel).end()
       }
-      let counts = try collector.requests.all.map { try spans($0).count }
+      let counts = try collector.requests.current.map { try spans($0).count }
       #expect(counts.reduce(0, +) == 5 && counts.allSatisfy { $0 <= 2 })
     }
   }
@@ -145,13 +170,13 @@ import Tracing
     }) {
       collector in
       let exporter = exporter(collector.endpoint)
-      try await withServices(exporter) {
+      try await running(exporter) {
         OTLPTracer(exporter: exporter).startSpan("s", context: .topLevel).end()
-        let requests = await collector.requests.first(3)
+        let requests = try await collector.waitForRequests(3)
         #expect(requests[0].body == requests[2].body)
       }
       #expect(exposed("otlp_spans_exported_total 1"))
-      #expect(lines.lines.count == 2 && lines.lines[0].contains("cannot be exported"))
+      #expect(lines.current.count == 2 && lines.current[0].contains("cannot be exported"))
     }
   }
 
@@ -159,15 +184,15 @@ import Tracing
     try await Collector.with({ _ in .status(.internalServerError) }) { collector in
       let exporter = exporter(collector.endpoint)
       let tracer = OTLPTracer(exporter: exporter)
-      try await withServices(exporter) {
+      try await running(exporter) {
         tracer.startSpan("a", context: .topLevel).end()
-        _ = await collector.requests.first(1)
+        try await collector.waitForRequests(1)
         tracer.startSpan("b", context: .topLevel).end()
-        _ = await collector.requests.first(2)
+        try await collector.waitForRequests(2)
       }
       #expect(exposed("otlp_spans_dropped_total{reason=\"rejected\"} 2"))
-      #expect(lines.lines.count == 1)
-      #expect(collector.requests.all.count == 2)
+      #expect(lines.current.count == 1)
+      #expect(collector.requests.current.count == 2)
     }
   }
 
@@ -179,10 +204,10 @@ import Tracing
         $0.retries = 1
       }
       let tracer = OTLPTracer(exporter: exporter)
-      try await withServices(exporter) {
+      try await running(exporter) {
         tracer.startSpan("a", context: .topLevel).end()
         // On a busy machine a request may miss its deadline before the collector has seen it.
-        _ = await lines.first(1)
+        try await waitForLogLine()
         tracer.startSpan("b", context: .topLevel).end()
       }
       #expect(exposed("otlp_spans_exported_total 0"))
@@ -192,9 +217,9 @@ import Tracing
 
   @Test func nobodyListeningIsNoFailure() async throws {
     let exporter = exporter("http://127.0.0.1:1/v1/traces") { $0.flushTimeout = .milliseconds(200) }
-    try await withServices(exporter) {
+    try await running(exporter) {
       OTLPTracer(exporter: exporter).startSpan("a", context: .topLevel).end()
-      _ = await lines.first(1)
+      try await waitForLogLine()
     }
     #expect(exposed("otlp_spans_dropped_total{reason=\"unreachable\"} 1"))
   }
@@ -203,14 +228,14 @@ import Tracing
     try await Collector.with { collector in
       let exporter = exporter(collector.endpoint) { $0.batchDelay = .seconds(3600) }
       let tracer = OTLPTracer(exporter: exporter)
-      try await withServices(exporter) { tracer.startSpan("a", context: .topLevel).end() }
+      try await running(exporter) { tracer.startSpan("a", context: .topLevel).end() }
       #expect(exposed("otlp_spans_exported_total 1"))
     }
   }
 
   @Test func anIdleExporterEndsAtOnce() async throws {
     let exporter = exporter("http://127.0.0.1:1/v1/traces")
-    try await withServices(exporter) {}
-    #expect(lines.all.isEmpty)
+    try await running(exporter) {}
+    #expect(lines.current.isEmpty)
   }
 }

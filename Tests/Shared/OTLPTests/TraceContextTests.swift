@@ -1,3 +1,6 @@
+import Core
+import JSON
+import Logging
 import NIOHTTP1
 import OTLP
 import ServiceKit
@@ -86,6 +89,23 @@ import Tracing
     tracer.inject(context, into: &headers, using: HTTPHeadersInjector())
     #expect(headers["traceparent"] == [Self.valid])
     #expect(headers["tracestate"] == ["a=1,b=2"])
+  }
+
+  @Test func logLinesCarryTheTraceOfTheTask() throws {
+    var context = InstrumentationContext.topLevel
+    context.traceContext = TraceContext(traceparent: Self.valid)
+    let lines = Observed<[[UInt8]]>([])
+    let logger = Logger(label: "test") { label in
+      JSONLogHandler(
+        label: label, sink: LogSink { line in lines.update { $0.append(line) } },
+        metadataProvider: .traceContext)
+    }
+    InstrumentationContext.withValue(context) { logger.info("in") }
+    logger.info("out")
+    let all = try lines.current.map { try JSONValue(parsing: $0) }
+    #expect(all[0]["trace_id"] == .string("0af7651916cd43dd8448eb211c80319c"))
+    #expect(all[0]["span_id"] == .string("b7ad6b7169203331"))
+    #expect(all[1]["trace_id"] == nil)
   }
 
   @Test func nothingIsPropagatedWithoutATrace() {

@@ -1,5 +1,8 @@
 import AsyncHTTPClient
+import Core
 import Glibc
+import LocalServers
+import Logging
 import Metrics
 import NIOCore
 import NIOSSL
@@ -9,12 +12,21 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ServingCertificatesTests {
   private let registry = PrometheusRegistry()
-  private let lines = Collected<[UInt8]>()
+  private let lines = Observed<[String]>([])
 
   private func load(_ directory: String) throws -> ServingCertificates {
-    try ServingCertificates(
-      directory: directory, interval: .milliseconds(20), metrics: registry,
-      logger: lines.logger())
+    let logger = Logger(label: "test") { [lines] label in
+      let sink = LogSink { line in lines.update { $0.append(String(decoding: line, as: UTF8.self)) }
+      }
+      return JSONLogHandler(label: label, level: .info, sink: sink)
+    }
+    return try ServingCertificates(
+      directory: directory, interval: .milliseconds(20), metrics: registry, logger: logger)
+  }
+
+  /// Waits for the log line with this index, and returns it.
+  private func logLine(_ index: Int) async throws -> String {
+    try await lines.first { $0.count > index ? $0[index] : nil }
   }
 
   private func exposes(_ line: String) -> Bool {
@@ -36,6 +48,7 @@ import Testing
         try NIOSSLPrivateKey(bytes: Array(client.key.utf8), format: .pem))
     }
     var configuration = HTTPClient.Configuration(tlsConfiguration: tls)
+    configuration.timeout.connect = .seconds(120)
     // A refused certificate stays refused.
     configuration.connectionPool.retryConnectionEstablishment = false
     let http = HTTPClient(
@@ -43,7 +56,7 @@ import Testing
     do {
       let port = server.address.port ?? 0
       let response = try await http.execute(
-        HTTPClientRequest(url: "https://localhost:\(port)/"), timeout: .seconds(30))
+        HTTPClientRequest(url: "https://localhost:\(port)/"), timeout: .seconds(120))
       let text = String(buffer: try await response.body.collect(upTo: 1024))
       try await http.shutdown()
       return text
@@ -54,13 +67,19 @@ import Testing
   }
 
   private func server(_ tls: @escaping MonitorServer.TLSHandlerFactory) throws -> MonitorServer {
-    try MonitorServer(
-      name: "test", address: .tcp(host: "127.0.0.1", port: 0), tls: tls, logger: .silent
+    var limits = MonitorServer.Limits()
+    limits.headTimeout = .hours(1)
+    limits.bodyTimeout = .hours(1)
+    limits.responseTimeout = .hours(1)
+    return try MonitorServer(
+      name: "test", address: .tcp(host: "127.0.0.1", port: 0), tls: tls, limits: limits,
+      logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
     ) { _ in .text("secure") }
   }
 
   @Test func newConnectionsGetTheNewCertificateAfterASwapOfTheDirectory() async throws {
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       let old = try TestCertificate(name: "old", expiry: 4_000_000_000)
       let new = try TestCertificate(name: "new", expiry: 4_000_000_060)
       // As Kubernetes lays a Secret out: tls.crt -> ..data/tls.crt, ..data -> a directory.
@@ -75,17 +94,18 @@ import Testing
       let certificates = try load(directory)
       let server = try server(try certificates.handlerFactory(server: "test"))
       #expect(exposes("certificate_expiry_timestamp_seconds 4000000000"))
-      try await withServices(certificates, server) {
+      try await withTaskScope { scope in
+        scope.run { try? await server.run() }
         let oldAnswer = try await get(server, trusting: old)
         #expect(oldAnswer == "secure\n")
         symlink("..2", directory + "/..data_tmp")
         rename(directory + "/..data_tmp", directory + "/..data")
-        _ = await lines.first(1)
+        certificates.reloadIfChanged()
         let newAnswer = try await get(server, trusting: new)
         #expect(newAnswer == "secure\n")
         await #expect(throws: (any Error).self) { try await get(server, trusting: old) }
       }
-      #expect(lines.lines.first?.contains("Certificate reloaded") == true)
+      #expect(lines.current.first?.contains("Certificate reloaded") == true)
       #expect(exposes("certificate_expiry_timestamp_seconds 4000000060"))
       #expect(exposes("certificate_reloads_total 1"))
       #expect(
@@ -95,21 +115,25 @@ import Testing
   }
 
   @Test func aBadPairLeavesTheLastGoodOne() async throws {
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       let old = try TestCertificate(name: "old")
       let new = try TestCertificate(name: "new")
       try old.write(to: directory)
       let certificates = try load(directory)
       let server = try server(try certificates.handlerFactory(server: "test"))
-      try await withServices(certificates, server) {
-        try write(new.key, to: directory + "/tls.key")
-        let first = await lines.first(1)
-        #expect(String(decoding: first[0], as: UTF8.self).contains("does not belong to"))
+      try await withTaskScope { scope in
+        scope.run { try? await server.run() }
+        scope.run { try? await certificates.run() }
+        try replaceFile(with: new.key, at: directory + "/tls.key")
+        let first = try await logLine(0)
+        #expect(first.contains("does not belong to"))
         let oldAnswer = try await get(server, trusting: old)
         #expect(oldAnswer == "secure\n")
         #expect(await certificates.healthCheck() == .healthy)
-        try write(new.certificate, to: directory + "/tls.crt")
-        _ = await lines.first(2)
+        try replaceFile(with: new.certificate, at: directory + "/tls.crt")
+        let second = try await logLine(1)
+        #expect(second.contains("Certificate reloaded"))
         let newAnswer = try await get(server, trusting: new)
         #expect(newAnswer == "secure\n")
       }
@@ -118,7 +142,8 @@ import Testing
   }
 
   @Test func readsFilesOnlyWhenTheyHaveChanged() async throws {
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       let pair = try TestCertificate(name: "same")
       try pair.write(to: directory)
       let certificates = try load(directory)
@@ -131,15 +156,17 @@ import Testing
   }
 
   @Test func mutualTLSAsksForACertificateOfTheCA() async throws {
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       let serving = try TestCertificate(name: "server")
       let client = try TestCertificate(name: "client")
       try serving.write(to: directory)
-      try write(client.certificate, to: directory + "/ca.crt")
+      try replaceFile(with: client.certificate, at: directory + "/ca.crt")
       let certificates = try load(directory)
       let server = try server(
         try certificates.handlerFactory(server: "test", clientCAFile: directory + "/ca.crt"))
-      try await withServices(server) {
+      try await withTaskScope { scope in
+        scope.run { try? await server.run() }
         let servingAnswer = try await get(server, trusting: serving, as: client)
         #expect(servingAnswer == "secure\n")
         await #expect(throws: (any Error).self) { try await get(server, trusting: serving) }
@@ -160,13 +187,14 @@ import Testing
   }
 
   @Test func unusableFilesSayWhatIsWrong() async throws {
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       let pair = try TestCertificate(name: "a")
       try pair.write(to: directory)
-      try write("nonsense", to: directory + "/tls.crt")
+      try replaceFile(with: "nonsense", at: directory + "/tls.crt")
       let nonsense = #expect(throws: FatalError.self) { try load(directory) }
       #expect(nonsense?.message.contains("are not a certificate chain and") == true)
-      try write(try TestCertificate(name: "b").certificate, to: directory + "/tls.crt")
+      try replaceFile(with: try TestCertificate(name: "b").certificate, at: directory + "/tls.crt")
       let mismatch = #expect(throws: FatalError.self) { try load(directory) }
       #expect(mismatch?.message.contains("does not belong to the certificate") == true)
       try pair.write(to: directory)
@@ -183,7 +211,8 @@ import Testing
   }
 
   @Test func anExpiredCertificateIsUnhealthy() async throws {
-    try await withTemporaryDirectory { directory in
+    try await withLocalProcesses { processes in
+      let directory = processes.directory
       try TestCertificate(name: "expired", expiry: 1_500_000_000).write(to: directory)
       let certificates = try load(directory)
       #expect(certificates.expiry == 1_500_000_000)

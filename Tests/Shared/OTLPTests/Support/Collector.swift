@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 import NIOHTTP1
 import NIOPosix
@@ -16,7 +17,7 @@ final class Collector: Sendable {
     case silence
   }
 
-  let requests = Collected<Request>()
+  let requests = Observed<[Request]>([])
   let endpoint: String
   private let channel: any Channel
 
@@ -32,6 +33,12 @@ final class Collector: Sendable {
       }
       .bind(host: "127.0.0.1", port: 0).get()
     endpoint = "http://127.0.0.1:\(channel.localAddress?.port ?? 0)/v1/traces"
+  }
+
+  /// Waits until at least `count` requests have arrived, and returns all of them.
+  @discardableResult
+  func waitForRequests(_ count: Int) async throws -> [Request] {
+    try await requests.first { $0.count >= count ? $0 : nil }
   }
 
   static func with<Result>(
@@ -53,12 +60,12 @@ final class Collector: Sendable {
     typealias InboundIn = HTTPServerRequestPart
     typealias OutboundOut = HTTPServerResponsePart
 
-    private let requests: Collected<Request>
+    private let requests: Observed<[Request]>
     private let answer: @Sendable (Int) -> Answer
     private var head: HTTPRequestHead?
     private var body: [UInt8] = []
 
-    init(_ requests: Collected<Request>, _ answer: @escaping @Sendable (Int) -> Answer) {
+    init(_ requests: Observed<[Request]>, _ answer: @escaping @Sendable (Int) -> Answer) {
       self.requests = requests
       self.answer = answer
     }
@@ -69,8 +76,11 @@ final class Collector: Sendable {
       case .body(let bytes): body += bytes.readableBytesView
       case .end:
         guard let head else { return }
-        let number = requests.all.count
-        requests.append(Request(uri: head.uri, headers: head.headers, body: body))
+        let request = Request(uri: head.uri, headers: head.headers, body: body)
+        let number = requests.update { requests in
+          requests.append(request)
+          return requests.count - 1
+        }
         body = []
         guard case .status(let status, var headers) = answer(number) else { return }
         headers.add(name: "Content-Length", value: "0")

@@ -7,7 +7,7 @@ import Testing
 
   /// A server that answers at once, but what is `/slow` only when the gate opens.
   private func server(connections: Int) throws -> MonitorServer {
-    var limits = MonitorServer.Limits()
+    var limits = MonitorServer.Limits.longTimeouts
     limits.connections = connections
     return try MonitorServer(
       name: "test", address: .tcp(host: "127.0.0.1", port: 0), limits: limits, logger: .silent

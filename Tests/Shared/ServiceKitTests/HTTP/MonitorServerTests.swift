@@ -9,7 +9,7 @@ import Testing
   private static let anyPort = ListenAddress.tcp(host: "127.0.0.1", port: 0)
 
   private func server(
-    _ address: ListenAddress = anyPort, limits: MonitorServer.Limits = .init(),
+    _ address: ListenAddress = anyPort, limits: MonitorServer.Limits = .longTimeouts,
     respond: @escaping MonitorServer.Responder = { request in
       .text("\(request.method) \(request.path)")
     }
@@ -21,7 +21,8 @@ import Testing
 
   private func exchange(_ server: MonitorServer, _ request: String) async throws -> String {
     try await RawConnection.with(server.address) { connection in
-      try await connection.send(request)
+      // The server may close the connection before it has the whole request.
+      try? await connection.send(request)
       return try await connection.receive()
     }
   }
@@ -156,7 +157,7 @@ import Testing
   }
 
   @Test func endsConnectionsThatSendTheirHeadTooSlowly() async throws {
-    var limits = MonitorServer.Limits()
+    var limits = MonitorServer.Limits.longTimeouts
     limits.headTimeout = .milliseconds(200)
     let server = try server(limits: limits)
     let answer = try await withServices(server) {
@@ -165,17 +166,24 @@ import Testing
     #expect(answer == "")
   }
 
-  @Test func endsIdleConnectionsAndThoseThatHoldTheirBodyBack() async throws {
-    var limits = MonitorServer.Limits()
+  @Test func endsIdleConnections() async throws {
+    var limits = MonitorServer.Limits.longTimeouts
     limits.idleTimeout = .milliseconds(200)
+    let server = try server(limits: limits)
+    let answer = try await withServices(server) {
+      try await exchange(server, "GET / HTTP/1.1\r\n\r\n")
+    }
+    #expect(answer.hasSuffix("GET /\n"))
+  }
+
+  @Test func endsConnectionsThatHoldTheirBodyBack() async throws {
+    var limits = MonitorServer.Limits.longTimeouts
     limits.bodyTimeout = .milliseconds(200)
     let server = try server(limits: limits)
-    try await withServices(server) {
-      let idle = try await exchange(server, "GET / HTTP/1.1\r\n\r\n")
-      #expect(idle.hasSuffix("GET /\n"))
-      let held = try await exchange(server, "GET / HTTP/1.1\r\nContent-Length: 5\r\n\r\nab")
-      #expect(held == "")
+    let answer = try await withServices(server) {
+      try await exchange(server, "GET / HTTP/1.1\r\nContent-Length: 5\r\n\r\nab")
     }
+    #expect(answer == "")
   }
 
   @Test func refusesWhatIsTooBig() async throws {
@@ -204,7 +212,7 @@ import Testing
   }
 
   @Test func endsConnectionsWhoseAnswerTakesTooLong() async throws {
-    var limits = MonitorServer.Limits()
+    var limits = MonitorServer.Limits.longTimeouts
     limits.responseTimeout = .milliseconds(200)
     let (gate, open) = AsyncStream.makeStream(of: Void.self)
     let server = try server(limits: limits) { _ in

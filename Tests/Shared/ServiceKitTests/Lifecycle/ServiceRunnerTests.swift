@@ -1,4 +1,5 @@
 import Glibc
+import Logging
 import ServiceKit
 import ServiceLifecycle
 import Testing
@@ -30,12 +31,12 @@ import Testing
 
   private func runner(
     _ parts: [ServiceRunner.Part], readiness: Readiness = Readiness(),
-    lameDuck: Duration = .zero, grace: Duration = .seconds(60), handlesSignals: Bool = false,
+    lameDuck: Duration = .zero, grace: Duration = .seconds(3600), logger: Logger = .silent,
     abandon: @escaping @Sendable () -> Void = { Issue.record("abandoned") }
   ) -> ServiceRunner {
     ServiceRunner(
       parts, readiness: readiness, lameDuck: lameDuck, grace: grace,
-      handlesSignals: handlesSignals, logger: .silent, abandon: abandon)
+      handlesSignals: false, logger: logger, abandon: abandon)
   }
 
   @Test func partsStopInReverse() async throws {
@@ -99,9 +100,14 @@ import Testing
   }
 
   @Test func aShutdownThatTakesTooLongIsCancelledAndFails() async {
+    let lines = Collected<[UInt8]>()
+    let slow = part("slow") {
+      try? await Task.sleep(for: .seconds(3600))
+      // The runner notes the timeout on a timer of its own, which may fire after the cancellation.
+      _ = await lines.first(1)
+    }
     let runner = runner(
-      [part("slow") { try await Task.sleep(for: .seconds(3600)) }, part("b", .stop) {}],
-      grace: .milliseconds(50))
+      [slow, part("b", .stop) {}], grace: .milliseconds(50), logger: lines.logger(), abandon: {})
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.message == "the graceful shutdown took longer than 50ms")
   }
@@ -145,7 +151,7 @@ import Testing
     let lines = Collected<[UInt8]>()
     let runner = ServiceRunner(
       [.init(Waiting(started: started))], readiness: readiness, lameDuck: lameDuck,
-      logger: lines.logger())
+      grace: .seconds(3600), logger: lines.logger())
     try await withThrowingTaskGroup(of: Void.self) { tasks in
       tasks.addTask { try await runner.run() }
       _ = await started.first(1)

@@ -1,8 +1,6 @@
 import Logging
-import OTLP
 import ServiceKit
 import Testing
-import Tracing
 
 @Suite struct JSONLogHandlerTests {
   private let lines = Collected<[UInt8]>()
@@ -68,23 +66,6 @@ import Tracing
     for _ in 0..<100 { value = ["n": value] }
     lines.logger().info("m", metadata: ["deep": value])
     #expect(try only()["truncated"] == .bool(true))
-  }
-
-  @Test func linesCarryTheTraceOfTheTask() throws {
-    var context = InstrumentationContext.topLevel
-    context.traceContext = TraceContext(
-      traceparent: "00-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01")
-    let lines = lines
-    let logger = Logger(label: "test") { label in
-      JSONLogHandler(
-        label: label, sink: LogSink { lines.append($0) }, metadataProvider: .traceContext)
-    }
-    InstrumentationContext.withValue(context) { logger.info("in") }
-    logger.info("out")
-    let all = try lines.all.map { try JSONText(parsing: $0) }
-    #expect(all[0]["trace_id"] == .string("0af7651916cd43dd8448eb211c80319c"))
-    #expect(all[0]["span_id"] == .string("b7ad6b7169203331"))
-    #expect(all[1]["trace_id"] == nil)
   }
 
   @Test(arguments: [

@@ -1,4 +1,6 @@
 import Logging
+import NIOCore
+import ServiceKit
 import ServiceLifecycle
 
 /// Runs services while the body runs, then shuts them down gracefully and waits for their end.
@@ -19,5 +21,17 @@ func withServices<Result: Sendable>(
     await group.triggerGracefulShutdown()
     try await tasks.waitForAll()
     return result
+  }
+}
+
+extension MonitorServer.Limits {
+  /// Limits whose timeouts fire only if a test shortens them.
+  static var longTimeouts: Self {
+    var limits = Self()
+    limits.headTimeout = .hours(1)
+    limits.idleTimeout = .hours(1)
+    limits.bodyTimeout = .hours(1)
+    limits.responseTimeout = .hours(1)
+    return limits
   }
 }

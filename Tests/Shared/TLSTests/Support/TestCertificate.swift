@@ -29,7 +29,12 @@ struct TestCertificate {
   }
 
   func write(to directory: String) throws {
-    try ServiceKitTests.write(certificate, to: directory + "/tls.crt")
-    try ServiceKitTests.write(key, to: directory + "/tls.key")
+    try replaceFile(with: certificate, at: directory + "/tls.crt")
+    try replaceFile(with: key, at: directory + "/tls.key")
   }
+}
+
+/// Replaces a file atomically.
+func replaceFile(with text: String, at path: String) throws {
+  try text.write(toFile: path, atomically: true, encoding: .utf8)
 }
