@@ -3,6 +3,7 @@
 import http.server
 import json
 import os
+import tempfile
 import threading
 
 import shapes
@@ -65,14 +66,21 @@ class Browsers(Process):
         self.port, self.monitor = free_port(), free_port()
         program = PROGRAMS / "chrome-devtools-protocol-server"
         sandbox = ["--no-sandbox"] if os.geteuid() == 0 else []
+        # The default is too long for Chromium's socket paths below the runner's temporary folder.
+        self.data = tempfile.TemporaryDirectory(prefix="b", ignore_cleanup_errors=True)
         super().__init__(
-            program, "--address", f"127.0.0.1:{self.port}", "--monitor-address",
+            program, "--data-dir", self.data.name,
+            "--address", f"127.0.0.1:{self.port}", "--monitor-address",
             f"127.0.0.1:{self.monitor}", "--prewarm", "0", "--lameduck", "0s", *sandbox, *options)
         eventually(self.serves, "browsers are served")
 
     @property
     def url(self):
         return f"http://127.0.0.1:{self.port}"
+
+    def stop(self):
+        super().stop()
+        self.data.cleanup()
 
     def serves(self):
         self.check()

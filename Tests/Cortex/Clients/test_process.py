@@ -25,9 +25,9 @@ class ProcessCase(Case):
 def unless_overrun(*messages):
     """Repeats a failed shutdown test if the gateway logged that it missed one of its own deadlines.
 
-    The gateway has 1 s to tell its clients and 3 s to exit, whatever the grace period. A stalled process
-    misses that. A gateway that misses it three times fails the test. The test keeps its gateway in
-    `self.ending`.
+    The gateway has at most 1 s to tell its clients and 3 s to exit, whatever the grace period. A
+    stalled process misses that. A gateway that misses it three times fails the test. The test keeps
+    its gateway in `self.ending`.
     """
     def decorate(test):
         @functools.wraps(test)
