@@ -1,8 +1,11 @@
 """What tests of agents have in common: a site to open, real browsers, and what models got to see."""
 
+import contextlib
 import http.server
 import json
 import os
+import pathlib
+import signal
 import tempfile
 import threading
 
@@ -77,6 +80,19 @@ class Browsers(Process):
     @property
     def url(self):
         return f"http://127.0.0.1:{self.port}"
+
+    def kill(self):
+        """Also kills the browsers: they have sessions of their own and outlive a killed server."""
+        if self.process.poll() is not None:
+            return
+        self.process.send_signal(signal.SIGSTOP)
+        os.waitid(os.P_PID, self.process.pid, os.WSTOPPED | os.WEXITED | os.WNOWAIT)
+        children = [int(child) for task in pathlib.Path(f"/proc/{self.process.pid}/task").iterdir()
+                    for child in (task / "children").read_text().split()]
+        super().kill()
+        for child in children:
+            with contextlib.suppress(ProcessLookupError):
+                os.killpg(child, signal.SIGKILL)
 
     def stop(self):
         super().stop()
