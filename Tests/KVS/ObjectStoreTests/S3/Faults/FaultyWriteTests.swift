@@ -185,7 +185,7 @@ struct FaultyWriteTests {
           from: PatternSource(size: 6 << 20))
         #expect(kind == expected)
       }
-      #expect(try await direct.get("key").value?.info.size == 6 << 20)
+      try await expectPattern(direct, try ObjectKey("key"), size: 6 << 20, seed: 0)
     }
   }
 
