@@ -69,7 +69,6 @@ struct RawConnection: Sendable {
   ) async throws -> Result {
     let seen = Observed<[UInt8]?>(nil)
     var configuration = TLSConfiguration.makeClientConfiguration()
-    configuration.shutdownTimeout = .seconds(60)
     configuration.applicationProtocols = ["http/1.1"]
     let context = try NIOSSLContext(configuration: configuration)
     return try await withDeadline(.seconds(120), "a connection to \(port) has done its work") {

@@ -20,6 +20,8 @@ extension LocalCluster.Settings {
     etcdCount = etcdMembers
     let times = [
       "--heartbeat-interval-seconds", "\(heartbeat)", "--stale-threshold-seconds", "\(staleAfter)",
+      // A shorter claim would be backdated, and look stale to a command with the default threshold.
+      "--claim-seconds", "\(staleAfter)",
     ]
     hooks = [.init(.atLeastSemaphore, arguments: times + arguments, replicas: replicas)]
   }
