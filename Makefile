@@ -44,7 +44,8 @@ soak: build-tests ## Run the tests at full size, optimised, with their timing ch
 
 .PHONY: faults
 faults: build-tests ## Inject faults into locks and semaphores at full length; FAULT_SEED=… repeats a run
-	@SOAK=1 scripts/run-tests --jobs 1 Hooks/HookIntegrationTests/{LockFaultTests,SemaphoreChaosTests}
+	@SOAK=1 scripts/run-tests \
+	  Hooks/HookIntegrationTests/{{,FiveRedis,Etcd}LockFaultTests,SemaphoreChaosTests}
 
 .PHONY: build-tests
 build-tests: dependencies

@@ -3,14 +3,14 @@ import Synchronization
 
 /// Allocates TCP ports for test servers.
 ///
-/// Ports come from the range in the variable `TEST_PORTS`, such as `12000-14499`. The test runner
+/// Ports come from the range in the variable `TEST_PORTS`, such as `17000-18874`. The test runner
 /// gives concurrent jobs disjoint ranges. All lie below the kernel's ephemeral ports, so no outgoing
 /// connection takes a port between its allocation and its use.
 package enum FreePort {
   private static let range: ClosedRange<Int> = {
     let text = getenv("TEST_PORTS").map { String(cString: $0) } ?? ""
     let bounds = text.split(separator: "-").compactMap { Int($0) }
-    return bounds.count == 2 && bounds[0] <= bounds[1] ? bounds[0]...bounds[1] : 12_000...23_999
+    return bounds.count == 2 && bounds[0] <= bounds[1] ? bounds[0]...bounds[1] : 17_000...23_999
   }()
 
   private static let unused = Mutex(range.shuffled())
