@@ -1,8 +1,9 @@
 import ChromeDevTools
 import LocalServers
+import TestSupport
 import Testing
 
-@Suite struct AccessibleTextTests {
+@Suite(.serialized, SharedChromium()) struct AccessibleTextTests {
   private static let page = LocalPage(
     """
     <!doctype html><meta charset=utf-8><title>T</title>
@@ -81,7 +82,7 @@ import Testing
 
   @Test func aPageThatIsMuchTooLargeIsCut() async throws {
     let rows = LocalPage(
-      "<body><script>for (let i = 0; i < 3000; i++) { const p = document.createElement('p');"
+      "<body><script>for (let i = 0; i < \(Soak.size(1500, soaking: 3000)); i++) { const p = document.createElement('p');"
         + "p.textContent = 'row ' + i; document.body.append(p) }"
         + "let d = document.body; for (let i = 0; i < 1000; i++) d = d.appendChild("
         + "document.createElement('div')); d.textContent = 'deep'</script>")

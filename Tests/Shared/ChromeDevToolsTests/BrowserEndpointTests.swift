@@ -9,19 +9,6 @@ import WebSocket
 @testable import ChromeDevTools
 
 @Suite struct BrowserEndpointTests {
-  @Test func aBrowserIsFoundByItsVersionPage() async throws {
-    try await withDeadline(.seconds(120), "the test ends") {
-      try await withLocalProcesses { processes in
-        let chromium = try await ChromiumBrowser.start(in: processes)
-        let endpoint = BrowserEndpoint("http://127.0.0.1:\(chromium.port)/", token: "secret")
-        try await withBrowser(at: endpoint, on: MultiThreadedEventLoopGroup.singleton) { browser in
-          let version = try await browser.version()
-          #expect(version.contains("Chrome"))
-        }
-      }
-    }
-  }
-
   /// A server that wants the token, for both of its paths.
   @Test func theTokenGoesToItsOwnHostOnly() async throws {
     let heads = Observed<[String]>([])
@@ -38,7 +25,7 @@ import WebSocket
     } _: { port in
       let endpoint = BrowserEndpoint("http://127.0.0.1:\(port)/prefix?x=1", token: "secret")
       let group = MultiThreadedEventLoopGroup.singleton
-      let url = try await endpoint.webSocketURL(timeout: .seconds(30), on: group)
+      let url = try await endpoint.webSocketURL(timeout: .seconds(120), on: group)
       #expect(url.target == "/prefix/devtools/browser/1")
       let head = try #require(heads.current.first)
       #expect(ScriptedConnection.field("Authorization", of: head) == "Bearer secret")
@@ -55,7 +42,7 @@ import WebSocket
       // A server without an address for it.
       let other = BrowserEndpoint("http://127.0.0.1:\(port)")
       let error = await cdpError {
-        _ = try await other.webSocketURL(timeout: .seconds(30), on: group)
+        _ = try await other.webSocketURL(timeout: .seconds(120), on: group)
       }
       #expect(error?.kind == .malformed)
     }

@@ -20,7 +20,8 @@ import WebSocket
         try await script(peer)
       } _: { port in
         try await ChromeDevTools.withBrowser(
-          at: BrowserEndpoint("ws://127.0.0.1:\(port)/"), on: MultiThreadedEventLoopGroup.singleton,
+          at: BrowserEndpoint("ws://127.0.0.1:\(port)/"), configuration: testConfiguration,
+          on: MultiThreadedEventLoopGroup.singleton,
           body)
       }
     }
@@ -84,7 +85,7 @@ import WebSocket
           try await page.navigate(to: "http://a/", timeout: .milliseconds(100))
         }
         #expect(late?.kind == .timedOut)
-        #expect(seen.current.contains("Page.stopLoading"))
+        _ = try await seen.first { $0.contains("Page.stopLoading") ? () : nil }
         seen.update { $0 = [] }
         let cancelled = await cdpError {
           try await withThrowingTaskGroup(of: Void.self) { group in

@@ -17,7 +17,7 @@ import WebSocket
         commands.append(command)
       }
       try await peer.sendText(#"{"id":999,"result":{}}"#)
-      for command in commands.shuffled() {
+      for command in commands.reversed() {
         try await peer.reply(
           to: command, #"{"said":"\#(command.method) \#(command.session ?? "-")"}"#)
       }
@@ -84,7 +84,7 @@ import WebSocket
   }
 
   @Test func moreCommandsThanMayWaitAreRefused() async throws {
-    var configuration = CDPConfiguration()
+    var configuration = testConfiguration
     configuration.maximumPendingCalls = 3
     let arrived = Observed(0)
     try await withScriptedBrowser(configuration) { peer in
@@ -153,12 +153,12 @@ import WebSocket
       let session = client.events(of: .session("S"), ["A.y"])
       _ = try await client.call("Start.it")
       for (method, number) in [("A.x", 1), ("A.y", 1), ("A.x", 2), ("A.y", 2)] {
-        let event = try await browser.next(timeout: .seconds(30))
+        let event = try await browser.next(timeout: .seconds(120))
         #expect(event.method == method)
         #expect(event.session == nil)
         #expect(event["n"]?.integer == number)
       }
-      let second = try await session.first(timeout: .seconds(30)) { $0["n"]?.integer == 2 }
+      let second = try await session.first(timeout: .seconds(120)) { $0["n"]?.integer == 2 }
       #expect(second.method == "A.y")
       #expect(second.session == "S")
       #expect(await cdpError { _ = try await session.next(timeout: .zero) }?.kind == .timedOut)

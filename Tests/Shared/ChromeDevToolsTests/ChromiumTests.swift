@@ -2,6 +2,7 @@ import ChromeDevTools
 import JSON
 import LocalServers
 import NIOPosix
+import TestSupport
 import Testing
 import WebSocket
 
@@ -10,9 +11,18 @@ import WebSocket
     try await withLocalProcesses { processes in
       let browser = try await ChromiumBrowser.start(in: processes)
       let url = try #require(WebSocketURL(browser.webSocketAddress))
-      // It answers pings, or a client that is quiet would lose it.
-      var configuration = CDPConfiguration()
-      configuration.webSocket.keepAliveInterval = .seconds(3)
+      // The version page names the WebSocket address.
+      try await withBrowser(
+        at: BrowserEndpoint("http://127.0.0.1:\(browser.port)/", token: "secret"),
+        configuration: testConfiguration, on: MultiThreadedEventLoopGroup.singleton
+      ) { found in
+        let version = try await found.version()
+        #expect(version.contains("Chrome"))
+      }
+      // Chromium has to respond to pings, or a quiet client would drop the connection. A busy machine
+      // can delay the pong beyond a short interval.
+      var configuration = testConfiguration
+      if Soak.isOn { configuration.webSocket.keepAliveInterval = .seconds(3) }
       try await withCDPClient(
         to: url, configuration: configuration, on: MultiThreadedEventLoopGroup.singleton
       ) { client in
@@ -25,7 +35,7 @@ import WebSocket
         let target = try await client.call(
           "Target.createTarget", ["url": "about:blank", "browserContextId": .string(id)])
         let targetID = try #require(target["targetId"]?.string)
-        let created = try await events.first(timeout: .seconds(30)) { event in
+        let created = try await events.first(timeout: .seconds(120)) { event in
           event["targetInfo"]?["targetId"]?.string == targetID
         }
         #expect(created["targetInfo"]?["browserContextId"]?.string == id)
@@ -35,14 +45,13 @@ import WebSocket
         let attached = try await client.call(
           "Target.attachToTarget", ["targetId": .string(targetID), "flatten": true])
         let session = try #require(attached["sessionId"]?.string)
+        let length = Soak.size(1 << 20, soaking: 8 << 20)
         let sum = try await client.call(
-          "Runtime.evaluate", ["expression": "'x'.repeat(8 << 20)", "returnByValue": true],
-          session: session)
-        #expect(sum["result"]?["value"]?.string?.utf8.count == 8 << 20)
-        _ = try await client.call(
           "Runtime.evaluate",
-          ["expression": "new Promise(r => setTimeout(r, 7000))", "awaitPromise": true],
+          ["expression": .string("'x'.repeat(\(length))"), "returnByValue": true],
           session: session)
+        #expect(sum["result"]?["value"]?.string?.utf8.count == length)
+        if Soak.isOn { try await Task.sleep(for: .seconds(7)) }
         let refused = await #expect(throws: CDPError.self) {
           try await client.call("No.such")
         }

@@ -2,6 +2,7 @@ import ChromeDevTools
 import LocalServers
 import NIOPosix
 import TestSupport
+import Testing
 
 /// What a server answers for a path.
 struct LocalPage: Sendable {
@@ -46,20 +47,35 @@ func withLocalPages<Result: Sendable>(
   }
 }
 
-/// Runs `body` with a real Chromium, and with the address of a server of these pages.
+/// A suite trait that starts one Chromium for all tests of the suite.
+struct SharedChromium: SuiteTrait, TestScoping {
+  @TaskLocal static var current: ChromiumBrowser?
+
+  func provideScope(
+    for test: Test, testCase: Test.Case?,
+    performing function: @concurrent @Sendable () async throws -> Void
+  ) async throws {
+    try await withLocalProcesses { processes in
+      let chromium = try await ChromiumBrowser.start(in: processes)
+      try await Self.$current.withValue(chromium) { try await function() }
+    }
+  }
+}
+
+/// Runs `body` with a new connection to the suite's ``SharedChromium``, and with the address of a
+/// server of these pages.
 func withChromium<Result: Sendable>(
   _ pages: [String: LocalPage] = [:],
   _ body: @escaping @Sendable (_ browser: Browser, _ address: String) async throws -> Result
 ) async throws -> Result {
-  try await withDeadline(.seconds(240), "the test ends") {
+  let chromium = try #require(SharedChromium.current)
+  return try await withDeadline(.seconds(240), "the test ends") {
     try await withLocalPages(pages) { address in
-      try await withLocalProcesses { processes in
-        let chromium = try await ChromiumBrowser.start(in: processes)
-        return try await withBrowser(
-          at: BrowserEndpoint(chromium.webSocketAddress), on: MultiThreadedEventLoopGroup.singleton
-        ) { browser in
-          try await body(browser, address)
-        }
+      try await withBrowser(
+        at: BrowserEndpoint(chromium.webSocketAddress), configuration: testConfiguration,
+        on: MultiThreadedEventLoopGroup.singleton
+      ) { browser in
+        try await body(browser, address)
       }
     }
   }

@@ -1,9 +1,10 @@
 import ChromeDevTools
 import JSON
 import LocalServers
+import TestSupport
 import Testing
 
-@Suite struct NavigationTests {
+@Suite(.serialized, SharedChromium()) struct NavigationTests {
   private static let pages: [String: LocalPage] = [
     "/plain": LocalPage("<title>Plain</title><p>text</p>"),
     "/moved": LocalPage(status: 302, headers: ["Location: /moved2"]),
@@ -33,7 +34,7 @@ import Testing
         #expect(plain.url == address + "/plain")
         #expect(plain.status == 200)
         #expect(plain.mimeType == "text/html")
-        #expect(try await page.title() == "Plain")
+        #expect(try await page.title(timeout: .seconds(120)) == "Plain")
 
         let moved = try await page.navigate(to: address + "/moved")
         #expect(moved.url == address + "/plain#part")
@@ -50,7 +51,7 @@ import Testing
 
         let missing = try await page.navigate(to: address + "/missing")
         #expect(missing.status == 404)
-        #expect(try await page.title() == "Gone")
+        #expect(try await page.title(timeout: .seconds(120)) == "Gone")
         #expect(try await page.navigate(to: address + "/empty").status == 500)
         #expect(try await page.navigate(to: address + "/nothing").status == 204)
 
@@ -82,12 +83,15 @@ import Testing
           try await page.navigate(to: address + "/silent", timeout: .milliseconds(500))
         }
         #expect(silent?.kind == .timedOut)
-        // What it has can be used.
-        let half = await cdpError {
-          try await page.navigate(to: address + "/picture", timeout: .seconds(8))
-        }
-        #expect(half?.kind == .timedOut)
-        #expect(try await page.title() == "Half")
+        // The part that has loaded can be used. On a busy machine, the timeout may come before it.
+        var timeout = Duration.milliseconds(500)
+        repeat {
+          timeout *= 2
+          let half = await cdpError {
+            try await page.navigate(to: address + "/picture", timeout: timeout)
+          }
+          try #require(half?.kind == .timedOut)
+        } while (try? await page.title()) != "Half"
         try await page.navigate(to: address + "/picture", until: .parsed)
         #expect(try await page.accessibleText().text.contains("words"))
         #expect(try await page.navigate(to: address + "/plain").status == 200)
@@ -99,7 +103,7 @@ import Testing
     try await withChromium(Self.pages) { browser, address in
       try await browser.withPage { page in
         try await page.navigate(to: address + "/dialogs")
-        #expect(try await page.title() == "false null")
+        #expect(try await page.title(timeout: .seconds(120)) == "false null")
         #expect(page.dialogCount == 3)
         // A page that does not want to be left is left all the same.
         try await page.evaluate("document.body.append('x')")
@@ -109,10 +113,14 @@ import Testing
   }
 
   @Test func aPageIsIdleWhenItsRequestsAreDone() async throws {
+    // An open request covers the pauses between the others, which a busy machine can make longer
+    // than the quiet period.
+    let hold = Soak.isOn ? "" : "fetch('/silent', {signal: held.signal});"
     let pages: [String: LocalPage] = [
       "/late": LocalPage(
-        "<p id=p>waiting</p><script>setTimeout(async () => { for (let i = 0; i < 5; i++) "
-          + "await fetch('/part?' + i); p.textContent = 'done' }, 100)</script>"),
+        "<p id=p>waiting</p><script>const held = new AbortController(); \(hold)"
+          + "setTimeout(async () => { for (let i = 0; i < 5; i++) await fetch('/part?' + i);"
+          + "p.textContent = 'done'; held.abort() }, 100)</script>"),
       "/polling": LocalPage("<script>fetch('/silent')</script>"),
       "/silent": .silent,
     ]

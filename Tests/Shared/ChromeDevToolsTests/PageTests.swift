@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 import WebSocket
 
-@Suite struct PageTests {
+@Suite(.serialized, SharedChromium()) struct PageTests {
   @Test func scriptsReturnValuesAndErrors() async throws {
     try await withChromium { browser, _ in
       try await browser.withPage { page in
@@ -30,7 +30,7 @@ import WebSocket
         }
         #expect(endless != nil)
         let never = await cdpError {
-          try await page.evaluate("new Promise(() => {})", timeout: .milliseconds(300))
+          try await page.evaluate("new Promise(() => {})", timeout: .seconds(3))
         }
         #expect(never?.kind == .timedOut)
         #expect(try await page.evaluate("'still ' + 'there'") == "still there")
@@ -74,15 +74,17 @@ import WebSocket
           for page in [first, second] { #expect(try await page.screenshot().count > 100) }
         }
       }
-      let contexts = try await browser.client.call("Target.getBrowserContexts")
-      #expect(contexts["browserContextIds"]?.array?.count == 0)
+      try await waitUntil("both contexts are gone") {
+        let contexts = try await browser.client.call("Target.getBrowserContexts")
+        return contexts["browserContextIds"]?.array?.count == 0
+      }
       // Forgotten, it closes too.
       let gone = browser.client.events(of: .browser, ["Target.detachedFromTarget"])
       do {
         let page = try await browser.openPage()
         #expect(page.url == "about:blank")
       }
-      _ = try await gone.next(timeout: .seconds(30))
+      _ = try await gone.next(timeout: .seconds(120))
     }
   }
 
@@ -90,9 +92,9 @@ import WebSocket
     try await withChromium { browser, _ in
       let page = try await browser.openPage()
       async let waiting = cdpError {
-        try await page.evaluate("new Promise(() => {})", timeout: .seconds(60))
+        try await page.evaluate("new Promise(() => {})", timeout: .seconds(120))
       }
-      _ = try? await page.call("Page.crash", timeout: .seconds(20))
+      _ = try? await page.call("Page.crash")
       #expect(await waiting?.kind == .crashed)
       #expect(await cdpError { _ = try await page.title() }?.kind == .crashed)
       // The browser lives.
@@ -108,11 +110,12 @@ import WebSocket
     try await withLocalProcesses { processes in
       let chromium = try await ChromiumBrowser.start(in: processes)
       try await withBrowser(
-        at: BrowserEndpoint(chromium.webSocketAddress), on: MultiThreadedEventLoopGroup.singleton
+        at: BrowserEndpoint(chromium.webSocketAddress), configuration: testConfiguration,
+        on: MultiThreadedEventLoopGroup.singleton
       ) { browser in
         let page = try await browser.openPage()
         async let waiting = cdpError {
-          try await page.evaluate("new Promise(() => {})", timeout: .seconds(60))
+          try await page.evaluate("new Promise(() => {})", timeout: .seconds(120))
         }
         try await chromium.kill()
         #expect(await waiting?.kind == .closed(code: nil))
@@ -140,11 +143,12 @@ import WebSocket
           let digits = try #require(line.firstIndex(of: "#").map { line[$0...].dropFirst() })
           return try #require(Int(digits.prefix { $0.isNumber }))
         }
-        try await page.fill(try number("[textbox \"Name\""), with: "Zoë")
-        try await page.fill(try number("[combobox \"Country\""), with: "France")
-        try await page.click(try number("[button \"Save\""))
-        #expect(try await page.title() == "Zoë fr")
-        try await page.fill(try number("[textbox \"Name\""), with: "")
+        let timeout = Duration.seconds(120)
+        try await page.fill(try number("[textbox \"Name\""), with: "Zoë", timeout: timeout)
+        try await page.fill(try number("[combobox \"Country\""), with: "France", timeout: timeout)
+        try await page.click(try number("[button \"Save\""), timeout: timeout)
+        #expect(try await page.title(timeout: timeout) == "Zoë fr")
+        try await page.fill(try number("[textbox \"Name\""), with: "", timeout: timeout)
         #expect(try await page.evaluate("n.value") == "")
         #expect(await cdpError { try await page.click(999_999) } != nil)
       }

@@ -6,6 +6,14 @@ import WebSocket
 
 @testable import ChromeDevTools
 
+/// Client settings whose timeouts are too long to fire on a busy machine.
+var testConfiguration: CDPConfiguration {
+  var configuration = CDPConfiguration()
+  configuration.callTimeout = .seconds(120)
+  configuration.webSocket.connectTimeout = .seconds(120)
+  return configuration
+}
+
 /// A command as a scripted browser receives it.
 struct Command: Sendable {
   let id: Int
@@ -36,7 +44,7 @@ extension ScriptedConnection {
 
 /// Runs `body` with a client of a browser that does what `script` says.
 func withScriptedBrowser<Result: Sendable>(
-  _ configuration: CDPConfiguration = CDPConfiguration(),
+  _ configuration: CDPConfiguration = testConfiguration,
   _ script: @escaping @Sendable (ScriptedConnection) async throws -> Void,
   _ body: @escaping @Sendable (CDPClient) async throws -> Result
 ) async throws -> Result {

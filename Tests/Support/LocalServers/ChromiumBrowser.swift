@@ -32,6 +32,9 @@ package final class ChromiumBrowser: Sendable {
       "--headless", "--remote-debugging-port=0", "--user-data-dir=\(directory)",
       "--no-first-run", "--disable-gpu", "--disable-background-networking",
       "--disable-component-update", "--disable-sync", "--disable-extensions",
+      // Chromium would otherwise spend CPU on loading pages for its own user interface.
+      "--disable-features=PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,"
+        + "WebUIOmniboxFullPopup",
       // Neither tests nor the browser itself need anybody on the internet.
       "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE localhost , EXCLUDE 127.0.0.1",
       // Shared memory is small in containers.

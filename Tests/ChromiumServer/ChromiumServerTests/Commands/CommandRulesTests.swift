@@ -1,4 +1,5 @@
 import JSON
+import TestSupport
 import Testing
 
 @testable import ChromiumServer
@@ -178,7 +179,9 @@ import Testing
   }
 
   @Test func randomTextIsRefusedOrPasses() {
-    var random = SystemRandomNumberGenerator()
+    let seed = UInt64.random(in: 0 ... .max)
+    print("seed: \(seed)")
+    var random = SeededRandom(seed: seed)
     let pieces = [
       "{", "}", "\"", "method", "params", ":", ",", "Page.navigate", "url", "\\u00", "[", "]", "1",
       "message", "Target.sendMessageToTarget", " ", "\u{e9}",

@@ -1,4 +1,5 @@
 import JSON
+import TestSupport
 import Testing
 
 @testable import ChromiumServer
@@ -56,7 +57,9 @@ import Testing
 
   /// Whatever a strict reader takes for a command, this one finds the same method in it, or doubts.
   @Test func itAgreesWithTheParser() {
-    var random = SystemRandomNumberGenerator()
+    let seed = UInt64.random(in: 0 ... .max)
+    print("seed: \(seed)")
+    var random = SeededRandom(seed: seed)
     let pieces = [
       "{", "}", "[", "]", ":", ",", #""method""#, #""A.b""#, #""x""#, #""sessionId""#, "1", "null",
       #""\\""#,

@@ -105,21 +105,32 @@ import Testing
 
   @Test func whyThereIsNoConnectionIsSaid() async throws {
     let free = try FreePort.next()
+    try await withProxy { proxy, events in
+      let client = try await SOCKSClient(proxy.port)
+      #expect(try await client.connect(1, [127, 0, 0, 2], port: free) == 5)
+      #expect(events.current == [.failed("127.0.0.2:\(free)", reason: "connection refused")])
+      try await client.close()
+    }
+  }
+
+  @Test func silentClientsAndResolversTimeOut() async throws {
     let resolver = ScriptedResolver([:])
     try await withProxy(resolver: resolver, { $0.timeout = .milliseconds(300) }) { proxy, events in
-      let refused = try await SOCKSClient(proxy.port)
-      #expect(try await refused.connect(1, [127, 0, 0, 2], port: free) == 5)
-      let unanswered = try await SOCKSClient(proxy.port)
-      #expect(try await unanswered.connect(to: "never.test", port: 80) == 4)
-      #expect(
-        events.current == [
-          .failed("127.0.0.2:\(free)", reason: "connection refused"),
-          .failed("never.test:80", reason: "the name has no address: no answer in time"),
-        ])
-      // Nor is a client waited for.
-      let silent = try await SOCKSClient(proxy.port)
+      let port = proxy.port
+      let silent = try await SOCKSClient(port)
       #expect(try await silent.rest().isEmpty)
-      for client in [refused, unanswered, silent] { try await client.close() }
+      try await silent.close()
+      // The timeout also covers the handshake, so a stalled client is closed without a reply.
+      let code: UInt8 = try await eventually("a request arrives before the timeout") {
+        let client = try await SOCKSClient(port)
+        let code = try? await client.connect(to: "never.test", port: 80)
+        try await client.close()
+        return code
+      }
+      #expect(code == 4)
+      #expect(
+        events.current.last
+          == .failed("never.test:80", reason: "the name has no address: no answer in time"))
     }
   }
 
@@ -148,7 +159,7 @@ import Testing
       let third = try await SOCKSClient(proxy.port)
       #expect(try await third.rest().isEmpty)
       for client in [first, third] { try await client.close() }
-      try await withDeadline(.seconds(30), "there is room again") {
+      try await withDeadline(.seconds(120), "there is room again") {
         while true {
           let next = try await SOCKSClient(proxy.port)
           // Closed at once while the first is still seen as open.
@@ -177,7 +188,7 @@ import Testing
               LocalProcess.Command(
                 name: "curl", executable: "curl",
                 arguments: [
-                  "-sS", "--max-time", "20", "--socks5-hostname", "127.0.0.1:\(proxy.port)",
+                  "-sS", "--max-time", "120", "--socks5-hostname", "127.0.0.1:\(proxy.port)",
                   "http://\(host):\(port)/",
                 ]))
             #expect(try await process.waitForExit() == .exited(code))

@@ -70,7 +70,9 @@ import Testing
 
   /// Whatever comes: a message, a fault, or a wait for at most the longest message.
   @Test func randomBytesAreNeverWaitedOnForLong() {
-    var random = SeededRandom(seed: .random(in: 0 ... .max))
+    let seed = UInt64.random(in: 0 ... .max)
+    print("seed: \(seed)")
+    var random = SeededRandom(seed: seed)
     for _ in 0..<1000 {
       var bytes = random.bytes(SOCKSMessage.maximumBytes)
       bytes[0] = 5

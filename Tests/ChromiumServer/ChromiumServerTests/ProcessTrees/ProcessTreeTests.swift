@@ -1,6 +1,7 @@
 import ChromiumServer
 import Glibc
 import LocalServers
+import TestSupport
 import Testing
 
 @Suite struct ProcessTreeTests {
@@ -25,13 +26,13 @@ import Testing
       // A child; one in a session of its own; one whose parent has ended; the shell itself.
       let shell = try await start(
         "sleep 600 & setsid sleep 600 & (setsid sleep 600 &); echo ready; wait", tree, processes)
-      try await withDeadline(.seconds(30), "it is ready") {
+      try await withDeadline(.seconds(120), "it is ready") {
         try await shell.line(containing: "ready")
       }
-      try await eventually { tree.members().count == 4 }
+      try await waitUntil("the processes have started") { tree.members().count == 4 }
       let stranger = try await start("echo ready; sleep 600", newTree(), processes)
       try await stranger.line(containing: "ready")
-      #expect(await tree.kill(within: .seconds(30)) == [])
+      #expect(await tree.kill(within: .seconds(120)) == [])
       #expect(tree.members().isEmpty)
       #expect(try await shell.waitForExit() == .signalled(SIGKILL))
       // Others of the same program are left alone.
@@ -46,7 +47,7 @@ import Testing
         "grow() { while :; do setsid sleep 600 & sleep 0.01; done; }; grow & echo ready; grow",
         tree, processes)
       try await shell.line(containing: "ready")
-      try await eventually { tree.members().count > 20 }
+      try await waitUntil("the processes have started") { tree.members().count > 20 }
       #expect(await tree.kill(within: .seconds(60)) == [])
       #expect(tree.members().isEmpty)
     }
@@ -60,13 +61,15 @@ import Testing
         let shell = try await start("echo ready; sleep 600", branch, processes)
         try await shell.line(containing: "ready")
       }
-      try await eventually { tree.members().count >= 4 && like.members().count >= 2 }
+      try await waitUntil("the processes have started") {
+        tree.members().count >= 4 && like.members().count >= 2
+      }
       let all = tree.members().count
-      #expect(await tree.branch("a").kill(within: .seconds(30)) == [])
+      #expect(await tree.branch("a").kill(within: .seconds(120)) == [])
       #expect(tree.members().count == all / 2)
-      #expect(await tree.kill(within: .seconds(30)) == [])
+      #expect(await tree.kill(within: .seconds(120)) == [])
       #expect(tree.members().isEmpty && !like.members().isEmpty)
-      #expect(await like.kill(within: .seconds(30)) == [])
+      #expect(await like.kill(within: .seconds(120)) == [])
     }
   }
 
@@ -82,11 +85,12 @@ import Testing
         """, tree, processes)
       try await shell.line(containing: "ready")
       let leader = try #require(shell.processIdentifier)
-      try await eventually { tree.members(leader: leader).count == 6 }
-      #expect(tree.members().count == 5, "the orphan is known by the session only")
+      try await waitUntil("the orphan is known by its session only") {
+        tree.members(leader: leader).count == 6 && tree.members().count == 5
+      }
       #expect(tree.memory(leader: leader) > 0)
       // The first of them goes first: those that it knew are still known.
-      #expect(await tree.kill(leader: leader, within: .seconds(30)) == [])
+      #expect(await tree.kill(leader: leader, within: .seconds(120)) == [])
       #expect(tree.members(leader: leader).isEmpty)
     }
   }
@@ -102,17 +106,9 @@ import Testing
           name: "tree", executable: "sh",
           arguments: ["-c", "echo ready; sleep 600; :", "sh", "\(argument)profile"]))
       try await shell.line(containing: "ready")
-      try await eventually { branch.members().count == 2 }
+      try await waitUntil("the processes have started") { branch.members().count == 2 }
       #expect(tree.members().count == 2 && tree.branch("b").members().isEmpty)
-      #expect(await branch.kill(within: .seconds(30)) == [])
-    }
-  }
-
-  private func eventually(_ holds: () -> Bool) async throws {
-    let deadline = ContinuousClock.now + .seconds(30)
-    while !holds() {
-      guard .now < deadline else { throw LocalServersError(.deadline, "it did not come to hold") }
-      try await Task.sleep(for: .milliseconds(20))
+      #expect(await branch.kill(within: .seconds(120)) == [])
     }
   }
 }

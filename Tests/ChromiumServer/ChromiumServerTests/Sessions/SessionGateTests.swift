@@ -62,9 +62,9 @@ import Testing
   @Test func placesAreNeitherLostNorMade() async throws {
     let gate = SessionGate(concurrency: 3, queue: 1000)
     await withTaskGroup(of: Void.self) { group in
-      for _ in 0..<300 {
+      for number in 0..<300 {
         group.addTask {
-          let patience = Duration.microseconds(Int.random(in: 0...3000))
+          let patience = Duration.microseconds(number * 1009 % 3000)
           guard (try? await gate.enter(until: .now + patience)) != nil else { return }
           #expect(gate.counts.active <= 3)
           await Task.yield()

@@ -1,6 +1,7 @@
 import ChromiumServer
 import Core
 import Logging
+import NIOCore
 import NIOPosix
 
 /// Runs `body` with a proxy that lets 127.0.0.2 through, beside public addresses.
@@ -10,6 +11,7 @@ func withProxy<Result: Sendable>(
   _ body: (FilteringProxy, Observed<[FilteringProxyEvent]>) async throws -> Result
 ) async throws -> Result {
   var configuration = FilteringProxy.Configuration()
+  configuration.timeout = .seconds(600)
   configuration.lookup.rules = AddressGuard(
     allowed: ["127.0.0.2/32"].compactMap { AddressRange($0) })
   if let resolver { configuration.lookup.resolver = resolver }

@@ -42,7 +42,7 @@ struct SOCKSClient: Sendable {
 
   /// Takes so many bytes; fewer if the connection ends before.
   func read(_ count: Int) async throws -> [UInt8] {
-    try await withDeadline(.seconds(30), "\(count) bytes come") {
+    try await withDeadline(.seconds(120), "\(count) bytes come") {
       _ = try await received.first { $0.bytes.count >= count || $0.isEnded ? true : nil }
     }
     return received.update { state in
@@ -57,7 +57,7 @@ struct SOCKSClient: Sendable {
 
   /// What comes until the other side has said all.
   func rest() async throws -> [UInt8] {
-    try await withDeadline(.seconds(30), "the connection ends") {
+    try await withDeadline(.seconds(120), "the connection ends") {
       try await received.first { $0.isEnded ? $0.bytes : nil }
     }
   }
