@@ -27,8 +27,8 @@ help: ## List the commands
 
 .PHONY: demo
 demo: ## Show both hooks at work, with real Redis servers, webhooks and sidecars
-	@[ -x .build/release/demo ] || echo "The first build takes about 5 minutes on two cores."
-	@echo "The demo itself takes about 40 seconds."
+	@[ -x .build/release/demo ] || echo "The first build takes about 6 minutes on two cores."
+	@echo "The demo itself takes about 30 seconds."
 	@scripts/install redis-server
 	@scripts/build demo
 	@.build/release/demo
@@ -119,6 +119,9 @@ bench-binaries: dependencies build dist-admission-constant dist-s3-constant dist
 dependencies: ## Install the servers and clients that the tests use
 	@scripts/install $(TEST_PROGRAMS)
 	@scripts/python-environment >/dev/null
+	@unshare --map-root-user --mount --net true 2>/dev/null || echo "warning: user namespaces are not" \
+	  "permitted here, so tests in Tests/ChromiumServer and Tests/Manifests will fail." \
+	  "In a container, use --privileged." >&2
 
 .PHONY: clean
 clean: ## Remove everything that was built or downloaded

@@ -252,7 +252,8 @@ func tool(_ path: String, _ dependencies: [Target.Dependency]) -> Target {
 
 func supportLibrary(_ name: String, _ dependencies: [Target.Dependency]) -> Target {
   .target(
-    name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: settings())
+    name: name, dependencies: dependencies, path: "Tests/Support/\(name)", swiftSettings: settings()
+  )
 }
 
 /// The tests of the library in `folder`. They depend on that library and on `TestSupport`.

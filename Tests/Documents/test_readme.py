@@ -12,7 +12,7 @@ FOLDERS = (ROOT, ROOT / "docs", ROOT / "cluster")
 class Readme(unittest.TestCase):
     def test_first_hour(self):
         follow(self, "README.md", "rm -rf .build/try", replaced={
-            "git clone ": "# git clone ", "scripts/install ": "test -x scripts/install # ",
+            "scripts/install ": "test -x scripts/install # ",
             ".build/release/": '"$PROGRAMS"/',
         }, changing={r"(blue|green)-[\w…-]+": r"\1-<pod>", r"\d+ s\b": "<seconds>"})
 

@@ -79,5 +79,6 @@ hook() {
 
 redis() {
   redis-server --save '' --dir "$SCRATCH" >"$SCRATCH/redis.log" &
-  await redis-cli ping
+  # Not a ping: a Redis that already ran on this machine would respond to it.
+  await grep -q 'Ready to accept' "$SCRATCH/redis.log"
 }

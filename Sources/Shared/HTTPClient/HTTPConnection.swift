@@ -128,7 +128,7 @@ final class HTTPConnection: ChannelInboundHandler {
     guard isShort, hasHead, keepsAlive else { return close() }
     phase = .draining(most)
     wantsRead = true
-    expect("the rest of an answer", within: .seconds(1))
+    expect("the rest of an answer", within: configuration.drainTimeout)
     context?.read()
   }
 

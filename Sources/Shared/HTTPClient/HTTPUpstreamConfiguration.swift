@@ -41,6 +41,8 @@ package struct HTTPUpstreamConfiguration: Sendable {
   /// The longest rest of a body that nobody wants that is read to keep its connection. One of unknown
   /// length costs the connection.
   package var drainBytes = 64 << 10
+  /// How long to wait for the rest of such a body before the connection is closed.
+  package var drainTimeout = Duration.seconds(1)
 
   package init(origin: HTTPOrigin, authorityFile: String? = nil) {
     self.origin = origin

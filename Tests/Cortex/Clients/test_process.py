@@ -1,6 +1,5 @@
 """The process: how it ends, what it says of itself, and Azure's way of asking."""
 
-import functools
 import json
 import re
 import signal
@@ -12,7 +11,6 @@ from test_errors import ASK, CHAT, OPEN, STREAM
 from testbed import TIMEOUT, eventually, size
 
 SECRET = "a-zebra-that-nobody-may-read"
-CUT_OFF, TOO_LONG = "connections are cut off", "Shutdown takes too long"
 
 
 class ProcessCase(Case):
@@ -22,33 +20,10 @@ class ProcessCase(Case):
         return gateway
 
 
-def unless_overrun(*messages):
-    """Repeats a failed shutdown test if the gateway logged that it missed one of its own deadlines.
-
-    The gateway has at most 1 s to tell its clients and 3 s to exit, whatever the grace period. A
-    stalled process misses that. A gateway that misses it three times fails the test. The test keeps
-    its gateway in `self.ending`.
-    """
-    def decorate(test):
-        @functools.wraps(test)
-        def run(self):
-            for attempts_left in (2, 1, 0):
-                try:
-                    return test(self)
-                except Exception:
-                    if not attempts_left or not any(text in self.ending.text for text in messages):
-                        raise
-                    self.ending.kill()
-                    self.provider.reset()
-        return run
-    return decorate
-
-
 class Ending(ProcessCase):
     def with_grace_period(self, **variables):
         """Starts a gateway with the shortest grace period that leaves it the full 3 s to exit."""
-        self.ending = self.another(TERMINATION_GRACE_PERIOD_SECONDS="9", **variables)
-        return self.ending
+        return self.another(TERMINATION_GRACE_PERIOD_SECONDS="9", **variables)
 
     def end(self, gateway):
         gateway.process.send_signal(signal.SIGTERM)
@@ -72,7 +47,6 @@ class Ending(ProcessCase):
         self.assertEqual(plain.answer()[0], 200)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
 
-    @unless_overrun(CUT_OFF, TOO_LONG)
     def test_what_takes_too_long_is_told_so(self):
         gateway = self.with_grace_period()
         self.provider.answer([OPEN, self.gate()], [OPEN, self.gate()], [self.gate()])
@@ -94,7 +68,6 @@ class Ending(ProcessCase):
         for request in self.provider.requests:
             self.assertTrue(request.gone.wait(TIMEOUT))
 
-    @unless_overrun(TOO_LONG)
     def test_a_client_that_takes_nothing_does_not_keep_it(self):
         gateway = self.with_grace_period()
         words = shapes.piece(shapes.event(shapes.chunk(STREAM, {"content": "x" * 100_000})))
@@ -115,7 +88,6 @@ class Ending(ProcessCase):
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
         self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
 
-    @unless_overrun(CUT_OFF, TOO_LONG)
     def test_what_was_spent_until_then_is_counted(self):
         redis = Redis()
         self.addCleanup(redis.stop)

@@ -26,7 +26,6 @@ from websockets.sync.server import serve
 from realtime import USAGE
 from servers import SERVER_KEY, Case, Gateway
 from steps import CLOSE, Endless
-from test_process import CUT_OFF, TOO_LONG, unless_overrun
 from testbed import SOAK, TIMEOUT, eventually, size
 
 UPGRADE = {
@@ -226,9 +225,8 @@ class Realtime(Case):
             self.connect(gateway)
         self.assertEqual(raised.exception.response.status_code, 429)
 
-    @unless_overrun(CUT_OFF, TOO_LONG)
     def test_a_gateway_that_stops_says_goodbye(self):
-        gateway = self.ending = Gateway(self.provider, TERMINATION_GRACE_PERIOD_SECONDS="9")
+        gateway = Gateway(self.provider, TERMINATION_GRACE_PERIOD_SECONDS="9")
         self.addCleanup(gateway.stop)
         socket = self.connect(gateway)
         socket.recv(TIMEOUT)

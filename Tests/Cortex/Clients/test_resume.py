@@ -7,7 +7,7 @@ import shapes
 from raw import Event, text
 from servers import Case, Gateway, Redis, get
 from test_errors import ASK, CHAT, STREAM
-from testbed import TIMEOUT, eventually, size
+from testbed import SOAK, TIMEOUT, eventually, size
 
 WORDS = shapes.words(shapes.TEXT)
 SECRET = "a-zebra-that-nobody-may-read"
@@ -333,10 +333,13 @@ class Replicas(ResumeCase):
         cls.one, cls.two = (cls.start(redis=cls.redis) for _ in "12")
 
     def resume(self, *arguments, **options):
-        """Polls, because the response is 410 or 503 while the stream is slow to reach Redis."""
+        """Polls, because the response is 410 or 503 while the stream is slow to reach Redis.
+
+        On the idle machine of `make soak` the first attempt must succeed.
+        """
         resume = super().resume
         return eventually(lambda: resume(*arguments, **options), "the stream is resumed",
-                          ignoring=(NotResumable,))
+                          ignoring=() if SOAK else (NotResumable,))
 
     def whole(self, gateway):
         """All events of a stream that has come to its end."""

@@ -132,7 +132,7 @@ import Testing
       "file:/a": .success((long, .text)), "file:/b": .success(("x 1\n", .text)),
       "file:/c": .success(("x 1\n", .text)),
     ])
-    let plan = try await merger.merge(for: NegotiatedFormat(.text), timeout: .milliseconds(300))
+    let plan = try await merger.merge(for: NegotiatedFormat(.text), timeout: .milliseconds(20))
     let text = text(plan)
     #expect(text.contains("errors_total{src=\"file:/a\",reason=\"timeout\"} 1\n"))
     #expect(text.contains("exporter_merger_source_up{src=\"file:/a\"} 0\n"))

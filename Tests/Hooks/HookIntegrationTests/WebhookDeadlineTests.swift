@@ -53,6 +53,27 @@ import Testing
     }
   }
 
+  /// A webhook that ignored `timeout` would refuse the earlier request first.
+  @Test func eachRequestEndsAtItsOwnDeadline() async throws {
+    try await withFrozenMajority { cluster in
+      try await withClient(trusting: cluster.certificates.authorityPath) { client in
+        async let earlier = client.post(
+          "\(cluster.hook.address)?timeout=30s", review(guardedPod("long", key: "long")).encoded)
+        try await poll("the webhook has asked for the lock") {
+          try await cluster.ask(cluster.redis[1], "EXISTS", "_fence/team-a/long") == ["1"]
+            ? true : nil
+        }
+        let later = try await client.post(
+          "\(cluster.hook.address)?timeout=1s", review(guardedPod("short", key: "short")).encoded)
+        #expect(later.response?["allowed"] != true)
+
+        for server in cluster.redis { server.resume() }
+        let reply = try await earlier
+        #expect(reply.response?["allowed"] == true, "\(reply.text)")
+      }
+    }
+  }
+
   /// The user of kubectl gives up while the store is frozen, so that Pod will never start.
   @Test func aCallerThatHangsUpLeavesNoClaim() async throws {
     try await withFrozenMajority { cluster in

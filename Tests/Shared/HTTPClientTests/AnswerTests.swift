@@ -157,14 +157,11 @@ struct AnswerTests {
             $0.maximumConnections = 1
           }
         ) { upstream in
-          let start = ContinuousClock.now
           for _ in 0..<4 {
             let response = try await upstream.send(HTTPUpstreamRequest(.GET, "/"))
             response.close()
           }
-          let count = server.connectionCount
-          #expect(
-            count == connections || (count > connections && drainMayHaveTimedOut(since: start)))
+          #expect(server.connectionCount == connections)
         }
       }
     }

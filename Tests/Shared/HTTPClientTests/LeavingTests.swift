@@ -125,13 +125,11 @@ struct LeavingTests {
         try await withUpstream(server.port, { $0.maximumConnections = 1 }) { upstream in
           let response = try await upstream.send(HTTPUpstreamRequest(.GET, "/"))
           #expect(try await response.next().map { String(buffer: $0) } == "half")
-          let start = ContinuousClock.now
           if isDue { response.finish() } else { response.close() }
           let open = await upstream.connectionCount()
           hasLeft.send()
           let next = try await upstream.get()
           #expect(next == "200 ok")
-          if isKept, drainMayHaveTimedOut(since: start) { return }
           #expect(open == (isKept ? 1 : 0))
           #expect(server.connectionCount == (isKept ? 1 : 2))
         }

@@ -3,7 +3,7 @@ import Redis
 
 /// What a client has sent and what has not gone on yet; finds the command at its front.
 ///
-/// A command can be taken only with the proof that all of it is there, which ``front()`` gives. A
+/// A command can be taken only with the proof that all of it is there, which `front()` gives. A
 /// command that is too long to be kept until its end has come is forwarded in pieces. The buffer
 /// holds no more than what is readable and as much again, whatever passes.
 struct ClientInput {

@@ -86,12 +86,15 @@ import Testing
     defer { mark.erase() }
     #expect(mark.read() == nil)
     for seconds in [30, 8, 3600] {
+      let start = ContinuousClock.now
       mark.write(giveUpAt: .seconds(5 + seconds))
       // Another process counts from another origin; some time passes between the two.
       let other = SharedMemoryMark(
         directory: "/dev/shm", name: name, time: ManualTime(.seconds(1_000_000)))
       let left = (other.read() ?? .zero) - .seconds(1_000_000)
-      #expect(left <= .seconds(seconds) && left > .seconds(seconds - 5))
+      let elapsed = ContinuousClock.now - start
+      // The file may round the time down.
+      #expect(left <= .seconds(seconds) && left >= .seconds(seconds - 1) - elapsed)
     }
     mark.erase()
     #expect(mark.read() == nil)

@@ -21,6 +21,7 @@ func withUpstream<Result>(
   configuration.bodyIdleTimeout = .seconds(120)
   configuration.waitTimeout = .seconds(120)
   configuration.idleTimeout = .seconds(120)
+  configuration.drainTimeout = .seconds(120)
   change(&configuration)
   let upstream = try HTTPUpstream(
     configuration: configuration, eventLoopGroup: group)
@@ -47,13 +48,6 @@ extension HTTPUpstream {
       return error
     }
   }
-}
-
-/// Whether the client may have closed a connection that it began to drain after `start`.
-///
-/// It waits one second for the rest of an unread response, and that timeout is not configurable.
-func drainMayHaveTimedOut(since start: ContinuousClock.Instant) -> Bool {
-  ContinuousClock.now - start >= .seconds(1)
 }
 
 /// A body of pieces, one after the other.

@@ -1,6 +1,6 @@
 import func Glibc.getenv
 
-/// Whether tests shall take their time (`make test SOAK=1`).
+/// Whether the tests run at full size and check durations (`make soak`).
 ///
 /// Tests with crowds, random input or many repetitions do as much as every run can afford. What
 /// they find with more of it is found overnight, on a machine with nothing else to do.

@@ -5,7 +5,8 @@ import Testing
 /// Bodies as OpenAI's Python SDK 3.54 sent them.
 enum Fixture {
   static func bytes(_ name: String) throws -> [UInt8] {
-    let path = try #require(Bundle.module.path(forResource: "Fixtures/OpenAI/\(name)", ofType: "json"))
+    let path = try #require(
+      Bundle.module.path(forResource: "Fixtures/OpenAI/\(name)", ofType: "json"))
     return try Array(Data(contentsOf: URL(filePath: path)))
   }
 }

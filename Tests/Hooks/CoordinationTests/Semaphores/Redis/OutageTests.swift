@@ -36,12 +36,9 @@ import Testing
       try await waitUntil("the store notices") { !store.lanes[0].client.isConnected }
       // An outage counts from a quarter of `staleAfter`.
       try await Task.sleep(for: configuration.staleAfter / 2)
-      let start = time.now
       try await queue.server.restart()
       let key = key
       let counts = try await eventually("the store responds") { try? await store.settle(key, 1) }
-      // The grace period lasts five seconds. After a longer stall, reclaiming is correct.
-      guard time.now - start < .seconds(5) else { return }
       #expect(counts.numbers == [1, 0, 1])
       #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "a")) == .alive)
     }
