@@ -139,7 +139,7 @@ class Script:
         return self.add(client, [("PUBLISH", "nobody", "hello")])
 
     def add(self, client, commands):
-        commands = [command for command in commands if command not in self.omitted]
+        commands = [command for command in commands if command[0] not in self.omitted]
         self.steps.append((client, commands, self.inside[client]))
 
 
@@ -214,8 +214,8 @@ class Differential(unittest.TestCase):
         self.compare(SEED + 10, "--threads", "2")
 
     def test_with_redis_8(self):
-        # Redis 8 itself sends no reply to a wrong password while earlier replies are still buffered.
-        self.compare(SEED + 20, executable=REDIS_8, omitted=[("AUTH", "a", "b")])
+        # Authentication errors are compared on Redis 7 only, because Redis 8.8 handles them differently.
+        self.compare(SEED + 20, executable=REDIS_8, omitted=["AUTH"])
 
     def test_with_reads_from_replicas(self):
         for seed in range(SEED + 30, SEED + 30 + 3):

@@ -89,9 +89,15 @@ package struct ServiceRunner: Sendable {
     await withGracefulShutdownHandler {
       await withTaskGroup(of: Void.self) { tasks in
         tasks.addTask { for await signal in caught { continuation.yield(.stop("\(signal)")) } }
-        tasks.addTask { await supervise(events, group, outcome) }
-        // Each part's ending has been noted by the part itself.
-        try? await group.run()
+        let (overrun, cancelParts) = AsyncStream.makeStream(of: Void.self)
+        tasks.addTask { await supervise(events, group, outcome) { cancelParts.finish() } }
+        await withTaskGroup(of: Void.self) { running in
+          // Each part's ending has been noted by the part itself.
+          running.addTask { try? await group.run() }
+          running.addTask { for await _ in overrun {} }
+          await running.next()
+          running.cancelAll()
+        }
         tasks.cancelAll()
       }
     } onGracefulShutdown: {
@@ -113,14 +119,15 @@ package struct ServiceRunner: Sendable {
     }
     var quiet = logger
     quiet.logLevel = .critical
-    var configuration = ServiceGroupConfiguration(services: services, logger: quiet)
-    configuration.maximumGracefulShutdownDuration = grace
-    return configuration
+    // No `maximumGracefulShutdownDuration`: that timer could end the parts before `supervise` has
+    // recorded the failure.
+    return ServiceGroupConfiguration(services: services, logger: quiet)
   }
 
   /// Leads the group through its end.
   private func supervise(
-    _ events: AsyncStream<Event>, _ group: ServiceGroup, _ outcome: ServiceOutcome
+    _ events: AsyncStream<Event>, _ group: ServiceGroup, _ outcome: ServiceOutcome,
+    cancelParts: () -> Void
   ) async {
     var iterator = events.makeAsyncIterator()
     guard let first = await iterator.next() else { return }
@@ -133,11 +140,11 @@ package struct ServiceRunner: Sendable {
     await group.triggerGracefulShutdown()
     do {
       try await Task.sleep(for: grace)
-      // From here on the group cancels its parts.
       let error = FatalError(
         "the graceful shutdown took longer than \(grace.text)", code: .serviceFailed)
       outcome.note(.failed(service: "shutdown", error))
       logger.error("Shutdown takes too long, cancelling", metadata: ["grace": "\(grace.text)"])
+      cancelParts()
       try await Task.sleep(for: Self.afterGrace)
       logger.critical("Parts do not end, leaving them behind")
       abandon()

@@ -31,12 +31,12 @@ import Testing
 
   private func runner(
     _ parts: [ServiceRunner.Part], readiness: Readiness = Readiness(),
-    lameDuck: Duration = .zero, grace: Duration = .seconds(3600), logger: Logger = .silent,
+    lameDuck: Duration = .zero, grace: Duration = .seconds(3600),
     abandon: @escaping @Sendable () -> Void = { Issue.record("abandoned") }
   ) -> ServiceRunner {
     ServiceRunner(
       parts, readiness: readiness, lameDuck: lameDuck, grace: grace,
-      handlesSignals: false, logger: logger, abandon: abandon)
+      handlesSignals: false, logger: .silent, abandon: abandon)
   }
 
   @Test func partsStopInReverse() async throws {
@@ -100,14 +100,9 @@ import Testing
   }
 
   @Test func aShutdownThatTakesTooLongIsCancelledAndFails() async {
-    let lines = Collected<[UInt8]>()
-    let slow = part("slow") {
-      try? await Task.sleep(for: .seconds(3600))
-      // The runner notes the timeout on a timer of its own, which may fire after the cancellation.
-      _ = await lines.first(1)
-    }
     let runner = runner(
-      [slow, part("b", .stop) {}], grace: .milliseconds(50), logger: lines.logger(), abandon: {})
+      [part("slow") { try await Task.sleep(for: .seconds(3600)) }, part("b", .stop) {}],
+      grace: .milliseconds(50), abandon: {})
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.message == "the graceful shutdown took longer than 50ms")
   }
