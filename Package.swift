@@ -4,6 +4,12 @@ import PackageDescription
 // A component imports Shared and its own folder, never another component; `make lint` checks this.
 // A target's first argument is its folder in Sources/ or Tests/.
 
+/// The released programs.
+let executables = [
+  "exactly-one-pod-hook", "at-least-semaphore-pod-hook", "cortex-api", "http-kvs", "redis-proxy",
+  "exporter-merger", "chrome-devtools-protocol-server",
+]
+
 // MARK: - Shared
 
 let shared: [Target] = [
@@ -62,9 +68,7 @@ let hooks: [Target] = [
   tests("Hooks/EtcdClient"),
   tests("Hooks/Coordination", ["LockHistories"]),
   tests("Hooks/PodHook"),
-  integrationTests(
-    "Hooks/HookIntegrationTests",
-    ["exactly-one-pod-hook", "at-least-semaphore-pod-hook", "LocalKubelet", "LockHistories"]),
+  integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet", "LockHistories"]),
 ]
 
 let cortex: [Target] = [
@@ -82,7 +86,7 @@ let cortex: [Target] = [
   tests("Cortex/ResumableStreams"),
   tests("Cortex/Agent"),
   tests("Cortex/WebTools"),
-  tests("Cortex/Gateway", ["cortex-api"]),
+  tests("Cortex/Gateway"),
   tests("Cortex/ChatClient"),
 ]
 
@@ -94,14 +98,14 @@ let kvs: [Target] = [
   tool("Tests/KVS/file-store-worker", ["ObjectStore"]),
   tests("KVS/ObjectStore", fixtures: true, ["file-store-worker"]),
   tests("KVS/KeyValueServer"),
-  integrationTests("KVS/KVSIntegrationTests", ["http-kvs"]),
+  integrationTests("KVS/KVSIntegrationTests", []),
 ]
 
 let redisProxy: [Target] = [
   library("RedisProxy/RedisProxy", ["Redis", "ServiceKit", "TLS"]),
   executable("RedisProxy/redis-proxy", ["RedisProxy"]),
 
-  tests("RedisProxy/RedisProxy", ["redis-proxy"]),
+  tests("RedisProxy/RedisProxy"),
 ]
 
 let exporterMerger: [Target] = [
@@ -109,7 +113,7 @@ let exporterMerger: [Target] = [
   executable("ExporterMerger/exporter-merger", ["ExporterMerger"]),
 
   tests("ExporterMerger/ExporterMerger"),
-  integrationTests("ExporterMerger/MergerIntegrationTests", ["exporter-merger"]),
+  integrationTests("ExporterMerger/MergerIntegrationTests", ["Prometheus"]),
 ]
 
 let chromiumServer: [Target] = [
@@ -118,7 +122,7 @@ let chromiumServer: [Target] = [
     ["ChromeDevTools", "HTTPServer", "ServiceKit", .asyncHTTPClient, .subprocess]),
   executable("ChromiumServer/chrome-devtools-protocol-server", ["ChromiumServer"]),
 
-  tests("ChromiumServer/ChromiumServer", ["chrome-devtools-protocol-server"]),
+  tests("ChromiumServer/ChromiumServer"),
 ]
 
 // MARK: - Test support, the demo and benchmarks
@@ -131,10 +135,13 @@ let support: [Target] = [
     "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .nioEmbedded]),
   tool(
     "Tests/Support/demo", ["LocalKubelet", "exactly-one-pod-hook", "at-least-semaphore-pod-hook"]),
-  // The tools are listed so that every test run checks that they compile.
+  // Building the tests must also build every executable. They are listed on this small target
+  // because SwiftPM recompiles a test target whenever one of its executables is linked again.
   tests(
     "Support/LocalKubelet",
-    ["demo", "admission-constant", "exposition-parse", "provider-constant", "s3-constant"]),
+    (executables + [
+      "demo", "admission-constant", "exposition-parse", "provider-constant", "s3-constant",
+    ]).map { .target(name: $0) }),
 
   tool("Benchmarks/admission-constant", [.hummingbirdCore, .hummingbirdTLS, .unixSignals]),
   tool("Benchmarks/exposition-parse", ["Prometheus"]),
@@ -147,10 +154,7 @@ let support: [Target] = [
 let package = Package(
   name: "hippocampus",
   platforms: [.macOS(.v15)],
-  products: [
-    "exactly-one-pod-hook", "at-least-semaphore-pod-hook", "cortex-api", "http-kvs", "redis-proxy",
-    "exporter-merger", "chrome-devtools-protocol-server",
-  ].map { .executable(name: $0, targets: [$0]) },
+  products: executables.map { .executable(name: $0, targets: [$0]) },
   dependencies: [
     github("apple/swift-argument-parser", "1.8.2"),
     github("apple/swift-certificates", "1.21.1"),

@@ -38,6 +38,7 @@ struct LeavingTests {
         {
           $0.authorityFile = certificates.authorityPath
           $0.idleTimeout = .milliseconds(10)
+          $0.drainTimeout = .milliseconds(10)
         }
       ) { upstream in
         try await leave(upstream, hasBegun)

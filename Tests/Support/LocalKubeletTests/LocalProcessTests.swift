@@ -68,7 +68,7 @@ import Testing
 
   @Test func theEndOfTheScopeKillsProcessesAndRemovesFiles() async throws {
     let (identifier, directory) = try await withLocalProcesses { processes in
-      let process = try await processes.start(shell("trap '' TERM; echo up; sleep 1000"))
+      let process = try await processes.start(shell("trap '' TERM; echo up; exec sleep 1000"))
       try await process.line(containing: "up")
       let directory = try processes.newDirectory("data")
       #expect(access(directory, F_OK) == 0)
@@ -82,7 +82,7 @@ import Testing
     let seen = Observed<(identifier: Int32, directory: String)?>(nil)
     let task = Task {
       try await withLocalProcesses { processes in
-        let process = try await processes.start(shell("sleep 1000"))
+        let process = try await processes.start(shell("exec sleep 1000"))
         let identifier = try #require(process.processIdentifier)
         let directory = processes.directory
         seen.update { $0 = (identifier, directory) }

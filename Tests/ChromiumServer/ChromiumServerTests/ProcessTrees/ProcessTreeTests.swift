@@ -30,7 +30,7 @@ import Testing
         try await shell.line(containing: "ready")
       }
       try await waitUntil("the processes have started") { tree.members().count == 4 }
-      let stranger = try await start("echo ready; sleep 600", newTree(), processes)
+      let stranger = try await start("echo ready; exec sleep 600", newTree(), processes)
       try await stranger.line(containing: "ready")
       #expect(await tree.kill(within: .seconds(120)) == [])
       #expect(tree.members().isEmpty)
