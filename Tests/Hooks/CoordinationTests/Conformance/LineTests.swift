@@ -11,6 +11,11 @@ import Testing
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "line")
     var held = try await store.take(key, as: .pod("holder", uid: "u0"))
+    if kind == .threeServers {
+      // A grant needs only two servers. One without the lock would grant it instead of queuing.
+      let cluster = try #require(SharedServers.three)
+      try await cluster.spread(held, key, of: .pod("holder", uid: "u0"))
+    }
     var waiters = ["a", "b", "c"].map { Waiter(id: "\($0)1") }
     for place in waiters.indices {
       waiters[place] = try await store.ask(key, waiters[place], expecting: place)
