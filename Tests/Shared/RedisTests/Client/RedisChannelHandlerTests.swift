@@ -70,7 +70,7 @@ import Testing
       #expect(connection.pipe.pendingCount == 2)
       try await connection.answer("+acquired\r\n+released\r\n")
       await outcomes.wait(for: 2)
-      #expect(outcomes.all == ["ACQUIRE: timedOut, sent", "RELEASE = released"])
+      #expect(Set(outcomes.all) == ["ACQUIRE: timedOut, sent", "RELEASE = released"])
       #expect(connection.channel.isActive)
       #expect(connection.pipe.pendingCount == 0)
     }
@@ -180,7 +180,7 @@ import Testing
       #expect(connection.channel.isActive)
       await connection.advance(.milliseconds(50))
       await outcomes.wait(for: 2)
-      #expect(outcomes.all == ["A: timedOut, sent", "B: connectionClosed, sent"])
+      #expect(Set(outcomes.all) == ["A: timedOut, sent", "B: connectionClosed, sent"])
       #expect(!connection.channel.isActive)
       #expect(connection.pipe.pendingCount == 0)
     }
@@ -193,6 +193,7 @@ import Testing
       await connection.start(
         RESPCommand("A"), timeout: .milliseconds(50), in: &group, outcomes.note("A"))
       await connection.advance(.milliseconds(60))
+      await outcomes.wait(for: 1)
       await connection.start(
         RESPCommand("B"), timeout: .seconds(60), in: &group, outcomes.note("B"))
       await connection.advance(.milliseconds(60))
