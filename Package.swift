@@ -158,6 +158,7 @@ let package = Package(
   dependencies: [
     github("apple/swift-argument-parser", "1.8.2"),
     github("apple/swift-certificates", "1.21.1"),
+    github("apple/swift-collections", "1.6.0"),
     github("apple/swift-crypto", "4.5.2"),
     github("apple/swift-distributed-tracing", "1.7.3"),
     github("apple/swift-log", "1.16.2"),
@@ -190,6 +191,7 @@ extension Target.Dependency {
   static let grpc = product("GRPCCore", "grpc-swift-2")
   static let grpcProtobuf = product("GRPCProtobuf", "grpc-swift-protobuf")
   static let grpcTransport = product("GRPCNIOTransportHTTP2Posix", "grpc-swift-nio-transport")
+  static let heap = product("HeapModule", "swift-collections")
   static let hummingbirdCore = product("HummingbirdCore", "hummingbird")
   static let hummingbirdHTTP2 = product("HummingbirdHTTP2", "hummingbird")
   static let hummingbirdTLS = product("HummingbirdTLS", "hummingbird")
@@ -201,6 +203,7 @@ extension Target.Dependency {
   static let nioExtras = product("NIOExtras", "swift-nio-extras")
   static let nioHTTP1 = product("NIOHTTP1", "swift-nio")
   static let nioPosix = product("NIOPosix", "swift-nio")
+  static let nioSOCKS = product("NIOSOCKS", "swift-nio-extras")
   static let nioSSL = product("NIOSSL", "swift-nio-ssl")
   static let nioWebSocket = product("NIOWebSocket", "swift-nio")
   static let protobuf = product("SwiftProtobuf", "swift-protobuf")

@@ -1,4 +1,4 @@
-import HTTPServer
+import Core
 
 /// What a server says of when to come back.
 package enum RetryAfter {

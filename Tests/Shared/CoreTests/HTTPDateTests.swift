@@ -1,4 +1,4 @@
-import HTTPServer
+import Core
 import Testing
 
 @Suite struct HTTPDateTests {
