@@ -1,7 +1,7 @@
-/// For texts of strangers, which are as long and as odd as they want them to be.
+/// Truncation of untrusted text.
 extension StringProtocol {
-  /// As many whole scalars of Unicode as have so many bytes of UTF-8. Not whole characters: one of those
-  /// can be as long as somebody wants it to be.
+  /// Returns the longest prefix of at most `limit` UTF-8 bytes that ends on a Unicode scalar.
+  /// Character boundaries are ignored, because one character can be arbitrarily long.
   package func prefix(bytes limit: Int) -> SubSequence {
     guard utf8.count > limit else { return self[...] }
     var length = Swift.max(0, limit)
@@ -13,8 +13,8 @@ extension StringProtocol {
     return self[..<end]
   }
 
-  /// For names, titles and logs: at most `limit` bytes, then `…`; line breaks and other control
-  /// characters as blanks.
+  /// Returns the text for a name, title or log line: truncated to `limit` bytes plus `…`, with line
+  /// breaks and control characters replaced by spaces.
   package func oneLine(to limit: Int = 300) -> String {
     let start = prefix(bytes: limit)
     var line = String.UnicodeScalarView()
@@ -25,6 +25,6 @@ extension StringProtocol {
     return String(line) + (start.endIndex < endIndex ? "…" : "")
   }
 
-  /// All of it on one line, without needless spaces.
+  /// The text with each run of whitespace collapsed to one space, and trimmed.
   package var onOneLine: String { split(whereSeparator: \.isWhitespace).joined(separator: " ") }
 }

@@ -1,11 +1,11 @@
-/// Something took longer than it may.
+/// An operation did not finish before its deadline.
 package struct DeadlinePassed: Error {
   package init() {}
 }
 
-/// Runs `body`, and cancels it when its time is over.
+/// Runs `body`, and cancels it at the deadline. It returns only after `body` has ended.
 ///
-/// - Throws: ``DeadlinePassed``; what `body` throws.
+/// - Throws: ``DeadlinePassed``, or the error that `body` throws.
 package func withDeadline<Result: Sendable>(
   _ deadline: ContinuousClock.Instant,
   _ body: @escaping @Sendable () async throws -> Result

@@ -6,7 +6,7 @@ import Synchronization
 /// only for a moment is not missed.
 package final class Observed<State: Sendable>: Sendable {
   private struct Waiter: Sendable {
-    /// Returns what resumes the waiter if it has waited for this state.
+    /// Returns a closure that resumes the waiter if the state matches.
     let offer: @Sendable (State) -> (@Sendable () -> Void)?
     let cancel: @Sendable () -> Void
   }
@@ -42,9 +42,9 @@ package final class Observed<State: Sendable>: Sendable {
     return result
   }
 
-  /// Waits until `match` makes something of the value; at once if it already does.
+  /// Waits until `match` returns a value for the current state or a later one.
   ///
-  /// - Throws: `CancellationError` when the task is cancelled first.
+  /// - Throws: `CancellationError` if the task is cancelled first.
   package func first<Value: Sendable>(
     where match: @escaping @Sendable (State) -> Value?
   ) async throws -> Value {
@@ -55,7 +55,7 @@ package final class Observed<State: Sendable>: Sendable {
     return try await withTaskCancellationHandler {
       try await withCheckedThrowingContinuation {
         (continuation: CheckedContinuation<Value, any Error>) in
-        let answer: Result<Value, any Error>? = storage.withLock { storage in
+        let result: Result<Value, any Error>? = storage.withLock { storage in
           if Task.isCancelled { return .failure(CancellationError()) }
           if let value = match(storage.state) { return .success(value) }
           storage.waiters[id] = Waiter(
@@ -66,7 +66,7 @@ package final class Observed<State: Sendable>: Sendable {
             cancel: { continuation.resume(throwing: CancellationError()) })
           return nil
         }
-        if let answer { continuation.resume(with: answer) }
+        if let result { continuation.resume(with: result) }
       }
     } onCancel: {
       storage.withLock { $0.waiters.removeValue(forKey: id) }?.cancel()

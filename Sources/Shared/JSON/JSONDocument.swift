@@ -1,10 +1,10 @@
-/// A JSON text that was checked once and is read in place.
+/// A validated JSON text that is read in place.
 ///
-/// Parsing records where each value starts and ends (a "tape") and copies nothing, so that reading
-/// a few fields of a large text costs little more than the scan, and so that what a reader does not
-/// know stays exactly as it was sent.
+/// Parsing records where each value starts and ends in a flat array, called the tape as in
+/// simdjson, and copies nothing. Reading a few fields of a large text is therefore cheap, and
+/// unknown fields keep their exact bytes.
 package struct JSONDocument: Sendable {
-  /// What a text from the network may cost.
+  /// Limits on the size in bytes, the nesting depth and the number of values.
   package struct Limits: Sendable {
     package var bytes: Int
     package var depth: Int
@@ -19,9 +19,9 @@ package struct JSONDocument: Sendable {
 
   let storage: JSONStorage
 
-  /// Checks `bytes` against RFC 8259: one value, nothing after it, strings in valid UTF-8.
+  /// Validates `bytes` against RFC 8259: exactly one value, with strings in valid UTF-8.
   ///
-  /// Duplicate keys are found when an object is read, see ``JSONNode/field(_:)``.
+  /// Duplicate keys are detected later, by ``JSONNode/field(_:)``.
   package init(parsing bytes: [UInt8], limits: Limits = Limits()) throws(JSONError) {
     guard bytes.count <= limits.bytes, bytes.count < Int(UInt32.max) else {
       throw JSONError(.tooLong(limit: limits.bytes), at: limits.bytes)
@@ -64,6 +64,6 @@ struct JSONTapeEntry: Sendable {
   /// The bytes of the value, with a string's quotes.
   let start: UInt32
   var end: UInt32 = 0
-  /// The tape index behind the value and everything in it.
+  /// The tape index after the value and all its children.
   var next: UInt32 = 0
 }

@@ -1,4 +1,4 @@
-/// Why bytes are not the JSON that was expected, and where.
+/// Why and where a JSON text is invalid.
 package struct JSONError: Error, Hashable, CustomStringConvertible {
   package enum Kind: Hashable, Sendable {
     /// The text ends inside a value.

@@ -1,4 +1,4 @@
-/// Resolves the escapes of a JSON string whose grammar was checked.
+/// Resolves the escapes of a JSON string that has already been validated.
 enum JSONEscapes {
   static func resolve(_ contents: ArraySlice<UInt8>) -> String {
     var output: [UInt8] = []
@@ -22,7 +22,7 @@ enum JSONEscapes {
     return String(decoding: output, as: UTF8.self)
   }
 
-  /// Reads the digits behind `\u`, and the second half of a surrogate pair.
+  /// Reads the digits after `\u`, and the second half of a surrogate pair.
   private static func scalar(_ rest: inout ArraySlice<UInt8>) -> Unicode.Scalar {
     let replacement: Unicode.Scalar = "\u{FFFD}"
     let unit = codeUnit(&rest)

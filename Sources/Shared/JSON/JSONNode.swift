@@ -1,4 +1,4 @@
-/// A value inside a ``JSONDocument``. Reading another kind than the value has yields `nil`.
+/// A value in a ``JSONDocument``. An accessor for a different JSON type returns nil.
 package struct JSONNode: Sendable {
   let storage: JSONStorage
   let index: Int
@@ -8,15 +8,15 @@ package struct JSONNode: Sendable {
   package var isNull: Bool { entry.kind == .null }
   package var isObject: Bool { entry.kind == .object }
   package var isArray: Bool { entry.kind == .array }
-  /// Without a look at its contents, which ``string`` reads.
+  /// Whether this is a string. Unlike ``string``, it does not decode the contents.
   package var isString: Bool { entry.kind == .string }
 
-  /// The value as it was sent, complete.
+  /// The exact bytes of the value in the input.
   package var rawBytes: ArraySlice<UInt8> {
     storage.bytes[Int(entry.start)..<Int(entry.end)]
   }
 
-  /// Where the value starts in the text, for error messages.
+  /// The byte offset of the value in the input, for error messages.
   package var offset: Int { Int(entry.start) }
 
   /// The string with its escapes resolved; a lone surrogate becomes U+FFFD, as in Go.
@@ -31,7 +31,7 @@ package struct JSONNode: Sendable {
     entry.kind == .bool ? storage.bytes[Int(entry.start)] == UInt8(ascii: "t") : nil
   }
 
-  /// A number without fraction or exponent that fits.
+  /// The number, if it has no fraction or exponent and fits in an `Int`.
   package var integer: Int? {
     entry.kind == .number ? Int(String(decoding: rawBytes, as: UTF8.self)) : nil
   }
@@ -56,10 +56,10 @@ package struct JSONNode: Sendable {
     }
   }
 
-  /// The member called `name`, or `nil` if there is none or this is no object.
+  /// Returns the member `name`, or nil if it is missing or this is not an object.
   ///
-  /// - Throws: ``JSONError/Kind/duplicateKey(_:)`` if there are two: readers disagree about which
-  ///   of them counts, so nothing that decides anything may be read from such an object.
+  /// - Throws: ``JSONError/Kind/duplicateKey(_:)`` if the name occurs twice. Parsers disagree on
+  ///   which value wins, so a decision based on either would be unsafe.
   package func field(_ name: String) throws(JSONError) -> JSONNode? {
     var found: Int?
     for key in children(of: .object) where isString(at: key, name) {
@@ -71,7 +71,7 @@ package struct JSONNode: Sendable {
     return found.map { JSONNode(storage: storage, index: $0) }
   }
 
-  /// The value at a path of member names; `nil` as soon as one is missing.
+  /// Returns the value at a path of member names, or nil if one is missing.
   package func field(_ first: String, _ rest: String...) throws(JSONError) -> JSONNode? {
     var node = try field(first)
     for name in rest { node = try node?.field(name) }
@@ -102,7 +102,7 @@ struct JSONChildren: Sequence, IteratorProtocol {
   let storage: JSONStorage
   var cursor: Int
   let end: Int
-  /// How many entries a child has in front of its value: 1 for members, 0 for elements.
+  /// The number of tape entries before each value: 1 for a member's key, 0 for an element.
   var step = 0
 
   mutating func next() -> Int? {

@@ -1,5 +1,4 @@
-/// The members of a JSON object in the order in which they came. Equality ignores that order, as
-/// RFC 8259 does.
+/// A JSON object that keeps its members in insertion order. Equality ignores order, as in RFC 8259.
 package struct JSONObject: Sendable, Hashable {
   package private(set) var members: [(key: String, value: JSONValue)] = []
   /// Where each key is in `members`.

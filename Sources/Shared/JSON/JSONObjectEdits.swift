@@ -1,13 +1,13 @@
-/// Changes to members of an object that was read: everything else stays byte for byte as it was
-/// sent, its order and white space included.
+/// A set of changes to the members of a parsed object. Everything else keeps its exact bytes,
+/// including order and whitespace.
 ///
-/// To change a member of a member, set the outer one to the edited inner one.
+/// To change a nested member, edit the inner object and set the outer member to the result.
 package struct JSONObjectEdits: Sendable {
   private let object: JSONNode
-  /// The new text of a member; nil removes it. In the order in which they were asked for.
+  /// The changes in the order they were made. A nil value removes the member.
   private var changes: [(name: String, value: [UInt8]?)] = []
 
-  /// - Parameter object: of any other kind than an object, nothing of it is kept.
+  /// Starts editing `object`. A value of another type is treated as an empty object.
   package init(_ object: JSONNode) { self.object = object }
 
   package var isEmpty: Bool { changes.isEmpty }
@@ -36,9 +36,9 @@ package struct JSONObjectEdits: Sendable {
     }
   }
 
-  /// The edited object.
+  /// Returns the bytes of the edited object.
   ///
-  /// - Throws: ``JSONError/Kind/duplicateKey(_:)`` if a member to change is there twice.
+  /// - Throws: ``JSONError/Kind/duplicateKey(_:)`` if a changed member occurs twice.
   package func applied() throws(JSONError) -> [UInt8] {
     let storage = object.storage
     let raw = object.rawBytes
@@ -48,13 +48,13 @@ package struct JSONObjectEdits: Sendable {
     output.append(UInt8(ascii: "{"))
     var applied = changes.map { _ in false }
     var isFirst = true
-    var firstLead = raw.startIndex..<raw.startIndex
+    var firstSeparator = raw.startIndex..<raw.startIndex
     var end = raw.startIndex + 1
     for key in object.children(of: .object) {
       let keyStart = Int(storage.tape[key].start)
       let value = storage.tape[key + 1]
-      let lead = end..<keyStart
-      if end == raw.startIndex + 1 { firstLead = lead }
+      let separator = end..<keyStart
+      if end == raw.startIndex + 1 { firstSeparator = separator }
       end = Int(value.end)
       let index = changes.firstIndex { object.isString(at: key, $0.name) }
       if let index {
@@ -62,8 +62,8 @@ package struct JSONObjectEdits: Sendable {
         applied[index] = true
         if changes[index].value == nil { continue }
       }
-      // The first member that stays stands where the first one stood, without a comma.
-      output.append(contentsOf: storage.bytes[isFirst ? firstLead : lead])
+      // The first remaining member takes the leading whitespace, which has no comma.
+      output.append(contentsOf: storage.bytes[isFirst ? firstSeparator : separator])
       isFirst = false
       output.append(contentsOf: storage.bytes[keyStart..<Int(value.start)])
       if let index, let replacement = changes[index].value {

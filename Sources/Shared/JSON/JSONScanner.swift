@@ -1,6 +1,6 @@
-/// One pass over a JSON text: checks the grammar and records the tape.
+/// Validates a JSON text and records its tape in one pass.
 ///
-/// Iterative, with its own stack, so that no input can exhaust the thread's.
+/// It uses an explicit stack instead of recursion, so deep nesting cannot overflow the call stack.
 struct JSONScanner {
   private let bytes: UnsafeBufferPointer<UInt8>
   private let limits: JSONDocument.Limits
@@ -25,7 +25,7 @@ struct JSONScanner {
     if position < bytes.count { throw JSONError(.trailingBytes, at: position) }
   }
 
-  /// Scans a scalar or an empty container whole; of another container only the opening.
+  /// Scans a scalar, an empty container, or the opening of any other container.
   private mutating func scanValue() throws(JSONError) {
     switch try current() {
     case UInt8(ascii: "{"): try openContainer(.object, closing: UInt8(ascii: "}"))
@@ -39,8 +39,9 @@ struct JSONScanner {
     }
   }
 
-  /// After a value: closes what ends here and moves to where the next value starts.
-  /// - Returns: false at the end of the outermost value.
+  /// Closes the containers that end after a value and moves to the next value.
+  ///
+  /// - Returns: False at the end of the outermost value.
   private mutating func findNextValue() throws(JSONError) -> Bool {
     if justOpened {
       justOpened = false
@@ -124,13 +125,13 @@ struct JSONScanner {
     finish(entry)
   }
 
-  /// Moves to the next quote, backslash or control character of a string, or to the end of all.
+  /// Moves to the next quote, backslash or control character, or to the end of the input.
   private mutating func skipText(_ isASCII: inout Bool) {
-    // In a register, which a member is not.
+    // A local variable can stay in a register; a stored property cannot.
     var position = position
     defer { self.position = position }
     while position + 8 <= bytes.count {
-      let word = JSONTextWord(bytes, at: position)
+      let word = JSONStringWord(bytes, at: position)
       let length = word.plainLength
       isASCII = isASCII && word.isASCII(upTo: length)
       position += length

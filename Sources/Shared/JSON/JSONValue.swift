@@ -1,9 +1,8 @@
-/// A JSON value as a tree that can be changed. For texts that are only read, ``JSONDocument`` is
-/// cheaper.
+/// A mutable JSON tree. ``JSONDocument`` is cheaper if you only read.
 package enum JSONValue: Sendable, Hashable {
   case null
   case bool(Bool)
-  /// The number's text: nothing is lost to rounding.
+  /// A number, kept as text to avoid rounding.
   case number(String)
   case string(String)
   case array([JSONValue])
@@ -90,7 +89,7 @@ package enum JSONValue: Sendable, Hashable {
     if case .object(let value) = self { value } else { nil }
   }
 
-  /// The member `key` of an object. Setting it on anything else makes an object of it.
+  /// The member `key` of an object. Setting it on another type replaces that with an object.
   package subscript(key: String) -> JSONValue? {
     get { object?[key] }
     set {

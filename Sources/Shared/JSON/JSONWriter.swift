@@ -1,15 +1,15 @@
-/// Encodes JSON (RFC 8259) straight into bytes, in the order in which it is told.
+/// A streaming JSON encoder (RFC 8259) that allocates only its output.
 ///
-/// The writer sets commas and escapes strings; the caller balances `begin…` and `end…` and writes
-/// a key before each value of an object. It allocates nothing but its output.
+/// It inserts commas and escapes strings. The caller must balance the `begin` and `end` calls and
+/// write a key before each value of an object.
 package struct JSONWriter: Sendable {
-  /// What has been written so far: valid UTF-8.
+  /// The output so far, as valid UTF-8.
   package private(set) var bytes: [UInt8]
 
   /// Whether the next value or key follows a sibling and needs a comma first.
   private var needsComma = false
 
-  /// - Parameter capacity: the bytes to reserve; writing more is fine.
+  /// Creates a writer with an initial capacity in bytes.
   package init(reserving capacity: Int = 0) {
     bytes = []
     bytes.reserveCapacity(capacity)
@@ -37,7 +37,7 @@ package struct JSONWriter: Sendable {
     needsComma = true
   }
 
-  /// Writes a string of which the caller knows that nothing in it needs an escape.
+  /// Writes a string without escaping. The caller must know that none is needed.
   package mutating func ascii(_ value: some Sequence<UInt8>) {
     separate()
     bytes.append(UInt8(ascii: "\""))
@@ -48,7 +48,7 @@ package struct JSONWriter: Sendable {
 
   package mutating func integer(_ value: some BinaryInteger) { raw(value.description.utf8) }
 
-  /// Writes a number; what JSON has no number for (NaN, infinities) becomes `null`.
+  /// Writes a number. NaN and infinities become `null`.
   package mutating func double(_ value: Double) {
     raw(value.isFinite ? value.description.utf8 : "null".utf8)
   }
@@ -114,7 +114,7 @@ package struct JSONWriter: Sendable {
     if needsComma { bytes.append(UInt8(ascii: ",")) }
   }
 
-  /// Copies in runs: almost no text holds anything to escape.
+  /// Writes a quoted string. Runs without escapes are copied in bulk.
   private mutating func quote(_ text: String) {
     var text = text
     bytes.append(UInt8(ascii: "\""))

@@ -6,7 +6,7 @@ package struct ExpositionEncoder: Sendable {
   /// The media type of what this encoder writes.
   package static let contentType = "text/plain; version=0.0.4; charset=utf-8"
 
-  /// What has been written so far: valid UTF-8.
+  /// The output so far, as valid UTF-8.
   package private(set) var bytes: [UInt8] = []
 
   package init(reservingCapacity capacity: Int = 0) { bytes.reserveCapacity(capacity) }
@@ -43,7 +43,7 @@ package struct ExpositionEncoder: Sendable {
     write("\n")
   }
 
-  /// A number as Go's `ParseFloat` reads it, whole ones without a fraction.
+  /// Formats a number so that Go's `ParseFloat` reads it. Integers have no fraction.
   package static func text(of value: Double) -> String {
     if value.isNaN { return "NaN" }
     if value.isInfinite { return value < 0 ? "-Inf" : "+Inf" }

@@ -1,4 +1,4 @@
-/// All series of one metric, with what is said about them.
+/// A metric with its type, help text and samples.
 package struct MetricFamily: Hashable, Sendable {
   package enum Kind: String, Hashable, Sendable, CaseIterable {
     case counter, gauge, histogram, summary, untyped
@@ -7,7 +7,7 @@ package struct MetricFamily: Hashable, Sendable {
   package var name: MetricName
   package var kind: Kind
 
-  /// One sentence for people; empty: none.
+  /// The help text, or empty if there is none.
   package var help: String
 
   package var samples: [Sample]
@@ -21,9 +21,8 @@ package struct MetricFamily: Hashable, Sendable {
 
   /// Adds the samples of one histogram series: cumulative buckets, sum and count.
   ///
-  /// - Parameters:
-  ///   - bounds: the upper bounds, ascending, without infinity.
-  ///   - counts: the observations of each bucket on its own, and last those above all bounds.
+  /// `bounds` are the ascending upper bounds, without infinity. `counts` are the observations per
+  /// bucket, not cumulative, followed by those above the last bound.
   package mutating func appendHistogram(
     labels: [MetricLabel], bounds: [Double], counts: [UInt64], sum: Double
   ) {
@@ -42,12 +41,12 @@ package struct MetricFamily: Hashable, Sendable {
 
 /// One line of an exposition: a series and its value.
 package struct Sample: Hashable, Sendable {
-  /// The name on the line: the family's, or that with a suffix such as `_bucket`.
+  /// The family's name, with a suffix such as `_bucket` where one applies.
   package var name: MetricName
   package var labels: [MetricLabel]
   package var value: Double
 
-  /// When the value was taken, in milliseconds since 1970; `nil`: when it is scraped.
+  /// Milliseconds since 1970. If nil, the scraper uses the time of the scrape.
   package var timestampMilliseconds: Int64?
 
   package init(

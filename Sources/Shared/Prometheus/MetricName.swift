@@ -1,4 +1,4 @@
-/// A name that a metric may have: `[a-zA-Z_:][a-zA-Z0-9_:]*`.
+/// A valid metric name: `[a-zA-Z_:][a-zA-Z0-9_:]*`.
 ///
 /// See https://prometheus.io/docs/concepts/data_model/#metric-names-and-labels.
 package struct MetricName: Hashable, Comparable, Sendable, CustomStringConvertible {
@@ -11,12 +11,12 @@ package struct MetricName: Hashable, Comparable, Sendable, CustomStringConvertib
     self.text = text
   }
 
-  /// Makes a name of any text: what is not allowed becomes `_`.
+  /// Creates a name by replacing each invalid character with `_`.
   package init(sanitizing text: String) { self.text = NameSyntax.metric.sanitized(text) }
 
   private init(valid text: String) { self.text = text }
 
-  /// The name of a series of this metric, such as `x_bucket`; `suffix` holds letters and `_` only.
+  /// Returns the name with a suffix such as `_bucket`, which may contain only letters and `_`.
   package func appending(_ suffix: StaticString) -> MetricName {
     MetricName(valid: text + suffix.description)
   }
@@ -39,14 +39,14 @@ package struct MetricLabel: Hashable, Sendable {
     self.value = value
   }
 
-  /// Makes a label of any name: what is not allowed becomes `_`.
+  /// Creates a label by replacing each invalid character of the name with `_`.
   package init(sanitizing name: String, _ value: String) {
     self.name = NameSyntax.label.sanitized(name)
     self.value = value
   }
 }
 
-/// Which names there are, and what becomes of others.
+/// Validates and sanitizes metric or label names.
 private struct NameSyntax {
   static let metric = NameSyntax(allowsColon: true)
   static let label = NameSyntax(allowsColon: false)

@@ -10,34 +10,32 @@
 #include <sys/pidfd.h>
 #include <sys/types.h>
 
-// Calls of Linux that Swift's Glibc module does not show.
+// Linux system calls that Swift's Glibc module does not expose.
 
-/// `preadv2` into one buffer, with `RWF_NOWAIT`: only what is in memory already. -1 and `EAGAIN` if
-/// the first byte is not, `EOPNOTSUPP` if the file system cannot tell.
+/// Reads only from the page cache (`preadv2` with `RWF_NOWAIT`). Fails with `EAGAIN` if the first
+/// byte is not cached, and with `EOPNOTSUPP` if the file system lacks support.
 ssize_t linux_pread_nowait(int descriptor, void *buffer, size_t count, int64_t offset);
 
-/// `sync_file_range`: begins to write what is not on the disk yet, and does not wait for it.
+/// Starts writeback of a range without waiting for it (`sync_file_range`).
 int linux_begin_writing(int descriptor, int64_t offset, int64_t count);
 
-/// What tells one version of a file from another (`stat`). As a type of its own: which of Swift's
-/// modules `struct stat` belongs to depends on what is compiled beside.
+/// The `stat` fields that identify a version of a file. It is a separate type because the Swift
+/// module that declares `struct stat` depends on what else is imported.
 struct linux_stamp {
   uint64_t device, inode;
   int64_t size, seconds, nanoseconds;
 };
 
-/// 0, or -1 if there is no such file.
+/// Returns 0, or -1 if `stat` fails.
 int linux_stamp_of(const char *path, struct linux_stamp *stamp);
 
-/// Bytes that are left in the file system of a path (`statvfs`); 0 if there is none.
+/// Returns the free bytes in the file system of `path` (`statvfs`), or 0 on failure.
 uint64_t linux_available_bytes(const char *path);
 
-/// The number of a child that has ended, which stays to be waited for (`waitid` with `WNOWAIT`); 0:
-/// there is none.
+/// Returns the PID of an exited child without reaping it (`waitid` with `WNOWAIT`), or 0 if none.
 pid_t linux_peek_ended_child(void);
 
-/// `prctl(PR_SET_CHILD_SUBREAPER)`: processes that descend from this one become its children when
-/// their parents end.
+/// Makes this process the parent of its orphaned descendants (`PR_SET_CHILD_SUBREAPER`).
 int linux_adopt_orphans(void);
 
 /// `pipe2` with `O_CLOEXEC`.

@@ -3,7 +3,7 @@
 
 #include <zlib.h>
 
-// Two of zlib's calls are macros, which Swift does not see. Window bits of 31 mean gzip.
+// Swift cannot import these two zlib macros. A window size of 31 selects the gzip format.
 
 /// `inflateInit2` for gzip.
 int czlib_begin_inflating(z_stream *stream);

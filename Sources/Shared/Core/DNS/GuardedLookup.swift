@@ -1,8 +1,8 @@
 package import NIOCore
 
-/// Finds the addresses that may be reached of those that a name has.
+/// Resolves a host name and keeps only the addresses that the SSRF guard allows.
 ///
-/// Connect to what it returns, not to the name: that could mean something else a moment later.
+/// Connect to the returned addresses, never to the name, to prevent DNS rebinding.
 package struct GuardedLookup: Sendable {
   package var rules: AddressGuard
   package var resolver: any NameResolving
@@ -14,16 +14,16 @@ package struct GuardedLookup: Sendable {
     self.resolver = resolver
   }
 
-  /// Fails with ``AddressGuard/Refusal`` if there are only others, and with ``UnknownName``.
+  /// Resolves a DNS name, or an address in any form that the system accepts, such as `127.1`.
   ///
-  /// - Parameter name: a DNS name, or an address in any form that the system's resolver knows, such as
-  ///   `127.1`.
+  /// The future fails with ``AddressGuard/Refusal`` if every address is blocked, and with
+  /// ``UnknownName`` if resolution fails or passes the deadline.
   package func reachable(
     _ name: String, before deadline: NIODeadline, on eventLoop: any EventLoop
   ) -> EventLoopFuture<[IPAddress]> {
     let promise = eventLoop.makePromise(of: [IPAddress].self)
     let timer = eventLoop.scheduleTask(deadline: deadline) {
-      promise.fail(UnknownName(reason: "no answer in time"))
+      promise.fail(UnknownName(reason: "DNS lookup timed out"))
     }
     resolver.addresses(of: name, on: eventLoop).whenComplete { result in
       timer.cancel()
@@ -32,10 +32,9 @@ package struct GuardedLookup: Sendable {
     return promise.futureResult.flatMapThrowing { try reachable(among: $0) }
   }
 
-  /// - Returns: those that may be reached, in the same order; at least one.
-  /// - Throws: as ``reachable(_:before:on:)``.
+  /// Returns the allowed addresses in their original order. Throws if there are none.
   package func reachable(among addresses: [IPAddress]) throws -> [IPAddress] {
-    // Behind the firewall, also where they are public.
+    // Block this host's own addresses even if they are public: they bypass its firewall.
     let rules = rules.refusing(OwnAddresses.current(), as: "this host")
     var refusal: AddressGuard.Refusal?
     let reachable = addresses.filter { address in
@@ -48,6 +47,6 @@ package struct GuardedLookup: Sendable {
       }
     }
     guard reachable.isEmpty else { return reachable }
-    throw refusal ?? UnknownName(reason: "there is none") as any Error
+    throw refusal ?? UnknownName(reason: "the DNS response is empty") as any Error
   }
 }

@@ -2,15 +2,15 @@ import Glibc
 package import NIOCore
 import NIOPosix
 
-/// Finds the addresses of names.
+/// Resolves host names to IP addresses.
 package protocol NameResolving: Sendable {
-  /// In the order in which they are to be tried. Fails, or is empty, for a name that has none.
+  /// Returns the addresses in order of preference. For an unknown name it fails or returns none.
   func addresses(of name: String, on eventLoop: any EventLoop) -> EventLoopFuture<[IPAddress]>
 }
 
-/// As all programs of this machine find them: `/etc/hosts`, then DNS, as `/etc/nsswitch.conf` says.
+/// Resolves names with `getaddrinfo`, which follows `/etc/nsswitch.conf`.
 package struct SystemResolver: NameResolving {
-  /// For the calls of the C library, which block: names that take long hold up nothing but other names.
+  /// `getaddrinfo` blocks. A dedicated pool keeps slow lookups from delaying other work.
   private static let threads: NIOThreadPool = {
     let threads = NIOThreadPool(numberOfThreads: 16)
     threads.start()
@@ -45,7 +45,7 @@ package struct SystemResolver: NameResolving {
   }
 }
 
-/// A name without addresses.
+/// A host name could not be resolved.
 package struct UnknownName: Error, CustomStringConvertible {
   package let reason: String
 

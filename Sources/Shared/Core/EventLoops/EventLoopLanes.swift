@@ -1,23 +1,22 @@
 package import NIOCore
 import NIOPosix
 
-/// The same connections once for each event loop: what runs on one uses its own, without a change
-/// of thread.
-package struct EventLoopLanes<Lane: Sendable>: Sendable {
-  package let all: [Lane]
+/// One value per event loop, such as a connection pool, so that callers avoid a thread hop.
+package struct EventLoopLanes<Value: Sendable>: Sendable {
+  package let all: [Value]
   private let byEventLoop: [ObjectIdentifier: Int]
 
-  /// - Parameter lanes: at least one.
-  package init(_ lanes: [(eventLoop: any EventLoop, lane: Lane)]) {
-    all = lanes.map(\.lane)
+  /// Creates the collection from at least one event loop and its value.
+  package init(_ values: [(any EventLoop, Value)]) {
+    all = values.map { _, value in value }
     byEventLoop = Dictionary(
-      uniqueKeysWithValues: lanes.enumerated().map { (ObjectIdentifier($1.eventLoop), $0) })
+      uniqueKeysWithValues: values.enumerated().map { (ObjectIdentifier($1.0), $0) })
   }
 
-  /// The number of the lane of the event loop that this runs on, or of the first.
+  /// The index of the current event loop's value, or 0 when called on another thread.
   package var current: Int {
     MultiThreadedEventLoopGroup.currentEventLoop.flatMap { byEventLoop[ObjectIdentifier($0)] } ?? 0
   }
 
-  package subscript(number: Int) -> Lane { all[number] }
+  package subscript(index: Int) -> Value { all[index] }
 }

@@ -1,10 +1,9 @@
 package import NIOCore
 
-/// Runs tasks on one event loop: what a connection's task does then happens where its connection
-/// lives, without a change of thread for each read and write.
+/// Runs Swift tasks on one event loop, so that a connection's task reads and writes without thread
+/// hops.
 ///
-/// A task must not block on it. It ends with the process: what is enqueued after the event loop was
-/// shut down never runs.
+/// Tasks must not block. Jobs enqueued after the event loop has shut down never run.
 package final class EventLoopTaskExecutor: TaskExecutor {
   private let eventLoop: any EventLoop
 
@@ -28,7 +27,7 @@ package struct EventLoopTaskExecutors: Sendable {
     self.executors = executors
   }
 
-  /// Nil for an event loop of another group: its tasks then run wherever tasks run.
+  /// Returns nil for an event loop of another group. Its tasks then use the global executor.
   package subscript(eventLoop: any EventLoop) -> EventLoopTaskExecutor? {
     executors[ObjectIdentifier(eventLoop)]
   }

@@ -1,45 +1,41 @@
-/// Tells addresses of the public internet from all others.
+/// The SSRF guard: allows public IP addresses and blocks all others.
 ///
-/// What strangers may make a server connect to (a browser, an agent that opens links) is checked
-/// with it at the last moment, by the address that the connection is made to: names can point
-/// anywhere, and to somewhere else a moment later.
+/// Use it wherever untrusted input selects a destination, as in the browser and the agent's web
+/// tools. Check the resolved address just before connecting, because DNS records can change.
 package struct AddressGuard: Sendable {
-  /// Why an address is refused: what its range is for.
+  /// A blocked address and the reason.
   package struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
     package let address: IPAddress
-    /// For people: `a private network`.
+    /// A description of the address range, such as `a private network`.
     package let purpose: String
 
     package var description: String { "\(address) is \(purpose)" }
   }
 
-  /// Ranges that are let through all the same.
+  /// Ranges that are allowed although they are not public.
   private let allowed: [AddressRange]
   private let allowsAll: Bool
   /// Ranges that are refused although they are public.
-  private var refused: [Special] = []
+  private var refused: [BlockedRange] = []
 
-  /// - Parameters:
-  ///   - allowsAll: whether nothing is refused.
-  ///   - allowed: ranges that are let through although they are not public.
+  /// Creates a guard that also allows the ranges in `allowed`, or everything if `allowsAll` is
+  /// true.
   package init(allowsAll: Bool = false, allowed: [AddressRange] = []) {
     self.allowsAll = allowsAll
     self.allowed = allowed
   }
 
-  /// The same, but for further ranges.
-  ///
-  /// - Parameter purpose: what they are, for people.
+  /// Returns a guard that also blocks `ranges`. `purpose` describes them in errors.
   package func refusing(_ ranges: [AddressRange], as purpose: String) -> Self {
     var other = self
-    other.refused += ranges.map { Special(range: $0, purpose: purpose) }
+    other.refused += ranges.map { BlockedRange(range: $0, purpose: purpose) }
     return other
   }
 
-  /// - Throws: why it is refused.
+  /// Throws if the address is blocked.
   package func check(_ address: IPAddress) throws(Refusal) {
     if allowsAll || allowed.contains(where: { $0.contains(address) }) { return }
-    // What another address is hidden in is as good as that.
+    // An IPv6 address that embeds an IPv4 address is judged by the latter.
     if let inner = address.embeddedIPv4 {
       do {
         return try check(inner)
@@ -47,22 +43,23 @@ package struct AddressGuard: Sendable {
         throw Refusal(address: address, purpose: error.purpose)
       }
     }
-    if let special = (refused + Self.special).first(where: { $0.range.contains(address) }) {
-      throw Refusal(address: address, purpose: special.purpose)
+    if let blocked = (refused + Self.specialPurpose).first(where: { $0.range.contains(address) }) {
+      throw Refusal(address: address, purpose: blocked.purpose)
     }
-    // Only 2000::/3 has been given out.
+    // Only 2000::/3 is allocated for global unicast.
     guard address.isIPv4 || address.bytes[0] >> 5 == 1 else {
       throw Refusal(address: address, purpose: "no public address")
     }
   }
 
-  private struct Special: Sendable {
+  private struct BlockedRange: Sendable {
     let range: AddressRange
     let purpose: String
   }
 
-  /// The registries of IANA (RFC 6890 and what followed), and where clouds keep their metadata.
-  private static let special: [Special] = [
+  /// The IANA special-purpose address registries (RFC 6890 and its updates), and cloud metadata
+  /// endpoints.
+  private static let specialPurpose: [BlockedRange] = [
     ("0.0.0.0/8", "this host"), ("10.0.0.0/8", "a private network"),
     ("100.100.100.200/32", "a cloud's metadata"), ("100.64.0.0/10", "a carrier's network"),
     ("127.0.0.0/8", "this host"), ("168.63.129.16/32", "a cloud's metadata"),
@@ -78,13 +75,13 @@ package struct AddressGuard: Sendable {
     ("fc00::/7", "a private network"), ("fe80::/10", "a link-local network"),
     ("fec0::/10", "a private network"), ("ff00::/8", "a multicast group"),
   ].compactMap { text, purpose in
-    AddressRange(text).map { Special(range: $0, purpose: purpose) }
+    AddressRange(text).map { BlockedRange(range: $0, purpose: purpose) }
   }
 }
 
 extension IPAddress {
-  /// The address of IPv4 that packets to this one end at: mapped and compatible addresses (RFC 4291,
-  /// 2.5.5), those of NAT64 (RFC 6052) and of 6to4 (RFC 3056).
+  /// The IPv4 address inside a mapped or compatible (RFC 4291, section 2.5.5), NAT64 (RFC 6052) or
+  /// 6to4 (RFC 3056) address.
   package var embeddedIPv4: IPAddress? {
     guard !isIPv4 else { return nil }
     if bytes[..<2] == [0x20, 0x02] { return IPAddress(bytes: Array(bytes[2..<6])) }

@@ -1,12 +1,10 @@
-/// The addresses that begin alike, in CIDR notation: `10.0.0.0/8` or `fd00::/8`.
+/// An IP address range in CIDR notation, such as `10.0.0.0/8` or `fd00::/8`.
 package struct AddressRange: Hashable, Sendable, CustomStringConvertible {
   package let start: IPAddress
-  /// How many bits are those of ``start``.
+  /// The prefix length in bits.
   package let bits: Int
 
-  /// Reads `10.0.0.0/8`, or one address.
-  ///
-  /// - Returns: nil if the text is neither.
+  /// Parses CIDR notation or a single address.
   package init?(_ text: some StringProtocol) {
     let parts = text.split(separator: "/", maxSplits: 1, omittingEmptySubsequences: false)
     guard let first = parts.first, let start = IPAddress(first) else { return nil }
@@ -19,13 +17,13 @@ package struct AddressRange: Hashable, Sendable, CustomStringConvertible {
     self.bits = bits
   }
 
-  /// One address.
+  /// Creates a range that contains one address.
   package init(_ address: IPAddress) {
     start = address
     bits = address.bytes.count * 8
   }
 
-  /// Addresses of the other family never are in it.
+  /// Returns whether the address is in the range. An address of the other IP version never is.
   package func contains(_ address: IPAddress) -> Bool {
     guard address.bytes.count == start.bytes.count else { return false }
     let whole = bits / 8

@@ -1,8 +1,8 @@
 import Glibc
 
-/// An address of IPv4 or IPv6, as its bytes in network order.
+/// An IPv4 or IPv6 address.
 package struct IPAddress: Hashable, Sendable, CustomStringConvertible {
-  /// 4 or 16.
+  /// The 4 or 16 bytes in network order.
   package let bytes: [UInt8]
 
   /// Nil unless there are 4 or 16 bytes.
@@ -11,8 +11,8 @@ package struct IPAddress: Hashable, Sendable, CustomStringConvertible {
     self.bytes = bytes
   }
 
-  /// Reads `192.0.2.1` or `2001:db8::1`: the full forms only, as `inet_pton` does. Short and octal
-  /// ones (`127.1`, `0177.0.0.1`), zones and brackets are none.
+  /// Parses `192.0.2.1` or `2001:db8::1` with `inet_pton`. Short and octal forms (`127.1`,
+  /// `0177.0.0.1`), zones and brackets are rejected.
   package init?(_ text: some StringProtocol) {
     let text = String(text)
     guard !text.utf8.contains(0) else { return nil }
@@ -28,7 +28,7 @@ package struct IPAddress: Hashable, Sendable, CustomStringConvertible {
 
   package var isIPv4: Bool { bytes.count == 4 }
 
-  /// As RFC 5952 writes it.
+  /// The canonical text form (RFC 5952).
   package var description: String {
     var text = [CChar](repeating: 0, count: Int(INET6_ADDRSTRLEN))
     guard inet_ntop(isIPv4 ? AF_INET : AF_INET6, bytes, &text, socklen_t(text.count)) != nil else {

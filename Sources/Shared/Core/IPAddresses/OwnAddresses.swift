@@ -1,8 +1,8 @@
 package import Glibc
 
-/// The addresses of this machine, which lead back to it whatever they look like.
+/// The addresses of this host's network interfaces.
 package enum OwnAddresses {
-  /// As they are now: interfaces come and go.
+  /// Reads the addresses again on each call, because interfaces can change.
   package static func current() -> [AddressRange] {
     var list: UnsafeMutablePointer<ifaddrs>?
     guard getifaddrs(&list) == 0 else { return [] }
@@ -10,7 +10,7 @@ package enum OwnAddresses {
     var ranges: [AddressRange] = []
     var next = list
     while let entry = next?.pointee {
-      // Some have none, whatever the type says.
+      // The pointer can be null, although its imported type is implicitly unwrapped.
       let socket: UnsafeMutablePointer<sockaddr>? = entry.ifa_addr
       if let address = socket.flatMap({ IPAddress(socket: $0) }) {
         ranges.append(AddressRange(address))

@@ -1,10 +1,10 @@
 /// Percent-encoding (RFC 3986, section 2).
 package enum PercentEncoding {
-  /// Appends `text` with everything encoded but the unreserved `A-Z a-z 0-9 - . _ ~`, in upper-case
-  /// hexadecimal. AWS signs what is encoded like that (`UriEncode` in
-  /// https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html).
+  /// Appends `text` with every byte except `A-Z a-z 0-9 - . _ ~` encoded in upper-case hexadecimal.
+  /// Set `keepsSlash` for a path.
   ///
-  /// - Parameter keepsSlash: as in a path.
+  /// This matches `UriEncode` in
+  /// https://docs.aws.amazon.com/AmazonS3/latest/API/sig-v4-header-based-auth.html.
   package static func append(
     _ text: String, keepsSlash: Bool = false, to output: inout [UInt8]
   ) {
@@ -24,7 +24,7 @@ package enum PercentEncoding {
     output.append(hexadecimal[Int(byte & 15)])
   }
 
-  /// As ``append(_:keepsSlash:to:)``.
+  /// Returns `text` encoded like ``append(_:keepsSlash:to:)``.
   package static func encode(_ text: String, keepsSlash: Bool = false) -> String {
     var output: [UInt8] = []
     output.reserveCapacity(text.utf8.count)
@@ -32,9 +32,7 @@ package enum PercentEncoding {
     return String(decoding: output, as: UTF8.self)
   }
 
-  /// Each escape resolved once; nil if one is malformed.
-  ///
-  /// - Parameter plusIsSpace: as in the fields of forms; elsewhere a plus is a plus.
+  /// Decodes each escape once, or returns nil if one is malformed. Set `plusIsSpace` for form data.
   package static func decode(
     _ text: some Collection<UInt8>, plusIsSpace: Bool = false
   ) -> [UInt8]? {
@@ -54,7 +52,7 @@ package enum PercentEncoding {
     return bytes
   }
 
-  /// As ``decode(_:plusIsSpace:)``; nil also if the result is not UTF-8.
+  /// Decodes to a string. Returns nil if an escape is malformed or the result is not UTF-8.
   package static func decodeText(
     _ text: some Collection<UInt8>, plusIsSpace: Bool = false
   ) -> String? {

@@ -1,7 +1,6 @@
-/// Bytes that are being written, in memory of its own.
+/// A growable output buffer without the uniqueness and bounds checks of `Array`.
 ///
-/// Copying a line costs no more than the copy; nothing is shared while it is written, so it belongs
-/// to one task at a time.
+/// It is not thread-safe: only one task at a time may use it.
 package final class ByteSink {
   private var memory: UnsafeMutablePointer<UInt8>
   private var capacity: Int
@@ -16,7 +15,7 @@ package final class ByteSink {
 
   package func removeAll() { count = 0 }
 
-  /// What has been written.
+  /// Calls `body` with the bytes written so far. The pointer is valid only during the call.
   package func withBytes<Result>(
     _ body: (UnsafeRawBufferPointer) throws -> Result
   ) rethrows -> Result {
@@ -25,7 +24,7 @@ package final class ByteSink {
 
   package var bytes: [UInt8] { withBytes { Array($0) } }
 
-  /// Makes room for so many bytes.
+  /// Ensures capacity for `more` additional bytes.
   @inline(__always)
   func reserve(_ more: Int) {
     if count &+ more > capacity { grow(more) }

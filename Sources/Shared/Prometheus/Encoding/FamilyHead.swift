@@ -1,11 +1,9 @@
-/// What is said once about a family in an answer.
+/// The metadata of a family in a response: name, type, help text and unit.
 package struct FamilyHead: Hashable, Sendable {
-  /// As text 0.0.4 and protobuf name it: a counter's with `_total`; not escaped.
+  /// The unescaped name as in text 0.0.4 and protobuf. A counter's name includes `_total`.
   package var name: String
   package var kind: FamilyKind
-  /// Empty: none.
   package var help: String
-  /// Empty: none.
   package var unit: String
 
   package init(name: String, kind: FamilyKind, help: String = "", unit: String = "") {
@@ -15,7 +13,7 @@ package struct FamilyHead: Hashable, Sendable {
     self.unit = unit
   }
 
-  /// The name behind `# TYPE`, escaped.
+  /// The escaped name for the `# TYPE` line.
   package func name(in output: NegotiatedFormat) -> String {
     let escaped = output.escaping.escape(metric: name)
     return output.format == .openMetrics ? kind.stem(of: escaped) ?? escaped : escaped
@@ -28,8 +26,7 @@ package struct FamilyHead: Hashable, Sendable {
       && name.utf8.suffix(unit.utf8.count + 1).elementsEqual(("_" + unit).utf8)
   }
 
-  /// The kind as far as the format can say it: OpenMetrics has words only for counters whose samples
-  /// end with `_total`.
+  /// The type to declare. OpenMetrics allows `counter` only if the samples end with `_total`.
   func kind(in output: NegotiatedFormat) -> FamilyKind {
     guard output.format == .openMetrics,
       kind.stem(of: output.escaping.escape(metric: name)) == nil

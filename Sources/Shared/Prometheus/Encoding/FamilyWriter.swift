@@ -1,9 +1,9 @@
-/// Writes families, one after the other, in the format that a scraper gets.
+/// Encodes metric families in the negotiated format, in chunks.
 ///
-/// For each family: ``begin(_:)``, ``append(_:from:)`` for each selection until it says that it is
-/// through, ``end()``; last of all ``finish()``. The bytes may be taken whenever there are many.
+/// For each family, call ``begin(_:)``, then ``append(_:from:)`` for each selection until it
+/// returns nil, then ``end()``. Call ``finish()`` last. Drain ``sink`` whenever ``isFull`` is true.
 package struct FamilyWriter {
-  /// What was written and not taken yet.
+  /// The output that the caller has not drained yet.
   package let sink: ByteSink
 
   private let output: NegotiatedFormat
@@ -11,8 +11,7 @@ package struct FamilyWriter {
   private var messages: ProtobufFamilyWriter
   private let chunk: Int
 
-  /// - Parameter chunk: how many bytes are to be taken at once, about; a protobuf message stays
-  ///   whole.
+  /// Creates a writer with an approximate chunk size in bytes. A protobuf message is never split.
   package init(_ output: NegotiatedFormat, chunk: Int = 256 * 1024) {
     self.output = output
     self.chunk = chunk
@@ -21,17 +20,16 @@ package struct FamilyWriter {
     messages = ProtobufFamilyWriter(output, sink: sink)
   }
 
-  /// Whether so much is there that it should be taken.
+  /// Whether the sink holds a full chunk.
   package var isFull: Bool { sink.count >= chunk }
 
   package mutating func begin(_ head: FamilyHead) {
     if output.format == .protobuf { messages.begin(head) } else { text.head(head) }
   }
 
-  /// Writes samples, until there is enough to be taken.
+  /// Writes samples until the sink is full, starting at `record`, or at the first one if it is nil.
   ///
-  /// - Parameter record: where to go on; nil at the start of the selection.
-  /// - Returns: where to go on; nil at its end.
+  /// - Returns: The record to resume at, or nil if the selection is complete.
   package mutating func append(_ selection: SampleSelection, from record: Int?) -> Int? {
     guard output.format != .protobuf else {
       messages.append(selection)

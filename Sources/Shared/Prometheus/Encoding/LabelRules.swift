@@ -1,11 +1,13 @@
-/// How the labels of a sample come out: the source's label first, the source's own of that name
-/// renamed, names escaped, no name twice.
+/// Computes the output labels of a sample.
+///
+/// The source label comes first. An existing label with that name gets the prefix `exported_`.
+/// Names are escaped, and made unique if escaping causes a collision.
 struct LabelRules {
   let escaping: EscapingScheme
 
-  /// - Parameter own: no name twice.
+  /// Returns the output labels. The names in `own` must be unique.
   func labels(_ own: [SeriesLabel], source: SeriesLabel?) -> [SeriesLabel] {
-    if own.allSatisfy({ stays($0.name, beside: source) }) {
+    if own.allSatisfy({ isUnchanged($0.name, source: source) }) {
       return source.map { [$0] + own } ?? own
     }
     var names: Set<ExactText> = []
@@ -16,8 +18,8 @@ struct LabelRules {
       result.append(source)
     }
     let taken = Set(own.map { ExactText($0.name) })
-    // So that many names that become one cost no more than others.
-    var clashes: [ExactText: Int] = [:]
+    // Counting collisions per name avoids quadratic time when many names escape to the same one.
+    var collisions: [ExactText: Int] = [:]
     for label in own {
       var name = ExactText(label.name)
       if let source, name == ExactText(source.name) {
@@ -25,27 +27,28 @@ struct LabelRules {
       }
       let escaped = ExactText(escaping.escape(label: name.text))
       name = escaped
-      // Two names may be escaped to one.
+      // Different names can escape to the same name.
       while !names.insert(name).inserted {
-        clashes[escaped, default: 0] += 1
-        name = Self.exported(escaped, clashes[escaped] ?? 1)
+        collisions[escaped, default: 0] += 1
+        name = Self.exported(escaped, collisions[escaped] ?? 1)
       }
       result.append(SeriesLabel(name.text, label.value))
     }
     return result
   }
 
-  private func stays(_ name: String, beside source: SeriesLabel?) -> Bool {
+  private func isUnchanged(_ name: String, source: SeriesLabel?) -> Bool {
     (escaping == .allowUTF8 || LegacyName.accepts(name.utf8, allowsColon: false))
       && source.map { ExactText($0.name) != ExactText(name) } ?? true
   }
 
-  private static func exported(_ name: ExactText, _ clash: Int) -> ExactText {
-    let prefix = clash < 3 ? String(repeating: "exported_", count: clash) : "exported_\(clash)_"
+  private static func exported(_ name: ExactText, _ collision: Int) -> ExactText {
+    let prefix =
+      collision < 3 ? String(repeating: "exported_", count: collision) : "exported_\(collision)_"
     return ExactText(prefix + name.text)
   }
 
-  /// The name of a sample, escaped as a scraper expects it of its family.
+  /// The escaped sample name that a scraper expects for this family and suffix.
   func name(of part: ExpositionPart, _ suffix: SampleSuffix) -> String {
     switch suffix {
     case .none, .total, .info: escaping.escape(metric: part.base + suffix.text)

@@ -1,14 +1,14 @@
-/// Writes messages `MetricFamily`, each as a whole: its length comes first.
+/// Writes `MetricFamily` messages. Each is buffered whole, because its length comes first.
 struct ProtobufFamilyWriter {
   private let rules: LabelRules
   private let normalizesBounds: Bool
   private let sink: ByteSink
-  /// The family that is being written, and how many metrics it has.
+  /// The current family, its encoded fields and its number of metrics.
   private var head = FamilyHead(name: "", kind: .unknown)
   private let family = ByteSink()
   private var metrics = 0
-  /// Samples of text, whichever part of whichever source they are of.
-  private var groups = PointGroups(.unknown)
+  /// Collects the family's text samples from all sources.
+  private var assembler = PointAssembler(.unknown)
 
   init(_ output: NegotiatedFormat, sink: ByteSink) {
     rules = LabelRules(escaping: output.escaping)
@@ -17,7 +17,7 @@ struct ProtobufFamilyWriter {
   }
 
   mutating func begin(_ head: FamilyHead) {
-    groups = PointGroups(head.kind)
+    assembler = PointAssembler(head.kind)
     open(head, name: rules.escaping.escape(metric: head.name))
   }
 
@@ -38,29 +38,29 @@ struct ProtobufFamilyWriter {
     if selection.exposition.format != .protobuf {
       return groupMetrics(selection)
     }
-    if let point = groups.takePending() { append(point) }
+    if let point = assembler.takePending() { append(point) }
     if part.suffixes.isSubset(of: selection.suffixes),
       part.kind.protobufType == head.kind.protobufType
     {
       copyMetrics(selection)
     } else {
-      singleValues(selection)
+      appendAsScalars(selection)
     }
   }
 
   mutating func end() {
-    for point in groups.finish() { append(point) }
+    for point in assembler.finish() { append(point) }
     close()
-    // What the messages of the family have no place for.
-    let (base, strays) = (head.kind.stem(of: head.name) ?? head.name, groups.strays)
+    // Samples that fit no message become untyped families of their own.
+    let (base, ungrouped) = (head.kind.stem(of: head.name) ?? head.name, assembler.ungrouped)
     for suffix in SampleSuffix.allCases {
-      guard let points = strays[suffix] else { continue }
+      guard let points = ungrouped[suffix] else { continue }
       let name = rules.escaping.escape(metric: base) + suffix.text
       open(FamilyHead(name: name, kind: .unknown), name: name)
       for point in points { append(point) }
       close()
     }
-    groups = PointGroups(.unknown)
+    assembler = PointAssembler(.unknown)
   }
 
   private func close() {
@@ -75,13 +75,13 @@ struct ProtobufFamilyWriter {
     let exposition = selection.exposition
     let added = ByteSink(capacity: 256)
     if let label = selection.sourceLabel { added.label(1, label) }
-    var anew: SampleRecord.Traits = .reservedLabel
-    if rules.escaping != .allowUTF8 { anew.insert(.quotedNames) }
+    var needsEncoding: SampleRecord.Flags = .reservedLabel
+    if rules.escaping != .allowUTF8 { needsEncoding.insert(.quotedNames) }
     for index in selection.part.records {
       let record = exposition.records[index]
-      if record.traits.contains(.duplicate) { continue }
+      if record.flags.contains(.duplicate) { continue }
       metrics += 1
-      guard record.traits.isDisjoint(with: anew) else {
+      guard record.flags.isDisjoint(with: needsEncoding) else {
         rewrite(record, selection)
         continue
       }
@@ -95,11 +95,11 @@ struct ProtobufFamilyWriter {
     }
   }
 
-  /// Writes a message's labels anew, and those of its exemplars, and copies its other fields.
+  /// Re-encodes the labels of a message and its exemplars, and copies its other fields.
   private func rewrite(_ record: SampleRecord, _ selection: SampleSelection) {
-    let rewriting = MessageRewriting(rules: rules, source: selection.sourceLabel)
+    let rewriter = LabelRewriter(rules: rules, source: selection.sourceLabel)
     selection.exposition.bytes.withUnsafeBufferPointer { bytes in
-      family.field(4, rewriting.copy(record.range, of: bytes, as: .metric))
+      family.field(4, rewriter.copy(record.range, of: bytes, as: .metric))
     }
   }
 
@@ -109,7 +109,7 @@ struct ProtobufFamilyWriter {
       let record = selection.exposition.records[index]
       // A `_created` line also sets the creation time in its own family, where it is not a sample.
       let isCreationTime = record.suffix == .created && selection.part.kind == head.kind
-      guard !record.traits.contains(.duplicate),
+      guard !record.flags.contains(.duplicate),
         isCreationTime || selection.suffixes.contains(record.suffix)
       else { continue }
       var line = selection.exposition.line(record)
@@ -122,17 +122,17 @@ struct ProtobufFamilyWriter {
       }
       let isValue = record.suffix == .created && !isCreationTime
       let suffix: SampleSuffix = isValue ? .none : record.suffix
-      let done = groups.add(line, suffix, isOpenMetrics: isOpenMetrics)
+      let done = assembler.add(line, suffix, isOpenMetrics: isOpenMetrics)
       if let done { append(done) }
     }
   }
 
-  /// Writes some of the values of summaries and histograms each on its own, or values of another
-  /// type than their family's.
-  private mutating func singleValues(_ selection: SampleSelection) {
+  /// Writes samples as separate values. This is needed when only part of a histogram or summary is
+  /// selected, or its type differs from the family's.
+  private mutating func appendAsScalars(_ selection: SampleSelection) {
     for index in selection.part.records {
       let record = selection.exposition.records[index]
-      guard !record.traits.contains(.duplicate),
+      guard !record.flags.contains(.duplicate),
         let point = selection.exposition.point(record)
       else { continue }
       for line in point.lines(of: selection.part)

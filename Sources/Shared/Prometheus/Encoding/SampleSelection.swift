@@ -1,4 +1,4 @@
-/// The samples of a part that go into a family.
+/// The samples of one ``ExpositionPart`` to write into an output family, selected by suffix.
 package struct SampleSelection: Sendable {
   package let exposition: Exposition
   package let part: ExpositionPart
@@ -21,7 +21,7 @@ package struct SampleSelection: Sendable {
   package var sampleCount: Int {
     part.records.reduce(0) { sum, index in
       let record = exposition.records[index]
-      if record.traits.contains(.duplicate) { return sum }
+      if record.flags.contains(.duplicate) { return sum }
       guard exposition.format == .protobuf else {
         return sum + (suffixes.contains(record.suffix) ? 1 : 0)
       }

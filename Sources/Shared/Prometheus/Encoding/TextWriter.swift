@@ -1,10 +1,10 @@
 /// Writes text 0.0.4 or OpenMetrics 1.0.
 struct TextWriter {
-  let output: NegotiatedFormat
-  let rules: LabelRules
-  let sink: ByteSink
+  private let output: NegotiatedFormat
+  private let rules: LabelRules
+  private let sink: ByteSink
   /// The kind of the family that is being written.
-  private(set) var kind = FamilyKind.unknown
+  private var kind = FamilyKind.unknown
 
   init(_ output: NegotiatedFormat, sink: ByteSink) {
     self.output = output
@@ -12,8 +12,8 @@ struct TextWriter {
     rules = LabelRules(escaping: output.escaping)
   }
 
-  var format: ExpositionFormat { output.format }
-  var isOpenMetrics: Bool { format == .openMetrics }
+  private var format: ExpositionFormat { output.format }
+  private var isOpenMetrics: Bool { format == .openMetrics }
 
   mutating func head(_ head: FamilyHead) {
     kind = head.kind
@@ -39,8 +39,7 @@ struct TextWriter {
     sink.append(UInt8(ascii: " "))
   }
 
-  /// Writes a line.
-  func line(
+  private func line(
     name: String, labels: [SeriesLabel], value: String, timestamp: String?,
     exemplar: SampleLine.Exemplar?
   ) {
@@ -86,7 +85,7 @@ struct TextWriter {
     }
   }
 
-  /// A label and the value as they stand in braces.
+  /// Encodes a label as `name="value"`.
   static func text(of label: SeriesLabel) -> [UInt8] {
     let sink = ByteSink()
     let writer = TextWriter(NegotiatedFormat(.text, escaping: .allowUTF8), sink: sink)
@@ -106,5 +105,141 @@ struct TextWriter {
 
   private func escaped(_ text: String, quotes: Bool) {
     TextEscapes.escape(text, quotes: quotes) { sink.append($0) }
+  }
+
+  /// Writes samples until the sink holds `limit` bytes, and returns the record to resume at.
+  func samples(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+    if selection.exposition.format == .protobuf {
+      return points(selection, from: start, limit: limit)
+    }
+    return lines(selection, from: start, limit: limit)
+  }
+
+  /// Copies lines, with the source's label between the name and the other labels.
+  private func lines(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+    let exposition = selection.exposition
+    var needsEncoding: SampleRecord.Flags = [.irregular, .reservedLabel, .quotedNames, .duplicate]
+    if exposition.format != format { needsEncoding.formUnion([.timestamp, .exemplar]) }
+    let label = selection.sourceLabel.map(Self.text(of:)) ?? []
+    let selectsAll = selection.part.suffixes.isSubset(of: selection.suffixes)
+    let bound = labelToNormalize(in: selection.part).map { Array($0.utf8) }
+    return exposition.bytes.withUnsafeBufferPointer { bytes in
+      exposition.records.withUnsafeBufferPointer { records in
+        label.withUnsafeBufferPointer { label in
+          var index = start
+          guard let bytes = bytes.baseAddress else { return selection.part.records.upperBound }
+          while index < selection.part.records.upperBound, sink.count < limit {
+            let record = records[index]
+            index &+= 1
+            if !selectsAll, !selection.suffixes.contains(record.suffix) { continue }
+            if !record.flags.isDisjoint(with: needsEncoding) {
+              if !record.flags.contains(.duplicate) { line(record, selection) }
+              continue
+            }
+            if let bound, Self.mayHaveLabel(bound, record, bytes) {
+              line(record, selection)
+              continue
+            }
+            copy(record, bytes, label)
+          }
+          return index
+        }
+      }
+    }
+  }
+
+  /// The label that the scraper would normalize in the source, but not in the current family.
+  private func labelToNormalize(in part: ExpositionPart) -> String? {
+    guard output.normalizesBounds, part.normalizedLabel != kind.normalizedLabel else { return nil }
+    return part.normalizedLabel
+  }
+
+  /// Whether a regular line contains `name` followed by `=`.
+  private static func mayHaveLabel(
+    _ name: [UInt8], _ record: SampleRecord, _ bytes: UnsafePointer<UInt8>
+  ) -> Bool {
+    for index in record.range.dropFirst(name.count) where bytes[index] == UInt8(ascii: "=") {
+      let before = UnsafeBufferPointer(start: bytes + (index - name.count), count: name.count)
+      if before.elementsEqual(name) { return true }
+    }
+    return false
+  }
+
+  @inline(__always)
+  private func copy(
+    _ record: SampleRecord, _ bytes: UnsafePointer<UInt8>, _ label: UnsafeBufferPointer<UInt8>
+  ) {
+    let start = Int(record.start)
+    let length = Int(record.end) &- start
+    sink.reserve(length &+ label.count &+ 4)
+    guard let text = label.baseAddress, label.count > 0 else {
+      sink.append(bytes + start, length)
+      sink.append(UInt8(ascii: "\n"))
+      return
+    }
+    let offset = Int(record.labels)
+    let hasNoBraces = record.flags.contains(.noBraces)
+    sink.append(bytes + start, offset)
+    if hasNoBraces { sink.append(UInt8(ascii: "{")) }
+    sink.append(text, label.count)
+    sink.append(hasNoBraces ? UInt8(ascii: "}") : UInt8(ascii: ","))
+    sink.append(bytes + start + offset, length &- offset)
+    sink.append(UInt8(ascii: "\n"))
+  }
+
+  /// Re-encodes a line that cannot be copied.
+  private func line(_ record: SampleRecord, _ selection: SampleSelection) {
+    var line = selection.exposition.line(record)
+    if let name = labelToNormalize(in: selection.part) {
+      BoundLabel.normalize(name, in: &line.labels)
+    }
+    let isFromOpenMetrics = selection.exposition.format == .openMetrics
+    let milliseconds = line.milliseconds(isFromOpenMetrics)
+    guard canEncode(milliseconds) else { return }
+    self.line(
+      name: rules.name(of: selection.part, record.suffix),
+      labels: rules.labels(line.labels, source: selection.sourceLabel), value: line.value,
+      timestamp: isFromOpenMetrics && isOpenMetrics
+        ? line.timestamp : milliseconds.map(text(ofTime:)),
+      exemplar: line.exemplar)
+  }
+
+  /// Whether the format allows this timestamp. In text 0.0.4, a negative one makes Prometheus
+  /// reject the whole response. In the other formats it skips only the sample.
+  private func canEncode(_ milliseconds: Int64?) -> Bool { isOpenMetrics || milliseconds ?? 0 >= 0 }
+
+  private func text(ofTime milliseconds: Int64) -> String {
+    isOpenMetrics ? UnixTime(milliseconds: milliseconds).text : String(milliseconds)
+  }
+
+  private func points(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+    var index = start
+    while index < selection.part.records.upperBound, sink.count < limit {
+      let record = selection.exposition.records[index]
+      index += 1
+      guard !record.flags.contains(.duplicate),
+        let point = selection.exposition.point(record), canEncode(point.timestamp)
+      else { continue }
+      let labels = rules.labels(point.labels, source: selection.sourceLabel)
+      let timestamp = point.timestamp.map(text(ofTime:))
+      for line in point.lines(of: selection.part)
+      where selection.suffixes.contains(line.suffix) {
+        var all = labels
+        if let (name, bound) = line.bound {
+          all.append(SeriesLabel(name, BoundLabel.text(of: bound)))
+        }
+        self.line(
+          name: rules.name(of: selection.part, line.suffix), labels: all,
+          value: ExpositionEncoder.text(of: line.value), timestamp: timestamp,
+          exemplar: line.exemplar.map(Self.text(of:)))
+      }
+    }
+    return index
+  }
+
+  private static func text(of exemplar: MetricPoint.Exemplar) -> SampleLine.Exemplar {
+    SampleLine.Exemplar(
+      labels: exemplar.labels, value: ExpositionEncoder.text(of: exemplar.value),
+      timestamp: exemplar.timestamp?.text)
   }
 }

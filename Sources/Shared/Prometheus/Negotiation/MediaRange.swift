@@ -6,7 +6,7 @@ struct MediaRange {
   let type: String
   /// Names in lower case, values without quotes.
   let parameters: [String: String]
-  /// From 0 to 1; 1 if nothing is said.
+  /// The `q` parameter, from 0 to 1. The default is 1.
   let quality: Double
 
   init(_ text: Substring) {
@@ -28,7 +28,7 @@ struct MediaRange {
     self.parameters = parameters
   }
 
-  /// The entries of a header, bounded: a longer list is cut.
+  /// Parses the first 64 entries of a header.
   static func list(_ header: String) -> [MediaRange] {
     header.split(separator: ",").prefix(64).map { MediaRange($0) }
   }

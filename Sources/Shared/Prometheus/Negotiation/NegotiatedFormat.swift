@@ -1,4 +1,4 @@
-/// What a scraper gets, decided by its `Accept` header.
+/// The response format for a scraper, selected by its `Accept` header.
 ///
 /// See https://prometheus.io/docs/instrumenting/content_negotiation/.
 package struct NegotiatedFormat: Hashable, Sendable {
@@ -12,10 +12,10 @@ package struct NegotiatedFormat: Hashable, Sendable {
   /// unchanged, so that each source responds as it would to the scraper.
   package private(set) var sourceAccept = "text/plain;version=0.0.4,*/*;q=0.1"
 
-  /// Of the format; nil: the oldest that is in use.
+  /// The format version that the scraper requested, or nil for the default.
   private var version: String?
-  /// Whether the scraper knows about escaping, and so hears what was done.
-  private var namesEscaping = false
+  /// Whether the scraper negotiated escaping, so that `Content-Type` must report the scheme.
+  private var reportsEscaping = false
 
   package init(_ format: ExpositionFormat, escaping: EscapingScheme = .underscores) {
     self.format = format
@@ -23,9 +23,9 @@ package struct NegotiatedFormat: Hashable, Sendable {
     normalizesBounds = format == .protobuf
   }
 
-  /// Takes the entry with the highest quality, the first of equals; text if there is none.
+  /// Selects the first supported entry with the highest quality, or text if there is none.
   ///
-  /// - Parameter userAgent: Identifies the version of Prometheus, for ``normalizesBounds``.
+  /// `userAgent` identifies the version of Prometheus, for ``normalizesBounds``.
   package init(accept header: String?, userAgent: String? = nil) {
     self.init(.text)
     let ranges = MediaRange.list(header ?? "").filter { Self.format(of: $0) != nil }
@@ -38,7 +38,7 @@ package struct NegotiatedFormat: Hashable, Sendable {
       // validation rule to all formats.
       let scheme = Self.scheme(of: best) ?? ranges.compactMap { Self.scheme(of: $0) }.first
       escaping = scheme ?? .underscores
-      namesEscaping = scheme != nil
+      reportsEscaping = scheme != nil
       let entries = ranges.map(\.text).filter { $0.utf8.allSatisfy { $0 >= 0x20 && $0 < 0x7F } }
       if !entries.isEmpty { sourceAccept = entries.joined(separator: ",") }
     }
@@ -46,7 +46,7 @@ package struct NegotiatedFormat: Hashable, Sendable {
       normalizesBounds = major >= 3
     } else {
       // Agents that embed the scraper of Prometheus 3 negotiate escaping.
-      normalizesBounds = namesEscaping || format == .protobuf
+      normalizesBounds = reportsEscaping || format == .protobuf
     }
   }
 
@@ -77,12 +77,13 @@ package struct NegotiatedFormat: Hashable, Sendable {
     }
   }
 
-  /// The content type of the answer.
+  /// The `Content-Type` of the response.
   package var contentType: String {
-    let suffix = namesEscaping ? "; escaping=\(escaping.rawValue)" : ""
+    let suffix = reportsEscaping ? "; escaping=\(escaping.rawValue)" : ""
     return switch format {
     case .text:
-      "text/plain; version=\(namesEscaping ? version ?? "0.0.4" : "0.0.4"); charset=utf-8" + suffix
+      "text/plain; version=\(reportsEscaping ? version ?? "0.0.4" : "0.0.4"); charset=utf-8"
+        + suffix
     case .openMetrics:
       "application/openmetrics-text; version=\(version ?? "1.0.0"); charset=utf-8" + suffix
     case .protobuf:

@@ -1,21 +1,19 @@
-/// Reads delimited messages `MetricFamily` and checks all that is in them.
+/// Parses and validates a sequence of length-delimited `MetricFamily` messages.
 struct ProtobufParser {
   struct Result {
     var parts: [ExpositionPart] = []
     var records: [SampleRecord] = []
-    /// As lines of text.
+    /// The number of lines that the samples would have in the text formats.
     var sampleCount = 0
   }
 
-  private typealias Fault = ProtobufReader.Fault
-
-  /// The fields of a message `MetricFamily`.
+  /// The fields of a `MetricFamily` message.
   private struct Family {
     var name = ""
     var help = ""
     var unit = ""
     var kind = FamilyKind.counter
-    /// Where its messages `Metric` are.
+    /// The byte ranges of its `Metric` messages.
     var metrics: [Range<Int>] = []
   }
 
@@ -40,21 +38,21 @@ struct ProtobufParser {
     var reader = ProtobufReader(bytes, 0..<count)
     while !reader.isAtEnd {
       number += 1
-      try limits.checkTime()
+      try limits.checkDeadline()
       let family: Family
-      do throws(Fault) {
+      do throws(ProtobufError) {
         family = try self.family(try reader.lengthDelimited())
       } catch {
         throw ExpositionError(place: .family(number), reason: error.reason)
       }
-      if !family.metrics.isEmpty { try take(family) }
+      if !family.metrics.isEmpty { try add(family) }
     }
     return result
   }
 
-  private func family(_ range: Range<Int>) throws(Fault) -> Family {
+  private func family(_ range: Range<Int>) throws(ProtobufError) -> Family {
     guard result.parts.count < limits.families else {
-      throw Fault(reason: "more than \(limits.families) families")
+      throw ProtobufError(reason: "more than \(limits.families) families")
     }
     var reader = ProtobufReader(bytes, range)
     var family = Family()
@@ -66,7 +64,7 @@ struct ProtobufParser {
       case 3: type = try value.unsigned()
       case 4:
         guard result.records.count + family.metrics.count < limits.samples else {
-          throw Fault(reason: "more than \(limits.samples) samples")
+          throw ProtobufError(reason: "more than \(limits.samples) samples")
         }
         family.metrics.append(try value.range())
       case 5: family.unit = try reader.text(value.range())
@@ -74,29 +72,29 @@ struct ProtobufParser {
       }
     }
     guard !family.name.isEmpty, family.name.utf8.count <= limits.nameBytes else {
-      throw Fault(reason: "the name is empty or too long")
+      throw ProtobufError(reason: "the name is empty or too long")
     }
     guard let kind = FamilyKind(protobuf: type) else {
-      throw Fault(reason: "the type of metric is unknown")
+      throw ProtobufError(reason: "the type of metric is unknown")
     }
     family.kind = kind
     return family
   }
 
   /// Adds the metrics of a family: one part for each run of native histograms or of other values.
-  private mutating func take(_ family: Family) throws(ExpositionError) {
+  private mutating func add(_ family: Family) throws(ExpositionError) {
     let firstPart = result.parts.count
     let nameHash = SeriesHash.name(family.name, seed: SeriesHash.seeds.name)
     for (index, range) in family.metrics.enumerated() {
-      if index & 0x3FF == 0 { try limits.checkTime() }
-      do throws(Fault) {
-        let point = try ProtobufReader.point(bytes, range, of: family.kind, limits: limits)
+      if index & 0x3FF == 0 { try limits.checkDeadline() }
+      do throws(ProtobufError) {
+        let point = try MetricDecoder.point(bytes, range, of: family.kind, limits: limits)
         var isNative = false
         if case .histogram(let histogram) = point.content { isNative = histogram.isNative }
         if index == 0 || result.parts.last?.isNative != isNative {
           try beginPart(of: family, isNative: isNative)
         }
-        try take(point, range, of: family, nameHash: nameHash)
+        try add(point, range, of: family, nameHash: nameHash)
       } catch {
         throw ExpositionError(place: .family(number), reason: error.reason)
       }
@@ -108,9 +106,9 @@ struct ProtobufParser {
     for index in firstPart..<result.parts.count { result.parts[index].isFromMixedFamily = true }
   }
 
-  private mutating func beginPart(of family: Family, isNative: Bool) throws(Fault) {
+  private mutating func beginPart(of family: Family, isNative: Bool) throws(ProtobufError) {
     guard result.parts.count < limits.families else {
-      throw Fault(reason: "more than \(limits.families) families")
+      throw ProtobufError(reason: "more than \(limits.families) families")
     }
     let names = TextFamily(family.name, family.kind, in: .protobuf)
     let next = result.records.count
@@ -124,23 +122,24 @@ struct ProtobufParser {
     result.parts.append(part)
   }
 
-  private mutating func take(
+  private mutating func add(
     _ point: MetricPoint, _ range: Range<Int>, of family: Family, nameHash: UInt64
-  ) throws(Fault) {
-    var traits: SampleRecord.Traits = []
-    if !LegacyName.accepts(family.name.utf8, allowsColon: true) { traits.insert(.quotedNames) }
-    try check(point.labels, &traits)
+  ) throws(ProtobufError) {
+    var flags: SampleRecord.Flags = []
+    if !LegacyName.accepts(family.name.utf8, allowsColon: true) { flags.insert(.quotedNames) }
+    try check(point.labels, &flags)
     for exemplar in point.exemplars {
-      var exemplarTraits = SampleRecord.Traits()
-      try check(exemplar.labels, &exemplarTraits)
-      traits.formUnion(exemplarTraits.intersection(.quotedNames))
+      var exemplarFlags = SampleRecord.Flags()
+      try check(exemplar.labels, &exemplarFlags)
+      flags.formUnion(exemplarFlags.intersection(.quotedNames))
     }
     if let bound = family.kind.boundLabel, point.labels.contains(where: { $0.name == bound }) {
-      throw Fault(reason: "a metric has the label that its bounds have in text")
+      throw ProtobufError(
+        reason: "a histogram has the label 'le', or a summary the label 'quantile'")
     }
     var hash = UInt64(bitPattern: point.timestamp ?? 0)
     for label in point.labels {
-      if label.name == reserved { traits.insert(.reservedLabel) }
+      if label.name == reserved { flags.insert(.reservedLabel) }
       hash = hash &+ SeriesHash.label(label)
     }
     result.sampleCount += point.lineCount
@@ -148,22 +147,22 @@ struct ProtobufParser {
       SampleRecord(
         start: UInt32(truncatingIfNeeded: range.lowerBound),
         end: UInt32(truncatingIfNeeded: range.upperBound), labels: 0, suffix: .none,
-        traits: traits, hash: SeriesHash.series(name: nameHash, labels: hash)))
+        flags: flags, hash: SeriesHash.series(name: nameHash, labels: hash)))
   }
 
-  /// Refuses names that labels cannot have, and notes those that a text must put into quotes.
+  /// Rejects invalid or repeated label names, and flags those that the text formats must quote.
   private func check(
-    _ labels: [SeriesLabel], _ traits: inout SampleRecord.Traits
-  ) throws(Fault) {
+    _ labels: [SeriesLabel], _ flags: inout SampleRecord.Flags
+  ) throws(ProtobufError) {
     var names: Set<ExactText> = []
     for label in labels {
       guard !label.name.isEmpty, label.name.utf8.count <= limits.nameBytes,
         label.name != "__name__"
-      else { throw Fault(reason: "a label has a name that labels cannot have") }
+      else { throw ProtobufError(reason: "a label name is empty, too long or __name__") }
       guard names.insert(ExactText(label.name)).inserted else {
-        throw Fault(reason: "a label is there twice")
+        throw ProtobufError(reason: "a label name is repeated")
       }
-      if !LegacyName.accepts(label.name.utf8, allowsColon: false) { traits.insert(.quotedNames) }
+      if !LegacyName.accepts(label.name.utf8, allowsColon: false) { flags.insert(.quotedNames) }
     }
   }
 }

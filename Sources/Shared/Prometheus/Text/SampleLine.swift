@@ -1,4 +1,4 @@
-/// A sample of a text, read again: for what cannot be copied as it is.
+/// A fully parsed text sample. It is needed only when a line cannot be copied unchanged.
 struct SampleLine {
   struct Exemplar {
     var labels: [SeriesLabel]
@@ -8,14 +8,23 @@ struct SampleLine {
 
   var name: String
   var labels: [SeriesLabel] = []
-  /// Numbers stay as they were written.
+  /// The value as it was written, so that no precision is lost.
   var value = ""
   var timestamp: String?
   var exemplar: Exemplar?
+
+  /// The timestamp as Prometheus stores it: the seconds of OpenMetrics are truncated.
+  func milliseconds(_ isOpenMetrics: Bool) -> Int64? {
+    guard let timestamp else { return nil }
+    guard isOpenMetrics else { return Int64(timestamp) }
+    guard let seconds = Double(timestamp) else { return nil }
+    let whole = (seconds * 1000).rounded(.towardZero)
+    return Int64(exactly: whole) ?? (whole < 0 ? Int64.min : Int64.max)
+  }
 }
 
 extension Exposition {
-  /// Reads the line of a record that the parser made.
+  /// Parses the line of a record again.
   func line(_ record: SampleRecord) -> SampleLine {
     bytes.withUnsafeBufferPointer { buffer in
       var reader = LineReader(rest: UnsafeBufferPointer(rebasing: buffer[record.range])[...])
@@ -24,7 +33,7 @@ extension Exposition {
   }
 }
 
-/// Reads a line that was checked; where it is not as expected, it ends early.
+/// Splits a line that ``TextParser`` has validated. It stops early on unexpected input.
 private struct LineReader {
   var rest: Slice<UnsafeBufferPointer<UInt8>>
   /// The quoted metric name that was found among the labels.
@@ -63,7 +72,7 @@ private struct LineReader {
     return line
   }
 
-  /// Reads to behind the closing brace.
+  /// Reads labels up to and including the closing brace.
   private mutating func labels() -> [SeriesLabel] {
     var labels: [SeriesLabel] = []
     while true {

@@ -1,8 +1,8 @@
-/// The escapes `\\`, `\"` and `\n`; a backslash before anything else stands for itself.
+/// The escapes `\\`, `\"` and `\n` of the text formats. Any other backslash is literal.
+///
+/// Pass `quotes: false` where quotes are not escaped, as in the help text of format 0.0.4.
 enum TextEscapes {
-  /// Gives the bytes of a text with its escapes.
-  ///
-  /// - Parameter quotes: false where a quote needs no escape, as in help of text 0.0.4.
+  /// Passes each byte of the escaped text to `append`.
   static func escape(_ text: String, quotes: Bool, to append: (UInt8) -> Void) {
     for byte in text.utf8 {
       switch byte {
@@ -18,9 +18,7 @@ enum TextEscapes {
     }
   }
 
-  /// - Parameters:
-  ///   - bytes: valid UTF-8.
-  ///   - quotes: false where a quote needs no escape, as in help of text 0.0.4.
+  /// Returns the unescaped text. `bytes` must be valid UTF-8.
   static func resolve(_ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true) -> String {
     guard bytes.contains(UInt8(ascii: "\\")) else { return String(decoding: bytes, as: UTF8.self) }
     var result: [UInt8] = []
@@ -29,7 +27,7 @@ enum TextEscapes {
     return String(decoding: result, as: UTF8.self)
   }
 
-  /// Adds the bytes that are meant.
+  /// Appends the unescaped bytes to `result`.
   static func resolve(
     _ bytes: UnsafeBufferPointer<UInt8>, quotes: Bool = true, into result: inout [UInt8]
   ) {

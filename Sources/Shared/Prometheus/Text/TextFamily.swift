@@ -1,13 +1,13 @@
-/// A family as a text declares it, or as its first sample implies it.
+/// The names of a metric family, derived from its `# TYPE` line or its first sample.
 struct TextFamily {
-  /// The name behind `# TYPE`.
+  /// The name in the `# TYPE` line.
   let declared: String
   let kind: FamilyKind
-  /// What all names of samples begin with.
+  /// The common prefix of the sample names.
   let base: String
-  /// What may follow it.
+  /// The suffixes that may follow `base`.
   let suffixes: SampleSuffixes
-  /// The name of text 0.0.4.
+  /// The family name in text 0.0.4.
   let name: String
 
   init(_ declared: String, _ kind: FamilyKind, in format: ExpositionFormat) {
@@ -31,15 +31,15 @@ struct TextFamily {
     }
   }
 
-  /// The suffix of a sample's name, if the sample is of this family.
+  /// Returns the suffix of a sample name, or nil if the sample belongs to another family.
   func suffix(of sample: String) -> SampleSuffix? {
-    guard sample.begins(with: base) else { return nil }
+    guard sample.hasBytePrefix(base) else { return nil }
     let rest = sample.utf8.dropFirst(base.utf8.count)
     return suffixes.each.first { rest.elementsEqual($0.text.utf8) }
   }
 }
 
-/// What the comments of a text say about families.
+/// The `# HELP`, `# TYPE` and `# UNIT` declarations read so far, by family name.
 struct TextDeclarations {
   struct Declaration {
     var kind: FamilyKind?
@@ -56,7 +56,7 @@ struct TextDeclarations {
 
   subscript(_ name: String) -> Declaration? { byName[ExactText(name)] }
 
-  /// The first text of each sort counts, and the last type.
+  /// Sets the help text. For help and unit the first declaration wins; for the type, the last.
   mutating func set(help: String, of name: String) {
     byName[ExactText(name), default: Declaration()].help = self[name]?.help ?? help
   }
@@ -73,7 +73,7 @@ struct TextDeclarations {
     TextFamily(name, self[name]?.kind ?? .unknown, in: format)
   }
 
-  /// The family that a sample is of, and what its name adds to it.
+  /// Returns the family and suffix of a sample name.
   func family(of sample: String) -> (TextFamily, SampleSuffix) {
     for suffix in SampleSuffix.allCases {
       let text = suffix.text

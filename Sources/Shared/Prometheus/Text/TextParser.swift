@@ -1,94 +1,81 @@
-/// Reads text 0.0.4 and OpenMetrics 1.0 in one pass over the bytes.
+/// Parses the Prometheus text format 0.0.4 and OpenMetrics 1.0 in one pass.
 ///
-/// What it takes is what Prometheus takes, within ``ExpositionLimits``, and a little more in blanks,
-/// line ends and the order of lines: what is not written as an encoder would is marked, and written
-/// anew on the way out. What else it refuses would make Prometheus refuse everything that comes with
-/// it.
-///
-/// All reads stay within the bytes and ``ByteWords/padding``: loops end at the newline that the
-/// caller has put behind the last line.
+/// It accepts what Prometheus accepts, within ``ExpositionLimits``, and is more lenient about
+/// whitespace, line endings and line order. Such lines are flagged and re-encoded on output. It
+/// rejects input that would make Prometheus reject the whole merged response.
 struct TextParser {
   struct Result {
     var parts: [ExpositionPart] = []
     var records: [SampleRecord] = []
   }
 
-  typealias Traits = SampleRecord.Traits
+  private typealias Flags = SampleRecord.Flags
 
-  let bytes: UnsafePointer<UInt8>
-  let end: Int
-  let format: ExpositionFormat
-  let limits: ExpositionLimits
-  let reserved: [UInt8]
-  /// Of process-wide hashes, held here for speed.
-  let seeds = SeriesHash.seeds
-  var isOpenMetrics: Bool { format == .openMetrics }
+  private let format: ExpositionFormat
+  private let limits: ExpositionLimits
+  private let seeds = SeriesHash.seeds
+  private var isOpenMetrics: Bool { format == .openMetrics }
 
-  var position = 0
-  var result = Result()
-  var declarations: TextDeclarations
-  /// The family that was declared or had a sample last.
-  var family: TextFamily?
-  /// Whether the next sample begins a part even if it has the name of the one before.
-  var beginsPart = true
-  var isEnded = false
+  private var scanner: TextScanner
+  private var labelParser: LabelParser
+  private var result = Result()
+  private var declarations: TextDeclarations
+  /// The family of the most recent declaration or sample.
+  private var family: TextFamily?
+  /// Whether the next sample starts a new part even if its name equals the previous one.
+  private var beginsPart = true
+  /// Whether `# EOF` has been read.
+  private var sawEOF = false
   /// The kind in the last `# TYPE` line.
-  var lastType = FamilyKind.unknown
+  private var lastType = FamilyKind.unknown
+  /// The name of the previous sample, which the next one usually repeats.
+  private var lastName = (start: 0, count: 0, hash: UInt64(0), suffix: SampleSuffix.none)
 
-  /// The name of the last sample, to be compared with the next.
-  var lastName = (start: 0, count: 0, hash: UInt64(0), suffix: SampleSuffix.none)
-
-  /// Hashes of the names of one sample's labels.
-  var labelNames: ContiguousArray<UInt64>
-  /// A label's value without its escapes.
-  var unescaped: [UInt8] = []
-
+  /// Creates a parser for the first `count` bytes of a buffer that is padded for ``TextScanner``.
   init(
     _ buffer: UnsafeBufferPointer<UInt8>, count: Int, format: ExpositionFormat,
     reservedLabel: String, limits: ExpositionLimits
   ) {
-    guard let base = buffer.baseAddress, buffer.count >= count + ByteWords.padding else {
-      preconditionFailure("the bytes must be padded")
-    }
-    bytes = base
-    end = count
     self.format = format
     self.limits = limits
-    reserved = Array(reservedLabel.utf8)
+    scanner = TextScanner(buffer, count: count, format: format, limits: limits)
+    labelParser = LabelParser(format: format, reservedLabel: reservedLabel, limits: limits)
     declarations = TextDeclarations(format: format)
-    labelNames = ContiguousArray(repeating: 0, count: limits.labelsPerSample)
-    // A guess: lines are longer as a rule.
+    // An estimate: most lines are longer than 96 bytes.
     result.records.reserveCapacity(min(count / 96, limits.samples))
   }
 
   mutating func parse() throws(ExpositionError) -> Result {
     var nextCheck = 0
-    while position < end {
-      if position >= nextCheck {
-        try limits.checkTime()
-        nextCheck = position + 256 << 10
+    while scanner.position < scanner.end {
+      if scanner.position >= nextCheck {
+        try limits.checkDeadline()
+        nextCheck = scanner.position + 256 << 10
       }
-      skipBlanks()
-      switch bytes[position] {
+      scanner.skipBlanks()
+      switch scanner.current {
       case UInt8(ascii: "\n"):
-        if isOpenMetrics, position < end { throw fault("an empty line, which OpenMetrics forbids") }
-        position += 1
-      case UInt8(ascii: "\r") where !isOpenMetrics && bytes[position + 1] == UInt8(ascii: "\n"):
-        position += 2
-      case _ where isEnded: throw fault("there is more behind '# EOF'")
+        if isOpenMetrics, scanner.position < scanner.end {
+          throw scanner.error("an empty line, which OpenMetrics forbids")
+        }
+        scanner.position += 1
+      case UInt8(ascii: "\r")
+      where !isOpenMetrics && scanner.bytes[scanner.position + 1] == UInt8(ascii: "\n"):
+        scanner.position += 2
+      case _ where sawEOF: throw scanner.error("unexpected text after '# EOF'")
       case UInt8(ascii: "#"): try comment()
       default: try sample()
       }
     }
-    if isOpenMetrics, !isEnded {
-      position = end
-      throw fault("'# EOF' is missing: the answer is not whole")
+    if isOpenMetrics, !sawEOF {
+      scanner.position = scanner.end
+      throw scanner.error("'# EOF' is missing: the response is incomplete")
     }
     finish()
     return result
   }
 
-  /// Gives each part what the comments, wherever they were, say about it.
+  /// Copies help text and unit to each part. Their declarations may follow the samples.
   private mutating func finish() {
     for index in result.parts.indices {
       let declared = result.parts[index].declared
@@ -98,22 +85,287 @@ struct TextParser {
     }
   }
 
+  /// Reads a line that starts with `#`, including its newline.
+  private mutating func comment() throws(ExpositionError) {
+    let newline = ByteWords.newline(scanner.bytes, from: scanner.position, end: scanner.end)
+    var lineEnd = newline
+    if !isOpenMetrics, lineEnd > scanner.position, scanner.bytes[lineEnd - 1] == UInt8(ascii: "\r")
+    {
+      lineEnd -= 1
+    }
+    scanner.position += 1
+    // Prometheus treats `#TYPE` without a space as a plain comment.
+    let isKeyword = scanner.current.isBlank
+    scanner.skipBlanks()
+    switch isKeyword ? scanner.word(until: lineEnd) : "" {
+    case "HELP":
+      // A help text with an unusable name is only a comment.
+      guard let name = try? scanner.declaredName(until: lineEnd) else { break }
+      declarations.set(help: try scanner.help(until: lineEnd), of: name)
+      try open(name)
+    case "TYPE" where scanner.position < lineEnd:
+      let name = try scanner.declaredName(until: lineEnd)
+      guard let kind = FamilyKind(scanner.word(until: lineEnd), in: format) else {
+        throw scanner.error("an unknown type of metric")
+      }
+      try scanner.expectEnd(lineEnd)
+      declarations.set(kind: kind, of: name)
+      lastType = kind
+      try open(name)
+    case "UNIT" where isOpenMetrics:
+      let name = try scanner.declaredName(until: lineEnd)
+      let unit = scanner.word(until: lineEnd)
+      try scanner.expectEnd(lineEnd)
+      guard unit.isEmpty || ends(name, with: unit) else {
+        throw scanner.error("the name of a metric does not end with its unit")
+      }
+      declarations.set(unit: unit, of: name)
+      try open(name)
+    case "EOF" where isOpenMetrics:
+      try scanner.expectEnd(lineEnd)
+      sawEOF = true
+    default:
+      if isOpenMetrics { throw scanner.error("a comment other than HELP, TYPE, UNIT or EOF") }
+    }
+    scanner.position = newline + 1
+  }
+
+  /// Makes the named family the current one.
+  private mutating func open(_ name: String) throws(ExpositionError) {
+    guard declarations.count <= limits.families else {
+      throw scanner.error("more than \(limits.families) families")
+    }
+    family = declarations.family(declared: name)
+    beginsPart = true
+  }
+
+  private func ends(_ name: String, with unit: String) -> Bool {
+    name.utf8.suffix(unit.utf8.count + 1).elementsEqual(("_" + unit).utf8)
+  }
+
+  /// Reads a sample line, including its newline.
   @inline(__always)
-  mutating func skipBlanks() {
-    while bytes[position] == UInt8(ascii: " ") || bytes[position] == UInt8(ascii: "\t") {
-      position &+= 1
+  private mutating func sample() throws(ExpositionError) {
+    let start = scanner.position
+    guard result.records.count < limits.samples else {
+      throw scanner.error("more than \(limits.samples) samples")
+    }
+    var flags: Flags = []
+    var labels = SampleLabels()
+    var labelsOffset = 0
+    if scanner.current == UInt8(ascii: "{") {
+      scanner.position &+= 1
+      labelsOffset = 1
+      flags.insert(.quotedNames)
+      try nameInBraces(&labels, &flags)
+    } else {
+      try plainName()
+      labelsOffset = scanner.position &- start
+      if scanner.current != UInt8(ascii: "{") {
+        guard scanner.current.isBlank else {
+          throw scanner.error("expected a value after the name")
+        }
+        scanner.skipBlanks()
+        if scanner.current == UInt8(ascii: "{") { flags.insert(.irregular) }
+      }
+      if scanner.current == UInt8(ascii: "{") {
+        scanner.position &+= 1
+        labelsOffset = scanner.position &- start
+        try labelParser.labels(&scanner, &labels, &flags, expectsComma: false)
+        if labels.count == 0 { flags.insert(.irregular) }
+      } else {
+        flags.insert(.noBraces)
+        if scanner.position &- start != labelsOffset &+ 1
+          || scanner.bytes[scanner.position &- 1] != UInt8(ascii: " ")
+        {
+          flags.insert(.irregular)
+        }
+      }
+    }
+    if !flags.contains(.noBraces) {
+      if scanner.current != UInt8(ascii: " ") { flags.insert(.irregular) }
+      let blanks = scanner.position
+      scanner.skipBlanks()
+      if scanner.position != blanks &+ 1 { flags.insert(.irregular) }
+    }
+    try scanner.number("the value")
+    var seriesHash = labels.hash
+    let lineEnd = try lineSuffix(&flags, &seriesHash)
+    result.records.append(
+      SampleRecord(
+        start: UInt32(truncatingIfNeeded: start), end: UInt32(truncatingIfNeeded: lineEnd),
+        labels: UInt16(truncatingIfNeeded: labelsOffset), suffix: lastName.suffix, flags: flags,
+        hash: SeriesHash.series(name: lastName.hash, labels: seriesHash)))
+    result.parts[result.parts.count &- 1].records =
+      result.parts[result.parts.count &- 1].records.lowerBound..<result.records.count
+  }
+
+  /// Reads an unquoted metric name, with a fast path for a repeat of the previous name.
+  @inline(__always)
+  private mutating func plainName() throws(ExpositionError) {
+    let start = scanner.position
+    let count = lastName.count
+    if count > 0, start &+ count < scanner.end,
+      ByteWords.equal(scanner.bytes + start, scanner.bytes + lastName.start, count: count),
+      !scanner.bytes[start &+ count].isNameByte
+    {
+      scanner.position = start &+ count
+      if !beginsPart { return }
+    } else {
+      while scanner.current.isNameByte { scanner.position &+= 1 }
+    }
+    let name = start..<scanner.position
+    guard !name.isEmpty, !scanner.bytes[start].isDigit else {
+      throw scanner.error("expected the name of a metric")
+    }
+    guard name.count <= limits.nameBytes else { throw scanner.error("a name is too long") }
+    let hash = SeriesHash.name(scanner.bytes + start, count: name.count, seed: seeds.name)
+    try begin(scanner.text(name), hash: hash)
+    lastName.start = start
+    lastName.count = name.count
+  }
+
+  /// Reads the labels of a sample whose quoted metric name is inside the braces.
+  private mutating func nameInBraces(
+    _ labels: inout SampleLabels, _ flags: inout Flags
+  ) throws(ExpositionError) {
+    var name = ""
+    while true {
+      scanner.skipBlanks()
+      let start = scanner.position
+      if scanner.current == UInt8(ascii: "\"") {
+        name = try scanner.quotedName()
+        scanner.skipBlanks()
+        if scanner.current != UInt8(ascii: "=") { break }
+        scanner.position = start
+      } else if !scanner.current.isNameByte {
+        throw scanner.error("expected the name of a metric, in quotes")
+      }
+      try labelParser.label(&scanner, &labels, &flags)
+      scanner.skipBlanks()
+      if scanner.current == UInt8(ascii: ",") { scanner.position += 1 }
+    }
+    guard scanner.current == UInt8(ascii: ",") || scanner.current == UInt8(ascii: "}") else {
+      throw scanner.error("expected ',' or '}' after the name of a metric")
+    }
+    try begin(name, hash: SeriesHash.name(name, seed: seeds.name))
+    lastName.count = 0
+    try labelParser.labels(&scanner, &labels, &flags, expectsComma: true)
+  }
+
+  /// Assigns the current sample to a family, and starts a new part if the family changes.
+  private mutating func begin(_ name: String, hash: UInt64) throws(ExpositionError) {
+    lastName.hash = hash
+    if !beginsPart, let suffix = family?.suffix(of: name) {
+      // The sample continues the last part.
+      lastName.suffix = suffix
+      result.parts[result.parts.count - 1].suffixes.insert(SampleSuffixes(suffix))
+      return
+    }
+    let (family, suffix) =
+      if let family, let suffix = family.suffix(of: name) { (family, suffix) } else {
+        declarations.family(of: name)
+      }
+    if let last = result.parts.last, last.kind == family.kind,
+      last.normalizedLabel == lastType.normalizedLabel,
+      ExactText(last.declared) == ExactText(family.declared)
+    {
+      // The declaration was repeated, so the last part continues.
+    } else {
+      guard result.parts.count < limits.families else {
+        throw scanner.error("more than \(limits.families) families")
+      }
+      let next = result.records.count
+      result.parts.append(
+        ExpositionPart(
+          name: family.name, base: family.base, declared: family.declared, kind: family.kind,
+          normalizedLabel: lastType.normalizedLabel, records: next..<next))
+    }
+    self.family = family
+    beginsPart = false
+    lastName.suffix = suffix
+    result.parts[result.parts.count - 1].suffixes.insert(SampleSuffixes(suffix))
+  }
+
+  /// Reads the rest of the line after the value, including the newline.
+  ///
+  /// - Returns: The end of the line, without trailing whitespace.
+  @inline(__always)
+  private mutating func lineSuffix(
+    _ flags: inout Flags, _ hash: inout UInt64
+  ) throws(ExpositionError) -> Int {
+    var lineEnd = scanner.position
+    if scanner.current != UInt8(ascii: "\n") {
+      lineEnd = try timestampAndExemplar(&flags, &hash)
+    }
+    scanner.position &+= 1
+    return lineEnd
+  }
+
+  private mutating func timestampAndExemplar(
+    _ flags: inout Flags, _ hash: inout UInt64
+  ) throws(ExpositionError) -> Int {
+    var lineEnd = scanner.position
+    var hasTimestamp = false
+    while true {
+      let blanks = scanner.position
+      scanner.skipBlanks()
+      let byte = scanner.current
+      if byte == UInt8(ascii: "\n") { return lineEnd }
+      if byte == UInt8(ascii: "\r"), !isOpenMetrics,
+        scanner.bytes[scanner.position + 1] == UInt8(ascii: "\n")
+      {
+        scanner.position += 1
+        return lineEnd
+      }
+      guard scanner.position > blanks else { throw scanner.error("unexpected text after a number") }
+      if scanner.position != blanks + 1 || scanner.bytes[blanks] == UInt8(ascii: "\t") {
+        flags.insert(.irregular)
+      }
+      if byte == UInt8(ascii: "#"), isOpenMetrics, !flags.contains(.exemplar) {
+        flags.insert(.exemplar)
+        try exemplar(&flags)
+      } else if !hasTimestamp, !flags.contains(.exemplar) {
+        hasTimestamp = true
+        flags.insert(.timestamp)
+        try scanner.timestamp()
+        // Prometheus rejects a signed timestamp, so the line must be re-encoded.
+        if !isOpenMetrics, !byte.isDigit { flags.insert(.irregular) }
+        // A series may have several samples with different timestamps.
+        let text = blanks + 1..<scanner.position
+        hash =
+          hash
+          &+ SeriesHash.name(scanner.bytes + text.lowerBound, count: text.count, seed: seeds.name)
+      } else {
+        throw scanner.error("unexpected text after the value and timestamp")
+      }
+      lineEnd = scanner.position
     }
   }
 
-  func fault(_ reason: String) -> ExpositionError {
-    let before = UnsafeBufferPointer(start: bytes, count: min(position, end))
-    let line = before.reduce(1) { $1 == UInt8(ascii: "\n") ? $0 + 1 : $0 }
-    return ExpositionError(place: .line(line), reason: reason)
-  }
-
-  func text(_ range: Range<Int>) -> String {
-    String(
-      decoding: UnsafeBufferPointer(start: bytes + range.lowerBound, count: range.count),
-      as: UTF8.self)
+  /// Reads `# {labels} value [timestamp]`.
+  private mutating func exemplar(_ flags: inout Flags) throws(ExpositionError) {
+    scanner.position += 1
+    if scanner.current != UInt8(ascii: " ") { flags.insert(.irregular) }
+    scanner.skipBlanks()
+    guard scanner.current == UInt8(ascii: "{") else {
+      throw scanner.error("expected the labels of an exemplar")
+    }
+    scanner.position += 1
+    var labels = SampleLabels()
+    var exemplarFlags: Flags = []
+    try labelParser.labels(&scanner, &labels, &exemplarFlags, expectsComma: false)
+    exemplarFlags.remove(.reservedLabel)
+    flags.formUnion(exemplarFlags)
+    scanner.skipBlanks()
+    try scanner.number("the value of an exemplar")
+    let end = scanner.position
+    scanner.skipBlanks()
+    guard scanner.current != UInt8(ascii: "\n") else {
+      scanner.position = end
+      return
+    }
+    guard scanner.position > end else { throw scanner.error("unexpected text after a number") }
+    try scanner.timestamp()
   }
 }

@@ -1,0 +1,182 @@
+/// Decodes and validates a protobuf `Metric` message and the messages inside it.
+///
+/// See https://github.com/prometheus/client_model/blob/master/io/prometheus/client/metrics.proto.
+enum MetricDecoder {
+  /// Decodes a `Metric` message.
+  ///
+  /// `kind` is the type of its family. Pass nil if the message has already been validated.
+  static func point(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>, of kind: FamilyKind?,
+    limits: ExpositionLimits
+  ) throws(ProtobufError) -> MetricPoint {
+    var reader = ProtobufReader(bytes, range)
+    var point = MetricPoint(content: .value(0, exemplar: nil, created: nil))
+    var hasContent = false
+    while let (number, value) = try reader.next() {
+      if let kind, (2...5).contains(number) || number == 7, number != kind.protobufField {
+        throw ProtobufError(reason: "the value of a metric is not of the family's type")
+      }
+      switch number {
+      case 1:
+        guard point.labels.count < limits.labelsPerSample else {
+          throw ProtobufError(reason: "more than \(limits.labelsPerSample) labels")
+        }
+        point.labels.append(try label(bytes, value.range()))
+      case 2, 3, 5:
+        point.content = try simple(bytes, value.range())
+        hasContent = true
+      case 4:
+        point.content = .summary(try summary(bytes, value.range()))
+        hasContent = true
+      case 6: point.timestamp = try value.signed()
+      case 7:
+        point.content = .histogram(try histogram(bytes, value.range()))
+        hasContent = true
+      default: break
+      }
+    }
+    guard hasContent else { throw ProtobufError(reason: "a metric has no value") }
+    return point
+  }
+
+  static func label(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
+  ) throws(ProtobufError) -> SeriesLabel {
+    var reader = ProtobufReader(bytes, range)
+    var label = SeriesLabel("", "")
+    while let (number, value) = try reader.next() {
+      switch number {
+      case 1: label.name = try reader.text(value.range())
+      case 2: label.value = try reader.text(value.range())
+      default: break
+      }
+    }
+    return label
+  }
+
+  /// Reads `Gauge`, `Counter` or `Untyped`.
+  private static func simple(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
+  ) throws(ProtobufError) -> MetricPoint.Content {
+    var reader = ProtobufReader(bytes, range)
+    var result = 0.0
+    var found: MetricPoint.Exemplar?
+    var created: UnixTime?
+    while let (number, value) = try reader.next() {
+      switch number {
+      case 1: result = try value.double()
+      case 2: found = try exemplar(bytes, value.range())
+      case 3: created = try time(bytes, value.range())
+      default: break
+      }
+    }
+    return .value(result, exemplar: found, created: created)
+  }
+
+  private static func summary(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
+  ) throws(ProtobufError) -> MetricPoint.Summary {
+    var reader = ProtobufReader(bytes, range)
+    var summary = MetricPoint.Summary()
+    while let (number, value) = try reader.next() {
+      switch number {
+      case 1: summary.count = try value.unsigned()
+      case 2: summary.sum = try value.double()
+      case 3:
+        var fields = ProtobufReader(bytes, try value.range())
+        var quantile = MetricPoint.Quantile()
+        while let (number, value) = try fields.next() {
+          if number == 1 { quantile.quantile = try value.double() }
+          if number == 2 { quantile.value = try value.double() }
+        }
+        summary.quantiles.append(quantile)
+      case 4: summary.created = try time(bytes, value.range())
+      default: break
+      }
+    }
+    return summary
+  }
+
+  private static func exemplar(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
+  ) throws(ProtobufError) -> MetricPoint.Exemplar {
+    var reader = ProtobufReader(bytes, range)
+    var exemplar = MetricPoint.Exemplar()
+    while let (number, value) = try reader.next() {
+      switch number {
+      case 1: exemplar.labels.append(try label(bytes, value.range()))
+      case 2: exemplar.value = try value.double()
+      case 3: exemplar.timestamp = try time(bytes, value.range())
+      default: break
+      }
+    }
+    return exemplar
+  }
+
+  /// Reads a `google.protobuf.Timestamp`.
+  private static func time(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
+  ) throws(ProtobufError) -> UnixTime {
+    var reader = ProtobufReader(bytes, range)
+    var time = UnixTime()
+    while let (number, value) = try reader.next() {
+      switch number {
+      case 1: time.seconds = try value.signed()
+      case 2: time.nanoseconds = Int32(truncatingIfNeeded: try value.signed())
+      default: break
+      }
+    }
+    guard (0..<1_000_000_000).contains(time.nanoseconds),
+      time.seconds.magnitude < UnixTime.endOfSeconds.magnitude
+    else {
+      throw ProtobufError(reason: "a time is out of range")
+    }
+    return time
+  }
+
+  /// Decodes a `Histogram` message. Native buckets are validated but not decoded.
+  private static func histogram(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
+  ) throws(ProtobufError) -> MetricPoint.Histogram {
+    var reader = ProtobufReader(bytes, range)
+    var histogram = MetricPoint.Histogram()
+    var native = NativeHistogramValidator()
+    while let (number, value) = try reader.next() {
+      switch number {
+      case 1:
+        native.count = try value.unsigned()
+        histogram.count = histogram.count ?? Double(native.count)
+      case 2: histogram.sum = try value.double()
+      case 3: histogram.buckets.append(try bucket(bytes, value.range()))
+      case 4:
+        native.floatCount = try value.double()
+        histogram.count = native.floatCount
+      case 5...14: try native.read(number, value, bytes)
+      case 16: histogram.nativeExemplars.append(try exemplar(bytes, value.range()))
+      case 15: histogram.created = try time(bytes, value.range())
+      default: break
+      }
+    }
+    native.sum = histogram.sum ?? 0
+    try native.finish()
+    histogram.isNative = native.isNative
+    return histogram
+  }
+
+  private static func bucket(
+    _ bytes: UnsafeBufferPointer<UInt8>, _ range: Range<Int>
+  ) throws(ProtobufError) -> MetricPoint.Bucket {
+    var reader = ProtobufReader(bytes, range)
+    var bucket = MetricPoint.Bucket()
+    while let (number, value) = try reader.next() {
+      switch number {
+      case 1: bucket.count = Double(try value.unsigned())
+      case 2: bucket.upperBound = try value.double()
+      case 3: bucket.exemplar = try exemplar(bytes, value.range())
+      case 4: bucket.count = try value.double()
+      default: break
+      }
+    }
+    return bucket
+  }
+}
