@@ -21,7 +21,7 @@ import Testing
     #expect(HTTPDate.seconds(parsing: text) == seconds)
   }
 
-  @Test func everyDayOfCenturiesComesBack() {
+  @Test func datesRoundTripAcrossCenturies() {
     for day in stride(from: Int64(-40_000), to: 60_000, by: 17) {
       let seconds = day * 86_400 + 45_296
       #expect(HTTPDate.seconds(parsing: HTTPDate.text(seconds)) == seconds)
@@ -29,7 +29,7 @@ import Testing
   }
 
   /// RFC 9110: more than 50 years in the future means the most recent year with these digits.
-  @Test func yearsOfTwoDigitsAreNear() {
+  @Test func twoDigitYearsAreAtMost50YearsAhead() {
     let year2026: Int64 = 1_795_000_000
     let in76 = HTTPDate.seconds(parsing: "Monday, 06-Jan-76 00:00:00 GMT", now: year2026)
     #expect(in76.map(HTTPDate.text)?.contains(" 2076 ") == true)
@@ -46,5 +46,5 @@ import Testing
     "Sun, 06 nov 1994 08:49:37 GMT", "Sun, 06 Nov 1994 08:49:37 GMT ", "784111777",
     "Sun Nov 6 1994",
   ])
-  func whatIsNoDateIsNone(_ text: String) { #expect(HTTPDate.seconds(parsing: text) == nil) }
+  func rejectsInvalidDates(_ text: String) { #expect(HTTPDate.seconds(parsing: text) == nil) }
 }

@@ -15,7 +15,7 @@ import Testing
     "\"\u{1}\"", "[", "[1", "[1,", "[1,]", "[,1]", "[1 2]", "{", "{\"a\"", "{\"a\":", "{\"a\":1",
     "{\"a\":1,", "{\"a\":1,}", "{a:1}", "{1:1}", "]", "}", "[}", "{]", "1 1", "nullx", "[]]",
   ])
-  func refusesWhatItDoesNot(text: String) {
+  func rejectsInvalidJSON(text: String) {
     #expect(throws: JSONError.self) { try JSONDocument(parsing: Array(text.utf8)) }
   }
 
@@ -26,7 +26,7 @@ import Testing
     #expect(error?.kind == .invalidUTF8)
   }
 
-  @Test func everyBeginningOfATextIsRefused() throws {
+  @Test func rejectsEveryTruncation() throws {
     let text = Array(#"{"a":[1.5e3,"x\n\u00e9",true,null],"b":{"c":{}}}"#.utf8)
     _ = try JSONDocument(parsing: text)
     for length in 0..<text.count {
@@ -88,8 +88,8 @@ import Testing
     #expect(String(decoding: raw, as: UTF8.self) == #"[1.0, "\u0041" ]"#)
   }
 
-  /// Strings are read eight bytes at a time: what ends one is found wherever it is.
-  @Test func everyByteCountsAtEveryPlaceOfAString() {
+  /// Strings are scanned eight bytes at a time, so test each special byte at each offset.
+  @Test func checksEveryByteAtEveryStringOffset() {
     for byte in UInt8.min ... .max {
       for place in 0..<18 {
         var text = [UInt8](repeating: UInt8(ascii: "a"), count: 20)

@@ -2,9 +2,9 @@ import JSON
 import TestSupport
 import Testing
 
-/// Random values and random damage, the same in every run.
+/// Property tests with seeded random values and corruptions.
 @Suite struct JSONFuzzTests {
-  @Test func whatIsWrittenIsReadBack() throws {
+  @Test func randomValuesRoundTrip() throws {
     var random = SeededRandom(seed: 1)
     for _ in 0..<500 {
       let value = JSONValue.random(depth: 4, using: &random)
@@ -12,7 +12,7 @@ import Testing
     }
   }
 
-  @Test func damageIsRefusedOrReadButNeverCrashes() {
+  @Test func corruptInputNeverCrashes() {
     var random = SeededRandom(seed: 2)
     var accepted = 0
     for _ in 0..<3000 {
@@ -25,7 +25,7 @@ import Testing
         default: bytes.insert(UInt8.random(in: 0...255, using: &random), at: index)
         }
       }
-      // What is accepted must survive another round.
+      // Accepted input must round-trip.
       guard let value = try? JSONValue(parsing: bytes) else { continue }
       accepted += 1
       #expect((try? JSONValue(parsing: value.encoded)) == value)

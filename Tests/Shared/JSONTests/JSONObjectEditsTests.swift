@@ -11,7 +11,7 @@ import Testing
     return String(decoding: try edits.applied(), as: UTF8.self)
   }
 
-  @Test func whatIsNotEditedStaysAsItWasSent() throws {
+  @Test func uneditedBytesArePreserved() throws {
     let text = #"{ "b" : 1.0 ,"a":[ 1, 2 ] , "\u0063": "\u00e9" }"#
     #expect(try edited(text) { _ in } == text)
     let replaced = try edited(text) { $0.set("a", to: "x\"y") }
@@ -48,7 +48,7 @@ import Testing
     #expect(try edited(#"{"\u0061":1}"#) { $0.set("a", to: "x") } == #"{"\u0061":"x"}"#)
   }
 
-  @Test func aMemberThatIsThereTwiceIsNotEdited() {
+  @Test func editingADuplicateMemberFails() {
     let error = #expect(throws: JSONError.self) {
       try edited(#"{"a":1,"b":2,"a":3}"#) { $0.remove("a") }
     }

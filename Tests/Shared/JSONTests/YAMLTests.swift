@@ -4,7 +4,7 @@ import Yams
 
 /// Reads back what was written, with libyaml.
 @Suite struct YAMLTests {
-  /// Texts that mean something else in YAML when nothing is around them.
+  /// Strings that YAML reads as another type unless they are quoted.
   @Test(arguments: [
     "", " ", "plain", "two words", "a: b", "a #b", "- a", "-", "?", "null", "Null", "~", "true",
     "NO",
@@ -15,7 +15,7 @@ import Yams
     "\r\n", "\t", "\0", "\u{7F}", "\u{85}", "\u{2028}", "x\u{FEFF}", "\u{FFFE}", "\u{1B}[1m", "日本",
     "👩‍👩‍👧", "---", "...", "team-a/web", "a.b_c-1/2",
   ])
-  func textsStayTexts(text: String) throws {
+  func ambiguousStringsAreQuoted(text: String) throws {
     let value: JSONValue = [["key": .string(text), "more": [.string(text), [.string(text)]]]]
     let list = try #require(try Yams.load(yaml: value.yaml) as? [[String: Any]])
     #expect(list[0]["key"] as? String == text)
@@ -26,7 +26,7 @@ import Yams
     #expect(try Yams.load(yaml: keyed.yaml) as? [String: Int] == [text: 1])
   }
 
-  @Test func membersAndElementsStandBelowEachOther() {
+  @Test func usesBlockStyle() {
     let value: JSONValue = [
       ["one": 1, "two": ["yes": true, "none": .null], "list": [1, "x", []], "empty": [:]], "g",
       [[1, 2], 3],

@@ -63,16 +63,16 @@ import Testing
     #expect(try rewrite(text, as: output) == "# TYPE b untyped\nb{le=\"\(normalized)\"} 1\n")
   }
 
-  @Test func timesFarAwayStayWhatTheyAre() throws {
+  @Test func extremeTimestampsArePreserved() throws {
     let text = "# TYPE a gauge\na 1 5000000000000000\n# EOF\n"
     #expect(
       try rewrite(text, .openMetrics, as: NegotiatedFormat(.text))
         == "# TYPE a gauge\na 1 5000000000000000000\n")
   }
 
-  /// Prometheus would refuse the text, and with it what all other sources say.
+  /// Prometheus would reject the whole response, including the other sources.
   @Test(arguments: ExpositionFormat.allCases)
-  func timesBefore1970AreNotSaidInText(format: ExpositionFormat) throws {
+  func negativeTimestampsAreOmittedFromText(format: ExpositionFormat) throws {
     let source = "# TYPE a gauge\na{b=\"1\"} 1 -3982045\na{b=\"2\"} 2 +5\na{b=\"3\"} 3\n"
     let bytes = try rewrite(Array(source.utf8), .text, as: NegotiatedFormat(format))
     #expect(
@@ -158,7 +158,7 @@ import Testing
     #expect(scheme.escape(metric: "plain_name:sum") == "plain_name:sum")
   }
 
-  @Test func labelsThatAreEscapedToOneNameAreToldApart() throws {
+  @Test func collidingEscapedLabelsAreMadeUnique() throws {
     let text = #"{"m.x","a.b"="1","a_b"="2","a-b"="3"} 1"# + "\n"
     #expect(
       try rewrite(text, as: NegotiatedFormat(.text)) == #"""

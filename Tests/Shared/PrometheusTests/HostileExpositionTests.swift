@@ -2,7 +2,7 @@ import Prometheus
 import TestSupport
 import Testing
 
-/// What is well-formed, or nearly, and made to harm.
+/// Valid or nearly valid input that tries to exhaust the parser.
 @Suite struct HostileExpositionTests {
   private let openMetrics = NegotiatedFormat(.openMetrics, escaping: .allowUTF8)
 
@@ -12,35 +12,35 @@ import Testing
     try Exposition(parsing: Array(text.utf8), format: .text, limits: limits)
   }
 
-  /// Within the time that 20,000 samples take, not that which 200 million comparisons take.
-  private func parseSoon(_ text: String) throws -> Exposition {
+  /// The deadline allows linear time for 20,000 samples, but not quadratic time.
+  private func parseWithDeadline(_ text: String) throws -> Exposition {
     var limits = ExpositionLimits()
     limits.deadline = .now + .seconds(120)
     return try parse(text, limits)
   }
 
-  @Test func seriesThatDifferBehindAnEscapeAreToldApartAtOnce() throws {
+  @Test func valuesThatDifferAfterAnEscapeDoNotCollide() throws {
     var text = ""
     for number in 0..<20_000 { text += "a{b=\"\\\\n\(number)\"} 1\n" }
-    #expect(try parseSoon(text + text).duplicates == 20_000)
+    #expect(try parseWithDeadline(text + text).duplicates == 20_000)
   }
 
-  @Test func labelsWhoseValuesAreTheirNamesAreToldApartAtOnce() throws {
+  @Test func valuesThatEqualTheirNamesDoNotCollide() throws {
     var text = ""
     for number in 0..<20_000 { text += "a{l\(number)=\"l\(number)\"} 1\n" }
     for number in 0..<2000 {
       text += "a{x\(number)=\"y\(number)\"} 1\na{y\(number)=\"x\(number)\"} 1\n"
     }
-    #expect(try parseSoon(text).duplicates == 0)
+    #expect(try parseWithDeadline(text).duplicates == 0)
   }
 
-  @Test func aValueIsOneHoweverItIsEscaped() throws {
+  @Test func equivalentEscapesGiveTheSameSeries() throws {
     // A backslash before another letter stands for itself.
     let exposition = try parse("a{b=\"\\x12345678\\\"\"} 1\na{b=\"\\\\x12345678\\\"\"} 2\n")
     #expect(exposition.duplicates == 1)
   }
 
-  @Test(arguments: ["a 1\n", "# TYPE a gauge\n", "\n"]) func stopsWhenTheTimeIsOver(line: String) {
+  @Test(arguments: ["a 1\n", "# TYPE a gauge\n", "\n"]) func stopsAtTheDeadline(line: String) {
     var limits = ExpositionLimits()
     limits.deadline = .now
     let text = String(repeating: line, count: 1000)
@@ -53,7 +53,7 @@ import Testing
     #expect(other == .late)
   }
 
-  @Test func stopsWhenNobodyWantsItAnyMore() async {
+  @Test func stopsWhenCancelled() async {
     let task = Task {
       withUnsafeCurrentTask { $0?.cancel() }
       return try parse("a 1\n")
@@ -71,7 +71,7 @@ import Testing
   }
 
   @Test(arguments: [Int.min, .min + 1, -9_300_000_000_000_000, 9_300_000_000_000_000, .max])
-  func refusesTimesThatNoNumberHolds(seconds: Int) {
+  func rejectsTimestampsOutOfRange(seconds: Int) {
     let time = Message { $0.add(1, seconds) }
     let exemplar = Message {
       $0.add(2, 1.0)
@@ -156,7 +156,7 @@ import Testing
           ? "# TYPE _total unknown\n_total 1\n# EOF\n" : "# TYPE x counter\nx_total 1\n# EOF\n"))
   }
 
-  @Test func aNameIsEscapedBeforeItsEndIsTakenOff() throws {
+  @Test func escapesANameBeforeRemovingItsSuffix() throws {
     let text = "# TYPE \"a.b_total\" counter\n{\"a.b_total\"} 1\n"
     #expect(
       try rewrite(text, as: NegotiatedFormat(.openMetrics, escaping: .dots))
@@ -172,7 +172,7 @@ import Testing
     let plain = NegotiatedFormat(.openMetrics)
     #expect(try rewrite(text, .openMetrics, as: plain) == wanted)
     #expect(try rewrite(text, .openMetrics, as: openMetrics) == text)
-    // By way of protobuf, which is rewritten, too.
+    // The same through protobuf, which is also re-encoded.
     for escaping in EscapingScheme.allCases {
       let message = try rewrite(
         Array(text.utf8), .openMetrics, as: NegotiatedFormat(.protobuf, escaping: escaping))
@@ -184,7 +184,7 @@ import Testing
     }
   }
 
-  @Test func refusesLabelsOfExemplarsThatNoTextCanSay() {
+  @Test func rejectsInvalidExemplarLabels() {
     for labels in [[("", "x")], [("a", "x"), ("a", "y")], [("__name__", "x")]] {
       let exemplar = Message {
         for (name, value) in labels { $0.add(1, .label(name, value)) }
@@ -207,7 +207,7 @@ import Testing
     #expect(written.contains("# UNIT b_seconds seconds\n"))
   }
 
-  @Test func manyLabelsThatBecomeOneAreToldApartAtOnce() throws {
+  @Test func manyCollidingLabelsAreMadeUnique() throws {
     let scalars = (0..<200).compactMap { Unicode.Scalar(0x4E00 + $0) }
     let same = scalars.map { "\"a\(String($0))\"=\"x\"" }.joined(separator: ",")
     let written = try rewrite("m{\(same)} 1\n", as: NegotiatedFormat(.text))

@@ -18,7 +18,7 @@ import Testing
   @Test(arguments: [
     ("http.requests", "http_requests"), ("1a", "_1a"), ("", "_"), ("größe", "gr__e"), ("-", "_"),
   ])
-  func makesANameOfAnything(text: String, wanted: String) {
+  func sanitizesInvalidNames(text: String, wanted: String) {
     #expect(MetricName(sanitizing: text).text == wanted)
   }
 

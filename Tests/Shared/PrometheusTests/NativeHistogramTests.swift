@@ -1,7 +1,7 @@
 import Prometheus
 import Testing
 
-/// An invalid native histogram would cost a scraper the whole answer.
+/// An invalid native histogram would fail the whole scrape.
 @Suite struct NativeHistogramTests {
   private typealias Change = @Sendable (inout Message) -> Void
 
@@ -35,9 +35,9 @@ import Testing
     }
   }
 
-  @Test func takesSoundOnes() {
+  @Test func acceptsValidHistograms() {
     #expect(error() == nil)
-    // What is no number is in no bucket.
+    // NaN observations belong to no bucket.
     #expect(error(count: 14, sum: .nan) == nil)
     #expect(error { _ in } == nil)
     #expect(
@@ -49,7 +49,7 @@ import Testing
       } == nil)
   }
 
-  @Test func refusesThoseWhoseCountsDoNotFit() {
+  @Test func rejectsInconsistentCounts() {
     #expect(error(count: 11)?.reason.contains("count") == true)
     #expect(error(count: 14)?.reason.contains("count") == true)
     #expect(error(count: 11, sum: .nan)?.reason.contains("count") == true)
@@ -83,7 +83,7 @@ import Testing
         span(&$0, 3, 1)
         span(&$0, -1, 0)
         $0.add(13, signed: 4)
-      }?.reason.contains("lies before") == true)
+      }?.reason.contains("overlaps") == true)
   }
 
   @Test func refusesNegativeBuckets() {

@@ -43,7 +43,7 @@ import Testing
   ]
 
   @Test(arguments: answers)
-  func answersAsTheScraperAsks(accept: String?, contentType: String) {
+  func selectsTheRequestedFormat(accept: String?, contentType: String) {
     #expect(NegotiatedFormat(accept: accept).contentType == contentType)
   }
 

@@ -6,16 +6,16 @@ import Testing
     #expect(throws: ExpositionError.self) { try Exposition(parsing: bytes, format: .protobuf) }
   }
 
-  @Test func namesTheFamilyOfAFault() throws {
+  @Test func errorNamesTheFamily() throws {
     let whole = try Fixture(name: "native.pb").bytes()
     #expect(error(Array(whole.dropLast()))?.place == .family(5))
     #expect(error(whole + [200])?.place == .family(6))
-    #expect(error([2, 0x0A, 9])?.reason == "a message is cut off")
-    #expect(error([3, 0x0A, 1, 0xFF])?.reason == "a text is not UTF-8")
+    #expect(error([2, 0x0A, 9])?.reason == "a message is truncated")
+    #expect(error([3, 0x0A, 1, 0xFF])?.reason == "a string is not UTF-8")
     #expect(error([2, 0x18, 9])?.reason == "the name is empty or too long")
   }
 
-  @Test func refusesAValueOfAnotherTypeThanTheFamilys() {
+  @Test func rejectsAValueOfTheWrongType() {
     // Name "a", type histogram, and a gauge of 0.
     let family: [UInt8] = [0x0A, 1, 0x61, 0x18, 4, 0x22, 2, 0x12, 0]
     #expect(
@@ -40,7 +40,7 @@ import Testing
     #expect(exposition.duplicates == 4)
   }
 
-  @Test func refusesLabelsThatBoundsHaveInText() {
+  @Test func rejectsExplicitBoundLabels() {
     let bucket = Message {
       $0.add(1, .label("le", "1"))
       $0.add(7) { $0.add(1, 0) }
@@ -51,7 +51,7 @@ import Testing
     #expect(error(counter)?.reason == "the value of a metric is not of the family's type")
   }
 
-  @Test func readsEveryCutWithoutACrash() throws {
+  @Test func truncatedInputNeverCrashes() throws {
     let whole = try Fixture(name: "native.pb").bytes()
     for count in 0..<whole.count {
       _ = try? Exposition(parsing: Array(whole.prefix(count)), format: .protobuf)

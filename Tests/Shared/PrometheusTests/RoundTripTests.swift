@@ -7,11 +7,11 @@ import Testing
     EscapingScheme.allCases.map { NegotiatedFormat(format, escaping: $0) }
   }
 
-  /// What is written is written the same when it is read and written again.
+  /// Parsing and encoding the output again gives the same bytes.
   private func expectStable(
     _ bytes: [UInt8], _ format: ExpositionFormat, _ label: SeriesLabel? = nil
   ) throws {
-    // What text has no families for is taken apart by the merger, not by the writer.
+    // The merger, not the writer, splits families that the text format cannot represent.
     for output in Self.outputs where format != .openMetrics || output.format != .text {
       let once = try rewrite(bytes, format, as: output, label: label)
       let twice = try rewrite(once, output.format, as: output)
@@ -21,7 +21,7 @@ import Testing
     }
   }
 
-  @Test(arguments: Fixture.all) func awkwardExpositionsComeOutWell(fixture: Fixture) throws {
+  @Test(arguments: Fixture.all) func unusualExpositionsRoundTrip(fixture: Fixture) throws {
     try expectStable(fixture.bytes(), fixture.format)
     try expectStable(fixture.bytes(), fixture.format, SeriesLabel("merger_url", "http://x"))
   }
@@ -36,7 +36,7 @@ import Testing
     #expect(after.duplicates == 0)
   }
 
-  @Test(arguments: Fixture.all) func damagedBytesNeverBreakTheAnswer(fixture: Fixture) throws {
+  @Test(arguments: Fixture.all) func corruptInputNeverProducesInvalidOutput(fixture: Fixture) throws {
     var random = SeededRandom(seed: 7)
     let original = try fixture.bytes()
     var taken = 0
@@ -73,7 +73,7 @@ import Testing
   }
 
   @Test(arguments: ExpositionFormat.allCases)
-  func randomBytesAreRefusedOrTaken(format: ExpositionFormat) {
+  func randomBytesNeverCrash(format: ExpositionFormat) {
     var random = SeededRandom(seed: 11)
     let alphabet = Array("ab_:{}\"\\= \n#,.0159eE+-TYPEHELP\r\t".utf8) + [0, 0x80, 0xC3, 0xFF]
     for _ in 0..<Soak.size(1500, soaking: 6000) {
@@ -95,7 +95,7 @@ import Testing
       let plain = NegotiatedFormat(.text, escaping: .allowUTF8)
       // Text that is regular is copied.
       #expect(try rewrite(text, as: plain) == text)
-      // Protobuf has all that text has.
+      // Protobuf can represent everything in the text format.
       let message = try rewrite(
         bytes, .text, as: NegotiatedFormat(.protobuf, escaping: .allowUTF8))
       #expect(
@@ -104,7 +104,7 @@ import Testing
   }
 }
 
-/// Text as an encoder writes it, of families that are told apart by their names.
+/// Canonical text with uniquely named families.
 private enum RandomExposition {
   static func text(using random: inout SeededRandom) -> String {
     var families: [MetricFamily] = []

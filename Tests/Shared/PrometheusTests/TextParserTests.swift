@@ -20,7 +20,7 @@ import Testing
         """#)
   }
 
-  @Test func writesOddLinesAnew() throws {
+  @Test func reencodesIrregularLines() throws {
     let odd =
       "\n  a { b = \"c\" , d=\"\\x\\\\\" , }   1   2 \t\r\na{} 3\n\ta 4 5\n{\"a\",e=\"f\"} 6"
     #expect(
@@ -62,19 +62,19 @@ import Testing
     #expect(written == "# TYPE a untyped\n\(series) 1\n")
   }
 
-  @Test func takesZeroBytesWhereverPrometheusDoes() throws {
+  @Test func acceptsZeroBytesWherePrometheusDoes() throws {
     let odd = "# HELP a x\u{0}\n# TYPE a gauge\na{b=\"1\u{0}\",c=\"\u{0}\\\"\"} 1\n"
     #expect(try rewrite(odd, as: NegotiatedFormat(.text)) == odd)
   }
 
-  @Test func takesAnEmptyLabelForNone() throws {
+  @Test func treatsAnEmptyLabelAsAbsent() throws {
     let exposition = try Exposition(
       parsing: Array("a 1\na{b=\"\"} 2\na{c=\"x\",b=\"\"} 3\na{c=\"x\"} 4\n".utf8), format: .text)
     #expect(exposition.duplicates == 2)
   }
 
-  @Test func tellsTextsOfDifferentBytesApart() throws {
-    // One character for Swift, two texts for Prometheus.
+  @Test func comparesStringsByBytes() throws {
+    // Swift treats these strings as equal; Prometheus does not.
     let (one, other) = ("\u{E9}", "e\u{301}")
     let text = "a{b=\"\(one)\"} 1\na{b=\"\(other)\"} 2\n{\"\(one)\"} 3\n{\"\(other)\"} 4\n"
     let exposition = try Exposition(parsing: Array(text.utf8), format: .text)
@@ -114,7 +114,7 @@ import Testing
     ("a", 1, "value"), ("a.5\n", 1, "value"), ("a{b=\"", 1, "line"), ("a{b", 1, "'='"),
     ("a 1 \\\n", 1, "timestamp"),
   ])
-  func namesTheLineOfAFault(text: String, line: Int, reason: String) throws {
+  func errorNamesTheLine(text: String, line: Int, reason: String) throws {
     let error = #expect(throws: ExpositionError.self) {
       try Exposition(parsing: Array(text.utf8), format: .text)
     }
@@ -128,7 +128,7 @@ import Testing
     ("# TYPE a untyped\n# EOF\n", 1, "type"), ("# UNIT a seconds\n# EOF\n", 1, "unit"),
     ("a 1\r\n# EOF\n", 1, "number"), ("a 1 nan\n# EOF\n", 1, "timestamp"),
   ])
-  func namesTheLineOfAFaultInOpenMetrics(text: String, line: Int, reason: String) throws {
+  func errorNamesTheLineInOpenMetrics(text: String, line: Int, reason: String) throws {
     let error = #expect(throws: ExpositionError.self) {
       try Exposition(parsing: Array(text.utf8), format: .openMetrics)
     }
@@ -136,7 +136,7 @@ import Testing
     #expect(error?.reason.contains(reason) == true, "\(error?.reason ?? "")")
   }
 
-  @Test func refusesWhatIsNotUTF8() throws {
+  @Test func rejectsInvalidUTF8() throws {
     for bytes: [UInt8] in [
       [0xFF], [0xC0, 0x80], [0xED, 0xA0, 0x80], [0xE2, 0x98], [0xF5, 0x80, 0x80, 0x80],
     ] {
@@ -147,7 +147,7 @@ import Testing
     }
   }
 
-  @Test func keepsToItsLimits() throws {
+  @Test func enforcesLimits() throws {
     var limits = ExpositionLimits()
     limits.samples = 2
     limits.families = 2

@@ -130,7 +130,7 @@ import Testing
       #expect(code == 4)
       #expect(
         events.current.last
-          == .failed("never.test:80", reason: "the name has no address: no answer in time"))
+          == .failed("never.test:80", reason: "the name has no address: DNS lookup timed out"))
     }
   }
 

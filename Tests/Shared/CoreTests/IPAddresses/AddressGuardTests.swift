@@ -15,7 +15,7 @@ import Testing
     }
   }
 
-  @Test func furtherRangesCanBeRefused() throws {
+  @Test func additionalRangesCanBeBlocked() throws {
     let own = try AddressRange(#require(IPAddress("1.1.1.1")))
     let rules = AddressGuard().refusing([own], as: "this host")
     #expect(try refusal("1.1.1.1", rules)?.purpose == "this host")
@@ -25,7 +25,7 @@ import Testing
     #expect(try refusal("1.1.1.1", allowing) == nil)
   }
 
-  @Test func thisMachineKnowsItsAddresses() throws {
+  @Test func listsInterfaceAddresses() throws {
     let loopback = try #require(IPAddress("127.0.0.1"))
     #expect(OwnAddresses.current().contains { $0.contains(loopback) })
   }
@@ -58,7 +58,7 @@ import Testing
     ("5f00::1", "no public address"), ("200::1", "no public address"),
     ("64:ff9b:1::a00:1", "a private network"),
   ])
-  func allOthersAreRefused(_ text: String, _ purpose: String) throws {
+  func nonPublicAddressesAreBlocked(_ text: String, _ purpose: String) throws {
     #expect(try refusal(text)?.purpose == purpose)
   }
 
@@ -66,19 +66,19 @@ import Testing
     "::ffff:127.0.0.1", "::ffff:7f00:1", "::127.0.0.1", "64:ff9b::127.0.0.1", "2002:7f00:1::",
     "2002:7f00:0001:ffff::1",
   ])
-  func anAddressWithinAnotherIsRefusedAlike(_ text: String) throws {
+  func embeddedIPv4AddressesAreBlocked(_ text: String) throws {
     #expect(try refusal(text)?.purpose == "this host")
   }
 
-  /// All that is left of the notations in which programs take addresses.
+  /// Other notations that some programs accept for addresses.
   @Test(arguments: [
     "2130706433", "0x7f000001", "127.1", "0177.0.0.1", "127.0.0.1.", " 127.0.0.1", "127.0.0.1 ",
     "[::1]", "::1%lo", "localhost", "", "1.2.3", "1.2.3.4.5", "256.0.0.1", ":", ":::", "1::2::3",
     "12345::", "127.0.0.1\u{0}", "١٢٧.0.0.1",
   ])
-  func otherNotationsAreNoAddresses(_ text: String) { #expect(IPAddress(text) == nil) }
+  func rejectsNonCanonicalNotations(_ text: String) { #expect(IPAddress(text) == nil) }
 
-  @Test func whatIsAllowedPasses() throws {
+  @Test func allowedRangesPass() throws {
     let rules = AddressGuard(allowed: [
       try #require(AddressRange("10.1.0.0/16")), try #require(AddressRange("::1")),
     ])

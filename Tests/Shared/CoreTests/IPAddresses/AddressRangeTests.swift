@@ -21,10 +21,10 @@ import Testing
   @Test(arguments: [
     "", "/", "10.0.0.0/", "10.0.0.0/33", "10.0.0.0/-1", "10/8", "::/129", "a/8", "10.0.0.0/8/8",
   ])
-  func whatIsNoRange(_ text: String) { #expect(AddressRange(text) == nil) }
+  func rejectsInvalidRanges(_ text: String) { #expect(AddressRange(text) == nil) }
 
   @Test(arguments: ["1.2.3.4/32", "10.0.0.0/8", "fd00::/8", "::/0", "2001:db8::1/128"])
-  func isWrittenAsItIsRead(_ text: String) throws {
+  func descriptionRoundTrips(_ text: String) throws {
     #expect(try #require(AddressRange(text)).description == text)
   }
 }

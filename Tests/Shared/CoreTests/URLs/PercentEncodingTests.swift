@@ -3,7 +3,7 @@ import TestSupport
 import Testing
 
 @Suite struct PercentEncodingTests {
-  @Test func whatWasEncodedIsDecodedToTheSame() {
+  @Test func encodingRoundTrips() {
     var random = SeededRandom(seed: 1)
     for _ in 0..<200 {
       let text = String(
@@ -19,7 +19,7 @@ import Testing
     }
   }
 
-  @Test func onlyUnreservedCharactersStay() {
+  @Test func encodesEverythingExceptUnreservedCharacters() {
     #expect(PercentEncoding.encode("aZ09-._~/ +%é") == "aZ09-._~%2F%20%2B%25%C3%A9")
     #expect(PercentEncoding.encode("a/b", keepsSlash: true) == "a/b")
   }
@@ -29,7 +29,7 @@ import Testing
     #expect(PercentEncoding.decodeText("a+b".utf8) == "a+b")
   }
 
-  /// A sign is no digit, though integers are read with one.
+  /// Integer parsing accepts a sign, but an escape must not.
   @Test(arguments: ["%", "a%4", "%g0", "%0g", "%+1", "%-1", "% 1", "%%41"])
   func malformedEscapesAreRefused(_ text: String) {
     #expect(PercentEncoding.decode(text.utf8) == nil)

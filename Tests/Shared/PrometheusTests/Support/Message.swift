@@ -30,7 +30,7 @@ struct Message {
     }
   }
 
-  /// A metric with a value in a field of its own: 2 for a gauge, 3 for a counter, 5 for neither.
+  /// A metric with its value in the given field: 2 for a gauge, 3 for a counter, 5 for untyped.
   static func value(_ field: UInt64, _ value: Double, _ more: (inout Message) -> Void = { _ in })
     -> Message
   {

@@ -1,6 +1,6 @@
 import Prometheus
 
-/// Reads an exposition and writes it again, family by family in the order in which they came.
+/// Parses an exposition and encodes it again, keeping the order of its families.
 func rewrite(
   _ bytes: [UInt8], _ format: ExpositionFormat, as output: NegotiatedFormat,
   label: SeriesLabel? = nil
