@@ -36,7 +36,8 @@ import Testing
     #expect(after.duplicates == 0)
   }
 
-  @Test(arguments: Fixture.all) func corruptInputNeverProducesInvalidOutput(fixture: Fixture) throws {
+  @Test(arguments: Fixture.all) func corruptInputNeverProducesInvalidOutput(fixture: Fixture) throws
+  {
     var random = SeededRandom(seed: 7)
     let original = try fixture.bytes()
     var taken = 0

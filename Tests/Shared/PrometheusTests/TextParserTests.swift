@@ -102,14 +102,15 @@ import Testing
     ("a{b=c} 1\n", 1, "quotes"), ("a{b=\"c\";d=\"e\"} 1\n", 1, "','"),
     ("a{1b=\"c\"} 1\n", 1, "label"),
     ("\n\na 0x10\n", 3, "number"), ("a 1_0\n", 1, "number"), ("a 1e999\n", 1, "number"),
-    ("a 1 2 3\n", 1, "more than"), ("a 1 2.5\n", 1, "timestamp"),
+    ("a 1 2 3\n", 1, "after the value"), ("a 1 2.5\n", 1, "timestamp"),
     ("a 1 99999999999999999999\n", 1, "time"),
-    ("a{b=\"1\",b=\"2\"} 1\n", 1, "twice"), ("a{__name__=\"b\"} 1\n", 1, "__name__"),
+    ("a{b=\"1\",b=\"2\"} 1\n", 1, "repeated"), ("a{__name__=\"b\"} 1\n", 1, "__name__"),
     ("# TYPE a nonsense\n", 1, "type"), ("# TYPE a\n", 1, "type"), ("# TYPE 1a gauge\n", 1, "name"),
-    ("# TYPE a gauge x\n", 1, "more"), ("a +nan\n", 1, "number"), ("{\"a\u{0}\"} 1\n", 1, "name"),
+    ("# TYPE a gauge x\n", 1, "unexpected"), ("a +nan\n", 1, "number"),
+    ("{\"a\u{0}\"} 1\n", 1, "name"),
     ("a 1 # {} 2\n", 1, "timestamp"), ("{a=\"b\"} 1\n", 1, "quotes"),
     ("{\"a\"=\"b\"} 1\n", 1, "name"),
-    ("a{\"b} 1\n", 1, "line"), ("é 1\n", 1, "name"), ("a 1\ra 2\n", 1, "behind"),
+    ("a{\"b} 1\n", 1, "line"), ("é 1\n", 1, "name"), ("a 1\ra 2\n", 1, "after"),
     ("a{", 1, "label"),
     ("a", 1, "value"), ("a.5\n", 1, "value"), ("a{b=\"", 1, "line"), ("a{b", 1, "'='"),
     ("a 1 \\\n", 1, "timestamp"),
@@ -123,7 +124,7 @@ import Testing
   }
 
   @Test(arguments: [
-    ("a 1\n", 2, "# EOF"), ("a 1\n\n# EOF\n", 2, "empty"), ("a 1\n# EOF\na 2\n", 3, "behind"),
+    ("a 1\n", 2, "# EOF"), ("a 1\n\n# EOF\n", 2, "empty"), ("a 1\n# EOF\na 2\n", 3, "after"),
     ("# a comment\n# EOF\n", 1, "comment"), ("a 1 # {b=\"c\"}\n# EOF\n", 1, "exemplar"),
     ("# TYPE a untyped\n# EOF\n", 1, "type"), ("# UNIT a seconds\n# EOF\n", 1, "unit"),
     ("a 1\r\n# EOF\n", 1, "number"), ("a 1 nan\n# EOF\n", 1, "timestamp"),
