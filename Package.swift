@@ -29,7 +29,7 @@ let shared: [Target] = [
   library("Shared/OTLP", ["ServiceKit", .asyncHTTPClient, .tracing]),
   library("Shared/HTTPServer", ["Core", .lifecycle, .logging, .nioHTTP1]),
   library("Shared/HTTPClient", ["Core", .nioHTTP1, .nioSSL]),
-  library("Shared/WebSocket", ["HTTPClient", .crypto]),
+  library("Shared/WebSocket", ["HTTPClient", .crypto, .nioWebSocket]),
   library("Shared/Redis", ["Core", .crypto, .lifecycle, .logging, .nioSSL]),
   library("Shared/ChromeDevTools", ["JSON", "WebSocket"]),
 
@@ -119,7 +119,7 @@ let exporterMerger: [Target] = [
 let chromiumServer: [Target] = [
   library(
     "ChromiumServer/ChromiumServer",
-    ["ChromeDevTools", "HTTPServer", "ServiceKit", .asyncHTTPClient, .subprocess]),
+    ["ChromeDevTools", "HTTPServer", "ServiceKit", .nioSOCKS, .subprocess]),
   executable("ChromiumServer/chrome-devtools-protocol-server", ["ChromiumServer"]),
 
   tests("ChromiumServer/ChromiumServer"),

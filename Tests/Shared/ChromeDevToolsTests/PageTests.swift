@@ -58,7 +58,6 @@ import WebSocket
         #expect(fine.starts(with: [0xff, 0xd8, 0xff]))
         let webP = try await page.screenshot(Screenshot(format: .webP(quality: 50)))
         #expect(webP.starts(with: Array("RIFF".utf8)))
-        #expect(try await page.pdf().starts(with: Array("%PDF".utf8)))
       }
     }
   }

@@ -1,5 +1,10 @@
 import Core
 import Glibc
+import NIOCore
+import NIOPosix
+import ServiceKit
+import Subprocess
+import SystemPackage
 
 /// One browser: its processes, its profile, and where it speaks.
 ///
@@ -19,7 +24,7 @@ final class Browser: Sendable {
     case failed(String)
   }
 
-  struct State: Sendable {
+  private struct State: Sendable {
     var stage = Stage.starting
     /// Its first process, with which its session of processes began.
     var leader: Int32?
@@ -37,8 +42,8 @@ final class Browser: Sendable {
   }
 
   let name: String
-  let tree: ProcessTree
-  let state = Observed(State())
+  private let tree: ProcessTree
+  private let state = Observed(State())
   let began = ContinuousClock.now
 
   init(name: String, tree: ProcessTree) {
@@ -77,12 +82,198 @@ final class Browser: Sendable {
     if case .ready(let details) = state.current.stage { details } else { nil }
   }
 
-  var isGone: Bool { if case .gone = state.current.stage { true } else { false } }
+  var stage: Stage { state.current.stage }
 
-  func note(line: String) {
+  /// The server's own connection to the browser. Nil until the browser is ready.
+  var control: BrowserControl? { state.current.control }
+
+  /// Why the browser ended, or nil while it is running.
+  var end: End? { state.current.end }
+
+  /// Whether the browser has neither ended nor been asked to stop.
+  var isUsable: Bool { !state.current.isEnding && end == nil }
+
+  /// The last lines that the browser wrote to standard error.
+  var recentOutput: String { state.current.lines.joined(separator: "\n") }
+
+  private func note(line: String) {
     state.update { state in
       state.lines.append(line)
       if state.lines.count > 20 { state.lines.removeFirst() }
+    }
+  }
+
+  /// Of all its processes, in bytes. Blocks for some milliseconds.
+  func memory() -> Int { tree.memory(leader: state.current.leader) }
+
+  // MARK: Running
+
+  /// What a browser is run with.
+  struct Ground: Sendable {
+    let command: ChromiumCommand
+    let directory: DataDirectory
+    let reaper: OrphanReaper
+    let eventLoopGroup: any EventLoopGroup
+    /// From the start of the process until it answers.
+    var startTimeout = Duration.seconds(30)
+    /// From its end until nothing is left.
+    var endTimeout = Duration.seconds(5)
+  }
+
+  /// Runs the browser, and returns when nothing is left of it: neither files nor processes.
+  ///
+  /// - Returns: how many processes could not be killed.
+  func run(on ground: Ground) async -> Int {
+    let end = await live(on: ground)
+    let leader = state.update { state in
+      state.isEnding = true
+      return state.leader
+    }
+    // What was begun is ended, also when this task is cancelled meanwhile: a task of its own, which
+    // this one waits for.
+    let left = await Task { [tree, name] in
+      let left = await tree.kill(leader: leader, within: ground.endTimeout)
+      await ground.directory.remove(name)
+      ground.reaper.reap()
+      return left.count
+    }.value
+    state.update { $0.stage = .gone(end) }
+    return left
+  }
+
+  /// Until its first process has ended.
+  private func live(on ground: Ground) async -> End {
+    let places: ChromiumCommand.Places
+    let output: (descriptor: Int32, channel: any Channel)
+    do {
+      places = try ground.directory.make(name)
+      output = try await BrowserOutput.open(
+        on: ground.eventLoopGroup.next(),
+        .init(
+          address: { [self] address in state.update { $0.address = address } },
+          line: { [self] in note(line: $0) },
+          end: { [self] in state.update { $0.isSilent = true } }))
+    } catch {
+      let end = End.failed("it could not be started: \(error)")
+      state.update { $0.end = end }
+      return end
+    }
+    defer { output.channel.close(promise: nil) }
+    return await withTaskGroup(of: Void.self) { group in
+      group.addTask { [self] in await killWhenAsked() }
+      group.addTask { [self] in
+        guard let reason = await control(ground) else { return }
+        // Why it has to end, before it has.
+        state.update { state in
+          if state.end == nil { state.end = .failed(reason) }
+          state.isEnding = true
+        }
+      }
+      let end = await runProcess(places, output.descriptor, ground)
+      group.cancelAll()
+      return state.update { state in
+        let first = state.end ?? end
+        state.end = first
+        return first
+      }
+    }
+  }
+
+  /// The first process, from its start to its end.
+  private func runProcess(
+    _ places: ChromiumCommand.Places, _ descriptor: Int32, _ ground: Ground
+  ) async -> End {
+    do {
+      let status = try await ground.reaper.withChild { born in
+        try await Subprocess.run(
+          configuration(places, ground), input: .none, output: .discarded,
+          error: .fileDescriptor(
+            FileDescriptor(rawValue: descriptor), closeAfterSpawningProcess: true)
+        ) { [self] execution in
+          let child = execution.processIdentifier.value
+          born(child)
+          state.update { $0.leader = child }
+        }.terminationStatus
+      }
+      if state.current.isEnding { return .asked }
+      if state.current.address == nil {
+        // Why it did not come up may still be on its way.
+        _ = try? await withDeadline(.now + .milliseconds(500)) { [self] in
+          try await state.first { $0.isSilent ? true : nil }
+        }
+      }
+      return .failed(words(for: status))
+    } catch let error as SubprocessError where error.code == .executableNotFound {
+      return .failed("there is no \(ground.command.executable)")
+    } catch {
+      return .failed("it could not be started: \(error)")
+    }
+  }
+
+  private func words(for status: TerminationStatus) -> String {
+    let last = state.current.lines.last.map { ": \($0)" } ?? ""
+    return switch status {
+    case .exited(let code): "the browser ended with \(code)\(last)"
+    case .signaled(let signal): "the browser was killed by signal \(signal)\(last)"
+    }
+  }
+
+  private func configuration(
+    _ places: ChromiumCommand.Places, _ ground: Ground
+  ) -> Subprocess.Configuration {
+    let command = ground.command
+    var variables: [Environment.Key: String] = [:]
+    for (name, value) in command.environment(places, tree, inherited: ProcessEnvironment.current) {
+      variables[Environment.Key(stringLiteral: name)] = value
+    }
+    var options = PlatformOptions()
+    // By which its processes are known too.
+    options.createSession = true
+    return Subprocess.Configuration(
+      executable: command.executable.contains("/")
+        ? .path(FilePath(command.executable)) : .name(command.executable),
+      arguments: Arguments(
+        command.arguments(places, hasSharedMemory: SharedMemory.isEnough())),
+      environment: .custom(variables), workingDirectory: FilePath(places.home),
+      platformOptions: options)
+  }
+
+  private func killWhenAsked() async {
+    // There may be no process yet: it is killed as soon as it is there.
+    guard let leader = try? await state.first(where: { $0.isEnding ? $0.leader : nil }) else {
+      return
+    }
+    // Those that are left are looked for again when the first process has ended.
+    _ = await tree.kill(leader: leader, within: .seconds(5))
+  }
+
+  /// Waits until the browser answers, and as long as it does.
+  ///
+  /// - Returns: why it is of no use; nil: it ends, or has been asked to.
+  private func control(_ ground: Ground) async -> String? {
+    let start = ContinuousClock.now + ground.startTimeout
+    do {
+      let address = try await withDeadline(start) { [self] in
+        try await state.first { $0.address }
+      }
+      try await BrowserControl.run(
+        address, deadline: start, on: ground.eventLoopGroup
+      ) { [self] control, version in
+        state.update { state in
+          guard case .starting = state.stage else { return }
+          state.control = control
+          state.stage = .ready(BrowserDetails(address: address, version: version))
+        }
+      }
+      return nil
+    } catch is CancellationError {
+      return nil
+    } catch is DeadlinePassed {
+      return "the browser did not answer within \(ground.startTimeout.text)"
+    } catch {
+      // If it has ended, its process says why, and cancels this.
+      guard (try? await Task.sleep(for: .seconds(1))) != nil else { return nil }
+      return "the browser does not answer: \(error)"
     }
   }
 }
@@ -103,7 +294,9 @@ struct BrowserVersion: Sendable, Hashable {
   var jsVersion = ""
 }
 
-extension Browser {
-  /// Of all its processes, in bytes. Blocks for some milliseconds.
-  func memory() -> Int { tree.memory(leader: state.current.leader) }
+/// Why there is no browser, in words for clients and logs.
+struct BrowserFailure: Error, Hashable, CustomStringConvertible {
+  let description: String
+
+  init(_ description: String) { self.description = description }
 }

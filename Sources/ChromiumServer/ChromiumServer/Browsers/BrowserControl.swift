@@ -27,7 +27,7 @@ struct BrowserControl: Sendable {
     _ address: DevToolsAddress, deadline: ContinuousClock.Instant, on group: any EventLoopGroup,
     ready: @escaping @Sendable (BrowserControl, BrowserVersion) -> Void
   ) async throws {
-    let url = WebSocketURL(host: "127.0.0.1", port: address.port, target: address.path)
+    let url = address.url(path: address.path)
     var configuration = CDPConfiguration()
     configuration.callTimeout = .seconds(10)
     // Lists of targets, whose addresses may be long, at the most.

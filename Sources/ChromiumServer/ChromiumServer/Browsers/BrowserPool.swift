@@ -68,7 +68,7 @@ final class BrowserPool: Service, CustomStringConvertible {
       // The one that has been started first.
       while !state.spares.isEmpty {
         let spare = state.spares.removeFirst()
-        if spare.state.current.end == nil { return spare }
+        if spare.end == nil { return spare }
       }
       return start(&state)
     }
@@ -81,8 +81,8 @@ final class BrowserPool: Service, CustomStringConvertible {
   func share() throws(SessionRefusal) -> Browser {
     let browser = state.withLock { state -> Browser? in
       if state.isStopping { return nil }
-      if let shared = state.shared, shared.state.current.end == nil { return shared }
-      let spare = state.spares.firstIndex { $0.state.current.end == nil }
+      if let shared = state.shared, shared.end == nil { return shared }
+      let spare = state.spares.firstIndex { $0.end == nil }
       let browser = spare.map { state.spares.remove(at: $0) } ?? start(&state)
       state.shared = browser
       return browser
@@ -106,12 +106,12 @@ final class BrowserPool: Service, CustomStringConvertible {
   func withAny<Result>(
     _ body: (BrowserControl) async throws -> Result
   ) async throws -> Result {
-    let usable = living.filter { !$0.state.current.isEnding && $0.state.current.end == nil }
+    let usable = living.filter { $0.isUsable }
     let known = usable.first { $0.details != nil } ?? usable.first
     if let known {
       do {
         return try await Self.ask(known, body)
-      } catch  where known.state.current.isEnding || known.state.current.end != nil {
+      } catch  where !known.isUsable {
         // It has ended with its session meanwhile: one that belongs to nobody does not.
         try Task.checkCancellation()
       }
@@ -125,7 +125,7 @@ final class BrowserPool: Service, CustomStringConvertible {
     _ browser: Browser, _ body: (BrowserControl) async throws -> Result
   ) async throws -> Result {
     _ = try await browser.waitUntilReady()
-    guard let control = browser.state.current.control else {
+    guard let control = browser.control else {
       throw BrowserFailure("the browser has ended")
     }
     return try await body(control)
@@ -186,13 +186,13 @@ final class BrowserPool: Service, CustomStringConvertible {
     if left > 0 {
       logger.error("processes of a browser could not be killed", metadata: ["count": "\(left)"])
     }
-    if case .gone(.failed(let reason)) = browser.state.current.stage {
+    if case .gone(.failed(let reason)) = browser.stage {
       metrics.crashes.increment()
       logger.error(
         "A browser ended unexpectedly",
         metadata: [
           "browser": "\(browser.name)", "reason": "\(reason)",
-          "output": "\(browser.state.current.lines.joined(separator: "\n"))",
+          "output": "\(browser.recentOutput)",
         ])
       guard isSpare else { return }
       await cancelWhenGracefulShutdown { try? await Task.sleep(for: pause) }

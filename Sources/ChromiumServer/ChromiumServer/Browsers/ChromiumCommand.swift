@@ -1,3 +1,6 @@
+import CLinux
+import Glibc
+
 /// How Chromium is started: headless, with a profile of its own, and with no way into any network
 /// but the one that it is given.
 struct ChromiumCommand: Sendable {
@@ -120,4 +123,15 @@ struct ChromiumCommand: Sendable {
   }
 
   private static let inherited: Set<String> = ["PATH", "LANG", "LANGUAGE", "TZ", "LD_LIBRARY_PATH"]
+}
+
+/// What browsers use for pages that several of their processes see.
+enum SharedMemory {
+  /// Below this, pages crash: containers have 64 MiB unless told otherwise.
+  private static let enoughBytes: UInt64 = 512 << 20
+
+  /// Whether `/dev/shm` is there and large enough.
+  static func isEnough() -> Bool {
+    access("/dev/shm", W_OK) == 0 && linux_available_bytes("/dev/shm") >= enoughBytes
+  }
 }

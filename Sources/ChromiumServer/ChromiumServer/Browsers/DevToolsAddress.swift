@@ -1,27 +1,25 @@
-/// Where a browser of this machine speaks the DevTools Protocol.
+import WebSocket
+
+/// The DevTools Protocol endpoint of a local browser.
 struct DevToolsAddress: Hashable, Sendable {
-  /// Of 127.0.0.1.
+  static let host = "127.0.0.1"
+
   let port: Int
-  /// Of the browser itself: `/devtools/browser/…`.
+  /// The path of the browser target: `/devtools/browser/…`.
   let path: String
 
-  init(port: Int, path: String) {
-    self.port = port
-    self.path = path
-  }
-
-  /// - Parameter url: as Chromium writes it: `ws://127.0.0.1:9222/devtools/browser/…`.
-  init?(url: some StringProtocol) {
-    let scheme = "ws://127.0.0.1:"
-    guard url.hasPrefix(scheme) else { return nil }
-    let rest = url.dropFirst(scheme.count)
-    guard let slash = rest.firstIndex(of: "/"), let port = Int(rest[..<slash]),
-      (1...65535).contains(port)
+  /// Parses the URL that Chromium prints at startup: `ws://127.0.0.1:9222/devtools/browser/…`.
+  init?(url text: some StringProtocol) {
+    guard let url = WebSocketURL(String(text).filter { !$0.isWhitespace }), !url.usesTLS,
+      url.host == Self.host
     else { return nil }
-    self.port = port
-    path = String(rest[slash...]).filter { !$0.isWhitespace }
+    port = url.port
+    path = url.target
   }
 
-  /// Of a page, by its target's id.
+  /// Returns the WebSocket URL of a path on this browser.
+  func url(path: String) -> WebSocketURL { WebSocketURL(host: Self.host, port: port, target: path) }
+
+  /// Returns the path of a page target.
   static func path(ofPage id: String) -> String { "/devtools/page/\(id)" }
 }

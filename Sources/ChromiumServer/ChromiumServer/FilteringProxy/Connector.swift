@@ -2,6 +2,7 @@ import Core
 import Glibc
 import NIOCore
 import NIOPosix
+import NIOSOCKS
 
 /// Finds the addresses of a destination, asks the rules about each, and connects to the first that
 /// answers of those that may be reached.
@@ -31,7 +32,7 @@ struct Connector {
 
   /// Tries one after the other: each gets half of the time that is left, the last one all of it.
   private static func connect(
-    to addresses: ArraySlice<IPAddress>, _ port: UInt16, deadline: NIODeadline,
+    to addresses: ArraySlice<IPAddress>, _ port: Int, deadline: NIODeadline,
     on eventLoop: any EventLoop
   ) -> EventLoopFuture<any Channel> {
     guard let address = addresses.first else {
@@ -45,7 +46,7 @@ struct Connector {
       .channelOption(.allowRemoteHalfClosure, value: true)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelOption(.socketOption(.so_keepalive), value: 1)
-      .connect(host: "\(address)", port: Int(port))
+      .connect(host: "\(address)", port: port)
     if rest.isEmpty { return attempt }
     return attempt.flatMapError { _ in
       connect(to: rest, port, deadline: deadline, on: eventLoop)
@@ -55,7 +56,7 @@ struct Connector {
 
 /// Why there is no connection, for the client and for the log.
 struct ConnectFailure {
-  let reply: SOCKSReply
+  let reply: SOCKSServerReply
   let reason: String
   let isRefusal: Bool
 
@@ -72,12 +73,12 @@ struct ConnectFailure {
     }
   }
 
-  private static func words(_ error: any Error) -> (SOCKSReply, String) {
+  private static func words(_ error: any Error) -> (SOCKSServerReply, String) {
     if case ChannelError.connectTimeout = error { return (.hostUnreachable, "no answer in time") }
-    guard let error = error as? IOError else { return (.failed, "\(error)") }
+    guard let error = error as? IOError else { return (.serverFailure, "\(error)") }
     let reason = String(cString: strerror(error.errnoCode)).lowercased()
     return switch error.errnoCode {
-    case ECONNREFUSED: (.connectionRefused, reason)
+    case ECONNREFUSED: (.refused, reason)
     case ENETUNREACH: (.networkUnreachable, reason)
     default: (.hostUnreachable, reason)
     }

@@ -4,6 +4,7 @@ package import Logging
 package import NIOCore
 import NIOPosix
 import ServiceLifecycle
+import Synchronization
 
 /// A SOCKS proxy on a port of 127.0.0.1 that connects to public addresses only.
 ///
@@ -42,8 +43,10 @@ package final class FilteringProxy: Service {
         guard gate.enter() else { return channel.close() }
         channel.closeFuture.whenComplete { _ in gate.leave() }
         return channel.eventLoop.makeCompletedFuture {
-          try channel.pipeline.syncOperations.addHandler(
-            SOCKSHandler(configuration, onEvent: onEvent))
+          let handshake = SOCKSHandshakeHandler(timeout: configuration.timeout) { destination in
+            SOCKSConnectHandler(to: destination, configuration, onEvent: onEvent)
+          }
+          try handshake.install(in: channel.pipeline.syncOperations)
         }
       }
       .bind(host: "127.0.0.1", port: 0).get()
@@ -63,4 +66,30 @@ package final class FilteringProxy: Service {
       listener.close(promise: nil)
     }
   }
+}
+
+/// What became of a client's wish, for logs and metrics.
+package enum FilteringProxyEvent: Sendable, Hashable {
+  /// - Parameter destination: host and port, as the client named them.
+  case connected(_ destination: String)
+  /// The rules do not allow it.
+  case refused(_ destination: String, reason: String)
+  case failed(_ destination: String, reason: String)
+}
+
+/// Lets so many connections in at one time.
+private final class ConnectionGate: Sendable {
+  private let limit: Int
+  private let count = Atomic(0)
+
+  init(limit: Int) { self.limit = limit }
+
+  /// False if it is full. Whoever was let in has to leave.
+  func enter() -> Bool {
+    if count.add(1, ordering: .relaxed).newValue <= limit { return true }
+    leave()
+    return false
+  }
+
+  func leave() { count.subtract(1, ordering: .relaxed) }
 }

@@ -64,7 +64,7 @@ package struct ChromiumProcess: Sendable {
       name: "monitor", address: configuration.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
     let service = ChromiumService(
-      sessions: sessions, pool: pool, description: ProtocolDescription(pool), tokens: tokens,
+      sessions: sessions, pool: pool, description: ProtocolDescription(pool, on: eventLoopGroup), tokens: tokens,
       rules: CommandPolicy(
         allowsAnyNetwork: configuration.allowsPrivateNetworks,
         sharedDirectory: configuration.sharedDirectory.map { SharedDirectory(path: $0) }),

@@ -221,7 +221,7 @@ final class Relay: WebSocketRelay {
     }
     if isBrowsers {
       // The process says more of it, if it is known by now.
-      switch session.lodging.browser.state.current.end {
+      switch session.lodging.browser.end {
       case .failed(let reason): session.end(.crashed(reason))
       default: session.end(.crashed("the browser ended unexpectedly"))
       }
@@ -233,7 +233,7 @@ final class Relay: WebSocketRelay {
   /// Pages are closed, and browsers crash: their connections end alike, and the process a moment later.
   private func pageEnded() {
     client?.after(.milliseconds(100)) { [self] in
-      if case .failed(let reason) = session.lodging.browser.state.current.end {
+      if case .failed(let reason) = session.lodging.browser.end {
         close(1011, reason)
       } else {
         close(1000, "the page is closed")

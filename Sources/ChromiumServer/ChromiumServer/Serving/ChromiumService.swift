@@ -1,4 +1,5 @@
 import Core
+import CoreMetrics
 import HTTPServer
 import Logging
 import NIOCore
@@ -25,7 +26,7 @@ struct ChromiumService: Sendable {
   let logger: Logger
 
   /// The sender of a request.
-  struct Caller {
+  private struct Caller {
     let owner: SessionOwner
     /// The session that its session name or IP address selects, if any.
     var sessionID: String?
@@ -107,7 +108,7 @@ struct ChromiumService: Sendable {
 
   // MARK: Discovery
 
-  struct Content {
+  private struct Content {
     var type = "application/json; charset=UTF-8"
     let bytes: [UInt8]
   }
@@ -206,7 +207,7 @@ struct ChromiumService: Sendable {
   ) async throws(Refusal) {
     let session = try await self.session(ofPage: id, caller)
     do {
-      guard let control = session.lodging.browser.state.current.control else {
+      guard let control = session.lodging.browser.control else {
         throw BrowserFailure("it has ended")
       }
       try await body(control, id)
@@ -215,27 +216,155 @@ struct ChromiumService: Sendable {
     }
   }
 
-  func session(ofPage id: String, _ caller: Caller) async throws(Refusal) -> Session {
+  private func session(ofPage id: String, _ caller: Caller) async throws(Refusal) -> Session {
     guard let session = await sessions.session(ofPage: id, owner: caller.owner) else {
       throw Refusal(.notFound, "No such target id: \(id.prefix(64))")
     }
     return session
   }
 
-  func findOrBegin(_ id: String, _ caller: Caller) async throws(Refusal) -> Session {
+  private func findOrBegin(_ id: String, _ caller: Caller) async throws(Refusal) -> Session {
     do throws(SessionRefusal) {
       return try await sessions.findOrBegin(id: id, owner: caller.owner)
     } catch {
       throw Refusal(error)
     }
   }
-}
 
-/// What holds for the commands of all clients.
-struct CommandPolicy: Sendable {
-  var allowsAnyNetwork: Bool
-  var sharedDirectory: SharedDirectory?
-  let pausingClients = PausingClients()
+  // MARK: WebSocket connections
+
+  /// Where a WebSocket leads.
+  private struct Destination {
+    let session: Session
+    /// The connection's number, reserved in the session.
+    let number: Int
+    /// Of the browser's own server.
+    let path: String
+    let isBrowsers: Bool
+  }
+
+  /// Gives the client a session, or brings it to one that it knows.
+  private func connect(
+    _ exchange: HTTPExchange, _ target: RequestTarget, _ caller: Caller
+  ) async throws(Refusal) {
+    let key = try Self.key(of: exchange.request)
+    let destination = try await destination(target, caller)
+    let session = destination.session
+    let eventLoop = exchange.channel.eventLoop
+    do {
+      // No Origin header is sent, because the browser would reject it.
+      let channel = try await WebSocketChannel.open(
+        to: session.lodging.details.address.url(path: destination.path), on: eventLoop)
+      try join(exchange, channel, destination, key)
+    } catch {
+      session.detach(destination.number)
+      if let refusal = error as? Refusal { throw refusal }
+      if error is HTTPFault { throw Refusal(.cancelled) }
+      // The message alone: the description would reveal the browser's internal address.
+      let reason = (error as? WebSocketError)?.message ?? "\(error)"
+      throw Refusal(.serviceUnavailable, "the browser cannot be reached: \(reason)")
+    }
+  }
+
+  /// On the event loop of both.
+  private func join(
+    _ exchange: HTTPExchange, _ browser: WebSocketChannel, _ destination: Destination, _ key: String
+  ) throws {
+    let session = destination.session
+    let relay = Relay(
+      session: session, isBrowsers: destination.isBrowsers,
+      rules: rules.rules(for: session.lodging, isBrowsers: destination.isBrowsers),
+      eventLoop: exchange.channel.eventLoop,
+      onRefusal: { [metrics] in metrics.refusedCommands.increment() })
+    let eventLoop = exchange.channel.eventLoop
+    let bound = NIOLoopBound(relay, eventLoop: eventLoop)
+    let number = destination.number
+    let isAttached = session.attach(number) { code, reason in
+      eventLoop.execute { bound.value.close(code, reason) }
+    }
+    guard isAttached else {
+      browser.close()
+      throw Refusal(.serviceUnavailable, "the session is over")
+    }
+    let handlers = relay.handlers()
+    do {
+      try browser.hand(to: handlers.browser)
+      var head = HTTPAnswerHead(.switchingProtocols)
+      head.add("upgrade", "websocket")
+      head.add("sec-websocket-accept", WebSocketKey.accept(key))
+      try exchange.upgrade(head, to: [handlers.client])
+    } catch {
+      relay.abandon()
+      browser.close()
+      throw error
+    }
+    relay.start { session.detach(number) }
+  }
+
+  private func destination(
+    _ target: RequestTarget, _ caller: Caller
+  ) async throws(Refusal) -> Destination {
+    let parts = target.parts
+    if parts.isEmpty || (parts.count <= 3 && parts.starts(with: ["devtools", "browser"])) {
+      let id = parts.count == 3 ? parts[2] : ""
+      return try await toBrowser(id, caller)
+    }
+    guard parts.count == 3, parts.starts(with: ["devtools", "page"]) else {
+      throw Refusal(
+        .notFound,
+        "there is no WebSocket here: connect to /, /devtools/browser/ID or "
+          + "/devtools/page/ID")
+    }
+    return try await toPage(parts[2], caller)
+  }
+
+  private func toBrowser(_ id: String, _ caller: Caller) async throws(Refusal) -> Destination {
+    // Ids that clients make up are nobody's: sessions are not shared by accident.
+    let isOurs = addresses.kind(of: id) == .browser
+    let (session, number) = try await reserve(
+      isOurs ? id : caller.sessionID ?? addresses.new(.browser), caller)
+    return Destination(
+      session: session, number: number, path: session.lodging.details.address.path,
+      isBrowsers: true)
+  }
+
+  private func toPage(_ id: String, _ caller: Caller) async throws(Refusal) -> Destination {
+    guard addresses.kind(of: id) == .page else {
+      let session = try await self.session(ofPage: id, caller)
+      guard let number = session.reserve() else { throw Refusal(.notFound, "the session is over") }
+      return Destination(
+        session: session, number: number, path: DevToolsAddress.path(ofPage: id), isBrowsers: false)
+    }
+    let (session, number) = try await reserve(caller.sessionID ?? id, caller)
+    do {
+      let page = try await session.lodging.firstPage()
+      return Destination(
+        session: session, number: number, path: DevToolsAddress.path(ofPage: page),
+        isBrowsers: false)
+    } catch {
+      session.detach(number)
+      throw Refusal(.serviceUnavailable, "the browser has no page: \(error)")
+    }
+  }
+
+  /// Reserves a connection in the session with this ID, starting the session if necessary.
+  private func reserve(_ id: String, _ caller: Caller) async throws(Refusal) -> (Session, Int) {
+    // If the session ends just after it was found, the second attempt starts its successor.
+    for _ in 0..<2 {
+      let session = try await findOrBegin(id, caller)
+      if let number = session.reserve() { return (session, number) }
+    }
+    throw Refusal(.serviceUnavailable, "the session is over")
+  }
+
+  /// What the client wants to hear back (RFC 6455, section 4.2.1).
+  private static func key(of request: HTTPRequestHead) throws(Refusal) -> String {
+    do throws(WebSocketOffer.Fault) {
+      return try WebSocketOffer(request).key
+    } catch {
+      throw Refusal(error.status == 426 ? .upgradeRequired : .badRequest, error.description)
+    }
+  }
 }
 
 extension HTTPRequestHead {

@@ -1,5 +1,5 @@
-import AsyncHTTPClient
 import Core
+import HTTPClient
 import NIOCore
 import NIOHTTP1
 
@@ -15,9 +15,13 @@ final class ProtocolDescription: Sendable {
   private static let maximumBytes = 16 << 20
 
   private let pool: BrowserPool
+  private let group: any EventLoopGroup
   private let state = Observed(State.unknown)
 
-  init(_ pool: BrowserPool) { self.pool = pool }
+  init(_ pool: BrowserPool, on group: any EventLoopGroup) {
+    self.pool = pool
+    self.group = group
+  }
 
   func bytes() async throws -> [UInt8] {
     while true {
@@ -33,7 +37,7 @@ final class ProtocolDescription: Sendable {
         }
       case .unknown:
         do {
-          let bytes = try await pool.withAny { try await Self.fetch($0.address) }
+          let bytes = try await pool.withAny { try await fetch($0.address) }
           state.update { $0 = .known(bytes) }
           return bytes
         } catch {
@@ -44,13 +48,16 @@ final class ProtocolDescription: Sendable {
     }
   }
 
-  private static func fetch(_ address: DevToolsAddress) async throws -> [UInt8] {
-    let request = HTTPClientRequest(url: "http://127.0.0.1:\(address.port)/json/protocol")
-    let response = try await HTTPClient.shared.execute(request, timeout: .seconds(15))
-    guard response.status == .ok else {
-      throw BrowserFailure("it answered \(response.status.code)")
+  private func fetch(_ address: DevToolsAddress) async throws -> [UInt8] {
+    let origin = HTTPOrigin(usesTLS: false, host: DevToolsAddress.host, port: address.port)
+    let upstream = try HTTPUpstream(
+      configuration: HTTPUpstreamConfiguration(origin: origin), eventLoopGroup: group.next())
+    defer { upstream.shutDown() }
+    let response = try await upstream.send(
+      HTTPUpstreamRequest(.GET, "/json/protocol", deadline: .now() + .seconds(15)))
+    guard response.status == 200 else {
+      throw BrowserFailure("the browser responded with status \(response.status)")
     }
-    let body = try await response.body.collect(upTo: maximumBytes)
-    return Array(body.readableBytesView)
+    return Array(try await response.collect(upTo: Self.maximumBytes).readableBytesView)
   }
 }

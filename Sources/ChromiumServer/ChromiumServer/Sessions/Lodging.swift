@@ -80,7 +80,7 @@ struct Lodging: Sendable {
   }
 
   private func control() throws(BrowserFailure) -> BrowserControl {
-    guard let control = browser.state.current.control else {
+    guard let control = browser.control else {
       throw BrowserFailure("the browser has ended")
     }
     return control

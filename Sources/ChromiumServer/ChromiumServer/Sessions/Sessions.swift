@@ -217,7 +217,7 @@ final class Sessions: Service, CustomStringConvertible {
 
   private func lodge(in browser: Browser) async throws(SessionRefusal) -> Lodging {
     do {
-      if let control = browser.state.current.control { _ = try await control.version() }
+      if let control = browser.control { _ = try await control.version() }
       let details = try await browser.waitUntilReady()
       let lodging = Lodging(
         browser: browser, details: details, temporary: pool.places(of: browser).temporary)

@@ -116,21 +116,6 @@ package final class Browser: Sendable {
     }
     return value
   }
-
-  /// Runs `body` with a new page, and closes it after that.
-  package func withPage<Result: Sendable>(
-    _ options: PageOptions = PageOptions(), _ body: (Page) async throws -> Result
-  ) async throws -> Result {
-    let page = try await openPage(options)
-    do {
-      let result = try await body(page)
-      await page.close()
-      return result
-    } catch {
-      await page.close()
-      throw error
-    }
-  }
 }
 
 extension PageOptions {
@@ -171,19 +156,4 @@ extension PageOptions {
 extension NIODeadline {
   /// What is left of the time.
   fileprivate var rest: Duration { max(.zero, Duration(self - .now())) }
-}
-
-/// Runs `body` with a browser that is connected, and lets it go after that.
-package func withBrowser<Result: Sendable>(
-  at endpoint: BrowserEndpoint, configuration: CDPConfiguration = CDPConfiguration(),
-  on group: any EventLoopGroup, _ body: (Browser) async throws -> Result
-) async throws -> Result {
-  let browser = try await Browser.connect(to: endpoint, configuration: configuration, on: group)
-  return try await withThrowingTaskGroup(of: Void.self) { group in
-    group.addTask { await browser.run() }
-    defer { group.cancelAll() }
-    let result = try await body(browser)
-    await browser.close()
-    return result
-  }
 }

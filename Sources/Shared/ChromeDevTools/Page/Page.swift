@@ -1,3 +1,4 @@
+import FoundationEssentials
 package import JSON
 import NIOCore
 
@@ -7,12 +8,12 @@ import NIOCore
 /// crashes, and with the connection. Dialogs are dismissed, or it would stand still.
 package final class Page: Sendable {
   /// Of the target, which is also that of its main frame.
-  package let targetID: String
-  package let sessionID: String
+  private let targetID: String
+  private let sessionID: String
   /// The browser context of its own that it lives in; nil if it shares one.
-  package let contextID: String?
-  package let client: CDPClient
-  let monitor: PageMonitor
+  private let contextID: String?
+  private let client: CDPClient
+  private let monitor: PageMonitor
   private let chores: BrowserChores
   private let listener: UInt64
 
@@ -60,22 +61,15 @@ package final class Page: Sendable {
   }
 
   /// Like ``call(_:_:timeout:)``, with a result that is read where it lies.
-  package func reply(
+  private func reply(
     to method: String, _ params: JSONValue? = nil, timeout: Duration? = nil
   ) async throws(CDPError) -> JSONNode {
     if let end = monitor.activity.end { throw end }
     return try await client.reply(to: method, params, session: sessionID, timeout: timeout)
   }
 
-  /// Its events from now on.
-  package func events(
-    _ methods: Set<String>? = nil, capacity: CDPSubscription.Capacity = .init()
-  ) -> CDPSubscription {
-    client.events(of: .session(sessionID), methods, capacity: capacity)
-  }
-
   /// Has something done that nobody waits for.
-  func add(chore method: String, _ params: JSONValue? = nil) {
+  private func add(chore method: String, _ params: JSONValue? = nil) {
     chores.add(method, params, session: sessionID)
   }
 
@@ -97,5 +91,303 @@ package final class Page: Sendable {
     } else {
       chores.add("Target.closeTarget", ["targetId": .string(targetID)], session: nil)
     }
+  }
+
+  // MARK: Navigation
+
+  /// Opens an address; returns when the page is ready, a download has begun, or the server has said
+  /// that there is nothing (status 204).
+  ///
+  /// Pages that replace themselves while they load are waited for. Error pages of servers are pages:
+  /// see the status.
+  ///
+  /// - Throws: `navigationFailed` with the browser's word for it (`net::ERR_NAME_NOT_RESOLVED`);
+  ///   `timedOut`, after which the page has stopped loading, and what it has can be used.
+  @discardableResult
+  package func navigate(
+    to url: String, until readiness: PageReadiness = .loaded, timeout: Duration = .seconds(30)
+  ) async throws(CDPError) -> Navigation {
+    let deadline = NIODeadline.now() + TimeAmount(timeout)
+    do throws(CDPError) {
+      let (downloads, moves) = (monitor.activity.downloads.count, monitor.activity.moveCount)
+      let reply = try await call("Page.navigate", ["url": .string(url)], timeout: timeout)
+      let loader = reply["loaderId"]?.string
+      let isDownload = reply["isDownload"]?.bool == true
+      if isDownload {
+        return try await navigation(withDownloadAfter: downloads, until: deadline, loader)
+      }
+      if let text = reply["errorText"]?.string, !text.isEmpty {
+        return try navigation(to: url, failedWith: text, loader)
+      }
+      if let loader {
+        try await wait(for: loader, readiness, until: deadline)
+      } else {
+        // The document is the same: only another part of it was asked for.
+        _ = try? await monitor.first(
+          until: min(deadline, .now() + Self.moveTime), on: client.eventLoop, "moving"
+        ) { $0.moveCount > moves ? () : nil }
+      }
+      return currentNavigation
+    } catch  where error.kind == .timedOut {
+      // Done before another navigation can begin, which it would stop.
+      _ = try? await call("Page.stopLoading", timeout: Self.stopTime)
+      throw CDPError(.timedOut, "the page was not ready within \(timeout)")
+    } catch  where error.kind == .cancelled {
+      add(chore: "Page.stopLoading")
+      throw error
+    }
+  }
+
+  private static let stopTime = Duration.seconds(2)
+  private static let moveTime = TimeAmount.seconds(1)
+
+  /// Goes back to the page before this one.
+  ///
+  /// - Returns: nil if there is none.
+  @discardableResult
+  package func goBack(
+    until readiness: PageReadiness = .loaded, timeout: Duration = .seconds(30)
+  ) async throws(CDPError) -> Navigation? {
+    let deadline = NIODeadline.now() + TimeAmount(timeout)
+    let history = try await call("Page.getNavigationHistory", timeout: timeout)
+    guard let index = history["currentIndex"]?.integer, index > 0,
+      let entry = history["entries"]?.array?.dropFirst(index - 1).first?["id"]?.integer
+    else { return nil }
+    let moves = monitor.activity.moveCount
+    _ = try await call(
+      "Page.navigateToHistoryEntry", ["entryId": .number(String(entry))], timeout: timeout)
+    try await monitor.first(until: deadline, on: client.eventLoop, "going back") { activity in
+      activity.moveCount > moves && activity.isReady(readiness) ? () : nil
+    }
+    return currentNavigation
+  }
+
+  private func wait(
+    for loader: String, _ readiness: PageReadiness, until deadline: NIODeadline
+  ) async throws(CDPError) {
+    try await monitor.first(until: deadline, on: client.eventLoop, "loading") { activity in
+      activity.hasCommitted(loader) && activity.isReady(readiness) ? () : nil
+    }
+  }
+
+  /// Of the document that is there now.
+  private var currentNavigation: Navigation {
+    let activity = monitor.activity
+    let response = activity.responses[activity.document.loader]
+    return Navigation(
+      url: activity.document.url, status: response?.status, mimeType: response?.mimeType,
+      redirects: response?.redirects ?? [], download: nil)
+  }
+
+  private func navigation(
+    withDownloadAfter count: Int, until deadline: NIODeadline, _ loader: String?
+  ) async throws(CDPError) -> Navigation {
+    let download = try await monitor.first(
+      until: deadline, on: client.eventLoop, "the beginning of a download"
+    ) { activity in activity.downloads.count > count ? activity.downloads.last : nil }
+    let response = loader.flatMap { monitor.activity.responses[$0] }
+    return Navigation(
+      url: download.url, status: response?.status, mimeType: response?.mimeType,
+      redirects: response?.redirects ?? [], download: download)
+  }
+
+  /// There may be an answer all the same: one without anything to show.
+  private func navigation(
+    to url: String, failedWith text: String, _ loader: String?
+  ) throws(CDPError) -> Navigation {
+    guard let response = loader.flatMap({ monitor.activity.responses[$0] }),
+      let status = response.status,
+      text == "net::ERR_HTTP_RESPONSE_CODE_FAILURE" || status == 204 || status == 205
+    else {
+      throw CDPError(.navigationFailed(text), "cannot open \(url.withoutSecrets): \(text)")
+    }
+    return Navigation(
+      url: response.url, status: status, mimeType: response.mimeType,
+      redirects: response.redirects, download: nil)
+  }
+
+  /// Waits until no more than so many requests have been under way for a while. Those that are
+  /// meant to last (event streams, WebSockets) do not count.
+  ///
+  /// - Parameters:
+  ///   - requests: 2 and the like let pages be that keep asking for news.
+  ///   - quiet: the while.
+  ///   - limit: for all of it.
+  /// - Returns: false if it did not become so quiet within the limit.
+  @discardableResult
+  package func waitForNetworkIdle(
+    requests: Int = 0, quiet: Duration = .milliseconds(500), limit: Duration = .seconds(10)
+  ) async throws(CDPError) -> Bool {
+    let end = NIODeadline.now() + TimeAmount(limit)
+    while true {
+      guard try await comes(by: end, { $0.requests.count <= requests }) else { return false }
+      let quietEnd = NIODeadline.now() + TimeAmount(quiet)
+      guard quietEnd <= end else {
+        _ = try await comes(by: end) { _ in false }
+        return false
+      }
+      if try await !comes(by: quietEnd, { $0.requests.count > requests }) { return true }
+    }
+  }
+
+  /// Whether it happens in time.
+  private func comes(
+    by deadline: NIODeadline, _ condition: @escaping @Sendable (PageActivity) -> Bool
+  ) async throws(CDPError) -> Bool {
+    do throws(CDPError) {
+      try await monitor.first(until: deadline, on: client.eventLoop, "waiting for requests") {
+        condition($0) ? () : nil
+      }
+      return true
+    } catch  where error.kind == .timedOut {
+      return false
+    }
+  }
+
+  // MARK: Content
+
+  private static let maximumNodes = 200_000
+  private static let maximumFrames = 20
+
+  /// The page as text; see ``AccessibleText``.
+  ///
+  /// With the frames in it that are of the same site.
+  package func accessibleText(
+    _ options: AccessibleText.Options = .init(), timeout: Duration = .seconds(30)
+  ) async throws(CDPError) -> AccessibleText {
+    let deadline = ContinuousClock.now + timeout
+    let tree = AccessibilityTree(
+      try await reply(to: "Accessibility.getFullAXTree", timeout: timeout),
+      limit: Self.maximumNodes)
+    var frames: [Int: AccessibilityTree] = [:]
+    if tree.nodes.values.contains(where: { $0.role.hasPrefix("Iframe") }) {
+      frames = try await frameTrees(until: deadline)
+    }
+    var writer = AccessibleTextWriter(options, url: url, frames: frames)
+    return writer.write(tree)
+  }
+
+  /// By the elements that show them. A frame may go while it is asked about: then it is not there.
+  private func frameTrees(
+    until deadline: ContinuousClock.Instant
+  ) async throws(CDPError) -> [Int: AccessibilityTree] {
+    func rest() -> Duration { max(.zero, ContinuousClock.now.duration(to: deadline)) }
+    let reply = try await call("Page.getFrameTree", timeout: rest())
+    var waiting = (reply["frameTree"]?["childFrames"]?.array ?? [])[...]
+    var frames: [Int: AccessibilityTree] = [:]
+    var count = 0
+    while let frame = waiting.popFirst(), count < Self.maximumFrames {
+      waiting.append(contentsOf: frame["childFrames"]?.array ?? [])
+      guard let id = frame["frame"]?["id"] else { continue }
+      count += 1
+      do throws(CDPError) {
+        let owner = try await call("DOM.getFrameOwner", ["frameId": id], timeout: rest())
+        guard let element = owner["backendNodeId"]?.integer else { continue }
+        frames[element] = AccessibilityTree(
+          try await self.reply(
+            to: "Accessibility.getFullAXTree", ["frameId": id], timeout: rest()),
+          limit: Self.maximumNodes)
+      } catch {
+        guard case .refused = error.kind else { throw error }
+      }
+    }
+    return frames
+  }
+
+  /// Captures a screenshot and returns the bytes of the image file.
+  package func screenshot(
+    _ screenshot: Screenshot = Screenshot(), timeout: Duration = .seconds(30)
+  ) async throws(CDPError) -> [UInt8] {
+    let metrics =
+      screenshot.needsLayoutMetrics ? try await call("Page.getLayoutMetrics", timeout: timeout) : nil
+    let reply = try await reply(
+      to: "Page.captureScreenshot", screenshot.parameters(layoutMetrics: metrics), timeout: timeout)
+    guard let text = reply["data"]?.string, let data = Data(base64Encoded: text) else {
+      throw CDPError(.malformed, "Page.captureScreenshot: the result has no data")
+    }
+    return Array(data)
+  }
+
+  // MARK: Input
+
+  /// Clicks in the middle of an element, as a user would.
+  ///
+  /// - Parameter number: as ``AccessibleText/Options/showsNumbers`` shows it.
+  package func click(_ number: Int, timeout: Duration = .seconds(10)) async throws(CDPError) {
+    let element: JSONValue = ["backendNodeId": .number(String(number))]
+    // Elements without a box cannot be scrolled to, and have no middle either.
+    _ = try await call("DOM.scrollIntoViewIfNeeded", element, timeout: timeout)
+    let quads = try await call("DOM.getContentQuads", element, timeout: timeout)
+    guard let quad = quads["quads"]?.array?.first?.array, quad.count == 8 else {
+      throw CDPError(.malformed, "element \(number) is not shown")
+    }
+    let numbers = quad.compactMap(\.double)
+    let x = stride(from: 0, to: numbers.count, by: 2).reduce(0) { $0 + numbers[$1] } / 4
+    let y = stride(from: 1, to: numbers.count, by: 2).reduce(0) { $0 + numbers[$1] } / 4
+    for type in ["mouseMoved", "mousePressed", "mouseReleased"] {
+      _ = try await call(
+        "Input.dispatchMouseEvent",
+        [
+          "type": .string(type), "x": .number("\(x)"), "y": .number("\(y)"),
+          "button": .string(type == "mouseMoved" ? "none" : "left"),
+          "clickCount": type == "mouseMoved" ? 0 : 1,
+        ], timeout: timeout)
+    }
+  }
+
+  /// Puts a text in place of what a field has, as a user would; in a list, chooses the entry with
+  /// that text or value.
+  ///
+  /// - Parameter number: as ``AccessibleText/Options/showsNumbers`` shows it.
+  package func fill(
+    _ number: Int, with text: String, timeout: Duration = .seconds(10)
+  ) async throws(CDPError) {
+    let element: JSONValue = ["backendNodeId": .number(String(number))]
+    let resolved = try await call("DOM.resolveNode", element, timeout: timeout)
+    guard let object = resolved["object"]?["objectId"] else {
+      throw CDPError(.malformed, "there is no element \(number)")
+    }
+    defer { add(chore: "Runtime.releaseObject", ["objectId": object]) }
+    let outcome = try await call(
+      "Runtime.callFunctionOn",
+      [
+        "objectId": object, "functionDeclaration": .string(Self.select), "returnByValue": true,
+        "arguments": [["value": .string(text)]], "userGesture": true,
+      ], timeout: timeout)
+    switch outcome["result"]?["value"]?.string {
+    case "chosen": return
+    case "selected": break
+    default: throw CDPError(.scriptFailed, "element \(number) takes no text, or not this one")
+    }
+    _ = try await call("Input.insertText", ["text": .string(text)], timeout: timeout)
+  }
+
+  /// Chooses in a list; of a field, selects all, so that what is typed takes its place.
+  private static let select = """
+    function (text) {
+      if (this instanceof HTMLSelectElement) {
+        const option = [...this.options].find(o => o.label.trim() === text || o.value === text);
+        if (!option) return "none";
+        option.selected = true;
+        this.dispatchEvent(new Event("input", { bubbles: true }));
+        this.dispatchEvent(new Event("change", { bubbles: true }));
+        return "chosen";
+      }
+      if (this.disabled || this.readOnly) return "none";
+      this.focus();
+      if (typeof this.select === "function") this.select();
+      else if (this.isContentEditable) getSelection().selectAllChildren(this);
+      else return "none";
+      if (text !== "") return "selected";
+      document.execCommand("delete");
+      return "chosen";
+    }
+    """
+}
+
+extension String {
+  /// Of an address, what may be shown: without query and fragment, and no more than a line.
+  fileprivate var withoutSecrets: String {
+    String(prefix { $0 != "?" && $0 != "#" }.prefix(200))
   }
 }

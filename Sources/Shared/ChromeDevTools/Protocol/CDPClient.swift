@@ -83,16 +83,6 @@ package final class CDPClient: Sendable {
 
   // MARK: Events
 
-  /// Events from now on. Subscribe before the command that causes them.
-  ///
-  /// - Parameter methods: of these names only; nil for all.
-  package func events(
-    of scope: CDPScope, _ methods: Set<String>? = nil,
-    capacity: CDPSubscription.Capacity = .init()
-  ) -> CDPSubscription {
-    CDPSubscription(scope, methods, capacity, hub, socket.eventLoop)
-  }
-
   /// Has each event told to `receive` by the reader itself, which waits for it: it has to be short.
   func listen(
     to scope: CDPScope, _ receive: @escaping @Sendable (CDPEvent) -> Void,
@@ -167,21 +157,5 @@ package final class CDPClient: Sendable {
   /// Says goodbye and waits for the end of the connection.
   package func close() async {
     await socket.close()
-  }
-}
-
-/// Runs `body` with a client that is connected, and closes it after that.
-package func withCDPClient<Result: Sendable>(
-  to url: WebSocketURL, configuration: CDPConfiguration = CDPConfiguration(),
-  on group: any EventLoopGroup, _ body: (CDPClient) async throws -> Result
-) async throws -> Result {
-  let client = try await CDPClient.connect(to: url, configuration: configuration, on: group)
-  return try await withThrowingTaskGroup(of: Void.self) { group in
-    group.addTask { await client.run() }
-    // However it is left, the reader ends, and the connection with it.
-    defer { group.cancelAll() }
-    let result = try await body(client)
-    await client.close()
-    return result
   }
 }

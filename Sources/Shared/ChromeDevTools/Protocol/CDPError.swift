@@ -1,3 +1,5 @@
+import WebSocket
+
 /// Why the browser did not do what it was asked for.
 package struct CDPError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
@@ -27,8 +29,6 @@ package struct CDPError: Error, Sendable, CustomStringConvertible {
     case scriptFailed
     /// As many commands wait for replies as the configuration allows. Nothing was sent.
     case tooManyPending
-    /// Events came faster than they were taken.
-    case fellBehind
   }
 
   package let kind: Kind
@@ -44,5 +44,48 @@ package struct CDPError: Error, Sendable, CustomStringConvertible {
 
   package var description: String {
     message + (cause.map { ": \($0)" } ?? "")
+  }
+}
+
+extension WebSocketError {
+  /// Whether the connection has ended, so that nothing more can be sent.
+  var isEnd: Bool {
+    switch kind {
+    case .timedOut, .cancelled, .configuration: false
+    default: true
+    }
+  }
+}
+
+extension CDPError {
+  init(connecting error: WebSocketError) {
+    let kind: Kind =
+      switch error.kind {
+      case .configuration: .configuration
+      case .timedOut: .timedOut
+      case .cancelled: .cancelled
+      case .refused(status: 429): .busy
+      default: .notConnected
+      }
+    self.init(kind, "cannot connect to a browser", cause: error)
+  }
+
+  init(sending method: String, _ error: WebSocketError) {
+    let kind: Kind = error.kind == .cancelled ? .cancelled : .timedOut
+    self.init(kind, "\(method): was not sent", cause: error)
+  }
+
+  /// Of an error that has ended a connection, or the task that receives.
+  init(ending error: any Error, _ closure: WebSocketClosure?) {
+    let kind: Kind =
+      switch (error as? WebSocketError)?.kind {
+      case .malformed, .tooLarge: .malformed
+      default: .closed(code: closure?.code)
+      }
+    if let closure {
+      self.init(kind, "the browser's side has closed: \(closure)")
+    } else {
+      self.init(kind, "the connection to the browser has ended", cause: error)
+    }
   }
 }

@@ -8,8 +8,6 @@ package struct CDPEvent: Sendable {
   package let session: String?
   /// An object, or nil. It keeps the whole message that it came with in memory.
   package let params: JSONNode?
-  /// Of the message.
-  package let length: Int
 
   /// The parameter of that name; nil if there is none, or more than one.
   package subscript(name: String) -> JSONNode? { params?[name] }
@@ -52,7 +50,7 @@ enum CDPMessage: Sendable {
         self = .event(
           CDPEvent(
             method: method, session: try root.field("sessionId")?.string,
-            params: try root.field("params"), length: bytes.count))
+            params: try root.field("params")))
         return
       }
     } catch {

@@ -1,42 +1,46 @@
 package import NIOCore
 
-/// A connection that is open, for somebody who passes its frames on as they are.
+/// A client channel that has completed the handshake and has no frame codec, for use by a relay.
 package struct WebSocketChannel: Sendable {
   package let channel: any Channel
-  /// What the server has chosen of those that it was offered.
+  /// The subprotocol that the server selected.
   package let subprotocol: String?
-  private let opening: NIOLoopBound<WebSocketOpeningHandler>
+  private let handshake: NIOLoopBound<WebSocketHandshakeHandler>
 
-  init(channel: any Channel, subprotocol: String?, opening: WebSocketOpeningHandler) {
+  init(channel: any Channel, subprotocol: String?, handshake: WebSocketHandshakeHandler) {
     self.channel = channel
     self.subprotocol = subprotocol
-    self.opening = NIOLoopBound(opening, eventLoop: channel.eventLoop)
+    self.handshake = NIOLoopBound(handshake, eventLoop: channel.eventLoop)
   }
 
-  /// Connects, within the time that the configuration gives; of it, only what is about connecting
-  /// counts. Cancellation ends the attempt.
+  /// Connects within the configured timeout. Cancellation ends the attempt.
   ///
-  /// - Returns: a channel that reads nothing until it is told to. It has to be handed on or closed.
+  /// Only the settings for connecting and for the handshake apply.
+  ///
+  /// - Returns: A channel with `autoRead` turned off. The caller must hand it over or close it.
   package static func open(
     to url: WebSocketURL, configuration: WebSocketConfiguration = WebSocketConfiguration(),
     on eventLoop: any EventLoop
   ) async throws(WebSocketError) -> WebSocketChannel {
     try await WebSocketConnector.connect(
       to: url, configuration, on: eventLoop, waterMarks: .init(low: 128 << 10, high: 512 << 10)
-    ) { ready in
-      WebSocketOpeningHandler(to: url, configuration, ready)
-    }
+    ) { $0 }
   }
 
-  /// From now on the channel belongs to `handler`, which gets all bytes from the first frame on.
-  /// Only on the event loop.
+  /// Hands the channel over to `handler`, which receives every byte from the first frame on.
+  /// Must be called on the channel's event loop.
   ///
-  /// - Throws: if the connection has ended meanwhile.
-  package func hand(to handler: any ChannelHandler) throws {
+  /// - Throws: `ChannelError.ioOnClosedChannel` if the connection has already ended.
+  package func hand(to handler: any ChannelHandler) throws { try install([handler]) }
+
+  func install(_ handlers: [any ChannelHandler]) throws {
     guard channel.isActive else { throw ChannelError.ioOnClosedChannel }
     let pipeline = channel.pipeline.syncOperations
-    try pipeline.addHandler(handler)
-    pipeline.removeHandler(opening.value, promise: nil)
+    // Not at the end of the pipeline: the HTTP decoder stays there until the next event loop tick.
+    for handler in handlers.reversed() {
+      try pipeline.addHandler(handler, position: .after(handshake.value))
+    }
+    pipeline.removeHandler(handshake.value, promise: nil)
   }
 
   package func close() { channel.close(promise: nil) }

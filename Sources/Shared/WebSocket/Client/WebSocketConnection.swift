@@ -1,88 +1,98 @@
 package import NIOCore
 
-/// A connection to a WebSocket server (RFC 6455), without extensions.
+/// A client connection to a WebSocket server (RFC 6455), without extensions.
 ///
-/// Messages are sent and received whole, by any number of tasks. It reads no faster than messages
-/// are taken and sends no faster than the other side takes them. It closes with ``close(_:)``, with
-/// ``abort()``, and when it is forgotten.
+/// Any number of tasks can send and receive whole messages, with backpressure in both directions.
+/// The connection closes on ``close(_:)``, on ``abort()``, and when it is deallocated.
 package final class WebSocketConnection: Sendable {
   package let url: WebSocketURL
-  /// Of those offered the one that the server has chosen.
+  /// The subprotocol that the server selected.
   package let subprotocol: String?
   private let channel: any Channel
-  private let handler: NIOLoopBound<WebSocketChannelHandler>
+  private let handler: NIOLoopBound<WebSocketConnectionHandler>
   private let inbox: WebSocketInbox
 
-  init(
-    url: WebSocketURL, subprotocol: String?, channel: any Channel,
-    handler: NIOLoopBound<WebSocketChannelHandler>, inbox: WebSocketInbox
-  ) {
+  /// Connects within the configured timeout. Cancellation ends the attempt.
+  package static func connect(
+    to url: WebSocketURL, configuration: WebSocketConfiguration = WebSocketConfiguration(),
+    on group: any EventLoopGroup
+  ) async throws(WebSocketError) -> WebSocketConnection {
+    try await WebSocketConnector.connect(
+      to: url, configuration, on: group.next(), waterMarks: .init(low: 64 << 10, high: 256 << 10)
+    ) { try WebSocketConnection($0, url: url, configuration: configuration) }
+  }
+
+  /// Takes over an upgraded channel. Must be called on its event loop.
+  private init(
+    _ upgraded: WebSocketChannel, url: WebSocketURL, configuration: WebSocketConfiguration
+  ) throws {
+    let eventLoop = upgraded.channel.eventLoop
+    let inbox = WebSocketInbox(configuration)
+    let handler = NIOLoopBound(
+      WebSocketConnectionHandler(url: url, configuration: configuration, inbox: inbox),
+      eventLoop: eventLoop)
+    inbox.onRoom { eventLoop.execute { handler.value.resumeReading() } }
     self.url = url
-    self.subprotocol = subprotocol
-    self.channel = channel
-    self.handler = handler
     self.inbox = inbox
+    self.handler = handler
+    subprotocol = upgraded.subprotocol
+    channel = upgraded.channel
+    try upgraded.install(handler.value.makePipeline())
   }
 
   deinit { channel.close(promise: nil) }
 
-  /// Whose thread it lives on.
   package var eventLoop: any EventLoop { channel.eventLoop }
 
-  /// What the other side has said as it closed; nil if it has not, or without a word.
+  /// The code and reason of the peer's close frame, or nil if none has arrived.
   package var closure: WebSocketClosure? { inbox.closure }
 
-  // MARK: Messages
-
-  /// The next message. Each goes to one task.
+  /// Returns the next message. Each message goes to one caller.
   ///
-  /// - Returns: nil once the connection was closed in order: by this side, or by the other side
-  ///   because all was said (``WebSocketClosure/isOrderly``).
-  /// - Throws: what else has ended the connection, again for each call. `cancelled` when the task
-  ///   is cancelled: no message is lost by that, and the connection goes on.
+  /// - Returns: Nil once this side has closed the connection, or the peer has closed it normally.
+  /// - Throws: The error that ended the connection, on every call. Cancellation throws `cancelled`,
+  ///   loses no message and leaves the connection open.
   package func receive() async throws(WebSocketError) -> WebSocketMessage? {
     try await inbox.take(address: url.description).get()
   }
 
-  /// Sends a message; returns when the last of it is on its way and there is room for the next.
+  /// Sends a message, and returns when it is written and there is room for the next one.
   ///
-  /// Given up, by time-out or cancellation, it is not sent, or if it has begun, it is sent to its
-  /// end without anybody waiting for that.
+  /// After a timeout or cancellation, the message is either dropped or sent completely.
   ///
-  /// - Parameter timeout: for this message; without one, the connection's limits are all there is.
+  /// - Parameter timeout: The time limit for this message, in addition to the stall timeout.
   package func send(
     _ message: WebSocketMessage, timeout: Duration? = nil
   ) async throws(WebSocketError) {
-    let outgoing = OutgoingMessage(message)
-    let eventLoop = channel.eventLoop
-    let handler = handler
-    eventLoop.execute { handler.value.submit(outgoing) }
-    let address = url.description
-    let giveUp: @Sendable (WebSocketError) -> Void = { error in
-      outgoing.finish(.failure(error))
-      eventLoop.execute { handler.value.withdraw(outgoing) }
+    if Task.isCancelled {
+      throw WebSocketError(.cancelled, address: url.description, "cancelled while sending")
     }
+    let (eventLoop, handler) = (eventLoop, handler)
+    let sent = eventLoop.makePromise(of: Void.self)
+    eventLoop.execute { handler.value.send(message, promise: sent) }
     let timer = timeout.map { timeout in
-      eventLoop.scheduleTask(in: TimeAmount(timeout)) {
-        giveUp(
-          WebSocketError(.timedOut, address: address, "a message was not sent within \(timeout)"))
+      eventLoop.scheduleTask(in: TimeAmount(max(timeout, .zero))) {
+        handler.value.cancelSend(sent, .timedOut, "a message was not sent within \(timeout)")
       }
     }
     defer { timer?.cancel() }
-    try await outgoing.outcome {
-      giveUp(WebSocketError(.cancelled, address: address, "cancelled while sending"))
-    }.get()
+    do {
+      try await withTaskCancellationHandler {
+        try await sent.futureResult.get()
+      } onCancel: {
+        eventLoop.execute { handler.value.cancelSend(sent, .cancelled, "cancelled while sending") }
+      }
+    } catch {
+      throw WebSocketError(error, kind: .lost, url: url)
+    }
   }
 
-  // MARK: The end
-
-  /// Says goodbye behind what is being sent and waits for the other side to do the same, for no
-  /// longer than the configuration allows. Messages that come meanwhile are dropped.
+  /// Sends a close frame after the queued messages, and waits up to the close timeout for the
+  /// peer's. Messages that arrive in between are dropped.
   ///
-  /// Cancellation makes it an ``abort()``. Does nothing if the connection has ended.
+  /// Cancellation aborts the connection. Does nothing if the connection has already ended.
   package func close(_ closure: WebSocketClosure = .normal) async {
-    let handler = handler
-    channel.eventLoop.execute { handler.value.close(closure) }
+    eventLoop.execute { [handler] in handler.value.close(closure) }
     await withTaskCancellationHandler {
       try? await channel.closeFuture.get()
     } onCancel: {
@@ -90,30 +100,8 @@ package final class WebSocketConnection: Sendable {
     }
   }
 
-  /// Ends the connection at once and without a word.
+  /// Closes the connection immediately, without a close frame.
   package func abort() {
-    let handler = handler
-    channel.eventLoop.execute {
-      handler.value.fail(handler.value.error(.ended, "the connection was given up"))
-    }
-  }
-}
-
-/// Runs `body` with a connection, and closes it after that: in order if `body` returns, at once if
-/// it throws or the task is cancelled.
-package func withWebSocketConnection<Result: Sendable>(
-  to url: WebSocketURL, configuration: WebSocketConfiguration = WebSocketConfiguration(),
-  on group: any EventLoopGroup,
-  _ body: (WebSocketConnection) async throws -> Result
-) async throws -> Result {
-  let connection = try await WebSocketConnection.connect(
-    to: url, configuration: configuration, on: group)
-  do {
-    let result = try await body(connection)
-    await connection.close()
-    return result
-  } catch {
-    connection.abort()
-    throw error
+    eventLoop.execute { [handler] in handler.value.abort(.ended, "the connection was aborted") }
   }
 }

@@ -14,7 +14,7 @@ enum WebSocketConnector {
   static func connect<Opened: Sendable>(
     to url: WebSocketURL, _ configuration: WebSocketConfiguration, on eventLoop: any EventLoop,
     waterMarks: ChannelOptions.Types.WriteBufferWaterMark,
-    handler: @escaping @Sendable (EventLoopPromise<Opened>) -> any ChannelHandler
+    onUpgrade: @escaping @Sendable (WebSocketChannel) throws -> Opened
   ) async throws(WebSocketError) -> Opened {
     let address = url.description
     if let fault = configuration.fault {
@@ -41,7 +41,10 @@ enum WebSocketConnector {
             try pipeline.addHandler(
               NIOSSLClientHandler(context: tls, serverHostname: isAddress ? nil : url.host))
           }
-          try pipeline.addHandler(handler(ready))
+          let handshake = WebSocketHandshakeHandler(url: url, configuration: configuration) { result in
+            ready.completeWith(Result { try onUpgrade(result.get()) })
+          }
+          try handshake.install(in: pipeline)
         }
       }
     let (host, port) = proxy.map { ($0.host, $0.port) } ?? (url.host, url.port)
@@ -68,7 +71,7 @@ enum WebSocketConnector {
       }
     } catch {
       connecting.whenSuccess { $0.close(promise: nil) }
-      throw ConnectFailure.describe(error, isOpening: true, address: address)
+      throw WebSocketError(error, kind: .notConnected, url: url)
     }
   }
 

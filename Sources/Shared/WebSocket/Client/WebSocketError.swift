@@ -1,4 +1,9 @@
+import Glibc
+import HTTPClient
+import NIOCore
 package import NIOHTTP1
+import NIOPosix
+import NIOSSL
 
 /// Why there is no connection, or none any more.
 package struct WebSocketError: Error, Sendable, CustomStringConvertible {
@@ -64,5 +69,33 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
   package var description: String {
     let place = address.isEmpty ? "WebSocket" : address
     return "\(place): \(message)" + (cause.map { ": \($0)" } ?? "")
+  }
+
+  /// Converts an error of the network stack into a one-line message.
+  ///
+  /// - Parameter kind: The kind to use unless the error is a timeout or a cancellation.
+  init(_ error: any Error, kind: Kind, url: WebSocketURL) {
+    let address = url.description
+    switch error {
+    case let error as WebSocketError: self = error
+    case is CancellationError: self.init(.cancelled, address: address, "cancelled while connecting")
+    case let error as HTTPProxyError:
+      self.init(error.kind == .timedOut ? .timedOut : .notConnected, address: address, "\(error)")
+    case ChannelError.connectTimeout(let limit):
+      self.init(.timedOut, address: address, "no TCP connection within \(Duration(limit))")
+    default: self.init(kind, address: address, Self.summary(of: error))
+    }
+  }
+
+  private static func summary(of error: any Error) -> String {
+    switch error {
+    case let error as IOError: String(cString: strerror(error.errnoCode))
+    case let error as NIOConnectionError where error.connectionErrors.isEmpty:
+      "cannot resolve the name \(error.host)"
+    case let error as NIOConnectionError:
+      Set(error.connectionErrors.map { summary(of: $0.error) }).sorted().joined(separator: ", ")
+    case is NIOSSLError, is BoringSSLError: "TLS: \(error)"
+    default: "\(error)"
+    }
   }
 }

@@ -39,3 +39,43 @@ package struct WebSocketClosure: Hashable, Sendable, CustomStringConvertible {
     return reason.isEmpty ? number : "\(number), \"\(reason)\""
   }
 }
+
+extension WebSocketClosure {
+  /// Longer reasons are cut: the payload of a control frame has 125 bytes.
+  private static let maximumReasonBytes = 123
+
+  init(payload: ByteBuffer) throws(WebSocketFault) {
+    var payload = payload
+    guard payload.readableBytes > 0 else {
+      self.init(code: nil)
+      return
+    }
+    guard let code: UInt16 = payload.readInteger(), Self.mayBeSent(code) else {
+      throw .protocolError("the other side closes with a code that may not be sent")
+    }
+    guard let reason = String(validating: payload.readableBytesView, as: UTF8.self) else {
+      throw .invalidText
+    }
+    self.init(code: code, reason: reason)
+  }
+
+  /// RFC 6455, section 7.4.
+  private static func mayBeSent(_ code: UInt16) -> Bool {
+    switch code {
+    case 1000...1003, 1007...1014, 3000...4999: true
+    default: false
+    }
+  }
+
+  var payload: ByteBuffer {
+    guard let code else { return ByteBuffer() }
+    var payload = ByteBuffer(integer: code)
+    var room = Self.maximumReasonBytes
+    for character in reason {
+      guard character.utf8.count <= room else { break }
+      room -= character.utf8.count
+      payload.writeString(String(character))
+    }
+    return payload
+  }
+}

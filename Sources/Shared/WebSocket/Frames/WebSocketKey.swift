@@ -4,11 +4,6 @@ import FoundationEssentials
 /// What client and server say to each other so that each knows that the other speaks WebSocket
 /// (RFC 6455, sections 4.1 and 4.2.2).
 package enum WebSocketKey {
-  /// For `Sec-WebSocket-Key`: another one for each connection.
-  package static func random() -> String {
-    Data((0..<16).map { _ in UInt8.random(in: 0...255) }).base64EncodedString()
-  }
-
   /// Whether it is one that a client may send.
   package static func isValid(_ key: String) -> Bool {
     key.utf8.count == 24 && Data(base64Encoded: key)?.count == 16

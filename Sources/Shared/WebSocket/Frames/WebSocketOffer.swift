@@ -20,7 +20,7 @@ package struct WebSocketOffer: Hashable, Sendable {
     guard request.method == .GET, request.version == .http1_1 else {
       throw Fault(status: 400, description: "WebSocket begins with GET and HTTP/1.1")
     }
-    guard headers[canonicalForm: "connection"].contains(where: { $0.lowercased() == "upgrade" })
+    guard headers.lists("upgrade", in: "connection")
     else { throw Fault(status: 400, description: "WebSocket needs Connection: Upgrade") }
     guard headers["sec-websocket-version"] == ["13"] else {
       throw Fault(status: 426, description: "only version 13 of WebSocket is spoken")
@@ -43,7 +43,14 @@ package struct WebSocketOffer: Hashable, Sendable {
 
   /// Whether a request asks for a WebSocket, rightly or not.
   package static func isAsked(_ headers: HTTPHeaders) -> Bool {
-    headers[canonicalForm: "upgrade"].contains { $0.lowercased() == "websocket" }
+    headers.lists("websocket", in: "upgrade")
+  }
+}
+
+extension HTTPHeaders {
+  /// Whether a comma-separated header contains a lowercase token, ignoring case.
+  func lists(_ token: String, in name: String) -> Bool {
+    self[canonicalForm: name].contains { $0.lowercased() == token }
   }
 }
 

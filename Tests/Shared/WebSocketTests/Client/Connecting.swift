@@ -54,3 +54,22 @@ func webSocketError(_ body: () async throws -> Void) async -> WebSocketError? {
     return error as? WebSocketError
   }
 }
+
+/// Runs `body` with a connection, and closes it after that: in order if `body` returns, at once if
+/// it throws or the task is cancelled.
+func withWebSocketConnection<Result: Sendable>(
+  to url: WebSocketURL, configuration: WebSocketConfiguration = WebSocketConfiguration(),
+  on group: any EventLoopGroup,
+  _ body: (WebSocketConnection) async throws -> Result
+) async throws -> Result {
+  let connection = try await WebSocketConnection.connect(
+    to: url, configuration: configuration, on: group)
+  do {
+    let result = try await body(connection)
+    await connection.close()
+    return result
+  } catch {
+    connection.abort()
+    throw error
+  }
+}

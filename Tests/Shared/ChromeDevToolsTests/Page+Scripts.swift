@@ -1,4 +1,5 @@
-package import JSON
+import ChromeDevTools
+import JSON
 
 extension Page {
   /// Runs a script in the page and returns its value, or that of the promise that it returns.
@@ -8,7 +9,7 @@ extension Page {
   ///
   /// - Throws: `scriptFailed` with the error's own text. A script that does not end is stopped.
   @discardableResult
-  package func evaluate(
+  func evaluate(
     _ expression: String, timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> JSONValue {
     let milliseconds = max(1, timeout / .milliseconds(1))
@@ -30,7 +31,7 @@ extension Page {
   /// Runs a function in the page with arguments, `(a, b) => a + b` say, and returns its value as
   /// ``evaluate(_:timeout:)`` does.
   @discardableResult
-  package func call(
+  func call(
     function: String, _ arguments: [JSONValue], timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> JSONValue {
     let list = arguments.map { String(decoding: $0.encoded, as: UTF8.self) }
@@ -46,7 +47,7 @@ extension Page {
   }
 
   /// What the page calls itself.
-  package func title(timeout: Duration = .seconds(10)) async throws(CDPError) -> String {
+  func title(timeout: Duration = .seconds(10)) async throws(CDPError) -> String {
     try await evaluate("document.title", timeout: timeout).string ?? ""
   }
 }

@@ -1,0 +1,51 @@
+import ChromeDevTools
+import NIOCore
+import WebSocket
+
+/// Runs `body` with a client that is connected, and closes it after that.
+func withCDPClient<Result: Sendable>(
+  to url: WebSocketURL, configuration: CDPConfiguration = CDPConfiguration(),
+  on group: any EventLoopGroup, _ body: (CDPClient) async throws -> Result
+) async throws -> Result {
+  let client = try await CDPClient.connect(to: url, configuration: configuration, on: group)
+  return try await withThrowingTaskGroup(of: Void.self) { group in
+    group.addTask { await client.run() }
+    // However it is left, the reader ends, and the connection with it.
+    defer { group.cancelAll() }
+    let result = try await body(client)
+    await client.close()
+    return result
+  }
+}
+
+/// Runs `body` with a browser that is connected, and lets it go after that.
+func withBrowser<Result: Sendable>(
+  at endpoint: BrowserEndpoint, configuration: CDPConfiguration = CDPConfiguration(),
+  on group: any EventLoopGroup, _ body: (Browser) async throws -> Result
+) async throws -> Result {
+  let browser = try await Browser.connect(to: endpoint, configuration: configuration, on: group)
+  return try await withThrowingTaskGroup(of: Void.self) { group in
+    group.addTask { await browser.run() }
+    defer { group.cancelAll() }
+    let result = try await body(browser)
+    await browser.close()
+    return result
+  }
+}
+
+extension Browser {
+  /// Runs `body` with a new page, and closes it after that.
+  func withPage<Result: Sendable>(
+    _ options: PageOptions = PageOptions(), _ body: (Page) async throws -> Result
+  ) async throws -> Result {
+    let page = try await openPage(options)
+    do {
+      let result = try await body(page)
+      await page.close()
+      return result
+    } catch {
+      await page.close()
+      throw error
+    }
+  }
+}
