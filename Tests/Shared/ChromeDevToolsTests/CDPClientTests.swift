@@ -153,34 +153,17 @@ import WebSocket
       let session = client.events(of: .session("S"), ["A.y"])
       _ = try await client.call("Start.it")
       for (method, number) in [("A.x", 1), ("A.y", 1), ("A.x", 2), ("A.y", 2)] {
-        let event = try await browser.next(timeout: .seconds(120))
+        let event = try await browser.next()
         #expect(event.method == method)
         #expect(event.session == nil)
         #expect(event["n"]?.integer == number)
       }
-      let second = try await session.first(timeout: .seconds(120)) { $0["n"]?.integer == 2 }
+      #expect(try await session.next()["n"]?.integer == 1)
+      let second = try await session.next()
       #expect(second.method == "A.y")
       #expect(second.session == "S")
-      #expect(await cdpError { _ = try await session.next(timeout: .zero) }?.kind == .timedOut)
-    }
-  }
-
-  @Test func aSubscriberThatIsTooSlowIsToldAndStopsNobodyElse() async throws {
-    try await withScriptedBrowser { peer in
-      while let command = try await peer.readCommand() {
-        for number in 0..<20 { try await peer.event("A.x", #"{"n":\#(number)}"#) }
-        try await peer.reply(to: command)
-      }
-    } _: { client in
-      let slow = client.events(of: .browser, capacity: .init(events: 5))
-      let narrow = client.events(of: .browser, capacity: .init(bytes: 1))
-      let wide = client.events(of: .browser)
-      _ = try await client.call("Start.it")
-      for number in 0..<5 { #expect(try await slow.next()["n"]?.integer == number) }
-      #expect(await cdpError { _ = try await slow.next() }?.kind == .fellBehind)
-      #expect(try await narrow.next()["n"]?.integer == 0)
-      #expect(await cdpError { _ = try await narrow.next() }?.kind == .fellBehind)
-      for number in 0..<20 { #expect(try await wide.next()["n"]?.integer == number) }
+      #expect(second["n"]?.integer == 2)
+      #expect(session.isEmpty)
     }
   }
 

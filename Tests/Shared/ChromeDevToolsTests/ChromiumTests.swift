@@ -35,7 +35,7 @@ import WebSocket
         let target = try await client.call(
           "Target.createTarget", ["url": "about:blank", "browserContextId": .string(id)])
         let targetID = try #require(target["targetId"]?.string)
-        let created = try await events.first(timeout: .seconds(120)) { event in
+        let created = try await events.first { event in
           event["targetInfo"]?["targetId"]?.string == targetID
         }
         #expect(created["targetInfo"]?["browserContextId"]?.string == id)

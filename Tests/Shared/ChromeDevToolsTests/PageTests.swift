@@ -83,7 +83,7 @@ import WebSocket
         let page = try await browser.openPage()
         #expect(page.url == "about:blank")
       }
-      _ = try await gone.next(timeout: .seconds(120))
+      _ = try await gone.next()
     }
   }
 

@@ -23,6 +23,9 @@ final class BrowserPool: Service, CustomStringConvertible {
     var version: BrowserVersion?
   }
 
+  /// The delay before a crashed prewarmed browser is replaced.
+  private static let restartBackoff = Backoff(.milliseconds(250) ... .seconds(32))
+
   private let ground: Browser.Ground
   private let prewarm: Int
   private let metrics: BrowserMetrics
@@ -179,8 +182,7 @@ final class BrowserPool: Service, CustomStringConvertible {
       let isSpare = state.spares.contains { $0 === browser }
       state.spares.removeAll { $0 === browser }
       if state.shared === browser { state.shared = nil }
-      // Not as fast as it can, again and again.
-      return (isSpare, Duration.milliseconds(250) * (1 << min(state.failures, 7)))
+      return (isSpare, Self.restartBackoff.delay(forRetry: state.failures))
     }
     metrics.leaked.record(leaked)
     if left > 0 {

@@ -10,8 +10,8 @@ struct DevToolsAddress: Hashable, Sendable {
 
   /// Parses the URL that Chromium prints at startup: `ws://127.0.0.1:9222/devtools/browser/…`.
   init?(url text: some StringProtocol) {
-    guard let url = WebSocketURL(String(text).filter { !$0.isWhitespace }), !url.usesTLS,
-      url.host == Self.host
+    guard let url = WebSocketURL(String(text).filter { !$0.isWhitespace }),
+      text.hasPrefix("ws://\(Self.host):"), url.target != "/"
     else { return nil }
     port = url.port
     path = url.target

@@ -3,7 +3,7 @@ import JSON
 /// A command of the Chrome DevTools Protocol: an object with `id`, `method`, `params` and
 /// `sessionId` (https://chromedevtools.github.io/devtools-protocol/).
 struct Command: Sendable {
-  /// Chromium's own limit of depth. ``CommandBudget`` bounds the size.
+  /// Chromium's own limit of depth. `ByteBudget` bounds the size.
   static var limits: JSONDocument.Limits { .init(bytes: .max, depth: 300, values: 1 << 23) }
 
   let bytes: [UInt8]

@@ -1,4 +1,5 @@
 import CLinux
+import Core
 import Glibc
 
 /// All processes that descend from those that were started with a mark in their environment.
@@ -43,7 +44,7 @@ package struct ProcessTree: Sendable, Hashable {
   ///   end, or another user's.
   package func kill(leader: Int32? = nil, within limit: Duration) async -> [Int32] {
     let deadline = ContinuousClock.now + limit
-    var pause = Duration.milliseconds(1)
+    var backoff = Backoff(.milliseconds(1) ... .milliseconds(50))
     // Who was a member is one to the end, though its parents go before it.
     var known: Set<ProcessStatus.Identity> = []
     while true {
@@ -53,10 +54,9 @@ package struct ProcessTree: Sendable, Hashable {
       let left = statuses.filter { known.contains($0.identity) }
       for member in left { member.identity.kill() }
       // Cancelled, it does what it can without waiting.
-      guard !left.isEmpty, .now < deadline, (try? await Task.sleep(for: pause)) != nil else {
+      guard !left.isEmpty, .now < deadline, (try? await Task.sleep(for: backoff.next())) != nil else {
         return left.map(\.process)
       }
-      pause = min(pause * 2, .milliseconds(50))
     }
   }
 

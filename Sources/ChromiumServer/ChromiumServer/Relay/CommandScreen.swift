@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 import WebSocket
 
@@ -24,7 +25,7 @@ struct CommandScreen {
   static let smallCommandBytes = 1 << 20
 
   private let rules: CommandRules
-  private let reservation: CommandBudget.Reservation
+  private let reservation: ByteBudget.Reservation
   private var frame: WebSocketFrameHead?
   /// The current control frame, as received.
   private var control = ByteBuffer()
@@ -35,9 +36,9 @@ struct CommandScreen {
   /// Whether the reservation covers a command that the browser has not read yet.
   private var isSending = false
 
-  init(_ rules: CommandRules, budget: CommandBudget) {
+  init(_ rules: CommandRules, budget: ByteBudget) {
     self.rules = rules
-    reservation = CommandBudget.Reservation(in: budget)
+    reservation = budget.makeReservation()
   }
 
   /// Processes the next piece of a frame.

@@ -1,3 +1,4 @@
+import Core
 import NIOHTTP1
 
 /// What clients have to write to reach this server, as far as a request tells.
@@ -14,7 +15,8 @@ struct PublicAddress: Hashable {
   ///   - isForwarded: whether a proxy in front says how it was reached (`Forwarded`, RFC 7239, and
   ///     `X-Forwarded-Proto`, `-Host`, `-Port`, `-Prefix`); anybody else can write these too.
   init(_ headers: HTTPHeaders, isForwarded: Bool, fallback: String) {
-    authority = headers.first(name: "host").flatMap(Self.authority) ?? fallback
+    let hostHeader = headers.first(name: "host") ?? ""
+    authority = Self.parseAuthority(hostHeader) == nil ? fallback : hostHeader
     guard isForwarded else { return }
     // The first one is what the client itself has written.
     func first(_ name: String) -> String? {
@@ -32,9 +34,9 @@ struct PublicAddress: Hashable {
       }
     }
     isSecure = ["https", "wss"].contains(scheme?.lowercased())
-    if let host = host.flatMap(Self.authority) {
+    if let host, let parsed = Self.parseAuthority(host) {
       authority = host
-      if let port = first("x-forwarded-port").flatMap(UInt16.init), !Self.hasPort(host),
+      if let port = first("x-forwarded-port").flatMap(UInt16.init), parsed.port == nil,
         port != (isSecure ? 443 : 80)
       {
         authority += ":\(port)"
@@ -62,17 +64,9 @@ struct PublicAddress: Hashable {
     }
   }
 
-  /// Nil unless it is nothing but a host and a port.
-  private static func authority(_ text: String) -> String? {
-    let isPlain = text.utf8.allSatisfy { byte in
-      isPathByte(byte) && byte != UInt8(ascii: "/") || "[]:".utf8.contains(byte)
-    }
-    return !text.isEmpty && text.utf8.count <= 255 && isPlain ? text : nil
-  }
-
-  private static func hasPort(_ authority: String) -> Bool {
-    let name = authority.lastIndex(of: "]").map { authority[$0...] } ?? authority[...]
-    return name.contains(":")
+  /// Parses `host` or `host:port`. Returns nil for anything else.
+  private static func parseAuthority(_ text: String) -> ServerURL? {
+    text.contains(where: { "/?#@%".contains($0) }) ? nil : try? ServerURL(text)
   }
 
   private static func isPathByte(_ byte: UInt8) -> Bool {

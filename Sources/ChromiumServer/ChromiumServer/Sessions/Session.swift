@@ -21,7 +21,7 @@ final class Session: Sendable {
   let id: String
   let owner: SessionOwner
   let lodging: Lodging
-  let commandBudget: CommandBudget
+  let commandBudget: ByteBudget
   let contextRequests = ContextRequests()
   let began = ContinuousClock.now
   private let state = Observed(State())
@@ -32,7 +32,7 @@ final class Session: Sendable {
     self.id = id
     self.owner = owner
     self.lodging = lodging
-    commandBudget = CommandBudget(limit: maximumCommandBytes)
+    commandBudget = ByteBudget(limit: maximumCommandBytes)
   }
 
   /// Why it is over; nil: it is not.

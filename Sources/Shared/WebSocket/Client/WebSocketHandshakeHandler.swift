@@ -23,7 +23,8 @@ final class WebSocketHandshakeHandler: ChannelInboundHandler, RemovableChannelHa
   private let url: WebSocketURL
   private let configuration: WebSocketConfiguration
   private let upgrader: NIOWebSocketClientUpgrader
-  private let completion: (Result<WebSocketChannel, WebSocketError>) -> Void
+  /// Released when called, because the result refers back to this handler.
+  private var completion: ((Result<WebSocketChannel, WebSocketError>) -> Void)?
   private var state = State.idle
   private var httpHandlers: [any RemovableChannelHandler] = []
   /// The result so far. It is reported once the HTTP decoder has returned.
@@ -181,7 +182,7 @@ final class WebSocketHandshakeHandler: ChannelInboundHandler, RemovableChannelHa
   private func finish(
     _ result: Result<HTTPResponseHead, WebSocketError>, context: ChannelHandlerContext
   ) {
-    if case .finished = state { return }
+    guard let completion = completion.take() else { return }
     (state, outcome) = (.finished, result)
     switch result {
     case .failure(let error):

@@ -21,25 +21,16 @@ package struct WebSocketURL: Sendable, Hashable, CustomStringConvertible {
   ///
   /// - Returns: nil unless it is one, without user and fragment.
   package init?(_ text: String) {
-    guard let separator = text.firstRange(of: "://"),
-      text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }), !text.contains(where: { "#@".contains($0) })
+    guard !text.contains(where: { "#@".contains($0) }), let url = try? ServerURL(text),
+      let scheme = url.scheme, ["ws", "wss", "http", "https"].contains(scheme)
     else { return nil }
-    let usesTLS: Bool
-    switch text[..<separator.lowerBound].lowercased() {
-    case "ws", "http": usesTLS = false
-    case "wss", "https": usesTLS = true
-    default: return nil
-    }
-    let rest = text[separator.upperBound...]
-    let authority = rest.prefix { $0 != "/" && $0 != "?" }
-    guard let (host, port) = HostAndPort.split(authority) else { return nil }
-    let target = String(rest[authority.endIndex...])
-    self.init(usesTLS: usesTLS, host: host, port: port, target: target)
+    let usesTLS = scheme == "wss" || scheme == "https"
+    self.init(usesTLS: usesTLS, host: url.host, port: url.port, target: url.target)
   }
 
   /// Host and port as the `Host` field has them: without the port where it is the scheme's.
   package var authority: String {
-    HostAndPort.text(host, port, unless: usesTLS ? 443 : 80)
+    ServerURL.authority(host: host, port: port, defaultPort: usesTLS ? 443 : 80)
   }
 
   /// Without the query, which may hold a token.

@@ -77,9 +77,8 @@ import Testing
   }
 
   @Test func addressesOfBrowsersAreRead() {
-    #expect(
-      DevToolsAddress(url: "ws://127.0.0.1:9222/devtools/browser/a-b")
-        == DevToolsAddress(port: 9222, path: "/devtools/browser/a-b"))
+    let address = DevToolsAddress(url: "ws://127.0.0.1:9222/devtools/browser/a-b")
+    #expect(address?.port == 9222 && address?.path == "/devtools/browser/a-b")
     for url in [
       "ws://127.0.0.1:9222", "ws://10.0.0.1:1/a", "ws://127.0.0.1:x/a", "", "ws://127.0.0.1:0/a",
     ] {

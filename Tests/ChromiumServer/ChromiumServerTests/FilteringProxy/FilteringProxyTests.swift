@@ -138,7 +138,7 @@ import Testing
     try await withProxy { proxy, _ in
       for (bytes, answer) in [
         (Array("GET / HTTP/1.1\r\n\r\n".utf8), [5, 1]), ([5, 1, 2], [5, 0xff]),
-        ([5, 1, 0, 5, 2, 0, 1], [5, 0, 5, 7]),
+        ([5, 1, 0, 5, 2, 0, 1, 127, 0, 0, 2, 0, 80], [5, 0, 5, 7]),
       ] as [([UInt8], [UInt8])] {
         let client = try await SOCKSClient(proxy.port)
         try await client.write(bytes)

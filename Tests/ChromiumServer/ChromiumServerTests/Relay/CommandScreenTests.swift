@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 import Testing
 import WebSocket
@@ -8,7 +9,7 @@ import WebSocket
   private let rules = CommandRules(
     allowsAnyNetwork: false, downloads: "/d", sharedDirectory: nil)
 
-  private let budget = CommandBudget(limit: 3 << 20)
+  private let budget = ByteBudget(limit: 3 << 20)
 
   private func frame(
     _ text: [UInt8], _ opcode: WebSocketOpcode = .text, isFinal: Bool = true,
@@ -126,7 +127,7 @@ import WebSocket
 
   @Test func theConnectionsOfASessionShareItsBudget() {
     let large = frame(long("Page.navigate", bytes: 2 << 20))
-    let other = CommandBudget.Reservation(in: budget)
+    let other = budget.makeReservation()
     #expect(other.resize(to: 2 << 20))
     #expect(run(large, size: 1 << 16).answers.map(\.id) == [8])
     #expect(other.resize(to: 0))

@@ -92,7 +92,7 @@ import Testing
       try await peer.waitForEnd()
     } _: { connection in
       var texts: [String] = []
-      for try await message in connection.messages { texts.append(String(buffer: message.bytes)) }
+      while let message = try await connection.receive() { texts.append(String(buffer: message.bytes)) }
       #expect(texts == ["1", "2", "3"])
       #expect(connection.closure == WebSocketClosure(code: 1000, reason: "done"))
       #expect(await webSocketError { try await connection.send(.text("late")) }?.kind == .ended)

@@ -1,4 +1,5 @@
 import NIOCore
+import NIOEmbedded
 import NIOHTTP1
 import Testing
 
@@ -11,54 +12,65 @@ import Testing
     "Sec-WebSocket-Accept: s3pPLMBiTxaQ9kYGzzhZRbK+xOo=",
   ]
 
-  private func receive(
-    _ text: String, _ configuration: WebSocketConfiguration = .init(), isEnd: Bool = false
-  ) throws(WebSocketFault) -> (outcome: WebSocketHandshake.Outcome, rest: String) {
-    var handshake = WebSocketHandshake(key: Self.key, configuration)
-    var buffer = ByteBuffer()
-    var outcome = WebSocketHandshake.Outcome.needsMore
-    // Byte by byte: where it is cut must not matter.
-    for byte in text.utf8 {
-      buffer.writeInteger(byte)
-      guard case .needsMore = outcome else { continue }
-      outcome = try handshake.receive(&buffer)
+  /// Returns an active channel that has sent its request.
+  private func connect(
+    _ configuration: WebSocketConfiguration = .init(),
+    completion: @escaping (Result<WebSocketChannel, WebSocketError>) -> Void
+  ) throws -> EmbeddedChannel {
+    let channel = EmbeddedChannel()
+    try WebSocketHandshakeHandler(
+      url: WebSocketURL(host: "h", target: "/t?u"), configuration: configuration, key: Self.key,
+      completion: completion
+    ).install(in: channel.pipeline.syncOperations)
+    channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 80), promise: nil)
+    return channel
+  }
+
+  private final class Forwarder: ChannelInboundHandler {
+    typealias InboundIn = ByteBuffer
+  }
+
+  /// Delivers a response byte by byte, and returns what follows a successful upgrade.
+  ///
+  /// - Returns: Nil if the handshake is still in progress.
+  private func receive(_ text: String, isEnd: Bool = false) throws -> String? {
+    var result: Result<WebSocketChannel, WebSocketError>?
+    let channel = try connect { result = $0 }
+    defer { _ = try? channel.finish() }
+    for byte in text.utf8 where channel.isActive {
+      try channel.writeInbound(ByteBuffer(integer: byte))
     }
-    if case .needsMore = outcome, isEnd { outcome = try handshake.receive(&buffer, isEnd: true) }
-    return (outcome, String(buffer: buffer))
+    if isEnd { channel.close(promise: nil) }
+    channel.embeddedEventLoop.run()
+    guard let upgraded = try result?.get() else { return nil }
+    #expect(upgraded.subprotocol == nil)
+    try upgraded.hand(to: Forwarder())
+    return try channel.readInbound(as: ByteBuffer.self).map { String(buffer: $0) } ?? ""
+  }
+
+  private func failure(_ text: String, isEnd: Bool = false) -> WebSocketError? {
+    #expect(throws: WebSocketError.self) { try receive(text, isEnd: isEnd) }
   }
 
   private func answer(_ lines: [String]) -> String { lines.joined(separator: "\r\n") + "\r\n\r\n" }
 
   @Test func anAnswerOpensAndLeavesTheFirstFrames() throws {
     let interim = answer(["HTTP/1.1 103 Early Hints", "Link: </x>"])
-    let (outcome, rest) = try receive(interim + answer(Self.good) + "frames")
-    guard case .accepted(subprotocol: nil) = outcome else {
-      Issue.record("\(outcome)")
-      return
-    }
-    #expect(rest == "frames")
+    #expect(try receive(interim + answer(Self.good) + "frames") == "frames")
   }
 
   @Test func aRefusalIsReadWithItsBody() throws {
     let head = ["HTTP/1.1 429 Too Many Requests", "Retry-After: 3"]
-    let whole = try receive(answer(head + ["Content-Length: 5"]) + "busy!")
-    let ended = try receive(answer(head) + "busy!", isEnd: true)
-    for outcome in [whole.outcome, ended.outcome] {
-      guard case .refused(let refusal) = outcome else {
-        Issue.record("\(outcome)")
-        return
-      }
-      #expect(refusal.status == 429)
-      #expect(refusal.headers.first(name: "retry-after") == "3")
-      #expect(refusal.body == "busy!")
+    let whole = failure(answer(head + ["Content-Length: 5"]) + "busy!")
+    let ended = failure(answer(head) + "busy!", isEnd: true)
+    for refusal in [whole?.refusal, ended?.refusal] {
+      #expect(refusal?.status == 429)
+      #expect(refusal?.headers.first(name: "retry-after") == "3")
+      #expect(refusal?.body == "busy!")
     }
-    // Of a long one, no more is waited for than is kept.
+    // The client waits only for the part of a long body that it keeps.
     let long = String(repeating: "x", count: 2 << 10)
-    guard case .refused = try receive(answer(head + ["Content-Length: 9999999"]) + long).outcome
-    else {
-      Issue.record("waits for all of the body")
-      return
-    }
+    #expect(failure(answer(head + ["Content-Length: 9999999"]) + long)?.refusal?.body == long)
   }
 
   @Test(
@@ -77,17 +89,16 @@ import Testing
       good + ["X: " + String(repeating: "x", count: 20_000)],
     ])
   func whatIsNoAnswerFails(_ lines: [String]) {
-    #expect(throws: WebSocketFault.self) { try receive(answer(lines)) }
+    #expect(failure(answer(lines))?.kind == .malformed)
   }
 
   @Test func anAnswerWithoutEndFails() {
-    #expect(throws: WebSocketFault.self) {
-      try receive(String(repeating: answer(["HTTP/1.1 102 Processing"]), count: 100))
-    }
-    #expect(throws: WebSocketFault.self) { try receive(String(repeating: "x", count: 20_000)) }
+    let endless = String(repeating: answer(["HTTP/1.1 102 Processing"]), count: 100)
+    #expect(failure(endless)?.kind == .malformed)
+    #expect(failure(String(repeating: "x", count: 20_000))?.kind == .malformed)
   }
 
-  @Test func headersThatWouldBreakTheRequestAreRefused() {
+  @Test func headersThatWouldBreakTheRequestAreRefused() throws {
     for (name, value) in [
       ("X", "a\r\nY: b"), ("X Y", "a"), ("", "a"), ("Upgrade", "h2c"), ("sec-websocket-key", "a"),
     ] {
@@ -101,9 +112,9 @@ import Testing
     configuration.subprotocols = ["a"]
     configuration.headers.add(name: "Host", value: "other")
     #expect(configuration.fault == nil)
-    let request = String(
-      buffer: WebSocketHandshake(configuration).request(
-        to: WebSocketURL(host: "h", target: "/t?u"), headers: configuration.headers))
+    let channel = try connect(configuration) { _ in }
+    defer { _ = try? channel.finish() }
+    let request = String(buffer: try #require(try channel.readOutbound(as: ByteBuffer.self)))
     #expect(request.hasPrefix("GET /t?u HTTP/1.1\r\n"))
     #expect(request.split(separator: "Host: ").count == 2)
   }

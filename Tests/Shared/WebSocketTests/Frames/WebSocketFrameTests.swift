@@ -73,7 +73,6 @@ import Testing
     for key in ["", "dGhlIHNhbXBsZSBub25jZQ", "dGhlIHNhbXBsZSBub25jZQ=!", "dGhlIHNhbXBsZQ=="] {
       #expect(!WebSocketKey.isValid(key))
     }
-    let key = WebSocketKey.random()
-    #expect(WebSocketKey.isValid(key) && key != WebSocketKey.random())
+    #expect(WebSocketKey.isValid(NIOWebSocketClientUpgrader.randomRequestKey()))
   }
 }

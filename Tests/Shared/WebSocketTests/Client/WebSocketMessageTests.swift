@@ -1,24 +1,37 @@
 import NIOCore
+import NIOEmbedded
 import TestSupport
 import Testing
 
 @testable import WebSocket
 
-@Suite struct WebSocketAssemblerTests {
-  private typealias Output = WebSocketAssembler.Output
-
+@Suite struct WebSocketMessageTests {
   private func frame(
-    _ opcode: WebSocketOpcode, _ payload: ByteBuffer, isFinal: Bool = true, sentBy: WebSocketSide
+    _ opcode: WebSocketOpcode, _ payload: ByteBuffer, isFinal: Bool = true
   ) -> ByteBuffer {
-    let key = sentBy == .client ? WebSocketMaskKey(.random(in: 0...UInt32.max)) : nil
     var bytes = ByteBuffer()
-    WebSocketFrameHead(
-      isFinal: isFinal, opcode: opcode, maskKey: key, length: payload.readableBytes
-    ).write(to: &bytes)
-    var payload = payload
-    key?.apply(to: &payload, at: 0)
-    bytes.writeBuffer(&payload)
+    WebSocketFrameHead(isFinal: isFinal, opcode: opcode, length: payload.readableBytes)
+      .write(to: &bytes)
+    bytes.writeImmutableBuffer(payload)
     return bytes
+  }
+
+  /// Passes reads through a connection's pipeline, closes it, and returns its inbox.
+  private func inbox(after reads: [ByteBuffer], limit: Int = 100) throws -> WebSocketInbox {
+    var configuration = WebSocketConfiguration()
+    configuration.maximumMessageBytes = limit
+    configuration.keepAliveInterval = nil
+    let inbox = WebSocketInbox(configuration)
+    let handler = WebSocketConnectionHandler(
+      url: WebSocketURL(host: "h"), configuration: configuration, inbox: inbox)
+    let channel = EmbeddedChannel(handlers: handler.makePipeline())
+    for bytes in reads { try channel.writeInbound(bytes) }
+    _ = try channel.finish(acceptAlreadyClosed: true)
+    return inbox
+  }
+
+  private func firstMessage(_ reads: ByteBuffer...) async throws -> WebSocketMessage? {
+    try await inbox(after: reads).take(address: "").get()
   }
 
   private func randomMessage(_ random: inout SeededRandom) -> WebSocketMessage {
@@ -32,11 +45,10 @@ import Testing
   }
 
   /// Whatever parts the frames and the network cut them into, messages come out as they went in.
-  @Test(arguments: [WebSocketSide.client, .server])
-  func messagesSurviveEveryCut(_ sender: WebSocketSide) throws {
+  @Test func messagesSurviveEveryCut() async throws {
     var random = SeededRandom(seed: 1)
     for _ in 0..<Soak.size(10, soaking: 40) {
-      var expected: [Output] = []
+      var expected: [WebSocketMessage] = []
       var wire = ByteBuffer()
       for _ in 0..<Int.random(in: 1...5, using: &random) {
         let message = randomMessage(&random)
@@ -46,52 +58,50 @@ import Testing
         repeat {
           if Int.random(in: 0..<3, using: &random) == 0 {
             let payload = ByteBuffer(string: "ping")
-            wire.writeImmutableBuffer(frame(.ping, payload, sentBy: sender))
-            expected.append(.ping(payload))
+            wire.writeImmutableBuffer(frame(.ping, payload))
           }
           let size = Int.random(in: 0...rest.readableBytes, using: &random)
           let part = rest.readSlice(length: size) ?? ByteBuffer()
           let isLast = rest.readableBytes == 0
-          wire.writeImmutableBuffer(frame(opcode, part, isFinal: isLast, sentBy: sender))
+          wire.writeImmutableBuffer(frame(opcode, part, isFinal: isLast))
           opcode = .continuation
         } while rest.readableBytes > 0
-        expected.append(.message(message))
+        expected.append(message)
       }
-      var assembler = WebSocketAssembler(sentBy: sender, maximumMessageBytes: 1 << 20)
-      var received = ByteBuffer()
-      var outputs: [Output] = []
+      var reads: [ByteBuffer] = []
       while wire.readableBytes > 0 {
         let size = min(wire.readableBytes, Int.random(in: 1...3000, using: &random))
-        received.writeImmutableBuffer(wire.readSlice(length: size) ?? ByteBuffer())
-        while let output = try assembler.next(&received) { outputs.append(output) }
+        reads.append(wire.readSlice(length: size) ?? ByteBuffer())
       }
-      #expect(outputs == expected)
-      #expect(received.readableBytes == 0)
+      let inbox = try inbox(after: reads, limit: 1 << 20)
+      for message in expected { #expect(try await inbox.take(address: "").get() == message) }
     }
   }
 
-  @Test func whatIsNotTextIsFoundAsSoonAsItIsThere() throws {
-    var assembler = WebSocketAssembler(sentBy: .server, maximumMessageBytes: 100)
-    var bytes = frame(.text, ByteBuffer(bytes: [0x61, 0xff]), isFinal: false, sentBy: .server)
-    #expect(throws: WebSocketFault.invalidText) { try assembler.next(&bytes) }
-    // Half a character at the end.
-    assembler = WebSocketAssembler(sentBy: .server, maximumMessageBytes: 100)
-    bytes = frame(.text, ByteBuffer(bytes: [0xc3]), sentBy: .server)
-    #expect(throws: WebSocketFault.invalidText) { try assembler.next(&bytes) }
-    // In two parts it is whole; a binary message has no such rule.
-    assembler = WebSocketAssembler(sentBy: .server, maximumMessageBytes: 100)
-    bytes = frame(.text, ByteBuffer(bytes: [0xc3]), isFinal: false, sentBy: .server)
-    bytes.writeImmutableBuffer(frame(.continuation, ByteBuffer(bytes: [0xa9]), sentBy: .server))
-    #expect(try assembler.next(&bytes) == .message(.text("é")))
-    bytes = frame(.binary, ByteBuffer(bytes: [0xc3]), sentBy: .server)
-    #expect(try assembler.next(&bytes) == .message(.binary(ByteBuffer(bytes: [0xc3]))))
+  @Test func textMustBeValidUTF8() async throws {
+    let half = ByteBuffer(bytes: [0xc3])
+    let invalid = frame(.text, ByteBuffer(bytes: [0x61, 0xff]), isFinal: false)
+    let end = frame(.continuation, ByteBuffer(bytes: [0xa9]))
+    #expect(await webSocketError { _ = try await firstMessage(invalid, end) }?.kind == .malformed)
+    #expect(
+      await webSocketError { _ = try await firstMessage(frame(.text, half)) }?.kind == .malformed)
+    // A character may span two fragments, and binary messages are not checked.
+    #expect(try await firstMessage(frame(.text, half, isFinal: false), end) == .text("é"))
+    #expect(try await firstMessage(frame(.binary, half)) == .binary(half))
   }
 
-  @Test func whatIsTooLargeIsFoundByItsHeadAlone() throws {
-    var assembler = WebSocketAssembler(sentBy: .server, maximumMessageBytes: 100)
+  @Test func anOversizedMessageIsRejectedByItsHeader() async {
     var bytes = ByteBuffer()
     WebSocketFrameHead(opcode: .binary, length: 101).write(to: &bytes)
-    #expect(throws: WebSocketFault.tooLarge(100)) { try assembler.next(&bytes) }
+    #expect(await webSocketError { _ = try await firstMessage(bytes) }?.kind == .tooLarge)
+  }
+
+  @Test func theNumberOfFragmentsIsLimited() async {
+    var bytes = frame(.binary, ByteBuffer(), isFinal: false)
+    for _ in 0..<1 << 14 {
+      bytes.writeImmutableBuffer(frame(.continuation, ByteBuffer(), isFinal: false))
+    }
+    #expect(await webSocketError { _ = try await firstMessage(bytes) }?.kind == .tooLarge)
   }
 
   @Test func closesAreRead() throws {
@@ -112,7 +122,7 @@ import Testing
     #expect(try WebSocketClosure(payload: long).reason == String(repeating: "€", count: 41))
   }
 
-  @Test func theValidatorAgreesWithTheStandardLibrary() {
+  @Test func textValidationAgreesWithTheStandardLibrary() async {
     var random = SeededRandom(seed: 1)
     let pieces: [[UInt8]] = [
       [0x61], Array("abcdefgh".utf8), Array("é".utf8), Array("€".utf8), Array("👋".utf8), [0x80],
@@ -126,10 +136,10 @@ import Testing
         let range = Int.random(in: 0..<8, using: &random) == 0 ? 0..<pieces.count : 0..<5
         bytes += pieces[Int.random(in: range, using: &random)]
       }
-      var validator = UTF8Validator()
       let cut = Int.random(in: 0...bytes.count, using: &random)
-      let isValid =
-        validator.accept(bytes[..<cut]) && validator.accept(bytes[cut...]) && validator.isComplete
+      let start = frame(.text, ByteBuffer(bytes: bytes[..<cut]), isFinal: false)
+      let end = frame(.continuation, ByteBuffer(bytes: bytes[cut...]))
+      let isValid = (try? await firstMessage(start, end)) != nil
       #expect(isValid == (String(validating: bytes, as: UTF8.self) != nil), "\(bytes)")
     }
   }
