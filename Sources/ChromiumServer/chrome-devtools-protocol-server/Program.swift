@@ -12,7 +12,7 @@ struct Program {
 struct ServeCommand: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "chrome-devtools-protocol-server",
-    abstract: "Lends headless Chromium to clients of the Chrome DevTools Protocol.",
+    abstract: "Serves headless Chromium to clients of the Chrome DevTools Protocol.",
     version: CommandLineProgram.version)
 
   @OptionGroup(title: "Serving") var serving: ChromiumOptions

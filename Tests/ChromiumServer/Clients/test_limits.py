@@ -163,7 +163,7 @@ class Limits(ServerCase):
             with self.assertRaises(ConnectionClosed) as raised:
                 until(lambda: not busy("Browser.getVersion"), "it is closed")
             self.assertGreaterEqual(time.monotonic() - started, 3)
-            self.assertEqual(hung.closed(), (1001, "a session lasts 3s at the most"))
+            self.assertEqual(hung.closed(), (1001, "the session timeout of 3s expired"))
         self.assertEqual(raised.exception.rcvd.code, 1001)
         self.check_ended("session_timeout", 2)
         until(lambda: not self.server.processes() and not self.server.files(), "nothing is left")
@@ -246,7 +246,7 @@ class Shutdown(ServerCase):
         if not SOAK and server.logged("Shutdown takes too long"):
             self.assertNotEqual(status, 0)
             return
-        self.assertEqual(set(closures), {(1001, "the server is about to end")})
+        self.assertEqual(set(closures), {(1001, "the server is shutting down")})
         self.assertEqual(status, 0)
         self.assertEqual((server.processes(), server.files()), ([], []))
 

@@ -71,7 +71,7 @@ import Testing
         #expect(!text.isCut)
         var options = AccessibleText.Options()
         options.maximumBytes = 300
-        options.showsAddresses = false
+        options.includesURLs = false
         let short = try await page.accessibleText(options)
         #expect(short.isCut)
         #expect(short.text.utf8.count <= 300)

@@ -16,11 +16,11 @@ import WebSocket
       let head = try await peer.readHead()
       heads.update { $0.append(head) }
       let host = ScriptedConnection.field("Host", of: head) ?? ""
-      let answer =
+      let response =
         head.hasPrefix("GET /prefix/json/version?x=1 ")
         ? #"{"webSocketDebuggerUrl":"ws://\#(host)/prefix/devtools/browser/1"}"# : "{}"
       try await peer.write(
-        "HTTP/1.1 200 OK\r\nContent-Length: \(answer.utf8.count)\r\n\r\n\(answer)")
+        "HTTP/1.1 200 OK\r\nContent-Length: \(response.utf8.count)\r\n\r\n\(response)")
       try await peer.waitForEnd()
     } _: { port in
       let endpoint = BrowserEndpoint("http://127.0.0.1:\(port)/prefix?x=1", token: "secret")
@@ -55,12 +55,12 @@ import WebSocket
       ("HTTP/1.1 200 X\r\nContent-Length: 4\r\n\r\nnone", .malformed),
       ("SSH-2.0\r\n\r\n", .notConnected), ("", .notConnected),
     ])
-  func aServerThatHasNoBrowserSaysWhy(_ answer: String, _ kind: CDPError.Kind) async throws {
+  func aServerThatHasNoBrowserSaysWhy(_ response: String, _ kind: CDPError.Kind) async throws {
     let error = await cdpError {
       try await withScriptedServer { peer in
         _ = try await peer.readHead()
-        try await peer.write(answer)
-        if !answer.isEmpty { try await peer.waitForEnd() }
+        try await peer.write(response)
+        if !response.isEmpty { try await peer.waitForEnd() }
       } _: { port in
         _ = try await Browser.connect(
           to: BrowserEndpoint("http://127.0.0.1:\(port)"), on: MultiThreadedEventLoopGroup.singleton

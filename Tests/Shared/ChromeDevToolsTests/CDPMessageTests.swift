@@ -33,7 +33,7 @@ import Testing
       Issue.record("no refusal")
       return
     }
-    #expect(refusal == CDPMessage.Refusal(code: -32000, message: "No (why)"))
+    #expect(refusal == CDPMessage.ErrorReply(code: -32000, message: "No (why)"))
     guard
       case .event(let event) = try parse(
         #"{"method":"Page.loadEventFired","params":{"timestamp":1.5},"sessionId":"S"}"#)

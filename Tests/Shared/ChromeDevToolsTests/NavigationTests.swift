@@ -77,7 +77,7 @@ import Testing
         #expect(refused?.description.contains("secret") == false)
         let nameless = await cdpError { try await page.navigate(to: "http://no-such.invalid/") }
         #expect(nameless?.kind == .navigationFailed("net::ERR_NAME_NOT_RESOLVED"))
-        #expect(await cdpError { try await page.navigate(to: "no address") } != nil)
+        #expect(await cdpError { try await page.navigate(to: "invalid URL") } != nil)
 
         let silent = await cdpError {
           try await page.navigate(to: address + "/silent", timeout: .milliseconds(500))

@@ -46,7 +46,7 @@ import Testing
 
   @Test func aDocumentThatIsAboutToBeReplacedIsNotReady() throws {
     let load = ("Page.lifecycleEvent", #"{"frameId":"F","loaderId":"L","name":"load"}"#)
-    #expect(try activity([Self.commit]).isReady(.begun))
+    #expect(try activity([Self.commit]).isReady(.committed))
     #expect(try !activity([Self.commit]).isReady(.loaded))
     #expect(try activity([Self.commit, load]).isReady(.loaded))
     let start = (

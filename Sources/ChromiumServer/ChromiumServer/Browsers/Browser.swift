@@ -14,12 +14,12 @@ final class Browser: Sendable {
     case starting
     case ready(BrowserDetails)
     /// Its processes and files are gone.
-    case gone(End)
+    case cleanedUp(End)
   }
 
   enum End: Sendable, Hashable {
     /// Somebody wanted it.
-    case asked
+    case stopped
     /// It ended by itself, or did not come up. In words.
     case failed(String)
   }
@@ -32,7 +32,7 @@ final class Browser: Sendable {
     /// The last lines of what it said.
     var lines: [String] = []
     /// Nothing more will come.
-    var isSilent = false
+    var isStderrClosed = false
     /// How this process tells it something itself, while it can be used.
     var control: BrowserControl?
     /// Somebody wants it to end, or it has.
@@ -44,7 +44,7 @@ final class Browser: Sendable {
   let name: String
   private let tree: ProcessTree
   private let state = Observed(State())
-  let began = ContinuousClock.now
+  let startTime = ContinuousClock.now
 
   init(name: String, tree: ProcessTree) {
     self.name = name
@@ -55,23 +55,23 @@ final class Browser: Sendable {
   func stop() { state.update { $0.isEnding = true } }
 
   /// Returns when nothing is left of it.
-  func waitUntilGone() async throws -> End {
+  func waitUntilCleanedUp() async throws -> End {
     try await state.first { state in
-      if case .gone(let end) = state.stage { end } else { nil }
+      if case .cleanedUp(let end) = state.stage { end } else { nil }
     }
   }
 
   /// Returns when it cannot be used any more.
-  func waitUntilOver() async throws -> End { try await state.first { $0.end } }
+  func waitUntilEnded() async throws -> End { try await state.first { $0.end } }
 
   /// Returns when it can be used.
   func waitUntilReady() async throws -> BrowserDetails {
-    let outcome: Result<BrowserDetails, BrowserFailure> = try await state.first { state in
+    let outcome: Result<BrowserDetails, BrowserError> = try await state.first { state in
       switch state.stage {
       case .starting: nil
       case .ready(let details): .success(details)
-      case .gone(.asked): .failure(BrowserFailure("the server is about to end"))
-      case .gone(.failed(let reason)): .failure(BrowserFailure(reason))
+      case .cleanedUp(.stopped): .failure(BrowserError("the server is shutting down"))
+      case .cleanedUp(.failed(let reason)): .failure(BrowserError(reason))
       }
     }
     return try outcome.get()
@@ -109,7 +109,7 @@ final class Browser: Sendable {
   // MARK: Running
 
   /// What a browser is run with.
-  struct Ground: Sendable {
+  struct LaunchConfiguration: Sendable {
     let command: ChromiumCommand
     let directory: DataDirectory
     let reaper: OrphanReaper
@@ -117,59 +117,59 @@ final class Browser: Sendable {
     /// From the start of the process until it answers.
     var startTimeout = Duration.seconds(30)
     /// From its end until nothing is left.
-    var endTimeout = Duration.seconds(5)
+    var cleanupTimeout = Duration.seconds(5)
   }
 
   /// Runs the browser, and returns when nothing is left of it: neither files nor processes.
   ///
   /// - Returns: how many processes could not be killed.
-  func run(on ground: Ground) async -> Int {
-    let end = await live(on: ground)
+  func run(on launch: LaunchConfiguration) async -> Int {
+    let end = await supervise(on: launch)
     let leader = state.update { state in
       state.isEnding = true
       return state.leader
     }
     // What was begun is ended, also when this task is cancelled meanwhile: a task of its own, which
     // this one waits for.
-    let left = await Task { [tree, name] in
-      let left = await tree.kill(leader: leader, within: ground.endTimeout)
-      await ground.directory.remove(name)
-      ground.reaper.reap()
-      return left.count
+    let survivors = await Task { [tree, name] in
+      let survivors = await tree.kill(leader: leader, within: launch.cleanupTimeout)
+      await launch.directory.remove(name)
+      launch.reaper.reap()
+      return survivors.count
     }.value
-    state.update { $0.stage = .gone(end) }
-    return left
+    state.update { $0.stage = .cleanedUp(end) }
+    return survivors
   }
 
   /// Until its first process has ended.
-  private func live(on ground: Ground) async -> End {
-    let places: ChromiumCommand.Places
+  private func supervise(on launch: LaunchConfiguration) async -> End {
+    let directories: ChromiumCommand.Directories
     let output: (descriptor: Int32, channel: any Channel)
     do {
-      places = try ground.directory.make(name)
-      output = try await BrowserOutput.open(
-        on: ground.eventLoopGroup.next(),
+      directories = try launch.directory.make(name)
+      output = try await BrowserStderrHandler.open(
+        on: launch.eventLoopGroup.next(),
         .init(
           address: { [self] address in state.update { $0.address = address } },
           line: { [self] in note(line: $0) },
-          end: { [self] in state.update { $0.isSilent = true } }))
+          end: { [self] in state.update { $0.isStderrClosed = true } }))
     } catch {
-      let end = End.failed("it could not be started: \(error)")
+      let end = End.failed("the browser could not be started:  \(error)")
       state.update { $0.end = end }
       return end
     }
     defer { output.channel.close(promise: nil) }
     return await withTaskGroup(of: Void.self) { group in
-      group.addTask { [self] in await killWhenAsked() }
+      group.addTask { [self] in await killOnStop() }
       group.addTask { [self] in
-        guard let reason = await control(ground) else { return }
+        guard let reason = await control(launch) else { return }
         // Why it has to end, before it has.
         state.update { state in
           if state.end == nil { state.end = .failed(reason) }
           state.isEnding = true
         }
       }
-      let end = await runProcess(places, output.descriptor, ground)
+      let end = await runProcess(directories, output.descriptor, launch)
       group.cancelAll()
       return state.update { state in
         let first = state.end ?? end
@@ -181,49 +181,51 @@ final class Browser: Sendable {
 
   /// The first process, from its start to its end.
   private func runProcess(
-    _ places: ChromiumCommand.Places, _ descriptor: Int32, _ ground: Ground
+    _ directories: ChromiumCommand.Directories, _ descriptor: Int32, _ launch: LaunchConfiguration
   ) async -> End {
     do {
-      let status = try await ground.reaper.withChild { born in
+      let status = try await launch.reaper.withChild { didSpawn in
         try await Subprocess.run(
-          configuration(places, ground), input: .none, output: .discarded,
+          configuration(directories, launch), input: .none, output: .discarded,
           error: .fileDescriptor(
             FileDescriptor(rawValue: descriptor), closeAfterSpawningProcess: true)
         ) { [self] execution in
           let child = execution.processIdentifier.value
-          born(child)
+          didSpawn(child)
           state.update { $0.leader = child }
         }.terminationStatus
       }
-      if state.current.isEnding { return .asked }
+      if state.current.isEnding { return .stopped }
       if state.current.address == nil {
         // Why it did not come up may still be on its way.
         _ = try? await withDeadline(.now + .milliseconds(500)) { [self] in
-          try await state.first { $0.isSilent ? true : nil }
+          try await state.first { $0.isStderrClosed ? true : nil }
         }
       }
-      return .failed(words(for: status))
+      return .failed(describe(for: status))
     } catch let error as SubprocessError where error.code == .executableNotFound {
-      return .failed("there is no \(ground.command.executable)")
+      return .failed("executable not found: \(launch.command.executable)")
     } catch {
-      return .failed("it could not be started: \(error)")
+      return .failed("the browser could not be started:  \(error)")
     }
   }
 
-  private func words(for status: TerminationStatus) -> String {
+  private func describe(for status: TerminationStatus) -> String {
     let last = state.current.lines.last.map { ": \($0)" } ?? ""
     return switch status {
-    case .exited(let code): "the browser ended with \(code)\(last)"
+    case .exited(let code): "the browser exited with status \(code)\(last)"
     case .signaled(let signal): "the browser was killed by signal \(signal)\(last)"
     }
   }
 
   private func configuration(
-    _ places: ChromiumCommand.Places, _ ground: Ground
+    _ directories: ChromiumCommand.Directories, _ launch: LaunchConfiguration
   ) -> Subprocess.Configuration {
-    let command = ground.command
+    let command = launch.command
     var variables: [Environment.Key: String] = [:]
-    for (name, value) in command.environment(places, tree, inherited: ProcessEnvironment.current) {
+    for (name, value) in command.environment(
+      directories, tree, inherited: ProcessEnvironment.current)
+    {
       variables[Environment.Key(stringLiteral: name)] = value
     }
     var options = PlatformOptions()
@@ -233,12 +235,12 @@ final class Browser: Sendable {
       executable: command.executable.contains("/")
         ? .path(FilePath(command.executable)) : .name(command.executable),
       arguments: Arguments(
-        command.arguments(places, hasSharedMemory: SharedMemory.isEnough())),
-      environment: .custom(variables), workingDirectory: FilePath(places.home),
+        command.arguments(directories, hasSharedMemory: SharedMemory.isSufficient())),
+      environment: .custom(variables), workingDirectory: FilePath(directories.home),
       platformOptions: options)
   }
 
-  private func killWhenAsked() async {
+  private func killOnStop() async {
     // There may be no process yet: it is killed as soon as it is there.
     guard let leader = try? await state.first(where: { $0.isEnding ? $0.leader : nil }) else {
       return
@@ -250,14 +252,14 @@ final class Browser: Sendable {
   /// Waits until the browser answers, and as long as it does.
   ///
   /// - Returns: why it is of no use; nil: it ends, or has been asked to.
-  private func control(_ ground: Ground) async -> String? {
-    let start = ContinuousClock.now + ground.startTimeout
+  private func control(_ launch: LaunchConfiguration) async -> String? {
+    let start = ContinuousClock.now + launch.startTimeout
     do {
       let address = try await withDeadline(start) { [self] in
         try await state.first { $0.address }
       }
       try await BrowserControl.run(
-        address, deadline: start, on: ground.eventLoopGroup
+        address, deadline: start, on: launch.eventLoopGroup
       ) { [self] control, version in
         state.update { state in
           guard case .starting = state.stage else { return }
@@ -269,11 +271,11 @@ final class Browser: Sendable {
     } catch is CancellationError {
       return nil
     } catch is DeadlinePassed {
-      return "the browser did not answer within \(ground.startTimeout.text)"
+      return "the browser did not respond within \(launch.startTimeout.text)"
     } catch {
       // If it has ended, its process says why, and cancels this.
       guard (try? await Task.sleep(for: .seconds(1))) != nil else { return nil }
-      return "the browser does not answer: \(error)"
+      return "the browser is not responding: \(error)"
     }
   }
 }
@@ -295,7 +297,7 @@ struct BrowserVersion: Sendable, Hashable {
 }
 
 /// Why there is no browser, in words for clients and logs.
-struct BrowserFailure: Error, Hashable, CustomStringConvertible {
+struct BrowserError: Error, Hashable, CustomStringConvertible {
   let description: String
 
   init(_ description: String) { self.description = description }

@@ -55,18 +55,18 @@ struct BrowserControl: Sendable {
 
   /// As the browser says; fails if it does not answer.
   func version() async throws -> BrowserVersion {
-    let answer = try await client.call("Browser.getVersion")
+    let result = try await client.call("Browser.getVersion")
     return BrowserVersion(
-      product: answer["product"]?.string ?? "",
-      protocolVersion: answer["protocolVersion"]?.string ?? "",
-      revision: answer["revision"]?.string ?? "",
-      userAgent: answer["userAgent"]?.string ?? "",
-      jsVersion: answer["jsVersion"]?.string ?? "")
+      product: result["product"]?.string ?? "",
+      protocolVersion: result["protocolVersion"]?.string ?? "",
+      revision: result["revision"]?.string ?? "",
+      userAgent: result["userAgent"]?.string ?? "",
+      jsVersion: result["jsVersion"]?.string ?? "")
   }
 
   func targets() async throws -> [Target] {
-    let answer = try await client.call("Target.getTargets")
-    return (answer["targetInfos"]?.array ?? []).compactMap { Target($0) }
+    let result = try await client.call("Target.getTargets")
+    return (result["targetInfos"]?.array ?? []).compactMap { Target($0) }
   }
 
   /// Fails if there is none.
@@ -79,9 +79,9 @@ struct BrowserControl: Sendable {
     var parameters = JSONObject()
     parameters["url"] = .string(url)
     if let context { parameters["browserContextId"] = .string(context) }
-    let answer = try await client.call("Target.createTarget", .object(parameters))
-    guard let id = answer["targetId"]?.string else {
-      throw BrowserFailure("the browser opened no page")
+    let result = try await client.call("Target.createTarget", .object(parameters))
+    guard let id = result["targetId"]?.string else {
+      throw BrowserError("Target.createTarget returned no target ID")
     }
     return id
   }
@@ -96,9 +96,9 @@ struct BrowserControl: Sendable {
 
   /// A new context: cookies, storage and cache of its own, kept in memory.
   func newContext(_ parameters: JSONValue = .object(JSONObject())) async throws -> String {
-    let answer = try await client.call("Target.createBrowserContext", parameters)
-    guard let id = answer["browserContextId"]?.string else {
-      throw BrowserFailure("the browser made no context")
+    let result = try await client.call("Target.createBrowserContext", parameters)
+    guard let id = result["browserContextId"]?.string else {
+      throw BrowserError("Target.createBrowserContext returned no context ID")
     }
     return id
   }

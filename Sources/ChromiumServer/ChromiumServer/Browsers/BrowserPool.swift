@@ -11,10 +11,10 @@ import Synchronization
 final class BrowserPool: Service, CustomStringConvertible {
   private struct State {
     /// Started, and nobody's yet.
-    var spares: [Browser] = []
+    var prewarmed: [Browser] = []
     /// One for many, if browsers are shared.
     var shared: Browser?
-    var living: [String: Browser] = [:]
+    var running: [String: Browser] = [:]
     /// Processes that could not be killed.
     var leaked = 0
     /// Starts that failed, one after the other.
@@ -26,26 +26,27 @@ final class BrowserPool: Service, CustomStringConvertible {
   /// The delay before a crashed prewarmed browser is replaced.
   private static let restartBackoff = Backoff(.milliseconds(250) ... .seconds(32))
 
-  private let ground: Browser.Ground
+  private let launch: Browser.LaunchConfiguration
   private let prewarm: Int
   private let metrics: BrowserMetrics
   private let logger: Logger
   private let state = Mutex(State())
-  private let births: AsyncStream<Browser>
-  private let birth: AsyncStream<Browser>.Continuation
+  private let startQueue: AsyncStream<Browser>
+  private let startContinuation: AsyncStream<Browser>.Continuation
 
   /// - Parameters:
   ///   - prewarm: how many browsers wait for somebody.
   ///   - leaked: processes that an earlier run has left, and that could not be killed.
   init(
-    _ ground: Browser.Ground, prewarm: Int, leaked: Int, metrics: BrowserMetrics, logger: Logger
+    _ launch: Browser.LaunchConfiguration, prewarm: Int, leaked: Int, metrics: BrowserMetrics,
+    logger: Logger
   ) {
-    self.ground = ground
+    self.launch = launch
     self.prewarm = prewarm
     self.metrics = metrics
     self.logger = logger
     // As many as sessions are let in, and the spares.
-    (births, birth) = AsyncStream.makeStream()
+    (startQueue, startContinuation) = AsyncStream.makeStream()
     state.withLock { $0.leaked = leaked }
     metrics.leaked.record(leaked)
   }
@@ -54,10 +55,10 @@ final class BrowserPool: Service, CustomStringConvertible {
 
   /// Runs browsers until graceful shutdown, which ends all that there are.
   func run() async throws {
-    fillUp()
+    replenish()
     await withDiscardingTaskGroup { group in
       await withTaskCancellationOrGracefulShutdownHandler {
-        for await browser in births { group.addTask { await self.run(browser) } }
+        for await browser in startQueue { group.addTask { await self.run(browser) } }
       } onCancelOrGracefulShutdown: { [self] in
         stop()
       }
@@ -65,28 +66,28 @@ final class BrowserPool: Service, CustomStringConvertible {
   }
 
   /// A browser of one's own, ready or soon to be. Whoever takes it stops it.
-  func take() throws(SessionRefusal) -> Browser {
+  func take() throws(SessionError) -> Browser {
     let browser = state.withLock { state -> Browser? in
       if state.isStopping { return nil }
       // The one that has been started first.
-      while !state.spares.isEmpty {
-        let spare = state.spares.removeFirst()
-        if spare.end == nil { return spare }
+      while !state.prewarmed.isEmpty {
+        let candidate = state.prewarmed.removeFirst()
+        if candidate.end == nil { return candidate }
       }
       return start(&state)
     }
     guard let browser else { throw .stopping }
-    fillUp()
+    replenish()
     return browser
   }
 
   /// The browser that many use, ready or soon to be. Nobody stops it.
-  func share() throws(SessionRefusal) -> Browser {
+  func share() throws(SessionError) -> Browser {
     let browser = state.withLock { state -> Browser? in
       if state.isStopping { return nil }
       if let shared = state.shared, shared.end == nil { return shared }
-      let spare = state.spares.firstIndex { $0.end == nil }
-      let browser = spare.map { state.spares.remove(at: $0) } ?? start(&state)
+      let candidate = state.prewarmed.firstIndex { $0.end == nil }
+      let browser = candidate.map { state.prewarmed.remove(at: $0) } ?? start(&state)
       state.shared = browser
       return browser
     }
@@ -94,26 +95,26 @@ final class BrowserPool: Service, CustomStringConvertible {
     return browser
   }
 
-  func places(of browser: Browser) -> ChromiumCommand.Places {
-    ground.directory.places(browser.name)
+  func directories(of browser: Browser) -> ChromiumCommand.Directories {
+    launch.directory.directories(browser.name)
   }
 
   /// Those that live now.
-  var living: [Browser] { state.withLock { Array($0.living.values) } }
+  var running: [Browser] { state.withLock { Array($0.running.values) } }
   /// Processes that have outlived their browsers.
   var leaked: Int { state.withLock { $0.leaked } }
   /// As the last browser that was started said; nil until one has.
   var version: BrowserVersion? { state.withLock { $0.version } }
 
   /// Has a browser answer something, one that is in use or not; without any, one for this alone.
-  func withAny<Result>(
+  func withAnyBrowser<Result>(
     _ body: (BrowserControl) async throws -> Result
   ) async throws -> Result {
-    let usable = living.filter { $0.isUsable }
+    let usable = running.filter { $0.isUsable }
     let known = usable.first { $0.details != nil } ?? usable.first
     if let known {
       do {
-        return try await Self.ask(known, body)
+        return try await Self.perform(known, body)
       } catch  where !known.isUsable {
         // It has ended with its session meanwhile: one that belongs to nobody does not.
         try Task.checkCancellation()
@@ -121,32 +122,32 @@ final class BrowserPool: Service, CustomStringConvertible {
     }
     let own = try take()
     defer { own.stop() }
-    return try await Self.ask(own, body)
+    return try await Self.perform(own, body)
   }
 
-  private static func ask<Result>(
+  private static func perform<Result>(
     _ browser: Browser, _ body: (BrowserControl) async throws -> Result
   ) async throws -> Result {
     _ = try await browser.waitUntilReady()
     guard let control = browser.control else {
-      throw BrowserFailure("the browser has ended")
+      throw BrowserError("the browser has ended")
     }
     return try await body(control)
   }
 
   private func start(_ state: inout State) -> Browser? {
-    let name = HexadecimalName.random(bytes: 4)
-    let browser = Browser(name: name, tree: ground.directory.tree.branch(name))
-    guard case .enqueued = birth.yield(browser) else { return nil }
-    state.living[name] = browser
+    let name = Hex.random(bytes: 4)
+    let browser = Browser(name: name, tree: launch.directory.tree.subtree(name))
+    guard case .enqueued = startContinuation.yield(browser) else { return nil }
+    state.running[name] = browser
     return browser
   }
 
-  private func fillUp() {
+  private func replenish() {
     state.withLock { state in
       guard !state.isStopping else { return }
-      while state.spares.count < prewarm, let browser = start(&state) {
-        state.spares.append(browser)
+      while state.prewarmed.count < prewarm, let browser = start(&state) {
+        state.prewarmed.append(browser)
       }
     }
   }
@@ -154,19 +155,19 @@ final class BrowserPool: Service, CustomStringConvertible {
   private func stop() {
     let browsers = state.withLock { state in
       state.isStopping = true
-      return Array(state.living.values)
+      return Array(state.running.values)
     }
-    birth.finish()
+    startContinuation.finish()
     for browser in browsers { browser.stop() }
   }
 
   // MARK: One browser
 
   private func run(_ browser: Browser) async {
-    let left = await withTaskGroup(of: Int?.self) { group in
-      group.addTask { [ground] in await browser.run(on: ground) }
+    let survivors = await withTaskGroup(of: Int?.self) { group in
+      group.addTask { [launch] in await browser.run(on: launch) }
       group.addTask { [self] in
-        await noteStart(of: browser)
+        await recordStart(of: browser)
         return nil
       }
       while let next = await group.next() {
@@ -176,19 +177,19 @@ final class BrowserPool: Service, CustomStringConvertible {
       }
       return 0
     }
-    let (isSpare, pause) = state.withLock { state in
-      state.living[browser.name] = nil
-      state.leaked += left
-      let isSpare = state.spares.contains { $0 === browser }
-      state.spares.removeAll { $0 === browser }
+    let (wasPrewarmed, pause) = state.withLock { state in
+      state.running[browser.name] = nil
+      state.leaked += survivors
+      let wasPrewarmed = state.prewarmed.contains { $0 === browser }
+      state.prewarmed.removeAll { $0 === browser }
       if state.shared === browser { state.shared = nil }
-      return (isSpare, Self.restartBackoff.delay(forRetry: state.failures))
+      return (wasPrewarmed, Self.restartBackoff.delay(forRetry: state.failures))
     }
     metrics.leaked.record(leaked)
-    if left > 0 {
-      logger.error("processes of a browser could not be killed", metadata: ["count": "\(left)"])
+    if survivors > 0 {
+      logger.error("Could not kill some browser processes", metadata: ["count": "\(survivors)"])
     }
-    if case .gone(.failed(let reason)) = browser.stage {
+    if case .cleanedUp(.failed(let reason)) = browser.stage {
       metrics.crashes.increment()
       logger.error(
         "A browser ended unexpectedly",
@@ -196,16 +197,16 @@ final class BrowserPool: Service, CustomStringConvertible {
           "browser": "\(browser.name)", "reason": "\(reason)",
           "output": "\(browser.recentOutput)",
         ])
-      guard isSpare else { return }
+      guard wasPrewarmed else { return }
       await cancelWhenGracefulShutdown { try? await Task.sleep(for: pause) }
-      fillUp()
+      replenish()
     }
   }
 
-  private func noteStart(of browser: Browser) async {
+  private func recordStart(of browser: Browser) async {
     do {
       let details = try await browser.waitUntilReady()
-      metrics.start.record(duration: .now - browser.began)
+      metrics.start.record(duration: .now - browser.startTime)
       state.withLock { state in
         state.failures = 0
         state.version = details.version

@@ -18,7 +18,7 @@ struct ChromiumCommand: Sendable {
   var isSandboxed: Bool
 
   /// Where the browser may write, all of it gone with the browser.
-  struct Places: Sendable {
+  struct Directories: Sendable {
     let profile: String
     let home: String
     let temporary: String
@@ -33,8 +33,8 @@ struct ChromiumCommand: Sendable {
   }
 
   /// - Parameter hasSharedMemory: whether `/dev/shm` is large enough for its pages.
-  func arguments(_ places: Places, hasSharedMemory: Bool) -> [String] {
-    var arguments = Self.always + ["--user-data-dir=\(places.profile)"]
+  func arguments(_ directories: Directories, hasSharedMemory: Bool) -> [String] {
+    var arguments = Self.baseArguments + ["--user-data-dir=\(directories.profile)"]
     if !isSandboxed { arguments.append("--no-sandbox") }
     if !hasSharedMemory { arguments.append("--disable-dev-shm-usage") }
     switch network {
@@ -62,9 +62,9 @@ struct ChromiumCommand: Sendable {
     "--force-webrtc-ip-handling-policy=disable_non_proxied_udp",
   ]
 
-  private static let nowhere = "http://127.0.0.1:1"
+  private static let blockedURL = "http://127.0.0.1:1"
 
-  private static let always = [
+  private static let baseArguments = [
     "--headless",
     // One that is free: the browser says which.
     "--remote-debugging-port=0",
@@ -84,8 +84,8 @@ struct ChromiumCommand: Sendable {
       // Pages of the browser's own windows, which nobody sees: clients could use their privileges.
       + "PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup",
     // What it still asks its maker for goes to a port that it refuses to open itself.
-    "--gaia-url=\(nowhere)",
-    "--component-updater=url-source=\(nowhere)/",
+    "--gaia-url=\(blockedURL)",
+    "--component-updater=url-source=\(blockedURL)/",
     "--metrics-recording-only",
     "--mute-audio",
     "--no-pings",
@@ -104,21 +104,21 @@ struct ChromiumCommand: Sendable {
   ///
   /// - Parameter inherited: the environment of this process.
   func environment(
-    _ places: Places, _ tree: ProcessTree, inherited: [String: String]
+    _ directories: Directories, _ tree: ProcessTree, inherited: [String: String]
   ) -> [String: String] {
     var environment = inherited.filter { name, _ in
       Self.inherited.contains(name) || name.hasPrefix("LC_") || name.hasPrefix("FONTCONFIG_")
     }
-    environment["HOME"] = places.home
-    environment["TMPDIR"] = places.temporary
-    environment["XDG_CONFIG_HOME"] = "\(places.home)/.config"
-    environment["XDG_CACHE_HOME"] = "\(places.home)/.cache"
-    environment["XDG_DATA_HOME"] = "\(places.home)/.local/share"
-    environment["XDG_RUNTIME_DIR"] = places.temporary
+    environment["HOME"] = directories.home
+    environment["TMPDIR"] = directories.temporary
+    environment["XDG_CONFIG_HOME"] = "\(directories.home)/.config"
+    environment["XDG_CACHE_HOME"] = "\(directories.home)/.cache"
+    environment["XDG_DATA_HOME"] = "\(directories.home)/.local/share"
+    environment["XDG_RUNTIME_DIR"] = directories.temporary
     // There is none, and looking for it takes time and words.
     environment["DBUS_SESSION_BUS_ADDRESS"] = "disabled:"
     environment["DBUS_SYSTEM_BUS_ADDRESS"] = "disabled:"
-    environment[ProcessTree.variable] = tree.mark
+    environment[ProcessTree.variable] = tree.marker
     return environment
   }
 
@@ -128,10 +128,10 @@ struct ChromiumCommand: Sendable {
 /// What browsers use for pages that several of their processes see.
 enum SharedMemory {
   /// Below this, pages crash: containers have 64 MiB unless told otherwise.
-  private static let enoughBytes: UInt64 = 512 << 20
+  private static let minimumBytes: UInt64 = 512 << 20
 
   /// Whether `/dev/shm` is there and large enough.
-  static func isEnough() -> Bool {
-    access("/dev/shm", W_OK) == 0 && linux_available_bytes("/dev/shm") >= enoughBytes
+  static func isSufficient() -> Bool {
+    access("/dev/shm", W_OK) == 0 && linux_available_bytes("/dev/shm") >= minimumBytes
   }
 }

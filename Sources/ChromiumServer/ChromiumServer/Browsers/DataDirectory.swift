@@ -12,19 +12,19 @@ package final class DataDirectory: Sendable {
   private let path: String
   /// Chromium's socket, `<TMPDIR>/org.chromium.Chromium.XXXXXX/SingletonSocket`, has a name of 107
   /// bytes at the most (unix(7)).
-  private static let longestPath = 48
+  private static let maximumPathBytes = 48
   private let lock: Int32
 
   /// Makes the directory if there is none, and takes it.
   package init(_ path: String) throws(FatalError) {
     Self.make(path)
-    guard let resolved = realpath(path, nil) else { throw Self.failure(path, "cannot be made") }
+    guard let resolved = realpath(path, nil) else { throw Self.failure(path, "cannot be created") }
     self.path = String(cString: resolved)
     free(resolved)
-    guard self.path.utf8.count <= Self.longestPath else {
+    guard self.path.utf8.count <= Self.maximumPathBytes else {
       throw FatalError(
-        "--data-dir: \(self.path) is too long: browsers have sockets in it, whose names may have "
-          + "107 bytes in all; \(Self.longestPath) are left for the directory")
+        "--data-dir: \(self.path) is too long: browsers create sockets in it, and a socket path is limited to "
+          + "107 bytes, which leaves \(Self.maximumPathBytes) for the directory")
     }
     // Given back when this process ends, however it does; not inherited by browsers.
     lock = open("\(self.path)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
@@ -35,7 +35,7 @@ package final class DataDirectory: Sendable {
     }
     // Browsers write over their environments, but say the folders of their profiles.
     tree = ProcessTree(
-      mark: "chromium:\(self.path)", argument: "--user-data-dir=\(self.path)/b/")
+      marker: "chromium:\(self.path)", argument: "--user-data-dir=\(self.path)/b/")
   }
 
   deinit {
@@ -48,26 +48,26 @@ package final class DataDirectory: Sendable {
   ///
   /// - Returns: how many processes it could not kill.
   package func clean() async -> Int {
-    let left = await tree.kill(within: .seconds(5))
+    let survivors = await tree.kill(within: .seconds(5))
     await removeTree("\(path)/b")
-    return left.count
+    return survivors.count
   }
 
-  func places(_ name: String) -> ChromiumCommand.Places {
-    ChromiumCommand.Places(in: "\(path)/b/\(name)")
+  func directories(_ name: String) -> ChromiumCommand.Directories {
+    ChromiumCommand.Directories(in: "\(path)/b/\(name)")
   }
 
   /// A new directory for one browser, with its places in it.
-  func make(_ name: String) throws(FatalError) -> ChromiumCommand.Places {
-    let places = places(name)
-    for place in places.all {
+  func make(_ name: String) throws(FatalError) -> ChromiumCommand.Directories {
+    let directories = directories(name)
+    for place in directories.all {
       Self.make(place)
-      guard access(place, W_OK) == 0 else { throw Self.failure(place, "cannot be made") }
+      guard access(place, W_OK) == 0 else { throw Self.failure(place, "cannot be created") }
     }
-    guard ProfilePreferences.write(to: places.profile) else {
-      throw Self.failure(places.profile, "cannot be written to")
+    guard ProfilePreferences.write(to: directories.profile) else {
+      throw Self.failure(directories.profile, "cannot be written to")
     }
-    return places
+    return directories
   }
 
   func remove(_ name: String) async { await removeTree("\(path)/b/\(name)") }

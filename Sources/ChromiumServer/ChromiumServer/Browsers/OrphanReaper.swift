@@ -10,8 +10,8 @@ import Synchronization
 final class OrphanReaper: Service, CustomStringConvertible {
   private struct State {
     /// Children that may exist already, with numbers that nobody knows yet.
-    var births = 0
-    var own: Set<Int32> = []
+    var pendingSpawns = 0
+    var ownChildren: Set<Int32> = []
   }
 
   private let state = Mutex(State())
@@ -36,25 +36,25 @@ final class OrphanReaper: Service, CustomStringConvertible {
   /// - Parameter body: gets what is to be told the number of the child, once it has one; returns when
   ///   the child has ended and its status was taken.
   func withChild<Result>(
-    _ body: (_ born: @escaping @Sendable (Int32) -> Void) async throws -> Result
+    _ body: (_ didSpawn: @escaping @Sendable (Int32) -> Void) async throws -> Result
   ) async rethrows -> Result {
-    let number = Mutex<Int32?>(nil)
-    state.withLock { $0.births += 1 }
+    let pid = Mutex<Int32?>(nil)
+    state.withLock { $0.pendingSpawns += 1 }
     defer {
-      let child = number.withLock { $0 }
+      let child = pid.withLock { $0 }
       state.withLock { state in
-        if let child { state.own.remove(child) } else { state.births -= 1 }
+        if let child { state.ownChildren.remove(child) } else { state.pendingSpawns -= 1 }
       }
     }
     return try await body { [self] child in
-      let isFirst = number.withLock { number in
-        defer { number = child }
-        return number == nil
+      let isFirst = pid.withLock { pid in
+        defer { pid = child }
+        return pid == nil
       }
       guard isFirst else { return }
       state.withLock { state in
-        state.births -= 1
-        state.own.insert(child)
+        state.pendingSpawns -= 1
+        state.ownChildren.insert(child)
       }
     }
   }
@@ -63,11 +63,11 @@ final class OrphanReaper: Service, CustomStringConvertible {
   func reap() {
     state.withLock { state in
       // Nobody is born meanwhile.
-      guard state.births == 0 else { return }
+      guard state.pendingSpawns == 0 else { return }
       while true {
         let child = linux_peek_ended_child()
         // Somebody waits for it, and comes soon; others may stand behind it.
-        guard child > 0, !state.own.contains(child) else { return }
+        guard child > 0, !state.ownChildren.contains(child) else { return }
         waitpid(child, nil, WNOHANG)
       }
     }

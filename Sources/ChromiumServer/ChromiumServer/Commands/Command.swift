@@ -19,8 +19,8 @@ struct Command: Sendable {
   /// - Parameter bytes: all of a message.
   /// - Returns: nil if it has no method: the browser has the words for that.
   /// - Throws: if readers could disagree about what it says.
-  init?(parsing bytes: [UInt8]) throws(CommandRefusal) {
-    var refusal = CommandRefusal(code: -32700, reason: "Message must be a valid JSON object")
+  init?(parsing bytes: [UInt8]) throws(CommandError) {
+    var refusal = CommandError(code: -32700, reason: "Message must be a valid JSON object")
     let method: JSONNode?
     do throws(JSONError) {
       root = try JSONDocument(parsing: bytes, limits: Self.limits).root
@@ -45,8 +45,8 @@ struct Command: Sendable {
     self.bytes = bytes
   }
 
-  func refused(_ reason: String) -> CommandRefusal {
-    CommandRefusal(
+  func refused(_ reason: String) -> CommandError {
+    CommandError(
       id: id, session: session, code: -32000, reason: "\(method.prefix(128)): \(reason)")
   }
 
@@ -118,16 +118,16 @@ struct Command: Sendable {
 }
 
 /// What becomes of a command.
-enum CommandVerdict {
-  case passes
+enum CommandDecision {
+  case forward
   /// This goes to the browser in its place.
-  case becomes([UInt8])
-  case isRefused(CommandRefusal)
+  case rewrite([UInt8])
+  case reject(CommandError)
   /// A command inside `Target.sendMessageToTarget` is refused. This message, with a placeholder
   /// for that command, goes to the browser, and the placeholder's reply is replaced by the error.
-  case isRefusedInTarget([UInt8])
+  case rejectInTarget([UInt8])
   /// The server creates the context itself, so that it lasts as long as the session.
-  case createsContext(Command)
+  case createContext(Command)
   /// The client wants its session to end: it gets this reply, and the browser is not asked.
-  case endsSession(reply: String)
+  case endSession(reply: String)
 }

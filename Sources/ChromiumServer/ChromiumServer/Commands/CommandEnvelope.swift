@@ -36,7 +36,7 @@ final class CommandEnvelope {
   init(nesting: Int = 0) { self.nesting = nesting }
 
   /// The command as JSON, reduced to its routing fields.
-  var abridged: String {
+  var routingJSON: String {
     var writer = JSONWriter()
     writer.object { writer in
       if let id { writer.field("id", id) }
@@ -44,7 +44,7 @@ final class CommandEnvelope {
       writer.field("method", method ?? "")
       writer.object("params") { writer in
         for (name, value) in recipient { writer.field(name, value) }
-        if let inner { writer.field("message", inner.abridged) }
+        if let inner { writer.field("message", inner.routingJSON) }
       }
     }
     return writer.string

@@ -2,15 +2,17 @@
 struct CommandPolicy: Sendable {
   var allowsAnyNetwork: Bool
   var sharedDirectory: SharedDirectory?
-  let pausingClients = PausingClients()
+  let pausingConnections = PausingConnections()
 
   /// For one connection of a client.
-  func rules(for lodging: Lodging, isBrowsers: Bool) -> CommandRules {
+  func rules(for lease: BrowserLease, isBrowserTarget: Bool) -> CommandRules {
     CommandRules(
-      allowsAnyNetwork: allowsAnyNetwork, downloads: lodging.downloads,
+      allowsAnyNetwork: allowsAnyNetwork, downloads: lease.downloads,
       sharedDirectory: sharedDirectory,
-      context: lodging.ownership.map {
-        ContextRules(view: ContextView($0, pausingClients: pausingClients), isBrowsers: isBrowsers)
+      context: lease.ownership.map {
+        ContextRules(
+          view: ContextView($0, pausingConnections: pausingConnections),
+          isBrowserTarget: isBrowserTarget)
       })
   }
 }

@@ -7,11 +7,11 @@ enum CommandURL {
   ]
 
   /// The scheme of an address that is not opened; nil: it may be.
-  static func schemeThatIsRefused(of url: String) -> String? {
-    schemeThatIsRefused(of: url[...].utf8, isViewed: false)
+  static func blockedScheme(of url: String) -> String? {
+    blockedScheme(of: url[...].utf8, isInViewSource: false)
   }
 
-  private static func schemeThatIsRefused(of url: Substring.UTF8View, isViewed: Bool) -> String? {
+  private static func blockedScheme(of url: Substring.UTF8View, isInViewSource: Bool) -> String? {
     // Relative to nothing: the browser refuses it.
     guard let colon = url.firstIndex(of: UInt8(ascii: ":")) else { return nil }
     // Spaces and controls in front of it do not count.
@@ -20,7 +20,7 @@ enum CommandURL {
     switch scheme {
     case "view-source":
       // Of one page, and not of its view again.
-      return isViewed ? scheme : schemeThatIsRefused(of: rest, isViewed: true)
+      return isInViewSource ? scheme : blockedScheme(of: rest, isInViewSource: true)
     // All others are pages of the browser itself, `chrome:` by another name.
     case "about":
       let page = normalizedStart(rest).prefix { $0 != "?" && $0 != "#" }

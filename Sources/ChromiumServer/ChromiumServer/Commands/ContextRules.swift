@@ -8,7 +8,7 @@ import JSON
 struct ContextRules {
   let view: ContextView
   /// Whether the connection leads to the browser, or to one of the client's pages.
-  var isBrowsers = true
+  var isBrowserTarget = true
 
   /// Commands that reach the whole browser, from wherever they are given.
   private static let domains: Set<Substring> = [
@@ -17,102 +17,109 @@ struct ContextRules {
   ]
 
   /// Commands for a page that change what others see, or the whole browser.
-  private static let reachingOut: Set<String> = [
+  private static let globalCommands: Set<String> = [
     "Emulation.addScreen", "Emulation.updateScreen", "Emulation.removeScreen",
     "Emulation.setPrimaryScreen", "Memory.setPressureNotificationsSuppressed",
     "Memory.simulatePressureNotification",
   ]
 
   /// Commands for the browser itself that need no change.
-  private static let harmless: Set<String> = [
+  private static let unrestrictedCommands: Set<String> = [
     "Browser.getVersion", "Target.setDiscoverTargets", "Target.detachFromTarget",
     "Schema.getDomains", "IO.read", "IO.close", "SystemInfo.getInfo",
     "SystemInfo.getFeatureState",
   ]
 
   /// Those that take a context, and work on the default one without.
-  private static let contextual: Set<String> = [
+  private static let contextCommands: Set<String> = [
     "Browser.setDownloadBehavior", "Browser.grantPermissions", "Browser.setPermission",
     "Browser.resetPermissions", "Browser.cancelDownload", "Storage.getCookies",
     "Storage.setCookies", "Storage.clearCookies",
   ]
 
   /// Those that take a target.
-  private static let targeted: Set<String> = [
+  private static let targetCommands: Set<String> = [
     "Target.activateTarget", "Target.closeTarget", "Target.getTargetInfo",
     "Target.autoAttachRelated",
   ]
 
-  private static let windowed: Set<String> = [
+  private static let windowCommands: Set<String> = [
     "Browser.getWindowBounds", "Browser.setWindowBounds", "Browser.setContentsSize",
   ]
 
   /// Of pages, where these mean the page's own context or process.
-  private static let ofPages: Set<Substring> = ["Storage", "Memory"]
+  private static let pageScopedDomains: Set<Substring> = ["Storage", "Memory"]
 
   /// Whether commands of a session are for a page.
-  private func isPages(_ session: String?) -> Bool {
-    session.map { !view.isBrowsers(session: $0) } ?? !isBrowsers
+  private func isPageTarget(_ session: String?) -> Bool {
+    session.map { !view.isBrowserTarget(session: $0) } ?? !isBrowserTarget
   }
 
-  func verdict(on command: Command) throws(JSONError) -> CommandVerdict {
+  func decision(on command: Command) throws(JSONError) -> CommandDecision {
     if let id = command.id, PendingReplies.reservedIDs.contains(id) {
-      return .isRefused(command.refused("the number \(id) is this server's own"))
+      return .reject(command.refused("the ID \(id) is reserved by the server"))
     }
-    if Self.reachingOut.contains(command.method) { return .isRefused(notHere(command)) }
-    let isPages = isPages(command.session)
-    if isPages, !Self.domains.contains(command.domain) { return .passes }
+    if Self.globalCommands.contains(command.method) {
+      return .reject(unsupportedInSharedBrowser(command))
+    }
+    let isPageTarget = isPageTarget(command.session)
+    if isPageTarget, !Self.domains.contains(command.domain) { return .forward }
     switch command.method {
-    case let method where Self.harmless.contains(method): return .passes
-    case let method where Self.contextual.contains(method):
-      if isPages, command.domain == "Storage" { return try ownContext(command) ?? .passes }
-      return try inContext(command)
-    case let method where Self.targeted.contains(method):
-      return try ofOwnTarget(command, isNeeded: !isPages)
+    case let method where Self.unrestrictedCommands.contains(method): return .forward
+    case let method where Self.contextCommands.contains(method):
+      if isPageTarget, command.domain == "Storage" { return try checkContext(command) ?? .forward }
+      return try defaultingToMainContext(command)
+    case let method where Self.targetCommands.contains(method):
+      return try checkTarget(command, isRequired: !isPageTarget)
     case "Target.setAutoAttach":
-      if !isPages, command.session == nil { view.setPausesNewPages(try pausesNewPages(command)) }
-      return .passes
-    case "Target.attachToTarget": return try ofOwnTarget(command, isNeeded: true)
+      if !isPageTarget, command.session == nil {
+        view.setPausesNewPages(try pausesNewPages(command))
+      }
+      return .forward
+    case "Target.attachToTarget": return try checkTarget(command, isRequired: true)
     case "Target.sendMessageToTarget":
       guard let session = try command.parameters?.field("sessionId")?.string else {
-        return try ofOwnTarget(command, isNeeded: true)
+        return try checkTarget(command, isRequired: true)
       }
-      guard !view.isForeign(session: session), !view.isBrowsers(session: session) else {
-        return .isRefused(command.refused("No session with given id"))
+      guard !view.isForeign(session: session), !view.isBrowserTarget(session: session) else {
+        return .reject(command.refused("No session with given id"))
       }
-      return try ofOwnTarget(command, isNeeded: false)
+      return try checkTarget(command, isRequired: false)
     case "Browser.getWindowForTarget":
-      return try asking(.window, command, try ofOwnTarget(command, isNeeded: !isPages))
-    case let method where Self.windowed.contains(method):
+      return try trackingReply(
+        .window, command, try checkTarget(command, isRequired: !isPageTarget))
+    case let method where Self.windowCommands.contains(method):
       let window = try command.parameters?.field("windowId")?.integer
       guard let window, view.owns(window: window) else {
-        return .isRefused(command.refused("Browser window not found"))
+        return .reject(command.refused("Browser window not found"))
       }
-      return .passes
-    case "Target.createTarget": return try asking(.newTarget, command, try inContext(command))
-    case "Target.attachToBrowserTarget": return try asking(.browserSession, command, .passes)
-    case "Target.getTargets": return try asking(.targets, command, .passes)
-    case "Target.getBrowserContexts": return try asking(.contexts, command, .passes)
+      return .forward
+    case "Target.createTarget":
+      return try trackingReply(.newTarget, command, try defaultingToMainContext(command))
+    case "Target.attachToBrowserTarget":
+      return try trackingReply(.browserSession, command, .forward)
+    case "Target.getTargets": return try trackingReply(.targets, command, .forward)
+    case "Target.getBrowserContexts": return try trackingReply(.contexts, command, .forward)
     case "Target.createBrowserContext":
       let endsWithConnection = try command.parameters?.field("disposeOnDetach")?.bool ?? false
-      if !isPages, !endsWithConnection, !view.isTooLarge { return .createsContext(command) }
+      if !isPageTarget, !endsWithConnection, !view.isTooLarge { return .createContext(command) }
       // The browser disposes of it, even if the connection closes before the reply arrives.
       let message = try command.setting("disposeOnDetach", to: Array("true".utf8))
-      return try asking(.newContext, command, .becomes(message))
+      return try trackingReply(.newContext, command, .rewrite(message))
     case "Target.disposeBrowserContext":
       let id = try command.parameters?.field("browserContextId")?.string ?? ""
       guard view.owns(context: id), id != view.main else { return unknownContext(command, id) }
-      return try asking(.disposedContext(id), command, .passes)
+      return try trackingReply(.disposedContext(id), command, .forward)
     default:
-      if isPages, Self.ofPages.contains(command.domain) {
-        return try ownContext(command) ?? .passes
+      if isPageTarget, Self.pageScopedDomains.contains(command.domain) {
+        return try checkContext(command) ?? .forward
       }
-      return .isRefused(notHere(command))
+      return .reject(unsupportedInSharedBrowser(command))
     }
   }
 
-  private func notHere(_ command: Command) -> CommandRefusal {
-    command.refused("not while several clients share one browser (--isolation context)")
+  private func unsupportedInSharedBrowser(_ command: Command) -> CommandError {
+    command.refused("not allowed while clients share one browser (--isolation context)")
   }
 
   /// Whether a `Target.setAutoAttach` command pauses new pages, directly or through their tabs.
@@ -133,52 +140,52 @@ struct ContextRules {
   }
 
   /// The command, for the client's main context unless it names another one of its own.
-  private func inContext(_ command: Command) throws(JSONError) -> CommandVerdict {
-    if let verdict = try ownContext(command) { return verdict }
-    return .becomes(try command.setting("browserContextId", to: view.main))
+  private func defaultingToMainContext(_ command: Command) throws(JSONError) -> CommandDecision {
+    if let decision = try checkContext(command) { return decision }
+    return .rewrite(try command.setting("browserContextId", to: view.main))
   }
 
   /// What becomes of a command that names a context; nil: it names none.
-  private func ownContext(_ command: Command) throws(JSONError) -> CommandVerdict? {
+  private func checkContext(_ command: Command) throws(JSONError) -> CommandDecision? {
     guard let field = try command.parameters?.field("browserContextId"), !field.isNull else {
       return nil
     }
     guard let id = field.string, view.owns(context: id) else {
       return unknownContext(command, field.string ?? "")
     }
-    return .passes
+    return .forward
   }
 
-  private func unknownContext(_ command: Command, _ id: String) -> CommandVerdict {
-    .isRefused(command.refused("Failed to find context with id \(id)"))
+  private func unknownContext(_ command: Command, _ id: String) -> CommandDecision {
+    .reject(command.refused("Failed to find context with id \(id)"))
   }
 
-  private func ofOwnTarget(
-    _ command: Command, isNeeded: Bool
-  ) throws(JSONError) -> CommandVerdict {
+  private func checkTarget(
+    _ command: Command, isRequired: Bool
+  ) throws(JSONError) -> CommandDecision {
     guard let field = try command.parameters?.field("targetId") else {
       // The target that it is for; for the browser, the browser itself.
-      return !isNeeded || command.method == "Target.getTargetInfo"
-        ? .passes : .isRefused(command.refused("targetId is missing"))
+      return !isRequired || command.method == "Target.getTargetInfo"
+        ? .forward : .reject(command.refused("targetId is missing"))
     }
     guard let id = field.string, view.owns(target: id) else {
-      return .isRefused(command.refused("No target with given id found"))
+      return .reject(command.refused("No target with given id found"))
     }
-    return .passes
+    return .forward
   }
 
-  private func asking(
-    _ purpose: PendingReplies.Purpose, _ command: Command, _ verdict: CommandVerdict
-  ) throws(JSONError) -> CommandVerdict {
+  private func trackingReply(
+    _ purpose: PendingReplies.Purpose, _ command: Command, _ decision: CommandDecision
+  ) throws(JSONError) -> CommandDecision {
     var message = command.bytes
-    switch verdict {
-    case .isRefused, .isRefusedInTarget, .createsContext, .endsSession: return verdict
-    case .passes: break
-    case .becomes(let changed): message = changed
+    switch decision {
+    case .reject, .rejectInTarget, .createContext, .endSession: return decision
+    case .forward: break
+    case .rewrite(let changed): message = changed
     }
     guard let client = command.id, let id = view.replies.add(purpose, client: client) else {
-      return .isRefused(command.refused("it needs an id, and fewer that wait for an answer"))
+      return .reject(command.refused("the command has no ID, or too many replies are pending"))
     }
-    return .becomes(try Command.renumbering(message, to: id))
+    return .rewrite(try Command.renumbering(message, to: id))
   }
 }

@@ -4,7 +4,7 @@
 /// Used on the event loop of that connection.
 final class ContextView {
   let replies = PendingReplies()
-  let pausingClients: PausingClients
+  let pausingConnections: PausingConnections
   private let ownership: ContextOwnership
   /// Targets and sessions of other clients that the browser has reported on this connection.
   private var foreign: Set<String> = []
@@ -12,16 +12,17 @@ final class ContextView {
   /// Sessions that are attached to the browser itself.
   private var browserSessions: Set<String> = []
 
-  init(_ ownership: ContextOwnership, pausingClients: PausingClients = PausingClients()) {
+  init(_ ownership: ContextOwnership, pausingConnections: PausingConnections = PausingConnections())
+  {
     self.ownership = ownership
-    self.pausingClients = pausingClients
+    self.pausingConnections = pausingConnections
   }
 
-  deinit { pausingClients.set(nil, for: ObjectIdentifier(self)) }
+  deinit { pausingConnections.set(nil, for: ObjectIdentifier(self)) }
 
   /// Records whether this connection pauses new pages.
   func setPausesNewPages(_ pauses: Bool) {
-    pausingClients.set(pauses ? ownership : nil, for: ObjectIdentifier(self))
+    pausingConnections.set(pauses ? ownership : nil, for: ObjectIdentifier(self))
   }
 
   /// The context that stands in for the browser's default context.
@@ -62,8 +63,8 @@ final class ContextView {
   // MARK: Sessions
 
   func isForeign(session: String) -> Bool { foreignSessions.contains(session) }
-  func noteForeign(session: String) { foreignSessions.insert(session) }
+  func addForeign(session: String) { foreignSessions.insert(session) }
   func remove(session: String) { foreignSessions.remove(session) }
-  func isBrowsers(session: String) -> Bool { browserSessions.contains(session) }
+  func isBrowserTarget(session: String) -> Bool { browserSessions.contains(session) }
   func add(browserSession: String) { browserSessions.insert(browserSession) }
 }

@@ -36,7 +36,7 @@ struct Connector {
     on eventLoop: any EventLoop
   ) -> EventLoopFuture<any Channel> {
     guard let address = addresses.first else {
-      return eventLoop.makeFailedFuture(UnknownName(reason: "there is none"))
+      return eventLoop.makeFailedFuture(UnknownName(reason: "the lookup returned nothing"))
     }
     let rest = addresses.dropFirst()
     let left = max(deadline - .now(), .milliseconds(1))
@@ -61,20 +61,22 @@ struct ConnectFailure {
   let isRefusal: Bool
 
   init(_ error: any Error) {
-    isRefusal = error is AddressGuard.Refusal
+    isRefusal = error is AddressGuard.RequestError
     switch error {
-    case let refusal as AddressGuard.Refusal:
+    case let refusal as AddressGuard.RequestError:
       (reply, reason) = (.notAllowed, refusal.description)
     case let unknown as UnknownName: (reply, reason) = (.hostUnreachable, unknown.description)
     case let failure as NIOConnectionError:
       let first = failure.connectionErrors.first?.error
-      (reply, reason) = Self.words(first ?? failure)
-    default: (reply, reason) = Self.words(error)
+      (reply, reason) = Self.describe(first ?? failure)
+    default: (reply, reason) = Self.describe(error)
     }
   }
 
-  private static func words(_ error: any Error) -> (SOCKSServerReply, String) {
-    if case ChannelError.connectTimeout = error { return (.hostUnreachable, "no answer in time") }
+  private static func describe(_ error: any Error) -> (SOCKSServerReply, String) {
+    if case ChannelError.connectTimeout = error {
+      return (.hostUnreachable, "connection timed out")
+    }
     guard let error = error as? IOError else { return (.serverFailure, "\(error)") }
     let reason = String(cString: strerror(error.errnoCode)).lowercased()
     return switch error.errnoCode {

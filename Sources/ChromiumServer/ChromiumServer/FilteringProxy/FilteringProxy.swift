@@ -34,14 +34,14 @@ package final class FilteringProxy: Service {
     _ configuration: Configuration = Configuration(), eventLoopGroup: any EventLoopGroup,
     logger: Logger, onEvent: @escaping @Sendable (FilteringProxyEvent) -> Void = { _ in }
   ) async throws {
-    let gate = ConnectionGate(limit: configuration.maximumConnections)
+    let limiter = ConnectionLimiter(limit: configuration.maximumConnections)
     listener = try await ServerBootstrap(group: eventLoopGroup)
       .serverChannelOption(.backlog, value: 1024)
       .childChannelOption(.allowRemoteHalfClosure, value: true)
       .childChannelOption(.tcpOption(.tcp_nodelay), value: 1)
       .childChannelInitializer { channel in
-        guard gate.enter() else { return channel.close() }
-        channel.closeFuture.whenComplete { _ in gate.leave() }
+        guard limiter.acquire() else { return channel.close() }
+        channel.closeFuture.whenComplete { _ in limiter.release() }
         return channel.eventLoop.makeCompletedFuture {
           let handshake = SOCKSHandshakeHandler(timeout: configuration.timeout) { destination in
             SOCKSConnectHandler(to: destination, configuration, onEvent: onEvent)
@@ -57,7 +57,7 @@ package final class FilteringProxy: Service {
   /// Serves until the task is cancelled or a graceful shutdown begins. Connections that are open then
   /// live on until their ends close them.
   package func run() async throws {
-    logger.debug("the filtering proxy listens", metadata: ["port": "\(port)"])
+    logger.debug("Filtering proxy listening", metadata: ["port": "\(port)"])
     let listener = listener
     await withTaskCancellationOrGracefulShutdownHandler {
       // An error is an end as well.
@@ -78,18 +78,18 @@ package enum FilteringProxyEvent: Sendable, Hashable {
 }
 
 /// Lets so many connections in at one time.
-private final class ConnectionGate: Sendable {
+private final class ConnectionLimiter: Sendable {
   private let limit: Int
   private let count = Atomic(0)
 
   init(limit: Int) { self.limit = limit }
 
   /// False if it is full. Whoever was let in has to leave.
-  func enter() -> Bool {
+  func acquire() -> Bool {
     if count.add(1, ordering: .relaxed).newValue <= limit { return true }
-    leave()
+    release()
     return false
   }
 
-  func leave() { count.subtract(1, ordering: .relaxed) }
+  func release() { count.subtract(1, ordering: .relaxed) }
 }

@@ -40,7 +40,8 @@ final class SOCKSHandshakeHandler: ChannelInboundHandler, RemovableChannelHandle
     switch unwrapInboundIn(data) {
     case .greeting(let greeting):
       let isSupported = greeting.methods.contains(.noneRequired)
-      let method = SelectedAuthenticationMethod(method: isSupported ? .noneRequired : .noneAcceptable)
+      let method = SelectedAuthenticationMethod(
+        method: isSupported ? .noneRequired : .noneAcceptable)
       context.writeAndFlush(wrapOutboundOut(.selectedAuthenticationMethod(method)), promise: nil)
       guard isSupported else { return context.close(promise: nil) }
       // The codec decodes one message per read, and the request may be in its buffer already.

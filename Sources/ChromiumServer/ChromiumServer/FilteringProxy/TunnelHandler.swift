@@ -10,7 +10,7 @@ final class TunnelHandler: ChannelDuplexHandler {
   private var other: TunnelHandler?
   private var context: ChannelHandlerContext?
   /// A read that waits until the other end is writable.
-  private var isReadHeld = false
+  private var hasPendingRead = false
 
   static func pair() -> (TunnelHandler, TunnelHandler) {
     let (left, right) = (TunnelHandler(), TunnelHandler())
@@ -41,18 +41,18 @@ final class TunnelHandler: ChannelDuplexHandler {
     if other?.context?.channel.isWritable == true {
       context.read()
     } else {
-      isReadHeld = true
+      hasPendingRead = true
     }
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
-    if context.channel.isWritable { other?.readOn() }
+    if context.channel.isWritable { other?.resumeReading() }
     context.fireChannelWritabilityChanged()
   }
 
-  private func readOn() {
-    guard isReadHeld else { return }
-    isReadHeld = false
+  private func resumeReading() {
+    guard hasPendingRead else { return }
+    hasPendingRead = false
     context?.read()
   }
 

@@ -9,7 +9,7 @@ package struct ChromiumConfiguration: Sendable {
   var chromium = "chromium"
   var dataDirectory = ""
   var sharedDirectory: String?
-  var isolation = Sessions.Isolation.browser
+  var isolation = SessionManager.Isolation.browser
   var prewarm = 1
   var limits = SessionLimits()
   var limitsFile: String?
@@ -29,10 +29,11 @@ package struct ChromiumConfiguration: Sendable {
   package func warn(_ logger: Logger) {
     if tokenFile == nil, !address.isLoopback {
       logger.warning(
-        "everybody who can connect gets a browser", metadata: ["address": "\(address)"])
+        "Authentication is off: any client that can connect gets a browser",
+        metadata: ["address": "\(address)"])
     }
     if !isSandboxed {
-      logger.warning("a page that breaks out of its browser process has all rights of this server")
+      logger.warning("The sandbox is off: a compromised page has all privileges of this server")
     }
   }
 }

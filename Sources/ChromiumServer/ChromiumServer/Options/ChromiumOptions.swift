@@ -10,30 +10,30 @@ package struct ChromiumOptions: ParsableArguments {
   @Option(help: "Where /metrics, /healthz and /readyz are served (default: 127.0.0.1:8080).")
   package var monitorAddress: String?
 
-  @Option(help: "The browser: a path, or a name on the PATH (default: chromium).")
+  @Option(help: "The browser executable: a path, or a name on the PATH (default: chromium).")
   package var chromium: String?
 
   @Option(
     help:
-      "The only directory that is written to (default: chrome-devtools-protocol-server in TMPDIR).",
+      "The only directory that the server writes to (default: chrome-devtools-protocol-server in TMPDIR).",
     completion: .directory)
   package var dataDir: String?
 
   @Option(
     help: """
-      A directory that clients see too: they may name files in it, for downloads and for pages \
+      A directory shared with clients, in which they may name files to download or upload \
       (default: none).
       """, completion: .directory)
   package var sharedDir: String?
 
   @Option(
     help: """
-      What a session gets: browser (a process and a profile of its own) or context (of one browser \
-      that all share) (default: browser).
-      """, completion: .choices(of: Sessions.Isolation.self))
+      How sessions are isolated: browser (a process and a profile each) or context (a context in \
+      one shared browser) (default: browser).
+      """, completion: .choices(of: SessionManager.Isolation.self))
   package var isolation: String?
 
-  @Option(help: "Browsers that are started before anybody asks (default: 1).")
+  @Option(help: "The number of idle browsers to keep ready (default: 1).")
   package var prewarm: String?
 
   @Flag(
@@ -48,19 +48,19 @@ package struct ChromiumOptions: ParsableArguments {
   package var maxCommandMib: String?
 
   @Option(
-    help: "A file with a bearer token in each line; who shows none gets no browser.",
+    help: "A file with one bearer token per line. Clients must present one of them.",
     completion: .file())
   package var tokenFile: String?
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Let everybody in who can connect, on an address others can reach too (default: no).")
+    help: "Accept clients without a token even on a non-loopback address (default: no).")
   package var allowAnonymous: Bool?
 
   @Option(
     help: """
-      A proxy for all that browsers load, such as http://proxy:3128; it decides what may be \
-      reached: needs --allow-private-networks.
+      A proxy for all browser traffic, such as http://proxy:3128. It replaces the SSRF filter, \
+      so it requires --allow-private-networks.
       """)
   package var proxyServer: String?
 
@@ -71,7 +71,7 @@ package struct ChromiumOptions: ParsableArguments {
 
   @Option(
     help: """
-      Public networks that pages may not reach either, such as that of the cluster's Pods: \
+      Public networks to block as well, such as the cluster's Pod network: \
       2001:db8::/48,198.51.100.7 (default: none).
       """)
   package var blockNetworks: String?
@@ -81,13 +81,14 @@ package struct ChromiumOptions: ParsableArguments {
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Believe Forwarded and X-Forwarded-* fields of a proxy in front (default: no).")
+    help: "Trust the Forwarded and X-Forwarded-* headers of a reverse proxy (default: no).")
   package var trustForwarded: Bool?
 
-  @Option(help: "How long sessions may go on after SIGTERM (default: 25s).")
+  @Option(help: "How long sessions may continue after SIGTERM (default: 25s).")
   package var terminationGracePeriod: String?
 
-  @Option(help: "How long to admit sessions after SIGTERM, before that begins (default: 1s).")
+  @Option(
+    help: "How long to admit sessions after SIGTERM, before the grace period starts (default: 1s).")
   package var lameduck: String?
 
   @OptionGroup(title: "Limits") package var limits: LimitOptions
@@ -136,7 +137,7 @@ package struct ChromiumOptions: ParsableArguments {
     if configuration.tokenFile == nil, !isAnonymous, !configuration.address.isLoopback {
       reader.reject(
         "token-file", value: nil,
-        allowed: "a file with tokens, since others can reach \(configuration.address); "
+        allowed: "a file with tokens, since \(configuration.address) is not a loopback address; "
           + "or --allow-anonymous")
     }
     return configuration

@@ -3,22 +3,22 @@ import ServiceKit
 
 /// How many sessions there can be, and for how long.
 package struct LimitOptions: ParsableArguments {
-  @Option(help: "Sessions at one time (default: 10).")
+  @Option(help: "The maximum number of concurrent sessions (default: 10).")
   package var concurrency: String?
 
-  @Option(help: "Clients that wait for a session (default: 10).")
+  @Option(help: "The maximum number of clients queued for a session (default: 10).")
   package var queue: String?
 
-  @Option(help: "How long they wait (default: 30s).")
+  @Option(help: "How long a client may stay queued (default: 30s).")
   package var queueTimeout: String?
 
-  @Option(help: "The longest session (default: 15m).")
+  @Option(help: "The maximum duration of a session (default: 15m).")
   package var sessionTimeout: String?
 
-  @Option(help: "How long a session may be without a message (default: 5m).")
+  @Option(help: "How long a session may go without a message (default: 5m).")
   package var idleTimeout: String?
 
-  @Option(help: "How long a session may be without a client (default: 30s).")
+  @Option(help: "How long a new session waits for its first connection (default: 30s).")
   package var connectTimeout: String?
 
   @Option(
@@ -30,8 +30,8 @@ package struct LimitOptions: ParsableArguments {
 
   @Option(
     help: """
-      A file with other values for these, such as {"concurrency": 4, "idleTimeout": "2m"}; it is \
-      read again when it changes, and on SIGHUP.
+      A file that overrides these limits, such as {"concurrency": 4, "idleTimeout": "2m"}. It is \
+      reloaded when it changes, and on SIGHUP.
       """, completion: .file())
   package var limitsFile: String?
 
@@ -39,23 +39,23 @@ package struct LimitOptions: ParsableArguments {
 
   func resolve(_ reader: inout OptionReader, _ configuration: inout ChromiumConfiguration) {
     let defaults = SessionLimits()
-    let durations = SessionLimits.durations
+    let durationRange = SessionLimits.durationRange
     configuration.limits.concurrency = reader.integer(
       "concurrency", flag: concurrency, default: defaults.concurrency,
-      in: SessionLimits.concurrencies)
+      in: SessionLimits.concurrencyRange)
     configuration.limits.queue = reader.integer(
-      "queue", flag: queue, default: defaults.queue, in: SessionLimits.queues)
+      "queue", flag: queue, default: defaults.queue, in: SessionLimits.queueRange)
     configuration.limits.queueTimeout = reader.duration(
-      "queue-timeout", flag: queueTimeout, default: defaults.queueTimeout, in: durations)
+      "queue-timeout", flag: queueTimeout, default: defaults.queueTimeout, in: durationRange)
     configuration.limits.sessionTimeout = reader.duration(
-      "session-timeout", flag: sessionTimeout, default: defaults.sessionTimeout, in: durations)
+      "session-timeout", flag: sessionTimeout, default: defaults.sessionTimeout, in: durationRange)
     configuration.limits.idleTimeout = reader.duration(
-      "idle-timeout", flag: idleTimeout, default: defaults.idleTimeout, in: durations)
+      "idle-timeout", flag: idleTimeout, default: defaults.idleTimeout, in: durationRange)
     configuration.limits.connectTimeout = reader.duration(
-      "connect-timeout", flag: connectTimeout, default: defaults.connectTimeout, in: durations)
+      "connect-timeout", flag: connectTimeout, default: defaults.connectTimeout, in: durationRange)
     configuration.limits.reconnectTimeout = reader.duration(
       "reconnect-timeout", flag: reconnectTimeout, default: defaults.reconnectTimeout,
-      in: SessionLimits.reconnectTimeouts)
+      in: SessionLimits.reconnectTimeoutRange)
     configuration.limitsFile = reader.string("limits-file", flag: limitsFile)
   }
 }

@@ -6,34 +6,34 @@ enum LimitsFile {
   static let maximumBytes = 64 * 1024
 
   /// Why a file cannot be used.
-  struct Fault: Error, Hashable, CustomStringConvertible {
+  struct ParseError: Error, Hashable, CustomStringConvertible {
     let description: String
   }
 
   /// - Parameter base: for what the file does not name.
   static func parse(
     _ bytes: [UInt8], base: SessionLimits
-  ) throws(Fault) -> SessionLimits {
+  ) throws(ParseError) -> SessionLimits {
     var limits = base
     var seen: Set<String> = []
     let root: JSONNode
     do throws(JSONError) {
       root = try JSONDocument(parsing: bytes, limits: .init(bytes: maximumBytes, depth: 4)).root
     } catch {
-      throw Fault(description: "it is no JSON that can be read: \(error)")
+      throw ParseError(description: "invalid JSON: \(error)")
     }
-    guard root.isObject else { throw Fault(description: "it has to be an object") }
+    guard root.isObject else { throw ParseError(description: "must be a JSON object") }
     for (name, value) in root.members {
       guard seen.insert(name).inserted else {
-        throw Fault(description: "\"\(name)\" is there twice")
+        throw ParseError(description: "\"\(name)\" appears twice")
       }
       guard let field = Self.fields[name] else {
-        throw Fault(
-          description: "there is no limit \"\(name)\", only "
+        throw ParseError(
+          description: "unknown limit \"\(name)\"; expected one of "
             + Self.fields.keys.sorted().joined(separator: ", "))
       }
       guard field.set(&limits, value) else {
-        throw Fault(description: "\"\(name)\" has to be \(field.allowed)")
+        throw ParseError(description: "\"\(name)\" must be \(field.allowed)")
       }
     }
     return limits
@@ -56,7 +56,7 @@ enum LimitsFile {
 
     static func duration(
       _ path: any WritableKeyPath<SessionLimits, Duration> & Sendable,
-      _ range: ClosedRange<Duration> = SessionLimits.durations
+      _ range: ClosedRange<Duration> = SessionLimits.durationRange
     ) -> Field {
       Field(
         allowed: "a duration such as \"1m30s\", from \(range.lowerBound.text) to "
@@ -71,19 +71,19 @@ enum LimitsFile {
   }
 
   private static let fields: [String: Field] = [
-    "concurrency": .integer(\.concurrency, SessionLimits.concurrencies),
-    "queue": .integer(\.queue, SessionLimits.queues),
+    "concurrency": .integer(\.concurrency, SessionLimits.concurrencyRange),
+    "queue": .integer(\.queue, SessionLimits.queueRange),
     "queueTimeout": .duration(\.queueTimeout),
     "sessionTimeout": .duration(\.sessionTimeout),
     "idleTimeout": .duration(\.idleTimeout),
     "connectTimeout": .duration(\.connectTimeout),
-    "reconnectTimeout": .duration(\.reconnectTimeout, SessionLimits.reconnectTimeouts),
+    "reconnectTimeout": .duration(\.reconnectTimeout, SessionLimits.reconnectTimeoutRange),
   ]
 }
 
 extension SessionLimits {
-  static let concurrencies = 1...1000
-  static let queues = 0...100_000
-  static let durations = Duration.milliseconds(10)...(.seconds(7 * 86_400))
-  static let reconnectTimeouts = Duration.zero...durations.upperBound
+  static let concurrencyRange = 1...1000
+  static let queueRange = 0...100_000
+  static let durationRange = Duration.milliseconds(10)...(.seconds(7 * 86_400))
+  static let reconnectTimeoutRange = Duration.zero...durationRange.upperBound
 }

@@ -18,7 +18,7 @@ package struct ChromiumProcess: Sendable {
   private let logger: Logger
 
   /// Time that is left to browsers when the grace period is over.
-  private static let endingTime = Duration.seconds(3)
+  private static let shutdownMargin = Duration.seconds(3)
 
   /// Binds the addresses, reads the files, and removes what an earlier run has left behind.
   package init(
@@ -36,7 +36,7 @@ package struct ChromiumProcess: Sendable {
     let directory = try DataDirectory(configuration.dataDirectory)
     let socket = try ListenSocket(configuration.address, option: "address")
     let browserMetrics = BrowserMetrics()
-    let left = await directory.clean()
+    let survivors = await directory.clean()
 
     let proxy = try await Self.proxy(configuration, eventLoopGroup, logger)
     let reaper = OrphanReaper()
@@ -46,15 +46,15 @@ package struct ChromiumProcess: Sendable {
         ?? configuration.proxyServer.map { .proxy($0) } ?? .direct,
       isSandboxed: configuration.isSandboxed)
     let pool = BrowserPool(
-      Browser.Ground(
+      Browser.LaunchConfiguration(
         command: command, directory: directory, reaper: reaper, eventLoopGroup: eventLoopGroup),
-      prewarm: configuration.prewarm, leaked: left, metrics: browserMetrics, logger: logger)
+      prewarm: configuration.prewarm, leaked: survivors, metrics: browserMetrics, logger: logger)
     let sessionMetrics = SessionMetrics()
-    let sessions = Sessions(
+    let sessions = SessionManager(
       limits: limits, pool: pool, isolation: configuration.isolation,
       maximumCommandBytes: configuration.maximumCommandMiB << 20, metrics: sessionMetrics,
       logger: logger)
-    let check = BrowserCheck(pool, browserMetrics)
+    let check = BrowserHealthCheck(pool, browserMetrics)
     let readiness = Readiness(checks: [check.check])
     var routes = MonitorRoutes()
     routes.addMetrics(telemetry.registry, readiness: readiness)
@@ -64,7 +64,8 @@ package struct ChromiumProcess: Sendable {
       name: "monitor", address: configuration.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
     let service = ChromiumService(
-      sessions: sessions, pool: pool, description: ProtocolDescription(pool, on: eventLoopGroup), tokens: tokens,
+      sessions: sessions, pool: pool, description: ProtocolDescription(pool, on: eventLoopGroup),
+      tokens: tokens,
       rules: CommandPolicy(
         allowsAnyNetwork: configuration.allowsPrivateNetworks,
         sharedDirectory: configuration.sharedDirectory.map { SharedDirectory(path: $0) }),
@@ -72,11 +73,11 @@ package struct ChromiumProcess: Sendable {
       hasSessionPerIP: configuration.hasSessionPerIP, authority: "\(socket.address)",
       metrics: sessionMetrics, logger: logger)
     guard let descriptor = socket.take() else {
-      throw FatalError("\(socket.address) is served already", code: .serviceFailed)
+      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     let server = HTTPServer(
       descriptor: descriptor, limits: Self.serverLimits, eventLoopGroup: eventLoopGroup,
-      logger: logger, respond: service.answer)
+      logger: logger, respond: service.respond)
 
     var parts: [ServiceRunner.Part] = [.init(reaper)]
     if let proxy { parts.append(.init(proxy, name: "filtering proxy")) }
@@ -84,16 +85,16 @@ package struct ChromiumProcess: Sendable {
     if let limitsFile { parts.append(.init(limitsFile)) }
     parts.append(
       .init(
-        Reloading {
+        ReloadOnSignal {
           tokens?.refresh()
           limitsFile?.refresh()
         }))
     parts += [.init(monitor), .init(pool), .init(check), .init(sessions)]
     parts.append(
       .init(
-        ServingUntilEmpty(
+        DrainingServer(
           server: server, sessions: sessions,
-          patience: max(.zero, configuration.gracePeriod - Self.endingTime))))
+          timeout: max(.zero, configuration.gracePeriod - Self.shutdownMargin))))
     self.parts = parts
     address = socket.address
     monitorAddress = monitor.address
@@ -149,13 +150,14 @@ package struct ChromiumProcess: Sendable {
     let refused = Counter(label: "chromium_refused_connections_total")
     var settings = FilteringProxy.Configuration()
     settings.lookup = GuardedLookup(
-      rules: AddressGuard().refusing(configuration.blockedNetworks, as: "blocked here"))
+      rules: AddressGuard().refusing(
+        configuration.blockedNetworks, as: "blocked by --block-networks"))
     return try await FilteringProxy(settings, eventLoopGroup: group, logger: logger) { event in
       switch event {
       case .refused(let destination, let reason):
         refused.increment()
         logger.info(
-          "A page may not connect",
+          "Blocked a connection from a page",
           metadata: ["destination": "\(destination)", "reason": "\(reason)"])
       case .connected, .failed: break
       }

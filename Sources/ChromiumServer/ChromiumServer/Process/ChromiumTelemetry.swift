@@ -11,7 +11,7 @@ package struct ChromiumTelemetry: Sendable {
   package init(bootstrap level: Logger.Level) {
     JSONLogHandler.bootstrap(level: level)
     registry = PrometheusRegistry(component: "chrome-devtools-protocol-server")
-    for (name, help) in Self.helps {
+    for (name, help) in Self.helpTexts {
       registry.describe(name, help: help, buckets: Self.buckets[name])
     }
     MetricsSystem.bootstrap(registry)
@@ -27,21 +27,21 @@ package struct ChromiumTelemetry: Sendable {
     "chromium_queue_wait_seconds": [0.01, 0.1, 0.5, 1, 2.5, 5, 10, 20, 30, 60, 120, 300],
   ]
 
-  private static let helps = [
-    "chromium_sessions": "Sessions that there are.",
-    "chromium_sessions_total": "Sessions that have ended, by what has ended them.",
-    "chromium_queue_length": "Clients that wait for a session.",
-    "chromium_queue_wait_seconds": "How long clients have waited for a place.",
-    "chromium_start_seconds": "From the start of a browser's process to its first answer.",
-    "chromium_crashes_total": "Browsers that have ended unexpectedly, or did not come up.",
-    "chromium_leaked_processes": "Processes that have outlived their browsers; must stay 0.",
+  private static let helpTexts = [
+    "chromium_sessions": "Active sessions.",
+    "chromium_sessions_total": "Ended sessions, by reason.",
+    "chromium_queue_length": "Clients queued for a session.",
+    "chromium_queue_wait_seconds": "Time that clients spent in the session queue.",
+    "chromium_start_seconds": "Time from launching a browser to its first response.",
+    "chromium_crashes_total": "Browsers that crashed or failed to start.",
+    "chromium_leaked_processes": "Browser processes that could not be killed. Should be 0.",
     "chromium_memory_bytes":
-      "Memory of all browsers, shared pages divided among those who share them.",
+      "Proportional set size (PSS) of all browser processes.",
     "chromium_session_memory_bytes":
       "Memory of a session's browser at the end of the session (--isolation browser).",
-    "chromium_refused_clients_total": "Requests of clients that got nothing, by reason.",
-    "chromium_refused_commands_total": "Commands of clients that did not go to the browser.",
+    "chromium_refused_clients_total": "Rejected client requests, by reason.",
+    "chromium_refused_commands_total": "Client commands that the server rejected.",
     "chromium_refused_connections_total":
-      "Connections of pages to addresses that they may not reach.",
+      "Connections from pages that the SSRF filter blocked.",
   ]
 }

@@ -9,22 +9,22 @@ struct SessionMetrics: Sendable {
   let memory = Recorder(label: "chromium_session_memory_bytes")
   let refusedCommands = Counter(label: "chromium_refused_commands_total")
   let ended: [String: Counter]
-  private let refusedClients: [Refusal.Cause: Counter]
+  private let refusedClients: [RequestError.Cause: Counter]
 
   init() {
     var ended: [String: Counter] = [:]
-    for name in SessionEnd.names {
+    for name in SessionEndReason.names {
       ended[name] = Counter(label: "chromium_sessions_total", dimensions: [("end", name)])
     }
     self.ended = ended
     refusedClients = Dictionary(
-      uniqueKeysWithValues: Refusal.Cause.allCases.map { cause in
+      uniqueKeysWithValues: RequestError.Cause.allCases.map { cause in
         let labels = [("reason", cause.rawValue)]
         return (cause, Counter(label: "chromium_refused_clients_total", dimensions: labels))
       })
   }
 
-  func count(_ refusal: Refusal) {
+  func count(_ refusal: RequestError) {
     if let cause = refusal.cause { refusedClients[cause]?.increment() }
   }
 }

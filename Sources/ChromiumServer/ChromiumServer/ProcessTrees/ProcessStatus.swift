@@ -29,7 +29,7 @@ struct ProcessStatus: Hashable {
 
   /// Nil if there is no such process, or it has ended and nobody has asked how.
   init?(_ process: Int32) {
-    guard let bytes = SmallProcFile.read("/proc/\(process)/stat"),
+    guard let bytes = ProcFile.read("/proc/\(process)/stat"),
       // The name, in parentheses, can have anything in it.
       let end = bytes.lastIndex(of: UInt8(ascii: ")"))
     else { return nil }
@@ -59,7 +59,7 @@ struct ProcessStatus: Hashable {
 }
 
 /// Files of `/proc`, which have no size that could be asked for.
-enum SmallProcFile {
+enum ProcFile {
   /// Nil if there is none, or it may not be read.
   static func read(_ path: String) -> [UInt8]? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)

@@ -12,7 +12,7 @@ package struct ProcessTree: Sendable, Hashable {
   /// The variable that bears the mark.
   package static let variable = "HIPPOCAMPUS_PROCESS_TREE"
 
-  package let mark: String
+  package let marker: String
   /// How an argument begins that only members have; nil: there is none.
   package let argument: String?
 
@@ -21,14 +21,14 @@ package struct ProcessTree: Sendable, Hashable {
   ///     another's and a slash belongs to that one too.
   ///   - argument: how an argument begins that members have been started with, if they have one:
   ///     for those who write over their environment.
-  package init(mark: String, argument: String? = nil) {
-    self.mark = mark
+  package init(marker: String, argument: String? = nil) {
+    self.marker = marker
     self.argument = argument
   }
 
   /// A part of this tree, whose argument goes on with the name and a slash.
-  package func branch(_ name: String) -> ProcessTree {
-    ProcessTree(mark: "\(mark)/\(name)", argument: argument.map { "\($0)\(name)/" })
+  package func subtree(_ name: String) -> ProcessTree {
+    ProcessTree(marker: "\(marker)/\(name)", argument: argument.map { "\($0)\(name)/" })
   }
 
   /// The members that live now, this process never among them. Zombies do not count: they have ended.
@@ -51,21 +51,22 @@ package struct ProcessTree: Sendable, Hashable {
       let statuses = ProcessStatus.all()
       let found = members(among: statuses, leader: leader)
       known.formUnion(found.map(\.identity))
-      let left = statuses.filter { known.contains($0.identity) }
-      for member in left { member.identity.kill() }
+      let survivors = statuses.filter { known.contains($0.identity) }
+      for member in survivors { member.identity.kill() }
       // Cancelled, it does what it can without waiting.
-      guard !left.isEmpty, .now < deadline, (try? await Task.sleep(for: backoff.next())) != nil else {
-        return left.map(\.process)
+      guard !survivors.isEmpty, .now < deadline, (try? await Task.sleep(for: backoff.next())) != nil
+      else {
+        return survivors.map(\.process)
       }
     }
   }
 
   private func members(among statuses: [ProcessStatus], leader: Int32?) -> [ProcessStatus] {
     var members: [ProcessStatus] = []
-    var numbers: Set<Int32> = []
+    var pids: Set<Int32> = []
     var others: [ProcessStatus] = []
     for status in statuses where status.process != getpid() {
-      switch mark(of: status.process) {
+      switch marker(of: status.process) {
       case .ours: members.append(status)
       case .foreign: continue
       case .unknown:
@@ -76,47 +77,47 @@ package struct ProcessTree: Sendable, Hashable {
           continue
         }
       }
-      numbers.insert(status.process)
+      pids.insert(status.process)
     }
     // Children of members, and theirs.
     var isGrowing = !members.isEmpty
     while isGrowing {
-      let children = others.filter { numbers.contains($0.parent) }
+      let children = others.filter { pids.contains($0.parent) }
       isGrowing = !children.isEmpty
       members += children
-      numbers.formUnion(children.map(\.process))
-      others.removeAll { numbers.contains($0.process) }
+      pids.formUnion(children.map(\.process))
+      others.removeAll { pids.contains($0.process) }
     }
     return members
   }
 
   /// Arguments end with a byte of 0, or where a program has written over them, with a blank.
   private func hasArgument(_ process: Int32) -> Bool {
-    guard let argument, let line = SmallProcFile.read("/proc/\(process)/cmdline") else {
+    guard let argument, let line = ProcFile.read("/proc/\(process)/cmdline") else {
       return false
     }
     return line.split(whereSeparator: { $0 == 0 || $0 == UInt8(ascii: " ") })
       .contains { $0.starts(with: argument.utf8) }
   }
 
-  private enum Mark {
+  private enum Marker {
     case ours
     case foreign
     /// There is none to be seen.
     case unknown
   }
 
-  private func mark(of process: Int32) -> Mark {
-    guard let environment = SmallProcFile.read("/proc/\(process)/environ") else { return .unknown }
+  private func marker(of process: Int32) -> Marker {
+    guard let environment = ProcFile.read("/proc/\(process)/environ") else { return .unknown }
     let name = Array("\(Self.variable)=".utf8)
     guard let entry = environment.split(separator: 0).first(where: { $0.starts(with: name) }) else {
       return .unknown
     }
     let value = entry.dropFirst(name.count)
     let isOurs =
-      value.starts(with: mark.utf8)
-      && (value.count == mark.utf8.count
-        || value.dropFirst(mark.utf8.count).first == UInt8(ascii: "/"))
+      value.starts(with: marker.utf8)
+      && (value.count == marker.utf8.count
+        || value.dropFirst(marker.utf8.count).first == UInt8(ascii: "/"))
     return isOurs ? .ours : .foreign
   }
 
@@ -131,7 +132,7 @@ package struct ProcessTree: Sendable, Hashable {
   }
 
   private static func memory(of process: Int32) -> Int {
-    if let bytes = SmallProcFile.read("/proc/\(process)/smaps_rollup") {
+    if let bytes = ProcFile.read("/proc/\(process)/smaps_rollup") {
       let lines = bytes.split(separator: UInt8(ascii: "\n"))
       if let line = lines.first(where: { $0.starts(with: "Pss:".utf8) }) {
         let digits = line.filter { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
@@ -139,7 +140,7 @@ package struct ProcessTree: Sendable, Hashable {
       }
     }
     // Size, resident, shared, in pages.
-    let fields = (SmallProcFile.read("/proc/\(process)/statm") ?? [])
+    let fields = (ProcFile.read("/proc/\(process)/statm") ?? [])
       .split(separator: UInt8(ascii: " "))
       .compactMap { Int(String(decoding: $0, as: UTF8.self)) }
     guard fields.count > 2 else { return 0 }

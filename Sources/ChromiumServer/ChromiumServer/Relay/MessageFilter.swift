@@ -68,33 +68,34 @@ struct MessageFilter {
       throw WebSocketFault(closeCode: 1011, description: "there are too many targets")
     }
     guard let root = try? JSONDocument(parsing: text, limits: Self.limits).root else {
-      throw WebSocketFault(closeCode: 1011, description: "what it says of targets is unreadable")
+      throw WebSocketFault(
+        closeCode: 1011, description: "a message about targets is not valid JSON")
     }
-    let listener = (try? root.field("sessionId"))?.string
+    let parentSession = (try? root.field("sessionId"))?.string
     if let id = (try? root.field("id"))?.integer {
-      return readReply(id, root, text, onSession: listener)
+      return readReply(id, root, text, onSession: parentSession)
     }
     guard let method = (try? root.field("method"))?.string,
       let parameters = try? root.field("params")
     else { return .drop }
     if method == "Target.receivedMessageFromTarget" {
-      return try readWrapped(parameters, text, onSession: listener)
+      return try readWrapped(parameters, text, onSession: parentSession)
     }
-    return readEvent(method, parameters, onSession: listener)
+    return readEvent(method, parameters, onSession: parentSession)
   }
 
   private func readReply(
-    _ id: Int, _ root: JSONNode, _ text: [UInt8], onSession listener: String?
+    _ id: Int, _ root: JSONNode, _ text: [UInt8], onSession parentSession: String?
   ) -> Outcome {
     // In a shared browser, this is the reply to one of the server's own commands.
     guard let (purpose, client) = replies.take(id) else { return view == nil ? .keep : .drop }
     if case .refusal(let code, let reason) = purpose {
-      let refusal = CommandRefusal(id: client, session: listener, code: code, reason: reason)
+      let refusal = CommandError(id: client, session: parentSession, code: code, reason: reason)
       return .replace(Array(refusal.reply.utf8))
     }
     guard let client else { return .drop }
     do throws(JSONError) {
-      let message = try answer(purpose, root, text) ?? text
+      let message = try filterResult(purpose, root, text) ?? text
       return .replace(try Command.renumbering(message, to: client, Self.limits))
     } catch {
       return .drop
@@ -102,7 +103,7 @@ struct MessageFilter {
   }
 
   private func readWrapped(
-    _ parameters: JSONNode, _ text: [UInt8], onSession listener: String?
+    _ parameters: JSONNode, _ text: [UInt8], onSession parentSession: String?
   ) throws(WebSocketFault) -> Outcome {
     guard let session = (try? parameters.field("sessionId"))?.string,
       view?.isForeign(session: session) != true,
@@ -114,7 +115,7 @@ struct MessageFilter {
     case .keep: return .keep
     case .drop: return .drop
     case .dropAndSend(let messages):
-      return .dropAndSend(messages.map { send($0, to: session, on: listener) })
+      return .dropAndSend(messages.map { send($0, to: session, on: parentSession) })
     case .replace(let changed):
       var writer = JSONWriter()
       writer.string(String(decoding: changed, as: UTF8.self))
@@ -126,7 +127,7 @@ struct MessageFilter {
 
   /// - Parameter listener: The flat session on which the event arrived.
   private func readEvent(
-    _ method: String, _ parameters: JSONNode, onSession listener: String?
+    _ method: String, _ parameters: JSONNode, onSession parentSession: String?
   ) -> Outcome {
     guard let view else { return .keep }
     let information = try? parameters.field("targetInfo")
@@ -144,10 +145,10 @@ struct MessageFilter {
       let context = (try? information?.field("browserContextId"))?.string
       if view.note(target: target, context: context) { return .keep }
       guard method == "Target.attachedToTarget", let session else { return .drop }
-      view.noteForeign(session: session)
-      let detach = command("Target.detachFromTarget", ["sessionId": session], on: listener)
+      view.addForeign(session: session)
+      let detach = command("Target.detachFromTarget", ["sessionId": session], on: parentSession)
       guard (try? parameters.field("waitingForDebugger"))?.bool == true,
-        !view.pausingClients.includesOwner(of: context ?? "")
+        !view.pausingConnections.includesOwner(of: context ?? "")
       else { return .dropAndSend([detach]) }
       // Detaching alone leaves a page from `window.open` paused, and its opener with it.
       return .dropAndSend([command("Runtime.runIfWaitingForDebugger", [:], on: session), detach])
@@ -190,7 +191,7 @@ struct MessageFilter {
   }
 
   /// The result of a command, as the client may see it; nil: as it is.
-  private func answer(
+  private func filterResult(
     _ purpose: PendingReplies.Purpose, _ root: JSONNode, _ text: [UInt8]
   ) throws(JSONError) -> [UInt8]? {
     guard let view, let result = try root.field("result") else { return nil }

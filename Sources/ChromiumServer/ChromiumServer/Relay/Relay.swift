@@ -12,11 +12,11 @@ final class Relay: WebSocketRelay {
   private static let maximumDiscardedBytes = 16 << 30
 
   /// For a client to take what is on its way to it.
-  private static let goodbyeTime = TimeAmount.seconds(2)
+  private static let closeTimeout = TimeAmount.seconds(2)
 
   private let session: Session
   /// Whether it leads to the browser, or to one of its pages.
-  private let isBrowsers: Bool
+  private let isBrowserTarget: Bool
   private let eventLoop: any EventLoop
   private let onRefusal: () -> Void
   private var client: RelayChannel?
@@ -26,28 +26,28 @@ final class Relay: WebSocketRelay {
     sentBy: .client, maximumMessageBytes: maximumDiscardedBytes)
   private var fromBrowser = WebSocketFrameScanner(
     sentBy: .server, maximumMessageBytes: maximumMessageBytes)
-  private var commands: CommandScreen
-  private var events: EventScreen
+  private var commands: CommandFilter
+  private var events: EventFilter
   private var unreadFromClient = ByteBuffer()
   private var unreadFromBrowser = ByteBuffer()
   /// One of the sides has said goodbye, or this one to the client.
   private var isClosing = false
   /// Answers of this server's own that wait for the end of a message of the browser's.
-  private var answers: [ByteBuffer] = []
+  private var pendingReplies: [ByteBuffer] = []
   private var detach: (() -> Void)?
   /// The client of a shared browser does not read.
-  private var unread = Obstruction()
+  private var stallTimer = StallTimer()
 
   init(
-    session: Session, isBrowsers: Bool, rules: CommandRules, eventLoop: any EventLoop,
+    session: Session, isBrowserTarget: Bool, rules: CommandRules, eventLoop: any EventLoop,
     onRefusal: @escaping () -> Void
   ) {
     self.session = session
-    self.isBrowsers = isBrowsers
+    self.isBrowserTarget = isBrowserTarget
     self.eventLoop = eventLoop
     self.onRefusal = onRefusal
-    commands = CommandScreen(rules, budget: session.commandBudget)
-    events = EventScreen(rules.filter)
+    commands = CommandFilter(rules, budget: session.commandBudget)
+    events = EventFilter(rules.filter)
   }
 
   /// The handlers of the two channels. Neither reads before ``start(detach:)``.
@@ -70,12 +70,12 @@ final class Relay: WebSocketRelay {
   /// There is room at one of the sides again, or none any more.
   func writabilityChanged() {
     if browser?.isWritable == true { commands.browserDidRead() }
-    if session.lodging.context != nil, client?.isWritable == false {
-      unread.begin(on: client) { [self] in
-        close(1008, "other clients of the browser wait for what this one does not read")
+    if session.lease.context != nil, client?.isWritable == false {
+      stallTimer.begin(on: client) { [self] in
+        close(1008, "the client reads too slowly and blocks other clients of the browser")
       }
     } else {
-      unread.end()
+      stallTimer.end()
     }
     client?.readOn()
     browser?.readOn()
@@ -116,50 +116,50 @@ final class Relay: WebSocketRelay {
     guard !isClosing else { return }
     unreadFromClient.append(bytes)
     do throws(WebSocketFault) {
-      while let piece = try fromClient.next(&unreadFromClient) {
+      while let chunk = try fromClient.next(&unreadFromClient) {
         // A ping says that the client is there, not that it does something.
-        if fromClient.opcode?.isControl == false { session.noteMessage() }
-        if let step = try commands.take(piece) { handle(step) }
+        if fromClient.opcode?.isControl == false { session.recordActivity() }
+        if let step = try commands.take(chunk) { handle(step) }
       }
     } catch {
       close(error.closeCode, error.description)
     }
   }
 
-  private func handle(_ step: CommandScreen.Step) {
+  private func handle(_ step: CommandFilter.Step) {
     switch step {
     case .pass(let bytes): browser?.write(bytes)
-    case .answer(let refusal):
+    case .reply(let refusal):
       onRefusal()
-      answer(refusal.reply)
+      reply(refusal.reply)
     case .substitute(let bytes):
       onRefusal()
       browser?.write(bytes)
     case .createContext(let command): createContext(command)
     case .endSession(let reply):
-      answer(reply)
+      reply(reply)
       session.end(.left)
     }
   }
 
   private func createContext(_ command: Command) {
     let bound = NIOLoopBound(self, eventLoop: eventLoop)
-    session.contextRequests.submit(command) { [eventLoop] reply in
+    session.contextQueue.submit(command) { [eventLoop] reply in
       eventLoop.execute {
-        bound.value.answer(reply)
+        bound.value.reply(reply)
         bound.value.flush()
       }
     }
   }
 
   /// A message of this server's own, between two of the browser's.
-  private func answer(_ text: String) {
+  private func reply(_ text: String) {
     guard !isClosing else { return }
     let frame = ByteBuffer.textFrame(Array(text.utf8), sentBy: .server)
     if fromBrowser.isBetweenMessages {
       client?.write(frame)
     } else {
-      answers.append(frame)
+      pendingReplies.append(frame)
     }
   }
 
@@ -169,21 +169,21 @@ final class Relay: WebSocketRelay {
     guard !isClosing else { return }
     unreadFromBrowser.append(bytes)
     do throws(WebSocketFault) {
-      while let piece = try fromBrowser.next(&unreadFromBrowser) { try passOn(piece) }
+      while let chunk = try fromBrowser.next(&unreadFromBrowser) { try forward(chunk) }
     } catch {
-      close(1011, "the browser broke the protocol: \(error.description)")
+      close(1011, "the browser violated the protocol: \(error.description)")
     }
   }
 
-  private func passOn(_ piece: WebSocketFrameScanner.Piece) throws(WebSocketFault) {
-    if fromBrowser.opcode?.isControl == false { session.noteMessage() }
-    for step in try events.take(piece) { handle(step) }
-    guard fromBrowser.isBetweenMessages, !answers.isEmpty else { return }
-    for answer in answers { client?.write(answer) }
-    answers = []
+  private func forward(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) {
+    if fromBrowser.opcode?.isControl == false { session.recordActivity() }
+    for step in try events.take(chunk) { handle(step) }
+    guard fromBrowser.isBetweenMessages, !pendingReplies.isEmpty else { return }
+    for reply in pendingReplies { client?.write(reply) }
+    pendingReplies = []
   }
 
-  private func handle(_ step: EventScreen.Step) {
+  private func handle(_ step: EventFilter.Step) {
     switch step {
     case .pass(let bytes): client?.write(bytes)
     case .command(let text): browser?.write(.textFrame(Array(text.utf8), sentBy: .client))
@@ -200,12 +200,12 @@ final class Relay: WebSocketRelay {
     if fromBrowser.isBetweenFrames {
       client?.write(.webSocketClose(code, reason, sentBy: .server))
     }
-    client?.closeWhenSent(within: Self.goodbyeTime)
+    client?.closeWhenSent(within: Self.closeTimeout)
   }
 
   private func clientEnded() {
     isClosing = true
-    unread.end()
+    stallTimer.end()
     browser?.close()
     detach?()
     detach = nil
@@ -216,12 +216,12 @@ final class Relay: WebSocketRelay {
     // It has said goodbye to the client itself, or to what has sent it there.
     if fromBrowser.isOver || fromClient.isOver {
       isClosing = true
-      client?.closeWhenSent(within: Self.goodbyeTime)
+      client?.closeWhenSent(within: Self.closeTimeout)
       return
     }
-    if isBrowsers {
+    if isBrowserTarget {
       // The process says more of it, if it is known by now.
-      switch session.lodging.browser.end {
+      switch session.lease.browser.end {
       case .failed(let reason): session.end(.crashed(reason))
       default: session.end(.crashed("the browser ended unexpectedly"))
       }
@@ -233,7 +233,7 @@ final class Relay: WebSocketRelay {
   /// Pages are closed, and browsers crash: their connections end alike, and the process a moment later.
   private func pageEnded() {
     client?.after(.milliseconds(100)) { [self] in
-      if case .failed(let reason) = session.lodging.browser.end {
+      if case .failed(let reason) = session.lease.browser.end {
         close(1011, reason)
       } else {
         close(1000, "the page is closed")

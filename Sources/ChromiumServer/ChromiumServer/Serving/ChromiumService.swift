@@ -11,10 +11,10 @@ import WebSocket
 ///
 /// The paths are those of Chromium (https://chromedevtools.github.io/devtools-protocol/#endpoints).
 struct ChromiumService: Sendable {
-  let sessions: Sessions
+  let sessions: SessionManager
   let pool: BrowserPool
   let description: ProtocolDescription
-  let addresses = SessionAddresses()
+  let idSigner = SessionIDSigner()
   let tokens: ReloadingFile<TokenList>?
   let rules: CommandPolicy
   let trustsForwarded: Bool
@@ -32,9 +32,9 @@ struct ChromiumService: Sendable {
     var sessionID: String?
   }
 
-  func answer(_ exchange: HTTPExchange) async throws {
+  func respond(_ exchange: HTTPExchange) async throws {
     let target = RequestTarget(exchange.request.uri)
-    do throws(Refusal) {
+    do throws(RequestError) {
       let address = PublicAddress(
         exchange.request.headers, isForwarded: trustsForwarded, fallback: authority)
       let caller = try identify(
@@ -49,35 +49,38 @@ struct ChromiumService: Sendable {
     } catch {
       metrics.count(error)
       logger.debug(
-        "request refused", metadata: ["status": "\(error.status.code)", "path": "\(target.path)"])
+        "Request rejected", metadata: ["status": "\(error.status.code)", "path": "\(target.path)"])
       try await exchange.answer(error.head, ByteBuffer(string: error.reason + "\n"))
     }
   }
 
   private func identify(
     _ headers: HTTPHeaders, _ target: RequestTarget, ip: String?
-  ) throws(Refusal) -> Caller {
-    var caller = Caller(owner: SessionOwner(token: try admit(headers, target)))
+  ) throws(RequestError) -> Caller {
+    var caller = Caller(owner: SessionOwner(token: try authenticate(headers, target)))
     if let name = target.sessionName {
       // The name is all that separates clients with the same token, so it must be hard to guess.
       guard (16...128).contains(name.utf8.count) else {
-        throw Refusal(.badRequest, "session must have 16 to 128 characters, such as a random UUID")
+        throw RequestError(
+          .badRequest, "session must have 16 to 128 characters, such as a random UUID")
       }
-      caller.sessionID = addresses.browser(named: "name \(name)", owner: caller.owner)
+      caller.sessionID = idSigner.browser(named: "name \(name)", owner: caller.owner)
     } else if hasSessionPerIP, let ip {
-      caller.sessionID = addresses.browser(named: "ip \(ip)", owner: caller.owner)
+      caller.sessionID = idSigner.browser(named: "ip \(ip)", owner: caller.owner)
     }
     return caller
   }
 
   /// - Returns: The request's token, or nil on a server without tokens.
   /// - Throws: unless there are no tokens, or the request shows one of them.
-  private func admit(_ headers: HTTPHeaders, _ target: RequestTarget) throws(Refusal) -> String? {
+  private func authenticate(_ headers: HTTPHeaders, _ target: RequestTarget) throws(RequestError)
+    -> String?
+  {
     guard let tokens else {
       // Whoever can connect may do everything, but not the pages that they look at: browsers let
       // every page connect to every WebSocket.
       guard !headers.contains(name: "origin") else {
-        throw Refusal(.forbidden, "pages of other browsers are let in with a token only")
+        throw RequestError(.forbidden, "requests with an Origin header require a token")
       }
       return nil
     }
@@ -87,22 +90,22 @@ struct ChromiumService: Sendable {
       if halves.count == 2, halves[0].lowercased() == "bearer" { token = String(halves[1]) }
     }
     guard let token else {
-      throw Refusal(.unauthorized, "a token is needed: Authorization: Bearer …, or ?token=…")
+      throw RequestError(.unauthorized, "a token is required: Authorization: Bearer …, or ?token=…")
     }
     guard tokens.value.contains(token) || (tokens.refresh() && tokens.value.contains(token)) else {
-      throw Refusal(.unauthorized, "the token is not known")
+      throw RequestError(.unauthorized, "the token is not valid")
     }
     return token
   }
 
-  private func send(_ content: Content, _ exchange: HTTPExchange) async throws(Refusal) {
+  private func send(_ content: Content, _ exchange: HTTPExchange) async throws(RequestError) {
     var head = HTTPAnswerHead(.ok)
     head.add("content-type", content.type)
     head.add("cache-control", "no-cache")
     do {
       try await exchange.answer(head, ByteBuffer(bytes: content.bytes))
     } catch {
-      throw Refusal(.internalServerError, "\(error)")
+      throw RequestError(.internalServerError, "\(error)")
     }
   }
 
@@ -115,13 +118,13 @@ struct ChromiumService: Sendable {
 
   private func content(
     _ request: HTTPRequestHead, _ target: RequestTarget, _ caller: Caller, _ address: PublicAddress
-  ) async throws(Refusal) -> Content {
+  ) async throws(RequestError) -> Content {
     let listing = DiscoveryListing(
       address: address, token: target.token, sessionName: target.sessionName)
     switch target.parts.first == "json" ? target.parts.dropFirst().first ?? "list" : nil {
     case "version" where target.parts.count == 2:
       try request.allow(.GET, .HEAD)
-      let id = caller.sessionID ?? addresses.new(.browser)
+      let id = caller.sessionID ?? idSigner.new(.browser)
       return Content(bytes: listing.version(try await version(), browser: id))
     case "list" where target.parts.count <= 2:
       try request.allow(.GET, .HEAD)
@@ -143,91 +146,91 @@ struct ChromiumService: Sendable {
       try await withPage(target.parts[2], caller) { try await $0.close($1) }
       return Content(type: "text/html; charset=UTF-8", bytes: Array("Target is closing".utf8))
     default:
-      throw Refusal(
-        .notFound, "there is nothing here: /json/version tells where to connect to a browser")
+      throw RequestError(
+        .notFound, "not found: /json/version returns the browser's WebSocket URL")
     }
   }
 
-  private func version() async throws(Refusal) -> BrowserVersion {
+  private func version() async throws(RequestError) -> BrowserVersion {
     if let version = pool.version { return version }
     do {
       return try await withDeadline(.now + .seconds(30)) { [pool] in
-        try await pool.withAny { try await $0.version() }
+        try await pool.withAnyBrowser { try await $0.version() }
       }
     } catch {
-      throw Refusal(.serviceUnavailable, "there is no browser: \(error)")
+      throw RequestError(.serviceUnavailable, "no browser is available: \(error)")
     }
   }
 
-  private func protocolDescription() async throws(Refusal) -> [UInt8] {
+  private func protocolDescription() async throws(RequestError) -> [UInt8] {
     do {
       return try await withDeadline(.now + .seconds(30)) { [description] in
         try await description.bytes()
       }
     } catch {
-      throw Refusal(.serviceUnavailable, "the browser does not tell its protocol: \(error)")
+      throw RequestError(.serviceUnavailable, "cannot fetch the protocol description: \(error)")
     }
   }
 
   // MARK: Pages
 
   /// Returns the pages of the caller's session, or one page that starts a session when it is used.
-  private func pages(of caller: Caller) async throws(Refusal) -> [DiscoveryListing.Page] {
+  private func pages(of caller: Caller) async throws(RequestError) -> [DiscoveryListing.Page] {
     guard let id = caller.sessionID, let session = sessions.session(id, owner: caller.owner) else {
-      return [DiscoveryListing.Page(id: addresses.new(.page))]
+      return [DiscoveryListing.Page(id: idSigner.new(.page))]
     }
     do {
-      return try await session.lodging.pages().map {
+      return try await session.lease.pages().map {
         DiscoveryListing.Page(id: $0.id, title: $0.title, url: $0.url)
       }
     } catch {
-      throw Refusal(.serviceUnavailable, "the browser did not list its pages: \(error)")
+      throw RequestError(.serviceUnavailable, "cannot list pages: \(error)")
     }
   }
 
   private func newPage(
     _ target: RequestTarget, _ caller: Caller
-  ) async throws(Refusal) -> DiscoveryListing.Page {
+  ) async throws(RequestError) -> DiscoveryListing.Page {
     let url = target.pageURL ?? "about:blank"
-    if let scheme = CommandURL.schemeThatIsRefused(of: url) {
-      throw Refusal(.badRequest, "this server opens no \(scheme): addresses")
+    if let scheme = CommandURL.blockedScheme(of: url) {
+      throw RequestError(.badRequest, "\(scheme): URLs are not allowed")
     }
-    let session = try await findOrBegin(caller.sessionID ?? addresses.new(.browser), caller)
+    let session = try await findOrStart(caller.sessionID ?? idSigner.new(.browser), caller)
     do {
-      let id = try await session.lodging.newPage(url)
+      let id = try await session.lease.newPage(url)
       return DiscoveryListing.Page(id: id, url: url)
     } catch {
       if caller.sessionID == nil { session.end(.left) }
-      throw Refusal(.serviceUnavailable, "the browser opened no page: \(error)")
+      throw RequestError(.serviceUnavailable, "cannot open a page: \(error)")
     }
   }
 
   private func withPage(
     _ id: String, _ caller: Caller, _ body: (BrowserControl, String) async throws -> Void
-  ) async throws(Refusal) {
+  ) async throws(RequestError) {
     let session = try await self.session(ofPage: id, caller)
     do {
-      guard let control = session.lodging.browser.control else {
-        throw BrowserFailure("it has ended")
+      guard let control = session.lease.browser.control else {
+        throw BrowserError("the browser has ended")
       }
       try await body(control, id)
     } catch {
-      throw Refusal(.serviceUnavailable, "the browser did not do it: \(error)")
+      throw RequestError(.serviceUnavailable, "the browser command failed: \(error)")
     }
   }
 
-  private func session(ofPage id: String, _ caller: Caller) async throws(Refusal) -> Session {
+  private func session(ofPage id: String, _ caller: Caller) async throws(RequestError) -> Session {
     guard let session = await sessions.session(ofPage: id, owner: caller.owner) else {
-      throw Refusal(.notFound, "No such target id: \(id.prefix(64))")
+      throw RequestError(.notFound, "No such target id: \(id.prefix(64))")
     }
     return session
   }
 
-  private func findOrBegin(_ id: String, _ caller: Caller) async throws(Refusal) -> Session {
-    do throws(SessionRefusal) {
-      return try await sessions.findOrBegin(id: id, owner: caller.owner)
+  private func findOrStart(_ id: String, _ caller: Caller) async throws(RequestError) -> Session {
+    do throws(SessionError) {
+      return try await sessions.findOrStart(id: id, owner: caller.owner)
     } catch {
-      throw Refusal(error)
+      throw RequestError(error)
     }
   }
 
@@ -237,16 +240,16 @@ struct ChromiumService: Sendable {
   private struct Destination {
     let session: Session
     /// The connection's number, reserved in the session.
-    let number: Int
+    let connectionID: Int
     /// Of the browser's own server.
     let path: String
-    let isBrowsers: Bool
+    let isBrowserTarget: Bool
   }
 
   /// Gives the client a session, or brings it to one that it knows.
   private func connect(
     _ exchange: HTTPExchange, _ target: RequestTarget, _ caller: Caller
-  ) async throws(Refusal) {
+  ) async throws(RequestError) {
     let key = try Self.key(of: exchange.request)
     let destination = try await destination(target, caller)
     let session = destination.session
@@ -254,15 +257,15 @@ struct ChromiumService: Sendable {
     do {
       // No Origin header is sent, because the browser would reject it.
       let channel = try await WebSocketChannel.open(
-        to: session.lodging.details.address.url(path: destination.path), on: eventLoop)
+        to: session.lease.details.address.url(path: destination.path), on: eventLoop)
       try join(exchange, channel, destination, key)
     } catch {
-      session.detach(destination.number)
-      if let refusal = error as? Refusal { throw refusal }
-      if error is HTTPFault { throw Refusal(.cancelled) }
+      session.detach(destination.connectionID)
+      if let refusal = error as? RequestError { throw refusal }
+      if error is HTTPFault { throw RequestError(.cancelled) }
       // The message alone: the description would reveal the browser's internal address.
       let reason = (error as? WebSocketError)?.message ?? "\(error)"
-      throw Refusal(.serviceUnavailable, "the browser cannot be reached: \(reason)")
+      throw RequestError(.serviceUnavailable, "the browser cannot be reached: \(reason)")
     }
   }
 
@@ -272,19 +275,19 @@ struct ChromiumService: Sendable {
   ) throws {
     let session = destination.session
     let relay = Relay(
-      session: session, isBrowsers: destination.isBrowsers,
-      rules: rules.rules(for: session.lodging, isBrowsers: destination.isBrowsers),
+      session: session, isBrowserTarget: destination.isBrowserTarget,
+      rules: rules.rules(for: session.lease, isBrowserTarget: destination.isBrowserTarget),
       eventLoop: exchange.channel.eventLoop,
       onRefusal: { [metrics] in metrics.refusedCommands.increment() })
     let eventLoop = exchange.channel.eventLoop
     let bound = NIOLoopBound(relay, eventLoop: eventLoop)
-    let number = destination.number
-    let isAttached = session.attach(number) { code, reason in
+    let connectionID = destination.connectionID
+    let isAttached = session.attach(connectionID) { code, reason in
       eventLoop.execute { bound.value.close(code, reason) }
     }
     guard isAttached else {
       browser.close()
-      throw Refusal(.serviceUnavailable, "the session is over")
+      throw RequestError(.serviceUnavailable, "the session has ended")
     }
     let handlers = relay.handlers()
     do {
@@ -298,80 +301,84 @@ struct ChromiumService: Sendable {
       browser.close()
       throw error
     }
-    relay.start { session.detach(number) }
+    relay.start { session.detach(connectionID) }
   }
 
   private func destination(
     _ target: RequestTarget, _ caller: Caller
-  ) async throws(Refusal) -> Destination {
+  ) async throws(RequestError) -> Destination {
     let parts = target.parts
     if parts.isEmpty || (parts.count <= 3 && parts.starts(with: ["devtools", "browser"])) {
       let id = parts.count == 3 ? parts[2] : ""
       return try await toBrowser(id, caller)
     }
     guard parts.count == 3, parts.starts(with: ["devtools", "page"]) else {
-      throw Refusal(
+      throw RequestError(
         .notFound,
-        "there is no WebSocket here: connect to /, /devtools/browser/ID or "
+        "unknown WebSocket path: connect to /, /devtools/browser/ID or "
           + "/devtools/page/ID")
     }
     return try await toPage(parts[2], caller)
   }
 
-  private func toBrowser(_ id: String, _ caller: Caller) async throws(Refusal) -> Destination {
+  private func toBrowser(_ id: String, _ caller: Caller) async throws(RequestError) -> Destination {
     // Ids that clients make up are nobody's: sessions are not shared by accident.
-    let isOurs = addresses.kind(of: id) == .browser
-    let (session, number) = try await reserve(
-      isOurs ? id : caller.sessionID ?? addresses.new(.browser), caller)
+    let isOurs = idSigner.kind(of: id) == .browser
+    let (session, connectionID) = try await reserve(
+      isOurs ? id : caller.sessionID ?? idSigner.new(.browser), caller)
     return Destination(
-      session: session, number: number, path: session.lodging.details.address.path,
-      isBrowsers: true)
+      session: session, connectionID: connectionID, path: session.lease.details.address.path,
+      isBrowserTarget: true)
   }
 
-  private func toPage(_ id: String, _ caller: Caller) async throws(Refusal) -> Destination {
-    guard addresses.kind(of: id) == .page else {
+  private func toPage(_ id: String, _ caller: Caller) async throws(RequestError) -> Destination {
+    guard idSigner.kind(of: id) == .page else {
       let session = try await self.session(ofPage: id, caller)
-      guard let number = session.reserve() else { throw Refusal(.notFound, "the session is over") }
+      guard let connectionID = session.reserve() else {
+        throw RequestError(.notFound, "the session has ended")
+      }
       return Destination(
-        session: session, number: number, path: DevToolsAddress.path(ofPage: id), isBrowsers: false)
+        session: session, connectionID: connectionID, path: DevToolsAddress.path(ofPage: id),
+        isBrowserTarget: false)
     }
-    let (session, number) = try await reserve(caller.sessionID ?? id, caller)
+    let (session, connectionID) = try await reserve(caller.sessionID ?? id, caller)
     do {
-      let page = try await session.lodging.firstPage()
+      let page = try await session.lease.firstPage()
       return Destination(
-        session: session, number: number, path: DevToolsAddress.path(ofPage: page),
-        isBrowsers: false)
+        session: session, connectionID: connectionID, path: DevToolsAddress.path(ofPage: page),
+        isBrowserTarget: false)
     } catch {
-      session.detach(number)
-      throw Refusal(.serviceUnavailable, "the browser has no page: \(error)")
+      session.detach(connectionID)
+      throw RequestError(.serviceUnavailable, "the browser has no page: \(error)")
     }
   }
 
   /// Reserves a connection in the session with this ID, starting the session if necessary.
-  private func reserve(_ id: String, _ caller: Caller) async throws(Refusal) -> (Session, Int) {
+  private func reserve(_ id: String, _ caller: Caller) async throws(RequestError) -> (Session, Int)
+  {
     // If the session ends just after it was found, the second attempt starts its successor.
     for _ in 0..<2 {
-      let session = try await findOrBegin(id, caller)
-      if let number = session.reserve() { return (session, number) }
+      let session = try await findOrStart(id, caller)
+      if let connectionID = session.reserve() { return (session, connectionID) }
     }
-    throw Refusal(.serviceUnavailable, "the session is over")
+    throw RequestError(.serviceUnavailable, "the session has ended")
   }
 
   /// What the client wants to hear back (RFC 6455, section 4.2.1).
-  private static func key(of request: HTTPRequestHead) throws(Refusal) -> String {
+  private static func key(of request: HTTPRequestHead) throws(RequestError) -> String {
     do throws(WebSocketOffer.Fault) {
       return try WebSocketOffer(request).key
     } catch {
-      throw Refusal(error.status == 426 ? .upgradeRequired : .badRequest, error.description)
+      throw RequestError(error.status == 426 ? .upgradeRequired : .badRequest, error.description)
     }
   }
 }
 
 extension HTTPRequestHead {
-  fileprivate func allow(_ methods: HTTPMethod...) throws(Refusal) {
+  fileprivate func allow(_ methods: HTTPMethod...) throws(RequestError) {
     guard !methods.contains(method) else { return }
-    throw Refusal(
-      .methodNotAllowed, "only \(methods.map(\.rawValue).joined(separator: ", "))",
+    throw RequestError(
+      .methodNotAllowed, "allowed methods: \(methods.map(\.rawValue).joined(separator: ", "))",
       allowed: methods)
   }
 }

@@ -8,7 +8,7 @@ final class ProtocolDescription: Sendable {
   private enum State: Sendable {
     case unknown
     /// Somebody asks; others wait, so that many who ask at once start no more than one browser.
-    case asked
+    case fetching
     case known([UInt8])
   }
 
@@ -26,18 +26,18 @@ final class ProtocolDescription: Sendable {
   func bytes() async throws -> [UInt8] {
     while true {
       let before = state.update { state in
-        defer { if case .unknown = state { state = .asked } }
+        defer { if case .unknown = state { state = .fetching } }
         return state
       }
       switch before {
       case .known(let bytes): return bytes
-      case .asked:
+      case .fetching:
         _ = try await state.first { state -> State? in
-          if case .asked = state { nil } else { state }
+          if case .fetching = state { nil } else { state }
         }
       case .unknown:
         do {
-          let bytes = try await pool.withAny { try await fetch($0.address) }
+          let bytes = try await pool.withAnyBrowser { try await fetch($0.address) }
           state.update { $0 = .known(bytes) }
           return bytes
         } catch {
@@ -56,7 +56,7 @@ final class ProtocolDescription: Sendable {
     let response = try await upstream.send(
       HTTPUpstreamRequest(.GET, "/json/protocol", deadline: .now() + .seconds(15)))
     guard response.status == 200 else {
-      throw BrowserFailure("the browser responded with status \(response.status)")
+      throw BrowserError("the browser responded with status \(response.status)")
     }
     return Array(try await response.collect(upTo: Self.maximumBytes).readableBytesView)
   }

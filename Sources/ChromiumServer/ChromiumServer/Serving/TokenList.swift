@@ -6,13 +6,13 @@ struct TokenList: Sendable {
   static let maximumTokens = 1000
 
   /// Why a file cannot be used; shows no token.
-  struct Fault: Error, Hashable, CustomStringConvertible {
+  struct ParseError: Error, Hashable, CustomStringConvertible {
     let description: String
   }
 
   private let digests: [[UInt8]]
 
-  init(parsing bytes: [UInt8]) throws(Fault) {
+  init(parsing bytes: [UInt8]) throws(ParseError) {
     var digests: [[UInt8]] = []
     for (number, line) in bytes.split(
       separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false
@@ -21,14 +21,14 @@ struct TokenList: Sendable {
       let token = Array(line.drop(while: isBlank).reversed().drop(while: isBlank).reversed())
       if token.isEmpty || token.first == UInt8(ascii: "#") { continue }
       guard token.allSatisfy({ (0x21...0x7e).contains($0) }) else {
-        throw Fault(
-          description: "line \(number + 1): a token has visible ASCII characters only")
+        throw ParseError(
+          description: "line \(number + 1): a token may contain only visible ASCII characters")
       }
       digests.append(Array(SHA256.hash(data: token)))
     }
-    guard !digests.isEmpty else { throw Fault(description: "there is no token in it") }
+    guard !digests.isEmpty else { throw ParseError(description: "the file contains no token") }
     guard digests.count <= Self.maximumTokens else {
-      throw Fault(description: "there are more than \(Self.maximumTokens) tokens in it")
+      throw ParseError(description: "the file contains more than \(Self.maximumTokens) tokens")
     }
     self.digests = digests
   }

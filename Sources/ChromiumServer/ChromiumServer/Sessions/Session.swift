@@ -4,42 +4,42 @@ import Synchronization
 /// A browser, or a context of one, that is lent to a client, and the client's connections to it.
 final class Session: Sendable {
   /// Tells a connection to close, with a code and a reason.
-  typealias Closing = @Sendable (_ code: UInt16, _ reason: String) -> Void
+  typealias CloseHandler = @Sendable (_ code: UInt16, _ reason: String) -> Void
 
   struct State: Sendable {
     /// The value is nil while a connection's handshake is in progress.
-    var connections: [Int: Closing?] = [:]
+    var connections: [Int: CloseHandler?] = [:]
     var lastConnection = 0
     /// Whether a handshake has ever succeeded.
     var wasConnected = false
     /// When a connection last came or went, or the session began.
     var lastChange = ContinuousClock.now
-    var end: SessionEnd?
+    var end: SessionEndReason?
   }
 
   /// As addresses name it; unguessable.
   let id: String
   let owner: SessionOwner
-  let lodging: Lodging
+  let lease: BrowserLease
   let commandBudget: ByteBudget
-  let contextRequests = ContextRequests()
-  let began = ContinuousClock.now
+  let contextQueue = ContextCreationQueue()
+  let startTime = ContinuousClock.now
   private let state = Observed(State())
-  /// When the last message came, from either side, in nanoseconds since `began`.
+  /// When the last message came, from either side, in nanoseconds since `startTime`.
   private let lastMessage = Atomic<UInt64>(0)
 
-  init(id: String, owner: SessionOwner, lodging: Lodging, maximumCommandBytes: Int) {
+  init(id: String, owner: SessionOwner, lease: BrowserLease, maximumCommandBytes: Int) {
     self.id = id
     self.owner = owner
-    self.lodging = lodging
+    self.lease = lease
     commandBudget = ByteBudget(limit: maximumCommandBytes)
   }
 
   /// Why it is over; nil: it is not.
-  var end: SessionEnd? { state.current.end }
+  var end: SessionEndReason? { state.current.end }
 
   /// Ends it, unless it has ended.
-  func end(_ end: SessionEnd) {
+  func end(_ end: SessionEndReason) {
     state.update { state in
       if state.end == nil { state.end = end }
     }
@@ -61,10 +61,10 @@ final class Session: Sendable {
   }
 
   /// Completes a reserved connection. Returns false if the session has ended.
-  func attach(_ number: Int, closing: @escaping Closing) -> Bool {
+  func attach(_ id: Int, onClose: @escaping CloseHandler) -> Bool {
     state.update { state in
       guard state.end == nil else { return false }
-      state.connections.updateValue(closing, forKey: number)
+      state.connections.updateValue(onClose, forKey: id)
       state.wasConnected = true
       return true
     }
@@ -72,24 +72,25 @@ final class Session: Sendable {
 
   /// Removes a connection. After the last one, the reconnect timeout starts; a session that no
   /// client has used yet ends at once.
-  func detach(_ number: Int) {
+  func detach(_ id: Int) {
     state.update { state in
-      state.connections.removeValue(forKey: number)
+      state.connections.removeValue(forKey: id)
       state.lastChange = .now
       if state.connections.isEmpty, !state.wasConnected, state.end == nil { state.end = .left }
     }
   }
 
   /// Ends the session if it has no connection.
-  func endIfDetached(_ end: SessionEnd) {
+  func endIfDetached(_ end: SessionEndReason) {
     state.update { state in
       if state.connections.isEmpty, state.end == nil { state.end = end }
     }
   }
 
   /// A message came, from either side.
-  func noteMessage() {
-    lastMessage.store(UInt64((ContinuousClock.now - began) / .nanoseconds(1)), ordering: .relaxed)
+  func recordActivity() {
+    lastMessage.store(
+      UInt64((ContinuousClock.now - startTime) / .nanoseconds(1)), ordering: .relaxed)
   }
 
   // MARK: Its time
@@ -97,12 +98,12 @@ final class Session: Sendable {
   /// Lives until something ends it, closes the connections, and returns why.
   ///
   /// - Parameter limits: may change meanwhile.
-  func live(_ limits: Observed<SessionLimits>) async -> SessionEnd {
+  func supervise(_ limits: Observed<SessionLimits>) async -> SessionEndReason {
     while end == nil {
       let known = limits.current
       // Decided under the lock, so that a client that returns at the last moment is not cut off.
       let (deadline, snapshot) = state.update { [self] state -> (ContinuousClock.Instant, State) in
-        let (deadline, reason) = nextEnd(state, known)
+        let (deadline, reason) = nextDeadline(state, known)
         if deadline <= .now, state.end == nil { state.end = reason }
         return (deadline, state)
       }
@@ -115,7 +116,7 @@ final class Session: Sendable {
           }
         }
         group.addTask { _ = try? await limits.first { $0 == known ? nil : $0 } }
-        group.addTask { [self] in await awaitCrash() }
+        group.addTask { [self] in await waitForCrash() }
         await group.next()
         group.cancelAll()
       }
@@ -131,27 +132,27 @@ final class Session: Sendable {
     return end
   }
 
-  private func awaitCrash() async {
-    guard let end = try? await lodging.browser.waitUntilOver() else { return }
+  private func waitForCrash() async {
+    guard let end = try? await lease.browser.waitUntilEnded() else { return }
     switch end {
-    case .asked: self.end(.stopping)
+    case .stopped: self.end(.stopping)
     case .failed(let reason): self.end(.crashed(reason))
     }
   }
 
-  private func nextEnd(
+  private func nextDeadline(
     _ state: State, _ limits: SessionLimits
-  ) -> (ContinuousClock.Instant, SessionEnd) {
-    let spoke = began + .nanoseconds(Int64(lastMessage.load(ordering: .relaxed)))
-    let silent: (ContinuousClock.Instant, SessionEnd)
+  ) -> (ContinuousClock.Instant, SessionEndReason) {
+    let lastActivity = startTime + .nanoseconds(Int64(lastMessage.load(ordering: .relaxed)))
+    let inactivity: (ContinuousClock.Instant, SessionEndReason)
     if !state.connections.isEmpty {
-      silent = (max(spoke, state.lastChange) + limits.idleTimeout, .idle)
+      inactivity = (max(lastActivity, state.lastChange) + limits.idleTimeout, .idle)
     } else if state.wasConnected {
-      silent = (state.lastChange + limits.reconnectTimeout, .left)
+      inactivity = (state.lastChange + limits.reconnectTimeout, .left)
     } else {
-      silent = (state.lastChange + limits.connectTimeout, .neverConnected)
+      inactivity = (state.lastChange + limits.connectTimeout, .neverConnected)
     }
-    let whole = (began + limits.sessionTimeout, SessionEnd.tooLong)
-    return silent.0 < whole.0 ? silent : whole
+    let whole = (startTime + limits.sessionTimeout, SessionEndReason.sessionTimeout)
+    return inactivity.0 < whole.0 ? inactivity : whole
   }
 }

@@ -1,6 +1,6 @@
 /// How many sessions there can be, and for how long. Can change while the server runs.
 package struct SessionLimits: Sendable, Hashable {
-  /// Sessions at one time.
+  /// The maximum number of concurrent sessions.
   package var concurrency = 10
   /// Clients that wait for one.
   package var queue = 10

@@ -21,7 +21,7 @@ package struct PageOptions: Sendable {
 package final class Browser: Sendable {
   /// For commands to the browser itself.
   package let client: CDPClient
-  private let chores = BrowserChores()
+  private let backgroundCommands = BackgroundCommands()
 
   private init(_ client: CDPClient) { self.client = client }
 
@@ -46,7 +46,7 @@ package final class Browser: Sendable {
     await withTaskGroup(of: CDPError?.self) { group in
       group.addTask { await self.client.run() }
       group.addTask {
-        await self.chores.run(with: self.client)
+        await self.backgroundCommands.run(with: self.client)
         return nil
       }
       defer { group.cancelAll() }
@@ -69,7 +69,7 @@ package final class Browser: Sendable {
     var context: String?
     if options.isIsolated {
       let params: JSONValue = ["disposeOnDetach": true]
-      context = try await answer(
+      context = try await callForField(
         "Target.createBrowserContext", params, "browserContextId", deadline)
     }
     let page: Page
@@ -77,14 +77,14 @@ package final class Browser: Sendable {
       page = try await openPage(in: context, deadline)
     } catch {
       if let context {
-        chores.add(
+        backgroundCommands.add(
           "Target.disposeBrowserContext", ["browserContextId": .string(context)], session: nil)
       }
       throw error
     }
     // Forgotten, it closes: if something of this fails, say.
     for (method, params) in options.commands {
-      _ = try await page.call(method, params, timeout: deadline.rest)
+      _ = try await page.call(method, params, timeout: deadline.remaining)
     }
     return page
   }
@@ -94,23 +94,24 @@ package final class Browser: Sendable {
   ) async throws(CDPError) -> Page {
     var params: JSONValue = ["url": "about:blank"]
     if let context { params["browserContextId"] = .string(context) }
-    let target = try await answer("Target.createTarget", params, "targetId", deadline)
+    let target = try await callForField("Target.createTarget", params, "targetId", deadline)
     do throws(CDPError) {
-      let session = try await answer(
+      let session = try await callForField(
         "Target.attachToTarget", ["targetId": .string(target), "flatten": true], "sessionId",
         deadline)
       return Page(
-        target: target, session: session, context: context, client: client, chores: chores)
+        target: target, session: session, context: context, client: client,
+        backgroundCommands: backgroundCommands)
     } catch {
-      chores.add("Target.closeTarget", ["targetId": .string(target)], session: nil)
+      backgroundCommands.add("Target.closeTarget", ["targetId": .string(target)], session: nil)
       throw error
     }
   }
 
-  private func answer(
+  private func callForField(
     _ method: String, _ params: JSONValue, _ field: String, _ deadline: NIODeadline
   ) async throws(CDPError) -> String {
-    let reply = try await client.call(method, params, timeout: deadline.rest)
+    let reply = try await client.call(method, params, timeout: deadline.remaining)
     guard let value = reply[field]?.string else {
       throw CDPError(.malformed, "\(method): the result has no \(field)")
     }
@@ -155,5 +156,5 @@ extension PageOptions {
 
 extension NIODeadline {
   /// What is left of the time.
-  fileprivate var rest: Duration { max(.zero, Duration(self - .now())) }
+  fileprivate var remaining: Duration { max(.zero, Duration(self - .now())) }
 }

@@ -20,9 +20,9 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
     self.authorityFile = authorityFile
   }
 
-  package var description: String { WebSocketURL(address)?.description ?? "no address" }
+  package var description: String { WebSocketURL(address)?.description ?? "invalid URL" }
 
-  private static let maximumAnswerBytes = 1 << 20
+  private static let maximumResponseBytes = 1 << 20
 
   /// The configuration with what every connection to it needs.
   func applied(to configuration: CDPConfiguration) throws(CDPError) -> CDPConfiguration {
@@ -31,15 +31,15 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
     do throws(WebSocketError) {
       configuration.webSocket.tls = try WebSocketConfiguration.tls(authorityFile: authorityFile)
     } catch {
-      throw CDPError(.configuration, "TLS for the browser", cause: error)
+      throw CDPError(.configuration, "cannot set up TLS for the browser", cause: error)
     }
     return configuration
   }
 
   /// The configuration with the token, if `url` is at the host that it belongs to and as safe.
   func authorized(_ configuration: CDPConfiguration, for url: WebSocketURL) -> CDPConfiguration {
-    guard let token, let own = WebSocketURL(address), own.host == url.host, own.port == url.port,
-      url.usesTLS || !own.usesTLS
+    guard let token, let base = WebSocketURL(address), base.host == url.host, base.port == url.port,
+      url.usesTLS || !base.usesTLS
     else { return configuration }
     var configuration = configuration
     configuration.webSocket.headers.replaceOrAdd(name: "Authorization", value: "Bearer \(token)")
@@ -50,41 +50,41 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
   func webSocketURL(
     timeout: Duration, on group: any EventLoopGroup
   ) async throws(CDPError) -> WebSocketURL {
-    guard let own = WebSocketURL(address) else {
-      throw CDPError(.configuration, "the browser's address is none (ws, wss, http or https)")
+    guard let base = WebSocketURL(address) else {
+      throw CDPError(.configuration, "the browser's address is not a ws, wss, http or https URL")
     }
-    guard address.lowercased().hasPrefix("http") else { return own }
-    let answer = try await version(at: own, timeout, on: group)
-    guard let text = answer["webSocketDebuggerUrl"]?.string, let url = WebSocketURL(text) else {
-      throw CDPError(.malformed, "\(own)/json/version names no webSocketDebuggerUrl")
+    guard address.lowercased().hasPrefix("http") else { return base }
+    let response = try await version(at: base, timeout, on: group)
+    guard let text = response["webSocketDebuggerUrl"]?.string, let url = WebSocketURL(text) else {
+      throw CDPError(.malformed, "\(base)/json/version has no webSocketDebuggerUrl")
     }
     return url
   }
 
   private func version(
-    at own: WebSocketURL, _ timeout: Duration, on group: any EventLoopGroup
+    at base: WebSocketURL, _ timeout: Duration, on group: any EventLoopGroup
   ) async throws(CDPError) -> JSONValue {
     do {
       let upstream = try HTTPUpstream(
-        configuration: upstreamConfiguration(own, timeout), eventLoopGroup: group.next())
+        configuration: upstreamConfiguration(base, timeout), eventLoopGroup: group.next())
       defer { upstream.shutDown() }
       var headers = HTTPHeaders()
       if let token { headers.add(name: "Authorization", value: "Bearer \(token)") }
       let response = try await upstream.send(
         HTTPUpstreamRequest(
-          .GET, path(of: own), headers: headers, deadline: .now() + TimeAmount(timeout)))
-      let body = try await response.collect(upTo: Self.maximumAnswerBytes)
+          .GET, path(of: base), headers: headers, deadline: .now() + TimeAmount(timeout)))
+      let body = try await response.collect(upTo: Self.maximumResponseBytes)
       guard response.status == 200 else {
         let text = String(buffer: body).prefix(200)
         throw CDPError(
           response.status == 429 ? .busy : .notConnected,
-          "\(own) answered /json/version with status \(response.status): \(text)")
+          "\(base)/json/version responded with status \(response.status): \(text)")
       }
       return try JSONValue(parsing: Array(body.readableBytesView))
     } catch let error as CDPError {
       throw error
     } catch let error as JSONError {
-      throw CDPError(.malformed, "\(own)/json/version is no JSON", cause: error)
+      throw CDPError(.malformed, "\(base)/json/version is not valid JSON", cause: error)
     } catch let error as HTTPUpstreamError {
       let kind: CDPError.Kind =
         switch error.kind {
@@ -93,17 +93,17 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
         case .configuration: .configuration
         default: .notConnected
         }
-      throw CDPError(kind, "cannot ask where the browser is", cause: error)
+      throw CDPError(kind, "cannot discover the browser's URL", cause: error)
     } catch {
-      throw CDPError(.notConnected, "cannot ask where the browser is", cause: error)
+      throw CDPError(.notConnected, "cannot discover the browser's URL", cause: error)
     }
   }
 
   private func upstreamConfiguration(
-    _ own: WebSocketURL, _ timeout: Duration
+    _ base: WebSocketURL, _ timeout: Duration
   ) -> HTTPUpstreamConfiguration {
     var configuration = HTTPUpstreamConfiguration(
-      origin: HTTPOrigin(usesTLS: own.usesTLS, host: own.host, port: own.port),
+      origin: HTTPOrigin(usesTLS: base.usesTLS, host: base.host, port: base.port),
       authorityFile: authorityFile)
     configuration.connectTimeout = timeout
     configuration.waitTimeout = timeout
@@ -113,9 +113,9 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
   }
 
   /// Behind the path of the address, and with its query.
-  private func path(of own: WebSocketURL) -> String {
-    var path = own.target.prefix { $0 != "?" }
-    let query = own.target[path.endIndex...]
+  private func path(of base: WebSocketURL) -> String {
+    var path = base.target.prefix { $0 != "?" }
+    let query = base.target[path.endIndex...]
     while path.last == "/" { path = path.dropLast() }
     return "\(path)/json/version\(query)"
   }

@@ -1,7 +1,7 @@
 /// How far a page has to be.
 package enum PageReadiness: Sendable, Hashable {
   /// Its first bytes are there.
-  case begun
+  case committed
   /// All of its text is there (`DOMContentLoaded`).
   case parsed
   /// Its pictures, style sheets and frames are there too (`load`).

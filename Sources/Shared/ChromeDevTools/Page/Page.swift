@@ -14,17 +14,18 @@ package final class Page: Sendable {
   private let contextID: String?
   private let client: CDPClient
   private let monitor: PageMonitor
-  private let chores: BrowserChores
+  private let backgroundCommands: BackgroundCommands
   private let listener: UInt64
 
   init(
-    target: String, session: String, context: String?, client: CDPClient, chores: BrowserChores
+    target: String, session: String, context: String?, client: CDPClient,
+    backgroundCommands: BackgroundCommands
   ) {
     targetID = target
     sessionID = session
     contextID = context
     self.client = client
-    self.chores = chores
+    self.backgroundCommands = backgroundCommands
     let monitor = PageMonitor(frame: target)
     self.monitor = monitor
     listener = client.listen(to: .session(session)) { event in
@@ -32,7 +33,7 @@ package final class Page: Sendable {
       if event.method == "Page.javascriptDialogOpening" {
         // Whoever asked for another page does not want to stay.
         let isLeaving = event["type"]?.string == "beforeunload"
-        chores.add(
+        backgroundCommands.add(
           "Page.handleJavaScriptDialog", ["accept": .bool(isLeaving)], session: session)
       }
     } onEnd: { error in
@@ -42,7 +43,7 @@ package final class Page: Sendable {
 
   deinit {
     client.stopListening(listener, to: .session(sessionID))
-    if monitor.activity.end?.kind != .sessionEnded { leave() }
+    if monitor.activity.end?.kind != .sessionEnded { dispose() }
   }
 
   /// Its address, with redirects and what scripts have made of it; of a page that could not be
@@ -69,14 +70,14 @@ package final class Page: Sendable {
   }
 
   /// Has something done that nobody waits for.
-  private func add(chore method: String, _ params: JSONValue? = nil) {
-    chores.add(method, params, session: sessionID)
+  private func add(command method: String, _ params: JSONValue? = nil) {
+    backgroundCommands.add(method, params, session: sessionID)
   }
 
   /// Closes it, and its context with all that is in there. Waits for that a moment, unless the task
   /// is cancelled: it is done all the same.
   package func close() async {
-    leave()
+    dispose()
     let limit = NIODeadline.now() + .seconds(5)
     // Its end is what ends the wait.
     _ = try? await monitor.first(until: limit, on: client.eventLoop, "closing the page") { _ in
@@ -84,12 +85,12 @@ package final class Page: Sendable {
     }
   }
 
-  private func leave() {
+  private func dispose() {
     if let contextID {
-      chores.add(
+      backgroundCommands.add(
         "Target.disposeBrowserContext", ["browserContextId": .string(contextID)], session: nil)
     } else {
-      chores.add("Target.closeTarget", ["targetId": .string(targetID)], session: nil)
+      backgroundCommands.add("Target.closeTarget", ["targetId": .string(targetID)], session: nil)
     }
   }
 
@@ -109,7 +110,9 @@ package final class Page: Sendable {
   ) async throws(CDPError) -> Navigation {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
     do throws(CDPError) {
-      let (downloads, moves) = (monitor.activity.downloads.count, monitor.activity.moveCount)
+      let (downloads, navigations) = (
+        monitor.activity.downloads.count, monitor.activity.navigationCount
+      )
       let reply = try await call("Page.navigate", ["url": .string(url)], timeout: timeout)
       let loader = reply["loaderId"]?.string
       let isDownload = reply["isDownload"]?.bool == true
@@ -124,22 +127,23 @@ package final class Page: Sendable {
       } else {
         // The document is the same: only another part of it was asked for.
         _ = try? await monitor.first(
-          until: min(deadline, .now() + Self.moveTime), on: client.eventLoop, "moving"
-        ) { $0.moveCount > moves ? () : nil }
+          until: min(deadline, .now() + Self.sameDocumentTimeout), on: client.eventLoop,
+          "same-document navigation"
+        ) { $0.navigationCount > navigations ? () : nil }
       }
       return currentNavigation
     } catch  where error.kind == .timedOut {
       // Done before another navigation can begin, which it would stop.
-      _ = try? await call("Page.stopLoading", timeout: Self.stopTime)
+      _ = try? await call("Page.stopLoading", timeout: Self.stopTimeout)
       throw CDPError(.timedOut, "the page was not ready within \(timeout)")
     } catch  where error.kind == .cancelled {
-      add(chore: "Page.stopLoading")
+      add(command: "Page.stopLoading")
       throw error
     }
   }
 
-  private static let stopTime = Duration.seconds(2)
-  private static let moveTime = TimeAmount.seconds(1)
+  private static let stopTimeout = Duration.seconds(2)
+  private static let sameDocumentTimeout = TimeAmount.seconds(1)
 
   /// Goes back to the page before this one.
   ///
@@ -153,11 +157,11 @@ package final class Page: Sendable {
     guard let index = history["currentIndex"]?.integer, index > 0,
       let entry = history["entries"]?.array?.dropFirst(index - 1).first?["id"]?.integer
     else { return nil }
-    let moves = monitor.activity.moveCount
+    let navigations = monitor.activity.navigationCount
     _ = try await call(
       "Page.navigateToHistoryEntry", ["entryId": .number(String(entry))], timeout: timeout)
     try await monitor.first(until: deadline, on: client.eventLoop, "going back") { activity in
-      activity.moveCount > moves && activity.isReady(readiness) ? () : nil
+      activity.navigationCount > navigations && activity.isReady(readiness) ? () : nil
     }
     return currentNavigation
   }
@@ -183,7 +187,7 @@ package final class Page: Sendable {
     withDownloadAfter count: Int, until deadline: NIODeadline, _ loader: String?
   ) async throws(CDPError) -> Navigation {
     let download = try await monitor.first(
-      until: deadline, on: client.eventLoop, "the beginning of a download"
+      until: deadline, on: client.eventLoop, "waiting for the download"
     ) { activity in activity.downloads.count > count ? activity.downloads.last : nil }
     let response = loader.flatMap { monitor.activity.responses[$0] }
     return Navigation(
@@ -199,7 +203,7 @@ package final class Page: Sendable {
       let status = response.status,
       text == "net::ERR_HTTP_RESPONSE_CODE_FAILURE" || status == 204 || status == 205
     else {
-      throw CDPError(.navigationFailed(text), "cannot open \(url.withoutSecrets): \(text)")
+      throw CDPError(.navigationFailed(text), "cannot open \(url.redactedURL): \(text)")
     }
     return Navigation(
       url: response.url, status: status, mimeType: response.mimeType,
@@ -216,22 +220,22 @@ package final class Page: Sendable {
   /// - Returns: false if it did not become so quiet within the limit.
   @discardableResult
   package func waitForNetworkIdle(
-    requests: Int = 0, quiet: Duration = .milliseconds(500), limit: Duration = .seconds(10)
+    requests: Int = 0, idleTime: Duration = .milliseconds(500), limit: Duration = .seconds(10)
   ) async throws(CDPError) -> Bool {
     let end = NIODeadline.now() + TimeAmount(limit)
     while true {
-      guard try await comes(by: end, { $0.requests.count <= requests }) else { return false }
-      let quietEnd = NIODeadline.now() + TimeAmount(quiet)
-      guard quietEnd <= end else {
-        _ = try await comes(by: end) { _ in false }
+      guard try await waitUntil(by: end, { $0.requests.count <= requests }) else { return false }
+      let idleEnd = NIODeadline.now() + TimeAmount(idleTime)
+      guard idleEnd <= end else {
+        _ = try await waitUntil(by: end) { _ in false }
         return false
       }
-      if try await !comes(by: quietEnd, { $0.requests.count > requests }) { return true }
+      if try await !waitUntil(by: idleEnd, { $0.requests.count > requests }) { return true }
     }
   }
 
   /// Whether it happens in time.
-  private func comes(
+  private func waitUntil(
     by deadline: NIODeadline, _ condition: @escaping @Sendable (PageActivity) -> Bool
   ) async throws(CDPError) -> Bool {
     do throws(CDPError) {
@@ -271,8 +275,8 @@ package final class Page: Sendable {
   private func frameTrees(
     until deadline: ContinuousClock.Instant
   ) async throws(CDPError) -> [Int: AccessibilityTree] {
-    func rest() -> Duration { max(.zero, ContinuousClock.now.duration(to: deadline)) }
-    let reply = try await call("Page.getFrameTree", timeout: rest())
+    func remaining() -> Duration { max(.zero, ContinuousClock.now.duration(to: deadline)) }
+    let reply = try await call("Page.getFrameTree", timeout: remaining())
     var waiting = (reply["frameTree"]?["childFrames"]?.array ?? [])[...]
     var frames: [Int: AccessibilityTree] = [:]
     var count = 0
@@ -281,11 +285,11 @@ package final class Page: Sendable {
       guard let id = frame["frame"]?["id"] else { continue }
       count += 1
       do throws(CDPError) {
-        let owner = try await call("DOM.getFrameOwner", ["frameId": id], timeout: rest())
+        let owner = try await call("DOM.getFrameOwner", ["frameId": id], timeout: remaining())
         guard let element = owner["backendNodeId"]?.integer else { continue }
         frames[element] = AccessibilityTree(
           try await self.reply(
-            to: "Accessibility.getFullAXTree", ["frameId": id], timeout: rest()),
+            to: "Accessibility.getFullAXTree", ["frameId": id], timeout: remaining()),
           limit: Self.maximumNodes)
       } catch {
         guard case .refused = error.kind else { throw error }
@@ -299,7 +303,8 @@ package final class Page: Sendable {
     _ screenshot: Screenshot = Screenshot(), timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> [UInt8] {
     let metrics =
-      screenshot.needsLayoutMetrics ? try await call("Page.getLayoutMetrics", timeout: timeout) : nil
+      screenshot.needsLayoutMetrics
+      ? try await call("Page.getLayoutMetrics", timeout: timeout) : nil
     let reply = try await reply(
       to: "Page.captureScreenshot", screenshot.parameters(layoutMetrics: metrics), timeout: timeout)
     guard let text = reply["data"]?.string, let data = Data(base64Encoded: text) else {
@@ -319,7 +324,7 @@ package final class Page: Sendable {
     _ = try await call("DOM.scrollIntoViewIfNeeded", element, timeout: timeout)
     let quads = try await call("DOM.getContentQuads", element, timeout: timeout)
     guard let quad = quads["quads"]?.array?.first?.array, quad.count == 8 else {
-      throw CDPError(.malformed, "element \(number) is not shown")
+      throw CDPError(.malformed, "element \(number) is not visible")
     }
     let numbers = quad.compactMap(\.double)
     let x = stride(from: 0, to: numbers.count, by: 2).reduce(0) { $0 + numbers[$1] } / 4
@@ -347,7 +352,7 @@ package final class Page: Sendable {
     guard let object = resolved["object"]?["objectId"] else {
       throw CDPError(.malformed, "there is no element \(number)")
     }
-    defer { add(chore: "Runtime.releaseObject", ["objectId": object]) }
+    defer { add(command: "Runtime.releaseObject", ["objectId": object]) }
     let outcome = try await call(
       "Runtime.callFunctionOn",
       [
@@ -357,7 +362,7 @@ package final class Page: Sendable {
     switch outcome["result"]?["value"]?.string {
     case "chosen": return
     case "selected": break
-    default: throw CDPError(.scriptFailed, "element \(number) takes no text, or not this one")
+    default: throw CDPError(.scriptFailed, "element \(number) does not accept this text")
     }
     _ = try await call("Input.insertText", ["text": .string(text)], timeout: timeout)
   }
@@ -387,7 +392,7 @@ package final class Page: Sendable {
 
 extension String {
   /// Of an address, what may be shown: without query and fragment, and no more than a line.
-  fileprivate var withoutSecrets: String {
+  fileprivate var redactedURL: String {
     String(prefix { $0 != "?" && $0 != "#" }.prefix(200))
   }
 }

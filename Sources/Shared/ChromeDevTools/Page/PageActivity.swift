@@ -8,11 +8,11 @@ struct PageActivity: Sendable {
   /// Loaders whose documents were committed lately, the last one last.
   private(set) var committed: [String] = []
   /// How often it has come to another place, in the same document or in another one.
-  private(set) var moveCount = 0
+  private(set) var navigationCount = 0
   /// Of main documents that were answered lately, by their loaders.
   private(set) var responses = RecentEntries<Response>(limit: 16)
   /// The loader of a document that is on its way to replace the current one.
-  private(set) var upcoming: String?
+  private(set) var pendingLoader: String?
   /// Requests that are not finished, by their numbers, with their loaders.
   private(set) var requests: [String: String] = [:]
   private(set) var downloads = RecentEntries<Download>(limit: 16)
@@ -47,9 +47,9 @@ struct PageActivity: Sendable {
   /// Whether the document is there to that degree and not about to be replaced.
   func isReady(_ readiness: PageReadiness) -> Bool {
     switch readiness {
-    case .begun: true
-    case .parsed: document.isParsed && upcoming == nil
-    case .loaded: document.isLoaded && upcoming == nil
+    case .committed: true
+    case .parsed: document.isParsed && pendingLoader == nil
+    case .loaded: document.isLoaded && pendingLoader == nil
     }
   }
 
@@ -62,15 +62,15 @@ struct PageActivity: Sendable {
     case "Network.loadingFinished", "Network.loadingFailed":
       guard let id = event["requestId"]?.string else { return }
       requests[id] = nil
-      if upcoming == id, event.method == "Network.loadingFailed" { upcoming = nil }
+      if pendingLoader == id, event.method == "Network.loadingFailed" { pendingLoader = nil }
     case "Page.frameStartedNavigating": startNavigation(event)
     case "Page.frameNavigated": commit(event)
     case "Page.navigatedWithinDocument":
-      guard isOfPage(event), let url = event["url"]?.string else { return }
+      guard isMainFrame(event), let url = event["url"]?.string else { return }
       document.url = url
-      moveCount += 1
-    case "Page.lifecycleEvent": reach(event)
-    case "Page.frameStoppedLoading": if isOfPage(event) { upcoming = nil }
+      navigationCount += 1
+    case "Page.lifecycleEvent": recordLifecycleEvent(event)
+    case "Page.frameStoppedLoading": if isMainFrame(event) { pendingLoader = nil }
     case "Page.downloadWillBegin": beginDownload(event)
     case "Page.javascriptDialogOpening": dialogCount += 1
     case "Inspector.targetCrashed": finish(CDPError(.crashed, "the page has crashed"))
@@ -78,7 +78,7 @@ struct PageActivity: Sendable {
     }
   }
 
-  private func isOfPage(_ event: CDPEvent) -> Bool { event["frameId"]?.string == frame }
+  private func isMainFrame(_ event: CDPEvent) -> Bool { event["frameId"]?.string == frame }
 
   private mutating func beginRequest(_ event: CDPEvent) {
     guard let id = event["requestId"]?.string, let loader = event["loaderId"]?.string,
@@ -86,7 +86,7 @@ struct PageActivity: Sendable {
       // They may be long, and go nowhere.
       !request.rawBytes.starts(with: Array(#""data:"#.utf8))
     else { return }
-    if id == loader, isOfPage(event), let previous = event["redirectResponse"]?["url"]?.string {
+    if id == loader, isMainFrame(event), let previous = event["redirectResponse"]?["url"]?.string {
       responses.change(loader, default: Response()) { response in
         if response.redirects.count < Self.maximumRedirects { response.redirects.append(previous) }
       }
@@ -97,22 +97,22 @@ struct PageActivity: Sendable {
   }
 
   private mutating func receiveResponse(_ event: CDPEvent) {
-    guard let id = event["requestId"]?.string, id == event["loaderId"]?.string, isOfPage(event),
-      let answer = event["response"]
+    guard let id = event["requestId"]?.string, id == event["loaderId"]?.string, isMainFrame(event),
+      let details = event["response"]
     else { return }
     responses.change(id, default: Response()) { response in
-      response.url = answer["url"]?.string ?? ""
-      response.status = answer["status"]?.integer
-      response.mimeType = answer["mimeType"]?.string
+      response.url = details["url"]?.string ?? ""
+      response.status = details["status"]?.integer
+      response.mimeType = details["mimeType"]?.string
     }
   }
 
   private mutating func startNavigation(_ event: CDPEvent) {
-    guard isOfPage(event), let loader = event["loaderId"]?.string,
+    guard isMainFrame(event), let loader = event["loaderId"]?.string,
       event["navigationType"]?.string?.lowercased().contains("samedocument") != true,
       !hasCommitted(loader)
     else { return }
-    upcoming = loader
+    pendingLoader = loader
   }
 
   private mutating func commit(_ event: CDPEvent) {
@@ -129,13 +129,13 @@ struct PageActivity: Sendable {
       loader: loader, url: unreachable ?? url, isError: unreachable != nil,
       isParsed: isRestored, isLoaded: isRestored)
     committed.append(loader)
-    moveCount += 1
+    navigationCount += 1
     if committed.count > Self.maximumCommitted { committed.removeFirst() }
-    if upcoming == loader { upcoming = nil }
+    if pendingLoader == loader { pendingLoader = nil }
   }
 
-  private mutating func reach(_ event: CDPEvent) {
-    guard isOfPage(event), event["loaderId"]?.string == document.loader else { return }
+  private mutating func recordLifecycleEvent(_ event: CDPEvent) {
+    guard isMainFrame(event), event["loaderId"]?.string == document.loader else { return }
     switch event["name"]?.string {
     case "DOMContentLoaded": document.isParsed = true
     case "load": document.isLoaded = true

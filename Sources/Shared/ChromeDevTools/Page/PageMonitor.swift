@@ -5,14 +5,14 @@ import Synchronization
 final class PageMonitor: Sendable {
   private struct Waiter: Sendable {
     /// Whether it has waited for this.
-    let offer: @Sendable (PageActivity) -> Bool
+    let tryComplete: @Sendable (PageActivity) -> Bool
     let fail: @Sendable (CDPError) -> Void
   }
 
   private struct State {
     var activity: PageActivity
     var waiters: [UInt64: Waiter] = [:]
-    var lastNumber: UInt64 = 0
+    var lastID: UInt64 = 0
   }
 
   private let state: Mutex<State>
@@ -28,13 +28,13 @@ final class PageMonitor: Sendable {
   private func update(_ change: (inout PageActivity) -> Void) {
     state.withLock { state in
       change(&state.activity)
-      for (number, waiter) in state.waiters {
+      for (id, waiter) in state.waiters {
         if let end = state.activity.end {
           waiter.fail(end)
-        } else if !waiter.offer(state.activity) {
+        } else if !waiter.tryComplete(state.activity) {
           continue
         }
-        state.waiters[number] = nil
+        state.waiters[id] = nil
       }
     }
   }
@@ -45,27 +45,27 @@ final class PageMonitor: Sendable {
   ///   - what: names what is waited for, in errors.
   ///   - match: runs under a lock: it has to be short.
   func first<Value: Sendable>(
-    until deadline: NIODeadline, on eventLoop: any EventLoop, _ what: String,
+    until deadline: NIODeadline, on eventLoop: any EventLoop, _ operation: String,
     where match: @escaping @Sendable (PageActivity) -> Value?
   ) async throws(CDPError) -> Value {
-    let pending = Pending<Value>()
-    let number = state.withLock { state -> UInt64 in
-      state.lastNumber += 1
+    let pending = PendingResult<Value>()
+    let id = state.withLock { state -> UInt64 in
+      state.lastID += 1
       if let end = state.activity.end {
         pending.finish(.failure(end))
       } else if let value = match(state.activity) {
         pending.finish(.success(value))
       } else {
-        state.waiters[state.lastNumber] = Waiter(
-          offer: { activity in
+        state.waiters[state.lastID] = Waiter(
+          tryComplete: { activity in
             guard let value = match(activity) else { return false }
             pending.finish(.success(value))
             return true
           }, fail: { pending.finish(.failure($0)) })
       }
-      return state.lastNumber
+      return state.lastID
     }
-    defer { state.withLock { state in _ = state.waiters.removeValue(forKey: number) } }
-    return try await pending.value(until: deadline, on: eventLoop) { what }
+    defer { state.withLock { state in _ = state.waiters.removeValue(forKey: id) } }
+    return try await pending.value(until: deadline, on: eventLoop) { operation }
   }
 }

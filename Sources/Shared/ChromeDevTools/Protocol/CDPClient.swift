@@ -11,7 +11,7 @@ package final class CDPClient: Sendable {
   package let url: WebSocketURL
   let configuration: CDPConfiguration
   private let socket: WebSocketConnection
-  private let calls: CDPCalls
+  private let calls: PendingCalls
   private let hub = CDPEventHub()
 
   private init(
@@ -20,7 +20,7 @@ package final class CDPClient: Sendable {
     self.url = url
     self.configuration = configuration
     self.socket = socket
-    calls = CDPCalls(limit: configuration.maximumPendingCalls)
+    calls = PendingCalls(limit: configuration.maximumPendingCalls)
   }
 
   /// Connects. Nothing is received before ``run()`` is called.
@@ -73,7 +73,7 @@ package final class CDPClient: Sendable {
       try await socket.send(.text(ByteBuffer(bytes: command)), timeout: timeout)
     } catch {
       // If the connection has ended, the reader knows more of that.
-      guard error.isEnd else { throw CDPError(sending: method, error) }
+      guard error.isConnectionEnd else { throw CDPError(sending: method, error) }
     }
     return try await call.value(until: deadline, on: socket.eventLoop) { method }
   }
@@ -91,8 +91,8 @@ package final class CDPClient: Sendable {
     hub.add(.init(receive: receive, end: onEnd), to: scope)
   }
 
-  func stopListening(_ number: UInt64, to scope: CDPScope) {
-    hub.remove(number, from: scope)
+  func stopListening(_ id: UInt64, to scope: CDPScope) {
+    hub.remove(id, from: scope)
   }
 
   var eventLoop: any EventLoop { socket.eventLoop }
@@ -120,7 +120,7 @@ package final class CDPClient: Sendable {
       let closure = socket.closure
       return CDPError(
         .closed(code: closure?.code),
-        closure.map { "the browser's side has closed: \($0)" } ?? "the connection was closed")
+        closure.map { "the browser closed the connection: \($0)" } ?? "the connection was closed")
     } catch let error as CDPError {
       return error
     } catch {

@@ -49,7 +49,7 @@ package struct CDPError: Error, Sendable, CustomStringConvertible {
 
 extension WebSocketError {
   /// Whether the connection has ended, so that nothing more can be sent.
-  var isEnd: Bool {
+  var isConnectionEnd: Bool {
     switch kind {
     case .timedOut, .cancelled, .configuration: false
     default: true
@@ -83,7 +83,7 @@ extension CDPError {
       default: .closed(code: closure?.code)
       }
     if let closure {
-      self.init(kind, "the browser's side has closed: \(closure)")
+      self.init(kind, "the browser closed the connection: \(closure)")
     } else {
       self.init(kind, "the connection to the browser has ended", cause: error)
     }

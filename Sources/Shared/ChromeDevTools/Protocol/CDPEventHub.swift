@@ -17,7 +17,7 @@ final class CDPEventHub: Sendable {
   }
 
   private struct State {
-    var lastNumber: UInt64 = 0
+    var lastID: UInt64 = 0
     var listeners: [CDPScope: [UInt64: Listener]] = [:]
     var end: CDPError?
   }
@@ -26,18 +26,18 @@ final class CDPEventHub: Sendable {
 
   /// - Returns: a number to remove it with.
   func add(_ listener: Listener, to scope: CDPScope) -> UInt64 {
-    let (number, end) = state.withLock { state in
-      state.lastNumber += 1
-      if state.end == nil { state.listeners[scope, default: [:]][state.lastNumber] = listener }
-      return (state.lastNumber, state.end)
+    let (id, end) = state.withLock { state in
+      state.lastID += 1
+      if state.end == nil { state.listeners[scope, default: [:]][state.lastID] = listener }
+      return (state.lastID, state.end)
     }
     if let end { listener.end(end) }
-    return number
+    return id
   }
 
-  func remove(_ number: UInt64, from scope: CDPScope) {
+  func remove(_ id: UInt64, from scope: CDPScope) {
     state.withLock { state in
-      state.listeners[scope]?[number] = nil
+      state.listeners[scope]?[id] = nil
       if state.listeners[scope]?.isEmpty == true { state.listeners[scope] = nil }
     }
   }

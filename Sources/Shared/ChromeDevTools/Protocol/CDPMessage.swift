@@ -20,10 +20,10 @@ extension JSONNode {
 
 /// What a browser sends.
 enum CDPMessage: Sendable {
-  case reply(id: Int, Result<JSONNode, Refusal>)
+  case reply(id: Int, Result<JSONNode, ErrorReply>)
   case event(CDPEvent)
 
-  struct Refusal: Error, Hashable {
+  struct ErrorReply: Error, Hashable {
     let code: Int
     let message: String
   }
@@ -37,7 +37,7 @@ enum CDPMessage: Sendable {
           self = .reply(
             id: id,
             .failure(
-              Refusal(
+              ErrorReply(
                 code: try error.field("code")?.integer ?? 0,
                 message: (try error.field("message")?.string ?? "no reason given") + data)))
           return
@@ -54,9 +54,9 @@ enum CDPMessage: Sendable {
         return
       }
     } catch {
-      throw CDPError(.malformed, "the browser has sent what is no JSON", cause: error)
+      throw CDPError(.malformed, "the browser sent invalid JSON", cause: error)
     }
-    throw CDPError(.malformed, "the browser has sent what is neither a reply nor an event")
+    throw CDPError(.malformed, "the browser sent a message that is neither a reply nor an event")
   }
 
   /// A command as it is sent.

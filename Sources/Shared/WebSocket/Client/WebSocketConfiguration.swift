@@ -58,16 +58,16 @@ package struct WebSocketConfiguration: Sendable {
   ]
 
   /// What is wrong with the headers and subprotocols; nil if nothing is.
-  var fault: String? {
+  var violation: String? {
     for (name, value) in headers {
-      if !name.isHTTPToken { return "a header's name is none" }
+      if !name.isHTTPToken { return "a header name is invalid" }
       if Self.reservedHeaders.contains(name.lowercased()) {
-        return "the header \(name) belongs to the handshake"
+        return "the header \(name) is reserved for the handshake"
       }
       if !value.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f || $0 == 0x09 }) {
-        return "the value of the header \(name) has a character that headers cannot have"
+        return "the value of the header \(name) contains an invalid character"
       }
     }
-    return subprotocols.allSatisfy(\.isHTTPToken) ? nil : "a subprotocol's name is none"
+    return subprotocols.allSatisfy(\.isHTTPToken) ? nil : "a subprotocol name is invalid"
   }
 }

@@ -31,7 +31,7 @@ package final class WebSocketConnection: Sendable {
     let handler = NIOLoopBound(
       WebSocketConnectionHandler(url: url, configuration: configuration, inbox: inbox),
       eventLoop: eventLoop)
-    inbox.onRoom { eventLoop.execute { handler.value.resumeReading() } }
+    inbox.onResume { eventLoop.execute { handler.value.resumeReading() } }
     self.url = url
     self.inbox = inbox
     self.handler = handler

@@ -107,7 +107,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   private func finish(_ error: WebSocketError, closure: WebSocketClosure? = nil) {
     guard state != .closed else { return }
     // A close that this side started counts as clean, even if the peer never confirms it.
-    let isClean = state == .closing || closure?.isOrderly == true
+    let isClean = state == .closing || closure?.isNormal == true
     state = .closed
     for timer in [stallTimer, keepAliveTimer, closeTimer] { timer?.cancel() }
     inbox.end(isClean ? .success(()) : .failure(error), closure: closure)
@@ -158,7 +158,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
       context?.close(promise: nil)
       return
     }
-    let kind: WebSocketError.Kind = closure.isOrderly ? .ended : .closed(code: closure.code ?? 1005)
+    let kind: WebSocketError.Kind = closure.isNormal ? .ended : .closed(code: closure.code ?? 1005)
     finish(makeError(kind, "the peer closed the connection: \(closure)"), closure: closure)
     disconnect(sending: WebSocketClosure(code: closure.code))
   }

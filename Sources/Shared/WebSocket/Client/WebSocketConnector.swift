@@ -17,8 +17,8 @@ enum WebSocketConnector {
     onUpgrade: @escaping @Sendable (WebSocketChannel) throws -> Opened
   ) async throws(WebSocketError) -> Opened {
     let address = url.description
-    if let fault = configuration.fault {
-      throw WebSocketError(.configuration, address: address, fault)
+    if let violation = configuration.violation {
+      throw WebSocketError(.configuration, address: address, violation)
     }
     let tls = url.usesTLS ? try context(configuration, address) : nil
     let proxy = tls == nil ? nil : configuration.proxy
@@ -41,7 +41,8 @@ enum WebSocketConnector {
             try pipeline.addHandler(
               NIOSSLClientHandler(context: tls, serverHostname: isAddress ? nil : url.host))
           }
-          let handshake = WebSocketHandshakeHandler(url: url, configuration: configuration) { result in
+          let handshake = WebSocketHandshakeHandler(url: url, configuration: configuration) {
+            result in
             ready.completeWith(Result { try onUpgrade(result.get()) })
           }
           try handshake.install(in: pipeline)
@@ -59,7 +60,7 @@ enum WebSocketConnector {
       ready.fail(
         WebSocketError(
           .timedOut, address: address,
-          "no answer to the handshake within \(configuration.connectTimeout)"))
+          "no handshake response within \(configuration.connectTimeout)"))
     }
     defer { deadline.cancel() }
     do {
@@ -83,7 +84,7 @@ enum WebSocketConnector {
       return try NIOSSLContext(configuration: .makeClientConfiguration())
     } catch {
       throw WebSocketError(
-        .configuration, address: address, "TLS cannot be set up", cause: error)
+        .configuration, address: address, "cannot set up TLS", cause: error)
     }
   }
 }

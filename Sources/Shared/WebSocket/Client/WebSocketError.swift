@@ -62,7 +62,7 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
     let text = refusal.body.prefix(200).split(whereSeparator: \.isWhitespace).joined(separator: " ")
     self.init(
       .refused(status: refusal.status), address: address,
-      "answered with status \(refusal.status)\(text.isEmpty ? "" : ": \(text)")",
+      "responded with status \(refusal.status)\(text.isEmpty ? "" : ": \(text)")",
       refusal: refusal)
   }
 

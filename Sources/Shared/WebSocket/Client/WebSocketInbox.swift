@@ -12,8 +12,8 @@ final class WebSocketInbox: Sendable {
   private struct State {
     var messages = CircularBuffer<WebSocketMessage>()
     var bytes = 0
-    var waiters = CircularBuffer<(number: UInt64, continuation: Continuation)>()
-    var nextNumber: UInt64 = 0
+    var waiters = CircularBuffer<(id: UInt64, continuation: Continuation)>()
+    var lastID: UInt64 = 0
     /// The connection has stopped reading until there is room.
     var isPaused = false
     var end: Result<Void, WebSocketError>?
@@ -36,7 +36,7 @@ final class WebSocketInbox: Sendable {
   // MARK: The connection's side
 
   /// - Parameter action: makes the connection read again; runs on any thread.
-  func onRoom(_ action: @escaping @Sendable () -> Void) {
+  func onResume(_ action: @escaping @Sendable () -> Void) {
     state.withLock { $0.resume = action }
   }
 
@@ -71,7 +71,7 @@ final class WebSocketInbox: Sendable {
       state.end = end
       state.closure = closure
       defer { state.waiters.removeAll() }
-      return CircularBuffer(state.waiters.map { ($0.number, $0.continuation) })
+      return CircularBuffer(state.waiters.map { ($0.id, $0.continuation) })
     }
     for (_, continuation) in waiters { continuation.resume(returning: end.map { nil }) }
   }
@@ -79,9 +79,9 @@ final class WebSocketInbox: Sendable {
   // MARK: The reader's side
 
   func take(address: String) async -> Item {
-    let number = state.withLock { state in
-      state.nextNumber += 1
-      return state.nextNumber
+    let id = state.withLock { state in
+      state.lastID += 1
+      return state.lastID
     }
     return await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
@@ -89,12 +89,12 @@ final class WebSocketInbox: Sendable {
           if Task.isCancelled { return (.failure(Self.cancelled(address)), nil) }
           if let message = state.messages.popFirst() {
             state.bytes -= message.bytes.readableBytes
-            let isRoom = state.isPaused && !isFull(state)
-            if isRoom { state.isPaused = false }
-            return (.success(message), isRoom ? state.resume : nil)
+            let hasSpace = state.isPaused && !isFull(state)
+            if hasSpace { state.isPaused = false }
+            return (.success(message), hasSpace ? state.resume : nil)
           }
           if let end = state.end { return (end.map { nil }, nil) }
-          state.waiters.append((number, continuation))
+          state.waiters.append((id, continuation))
           return (nil, nil)
         }
         resume?()
@@ -102,7 +102,7 @@ final class WebSocketInbox: Sendable {
       }
     } onCancel: {
       let waiter = state.withLock { state -> Continuation? in
-        guard let index = state.waiters.firstIndex(where: { $0.number == number }) else {
+        guard let index = state.waiters.firstIndex(where: { $0.id == id }) else {
           return nil
         }
         return state.waiters.remove(at: index).continuation

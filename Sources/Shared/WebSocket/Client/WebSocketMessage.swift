@@ -32,7 +32,7 @@ package struct WebSocketClosure: Hashable, Sendable, CustomStringConvertible {
   package static let normal = WebSocketClosure(code: 1000)
 
   /// Whether nothing went wrong.
-  package var isOrderly: Bool { code == nil || code == 1000 || code == 1001 }
+  package var isNormal: Bool { code == nil || code == 1000 || code == 1001 }
 
   package var description: String {
     let number = code.map { "code \($0)" } ?? "no code"
@@ -50,8 +50,8 @@ extension WebSocketClosure {
       self.init(code: nil)
       return
     }
-    guard let code: UInt16 = payload.readInteger(), Self.mayBeSent(code) else {
-      throw .protocolError("the other side closes with a code that may not be sent")
+    guard let code: UInt16 = payload.readInteger(), Self.isValidCode(code) else {
+      throw .protocolError("the close code is invalid")
     }
     guard let reason = String(validating: payload.readableBytesView, as: UTF8.self) else {
       throw .invalidText
@@ -60,7 +60,7 @@ extension WebSocketClosure {
   }
 
   /// RFC 6455, section 7.4.
-  private static func mayBeSent(_ code: UInt16) -> Bool {
+  private static func isValidCode(_ code: UInt16) -> Bool {
     switch code {
     case 1000...1003, 1007...1014, 3000...4999: true
     default: false

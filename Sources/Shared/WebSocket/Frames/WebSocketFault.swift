@@ -15,7 +15,7 @@ package struct WebSocketFault: Error, Hashable, Sendable, CustomStringConvertibl
   }
 
   package static let invalidText = WebSocketFault(
-    closeCode: 1007, description: "a text is not valid UTF-8")
+    closeCode: 1007, description: "text is not valid UTF-8")
 
   package static func tooLarge(_ limit: Int) -> WebSocketFault {
     WebSocketFault(closeCode: 1009, description: "a message has more than \(limit) bytes")

@@ -40,9 +40,9 @@ package struct WebSocketFrameHead: Hashable, Sendable {
     }
     let isFinal = first & 0x80 != 0
     if opcode.isControl, !isFinal || second & 0x7f > 125 {
-      throw .protocolError("a control frame is too long, or in parts")
+      throw .protocolError("a control frame is too long or fragmented")
     }
-    if opcode == .close, second & 0x7f == 1 { throw .protocolError("half a close code") }
+    if opcode == .close, second & 0x7f == 1 { throw .protocolError("the close code is truncated") }
     guard let length = try readLength(second & 0x7f, &copy) else { return nil }
     var maskKey: WebSocketMaskKey?
     if isMasked {
@@ -59,12 +59,12 @@ package struct WebSocketFrameHead: Hashable, Sendable {
     switch short {
     case 126:
       guard let length: UInt16 = buffer.readInteger() else { return nil }
-      guard length > 125 else { throw .protocolError("a length is written longer than needed") }
+      guard length > 125 else { throw .protocolError("a length is not minimally encoded") }
       return Int(length)
     case 127:
       guard let length: UInt64 = buffer.readInteger() else { return nil }
       guard length > UInt16.max else {
-        throw .protocolError("a length is written longer than needed")
+        throw .protocolError("a length is not minimally encoded")
       }
       guard let length = Int(exactly: length) else {
         throw .protocolError("a length has its highest bit set")

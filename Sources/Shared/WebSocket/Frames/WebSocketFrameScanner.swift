@@ -60,14 +60,14 @@ package struct WebSocketFrameScanner: Sendable {
     }
     let start = bytes
     guard let head = try WebSocketFrameHead.read(from: &bytes, sentBy: sender) else { return nil }
-    try follow(head)
+    try validate(head)
     opcode = head.opcode
     (current, offset) = (head, 0)
     let size = start.readableBytes - bytes.readableBytes
     return start.getSlice(at: start.readerIndex, length: size).map { .head(head, $0) }
   }
 
-  private mutating func follow(_ head: WebSocketFrameHead) throws(WebSocketFault) {
+  private mutating func validate(_ head: WebSocketFrameHead) throws(WebSocketFault) {
     // They may stand between the frames of a message.
     if head.opcode.isControl {
       isOver = isOver || head.opcode == .close
@@ -75,7 +75,7 @@ package struct WebSocketFrameScanner: Sendable {
     }
     guard (head.opcode == .continuation) == isInMessage else {
       throw .protocolError(
-        isInMessage ? "a message begins within another" : "a message goes on that has not begun")
+        isInMessage ? "a message starts inside another" : "a continuation frame has no first frame")
     }
     messageBytes = isInMessage ? messageBytes : 0
     let (sum, isTooLarge) = messageBytes.addingReportingOverflow(head.length)

@@ -13,8 +13,8 @@ package struct WebSocketMaskKey: Hashable, Sendable {
   /// - Parameter offset: where in the payload they begin.
   package func apply(to buffer: inout ByteBuffer, at offset: Int) {
     // As it lies in memory from that byte on, and repeated for eight bytes at a time.
-    let turned = value.bigEndian.rotated(byBytes: offset % 4)
-    let wide = UInt64(turned) << 32 | UInt64(turned)
+    let rotatedKey = value.bigEndian.rotated(byBytes: offset % 4)
+    let wide = UInt64(rotatedKey) << 32 | UInt64(rotatedKey)
     buffer.withUnsafeMutableReadableBytes { bytes in
       var index = 0
       while index + 8 <= bytes.count {
@@ -23,7 +23,8 @@ package struct WebSocketMaskKey: Hashable, Sendable {
         index += 8
       }
       while index < bytes.count {
-        bytes[index] ^= UInt8(truncatingIfNeeded: turned.littleEndian >> UInt32(8 * (index % 4)))
+        bytes[index] ^= UInt8(
+          truncatingIfNeeded: rotatedKey.littleEndian >> UInt32(8 * (index % 4)))
         index += 1
       }
     }

@@ -18,22 +18,24 @@ package struct WebSocketOffer: Hashable, Sendable {
   package init(_ request: HTTPRequestHead) throws(Fault) {
     let headers = request.headers
     guard request.method == .GET, request.version == .http1_1 else {
-      throw Fault(status: 400, description: "WebSocket begins with GET and HTTP/1.1")
+      throw Fault(status: 400, description: "a WebSocket upgrade requires GET and HTTP/1.1")
     }
     guard headers.lists("upgrade", in: "connection")
-    else { throw Fault(status: 400, description: "WebSocket needs Connection: Upgrade") }
+    else {
+      throw Fault(status: 400, description: "a WebSocket upgrade requires Connection: Upgrade")
+    }
     guard headers["sec-websocket-version"] == ["13"] else {
-      throw Fault(status: 426, description: "only version 13 of WebSocket is spoken")
+      throw Fault(status: 426, description: "only WebSocket version 13 is supported")
     }
     let keys = headers["sec-websocket-key"]
     guard keys.count == 1, let key = keys.first, WebSocketKey.isValid(key) else {
       throw Fault(
-        status: 400, description: "Sec-WebSocket-Key has to be 16 bytes in Base64, once")
+        status: 400, description: "Sec-WebSocket-Key must appear once and be 16 bytes in Base64")
     }
     self.key = key
     subprotocols = Self.subprotocols(headers)
     guard subprotocols.allSatisfy(\.isHTTPToken) else {
-      throw Fault(status: 400, description: "the name of a subprotocol is none")
+      throw Fault(status: 400, description: "a subprotocol name is invalid")
     }
   }
 

@@ -9,12 +9,12 @@ package final class RelayChannel: ChannelDuplexHandler {
   private let side: WebSocketSide
   private var relay: (any WebSocketRelay)?
   private var context: ChannelHandlerContext?
-  private var hasBegun = false
-  private var isOver = false
+  private var hasStarted = false
+  private var hasEnded = false
   /// A read that waits for room at the other side.
-  private var isReadHeld = false
+  private var hasPendingRead = false
   /// What came before the relay began.
-  private var early: [ByteBuffer] = []
+  private var earlyData: [ByteBuffer] = []
 
   /// - Parameter side: who is at the other end of the channel.
   package init(_ side: WebSocketSide, of relay: any WebSocketRelay) {
@@ -26,11 +26,11 @@ package final class RelayChannel: ChannelDuplexHandler {
 
   /// From now on what comes is passed on.
   package func begin() {
-    hasBegun = true
-    for bytes in early { relay?.read(bytes, at: side) }
-    early = []
+    hasStarted = true
+    for bytes in earlyData { relay?.read(bytes, at: side) }
+    earlyData = []
     relay?.flush()
-    if isOver { relay?.ended(side) }
+    if hasEnded { relay?.ended(side) }
     // Those of the server are not read by themselves before.
     context?.channel.setOption(.autoRead, value: true).whenFailure { _ in }
     readOn()
@@ -68,8 +68,8 @@ package final class RelayChannel: ChannelDuplexHandler {
   }
 
   package func readOn() {
-    guard isReadHeld, hasBegun, relay?.mayRead(side) == true else { return }
-    isReadHeld = false
+    guard hasPendingRead, hasStarted, relay?.mayRead(side) == true else { return }
+    hasPendingRead = false
     context?.read()
   }
 
@@ -85,7 +85,7 @@ package final class RelayChannel: ChannelDuplexHandler {
 
   package func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let bytes = unwrapInboundIn(data)
-    if hasBegun { relay?.read(bytes, at: side) } else { early.append(bytes) }
+    if hasStarted { relay?.read(bytes, at: side) } else { earlyData.append(bytes) }
   }
 
   package func channelReadComplete(context: ChannelHandlerContext) {
@@ -94,10 +94,10 @@ package final class RelayChannel: ChannelDuplexHandler {
   }
 
   package func read(context: ChannelHandlerContext) {
-    if hasBegun, relay?.mayRead(side) == true {
+    if hasStarted, relay?.mayRead(side) == true {
       context.read()
     } else {
-      isReadHeld = true
+      hasPendingRead = true
     }
   }
 
@@ -123,9 +123,9 @@ package final class RelayChannel: ChannelDuplexHandler {
   }
 
   private func end() {
-    guard !isOver else { return }
-    isOver = true
-    if hasBegun { relay?.ended(side) }
+    guard !hasEnded else { return }
+    hasEnded = true
+    if hasStarted { relay?.ended(side) }
     if side == .client { context?.close(promise: nil) }
   }
 }

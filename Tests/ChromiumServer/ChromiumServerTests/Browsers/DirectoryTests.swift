@@ -25,11 +25,11 @@ import Testing
     try await withLocalProcesses { processes in
       let path = try processes.newDirectory("data")
       let directory = try DataDirectory(path)
-      let places = try directory.make("one")
+      let directories = try directory.make("one")
       // With links that lead out, and files that may not be written.
       let outside = try processes.newDirectory("outside")
       let script = """
-        cd \(places.profile); mkdir -p a/b; touch a/b/c; chmod 0 a/b/c; ln -s \(outside) link
+        cd \(directories.profile); mkdir -p a/b; touch a/b/c; chmod 0 a/b/c; ln -s \(outside) link
         touch \(outside)/kept; ln -s nowhere a/dangling
         """
       let shell = try await processes.start(
@@ -38,7 +38,7 @@ import Testing
       let stray = try await processes.start(
         LocalProcess.Command(
           name: "stray", executable: "sleep", arguments: ["600"],
-          environment: [ProcessTree.variable: directory.tree.branch("x").mark]))
+          environment: [ProcessTree.variable: directory.tree.subtree("x").marker]))
       #expect(await directory.clean() == 0)
       #expect(try await stray.waitForExit() == .signalled(SIGKILL))
       #expect(access("\(path)/b", F_OK) != 0)
@@ -49,9 +49,9 @@ import Testing
   @Test func theEnvironmentOfABrowserHoldsNoSecrets() {
     let command = ChromiumCommand(
       executable: "chromium", network: .filtered(port: 7), isSandboxed: true)
-    let places = ChromiumCommand.Places(in: "/d/b")
+    let directories = ChromiumCommand.Directories(in: "/d/b")
     let environment = command.environment(
-      places, ProcessTree(mark: "m"),
+      directories, ProcessTree(marker: "m"),
       inherited: ["PATH": "/bin", "LC_ALL": "C", "AWS_SECRET": "x", "HOME": "/root"])
     #expect(environment["PATH"] == "/bin" && environment["LC_ALL"] == "C")
     #expect(environment["HOME"] == "/d/b/home" && environment["TMPDIR"] == "/d/b/t")
@@ -60,10 +60,10 @@ import Testing
   }
 
   @Test func theNetworkIsReachedThroughTheProxyOnly() {
-    let places = ChromiumCommand.Places(in: "/d/b")
+    let directories = ChromiumCommand.Directories(in: "/d/b")
     func arguments(_ network: ChromiumCommand.Network, sandbox: Bool = true) -> [String] {
       ChromiumCommand(executable: "c", network: network, isSandboxed: sandbox)
-        .arguments(places, hasSharedMemory: true)
+        .arguments(directories, hasSharedMemory: true)
     }
     let filtered = arguments(.filtered(port: 7))
     #expect(filtered.contains("--proxy-server=socks5://127.0.0.1:7"))

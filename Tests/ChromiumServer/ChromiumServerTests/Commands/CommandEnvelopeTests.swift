@@ -46,7 +46,7 @@ import Testing
       var text: String?
       for id in 0...depth { text = command(id: id, inner: text, &random) }
       let size = Int.random(in: 1...500, using: &random)
-      text = scan(text ?? "", pieceSize: size).abridged
+      text = scan(text ?? "", pieceSize: size).routingJSON
       for id in (0...depth).reversed() {
         let root = try JSONDocument(parsing: Array((text ?? "").utf8)).root
         #expect(try root.field("id")?.integer == id)
@@ -69,9 +69,9 @@ import Testing
     ]
     for _ in 0..<500 {
       let text = (0..<20).map { _ in pieces.randomElement(using: &random) ?? "" }.joined()
-      let abridged = Array(scan(text, pieceSize: 100).abridged.utf8)
-      #expect(abridged.count < 4096)
-      #expect(try JSONDocument(parsing: abridged).root.isObject)
+      let routingJSON = Array(scan(text, pieceSize: 100).routingJSON.utf8)
+      #expect(routingJSON.count < 4096)
+      #expect(try JSONDocument(parsing: routingJSON).root.isObject)
     }
   }
 }

@@ -12,14 +12,14 @@ import Testing
   }
 
   private func reason(_ message: String, _ rules: CommandRules? = nil) -> String? {
-    let verdict = (rules ?? self.rules()).verdict(on: Array(message.utf8))
-    if case .isRefused(let refusal) = verdict { return refusal.reason }
+    let decision = (rules ?? self.rules()).decision(on: Array(message.utf8))
+    if case .reject(let refusal) = decision { return refusal.reason }
     return nil
   }
 
   private func change(_ message: String, _ rules: CommandRules? = nil) -> String? {
-    let verdict = (rules ?? self.rules()).verdict(on: Array(message.utf8))
-    if case .becomes(let bytes) = verdict { return String(decoding: bytes, as: UTF8.self) }
+    let decision = (rules ?? self.rules()).decision(on: Array(message.utf8))
+    if case .rewrite(let bytes) = decision { return String(decoding: bytes, as: UTF8.self) }
     return nil
   }
 
@@ -57,7 +57,7 @@ import Testing
 
   @Test func aViewOfAViewIsNone() {
     let url = String(repeating: "view-source:", count: 80_000) + "http://a"
-    #expect(reason(command("Page.navigate", #"{"url":"\#(url)"}"#))?.contains("opens no") == true)
+    #expect(reason(command("Page.navigate", #"{"url":"\#(url)"}"#))?.contains("URLs are not allowed") == true)
   }
 
   @Test(arguments: ["PWA.launchFilesInApp", "Extensions.loadUnpacked", "Tethering.bind"])
@@ -86,8 +86,8 @@ import Testing
         writer.object("params") { $0.field("message", message) }
       }
       message = writer.string
-      switch rules().verdict(on: Array(message.utf8)) {
-      case .isRefusedInTarget(let changed):
+      switch rules().decision(on: Array(message.utf8)) {
+      case .rejectInTarget(let changed):
         #expect(!String(decoding: changed, as: UTF8.self).contains("file:"))
       default: throw Unexpected()
       }
@@ -112,19 +112,19 @@ import Testing
 
   @Test func theReplyNamesTheCommand() throws {
     let message = command("Target.exposeDevToolsProtocol")
-    guard case .isRefused(let refusal) = rules().verdict(on: Array(message.utf8)) else {
+    guard case .reject(let refusal) = rules().decision(on: Array(message.utf8)) else {
       throw Unexpected()
     }
     #expect(
       refusal.reply == #"{"id":7,"error":{"code":-32000,"message":"#
         + #""Target.exposeDevToolsProtocol: not on this server"},"sessionId":"S"}"#)
     #expect(
-      CommandRefusal(code: -32700, reason: "a\"b").reply
+      CommandError(code: -32700, reason: "a\"b").reply
         == #"{"error":{"code":-32700,"message":"a\"b"}}"#)
   }
 
   @Test func theClientEndsItsSessionAndNotTheBrowser() throws {
-    guard case .endsSession(let reply) = rules().verdict(on: Array(command("Browser.close").utf8))
+    guard case .endSession(let reply) = rules().decision(on: Array(command("Browser.close").utf8))
     else { throw Unexpected() }
     #expect(reply == #"{"id":7,"result":{},"sessionId":"S"}"#)
   }
@@ -159,7 +159,7 @@ import Testing
       let parts = form.split(separator: "%", maxSplits: 1)
       func message(_ files: String) -> String { command(method, "\(parts[0])\(files)\(parts[1])") }
       #expect(reason(message("")) == nil)
-      #expect(reason(message(#""/etc/passwd""#))?.contains("gives pages no files") == true)
+      #expect(reason(message(#""/etc/passwd""#))?.contains("may not access files") == true)
       #expect(reason(message(#""/shared/a""#)) != nil)
       #expect(reason(message(#""/shared/a""#), shared) == nil)
       #expect(reason(message(#""/shared/a","/etc/passwd""#), shared) != nil)
@@ -193,7 +193,7 @@ import Testing
     let rules = rules()
     for _ in 0..<5_000 {
       let text = (0..<12).map { _ in pieces.randomElement(using: &random) ?? "" }.joined()
-      _ = rules.verdict(on: Array(text.utf8))
+      _ = rules.decision(on: Array(text.utf8))
     }
   }
 }

@@ -117,9 +117,9 @@ import Testing
     let resolver = ScriptedResolver([:])
     try await withProxy(resolver: resolver, { $0.timeout = .milliseconds(300) }) { proxy, events in
       let port = proxy.port
-      let silent = try await SOCKSClient(port)
-      #expect(try await silent.rest().isEmpty)
-      try await silent.close()
+      let inactivity = try await SOCKSClient(port)
+      #expect(try await inactivity.rest().isEmpty)
+      try await inactivity.close()
       // The timeout also covers the handshake, so a stalled client is closed without a reply.
       let code: UInt8 = try await eventually("a request arrives before the timeout") {
         let client = try await SOCKSClient(port)
@@ -136,13 +136,13 @@ import Testing
 
   @Test func whatIsNoSOCKSIsTurnedAway() async throws {
     try await withProxy { proxy, _ in
-      for (bytes, answer) in [
+      for (bytes, response) in [
         (Array("GET / HTTP/1.1\r\n\r\n".utf8), [5, 1]), ([5, 1, 2], [5, 0xff]),
         ([5, 1, 0, 5, 2, 0, 1, 127, 0, 0, 2, 0, 80], [5, 0, 5, 7]),
       ] as [([UInt8], [UInt8])] {
         let client = try await SOCKSClient(proxy.port)
         try await client.write(bytes)
-        #expect(Array(try await client.rest().prefix(answer.count)) == answer)
+        #expect(Array(try await client.rest().prefix(response.count)) == response)
         try await client.close()
       }
     }
@@ -164,9 +164,9 @@ import Testing
           let next = try await SOCKSClient(proxy.port)
           // Closed at once while the first is still seen as open.
           try? await next.write([5, 1, 0])
-          let answer = try await next.read(2)
+          let response = try await next.read(2)
           try? await next.close()
-          if answer == [5, 0] { return }
+          if response == [5, 0] { return }
         }
       }
       try await second.close()
@@ -176,8 +176,8 @@ import Testing
   /// curl leaves names to the proxy, as browsers do.
   @Test func curlGoesThroughIt() async throws {
     let resolver = ScriptedResolver(["web.test": [["127.0.0.2"]]])
-    let answer = "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello"
-    try await withEchoServer(answer: answer) { port in
+    let response = "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello"
+    try await withEchoServer(response: response) { port in
       try await withProxy(resolver: resolver) { proxy, _ in
         try await withLocalProcesses { processes in
           // 97: the proxy says no.

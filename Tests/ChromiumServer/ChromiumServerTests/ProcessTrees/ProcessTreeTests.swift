@@ -12,11 +12,11 @@ import Testing
     try await processes.start(
       LocalProcess.Command(
         name: "tree", executable: "sh", arguments: ["-c", script],
-        environment: [ProcessTree.variable: tree.mark]))
+        environment: [ProcessTree.variable: tree.marker]))
   }
 
   private func newTree() -> ProcessTree {
-    ProcessTree(mark: "test-\(getpid())-\(UInt64.random(in: 0 ... .max))")
+    ProcessTree(marker: "test-\(getpid())-\(UInt64.random(in: 0 ... .max))")
   }
 
   @Test func processesThatGotAwayAreFoundAndKilled() async throws {
@@ -56,16 +56,16 @@ import Testing
   @Test func aBranchBelongsToItsTreeAndNotToTheOthers() async throws {
     try await withLocalProcesses { processes in
       let tree = newTree()
-      let like = ProcessTree(mark: tree.mark + "0")
-      for branch in [tree.branch("a"), tree.branch("b"), like] {
-        let shell = try await start("echo ready; sleep 600", branch, processes)
+      let like = ProcessTree(marker: tree.marker + "0")
+      for subtree in [tree.subtree("a"), tree.subtree("b"), like] {
+        let shell = try await start("echo ready; sleep 600", subtree, processes)
         try await shell.line(containing: "ready")
       }
       try await waitUntil("the processes have started") {
         tree.members().count >= 4 && like.members().count >= 2
       }
       let all = tree.members().count
-      #expect(await tree.branch("a").kill(within: .seconds(120)) == [])
+      #expect(await tree.subtree("a").kill(within: .seconds(120)) == [])
       #expect(tree.members().count == all / 2)
       #expect(await tree.kill(within: .seconds(120)) == [])
       #expect(tree.members().isEmpty && !like.members().isEmpty)
@@ -98,17 +98,17 @@ import Testing
   @Test func processesThatWroteOverTheirEnvironmentAreKnownByAnArgument() async throws {
     try await withLocalProcesses { processes in
       let tree = ProcessTree(
-        mark: newTree().mark, argument: "--dir=/\(UInt64.random(in: 0 ... .max))/")
-      let branch = tree.branch("a")
-      let argument = try #require(branch.argument)
+        marker: newTree().marker, argument: "--dir=/\(UInt64.random(in: 0 ... .max))/")
+      let subtree = tree.subtree("a")
+      let argument = try #require(subtree.argument)
       let shell = try await processes.start(
         LocalProcess.Command(
           name: "tree", executable: "sh",
           arguments: ["-c", "echo ready; sleep 600; :", "sh", "\(argument)profile"]))
       try await shell.line(containing: "ready")
-      try await waitUntil("the processes have started") { branch.members().count == 2 }
-      #expect(tree.members().count == 2 && tree.branch("b").members().isEmpty)
-      #expect(await branch.kill(within: .seconds(120)) == [])
+      try await waitUntil("the processes have started") { subtree.members().count == 2 }
+      #expect(tree.members().count == 2 && tree.subtree("b").members().isEmpty)
+      #expect(await subtree.kill(within: .seconds(120)) == [])
     }
   }
 }

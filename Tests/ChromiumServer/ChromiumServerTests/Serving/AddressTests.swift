@@ -49,7 +49,7 @@ import Testing
   }
 
   @Test func onlyOwnIdsAreKnown() {
-    let (addresses, others) = (SessionAddresses(), SessionAddresses())
+    let (addresses, others) = (SessionIDSigner(), SessionIDSigner())
     let (browser, page) = (addresses.new(.browser), addresses.new(.page))
     #expect(addresses.kind(of: browser) == .browser && addresses.kind(of: page) == .page)
     #expect(addresses.kind(of: others.new(.browser)) == nil)
@@ -84,9 +84,9 @@ import Testing
     let list = try TokenList(parsing: Array("# a comment\n\n one \r\ntwo".utf8))
     #expect(list.contains("one") && list.contains("two"))
     #expect(!list.contains("") && !list.contains("# a comment") && !list.contains("three"))
-    #expect(throws: TokenList.Fault.self) { try TokenList(parsing: Array("a\nb c\n".utf8)) }
-    #expect(throws: TokenList.Fault.self) { try TokenList(parsing: Array("#\n".utf8)) }
+    #expect(throws: TokenList.ParseError.self) { try TokenList(parsing: Array("a\nb c\n".utf8)) }
+    #expect(throws: TokenList.ParseError.self) { try TokenList(parsing: Array("#\n".utf8)) }
     let many = (0...TokenList.maximumTokens).map { "t\($0)" }.joined(separator: "\n")
-    #expect(throws: TokenList.Fault.self) { try TokenList(parsing: Array(many.utf8)) }
+    #expect(throws: TokenList.ParseError.self) { try TokenList(parsing: Array(many.utf8)) }
   }
 }

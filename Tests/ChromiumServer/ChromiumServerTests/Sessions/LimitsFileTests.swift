@@ -3,7 +3,7 @@ import Testing
 @testable import ChromiumServer
 
 @Suite struct LimitsFileTests {
-  private func parse(_ text: String) throws(LimitsFile.Fault) -> SessionLimits {
+  private func parse(_ text: String) throws(LimitsFile.ParseError) -> SessionLimits {
     try LimitsFile.parse(Array(text.utf8), base: SessionLimits())
   }
 
@@ -25,9 +25,9 @@ import Testing
     (#"{"idleTimeout":5}"#, "a duration"), (#"{"idleTimeout":"1ms"}"#, "from 10ms"),
     (#"{"idle":"1m"}"#, "only concurrency"),
   ])
-  func whatCannotBeUsedIsNamed(_ text: String, _ words: String) {
+  func whatCannotBeUsedIsNamed(_ text: String, _ describe: String) {
     #expect {
       try parse(text)
-    } throws: { "\($0)".contains(words) }
+    } throws: { "\($0)".contains(describe) }
   }
 }

@@ -48,11 +48,11 @@ import Testing
   }
 
   @Test func aServerThatDoesNotReadMakesTheSenderWait() async throws {
-    let goOn = Observed(false)
+    let proceed = Observed(false)
     let received = Observed(0)
     try await withConnection { peer in
       try await peer.acceptWebSocket()
-      try await goOn.first { $0 ? () : nil }
+      try await proceed.first { $0 ? () : nil }
       while let frame = try await peer.readFrame(), frame.opcode != .close {
         received.update { $0 += frame.payload.readableBytes }
       }
@@ -68,7 +68,7 @@ import Testing
         try await connection.send(small, timeout: .milliseconds(100))
       }
       #expect(second?.kind == .timedOut)
-      goOn.update { $0 = true }
+      proceed.update { $0 = true }
       try await connection.send(.binary(ByteBuffer(bytes: [3])))
       let last = try await received.first { $0 > Self.largeSize ? $0 : nil }
       #expect(last == Self.largeSize + 1)
@@ -113,10 +113,10 @@ import Testing
   }
 
   @Test func aCancelledReaderLosesNoMessage() async throws {
-    let goOn = Observed(false)
+    let proceed = Observed(false)
     try await withConnection { peer in
       try await peer.acceptWebSocket()
-      try await goOn.first { $0 ? () : nil }
+      try await proceed.first { $0 ? () : nil }
       for number in 0..<100 { try await peer.sendText("\(number)") }
       _ = try await peer.readText()
     } _: { connection in
@@ -128,7 +128,7 @@ import Testing
         }
       }
       #expect(first?.kind == .cancelled)
-      goOn.update { $0 = true }
+      proceed.update { $0 = true }
       for number in 0..<100 {
         let message = try await connection.receive()
         #expect(message == .text("\(number)"))

@@ -52,17 +52,17 @@ import Testing
     #expect(throws: WebSocketError.self) { try receive(text, isEnd: isEnd) }
   }
 
-  private func answer(_ lines: [String]) -> String { lines.joined(separator: "\r\n") + "\r\n\r\n" }
+  private func response(_ lines: [String]) -> String { lines.joined(separator: "\r\n") + "\r\n\r\n" }
 
   @Test func anAnswerOpensAndLeavesTheFirstFrames() throws {
-    let interim = answer(["HTTP/1.1 103 Early Hints", "Link: </x>"])
-    #expect(try receive(interim + answer(Self.good) + "frames") == "frames")
+    let interim = response(["HTTP/1.1 103 Early Hints", "Link: </x>"])
+    #expect(try receive(interim + response(Self.good) + "frames") == "frames")
   }
 
   @Test func aRefusalIsReadWithItsBody() throws {
     let head = ["HTTP/1.1 429 Too Many Requests", "Retry-After: 3"]
-    let whole = failure(answer(head + ["Content-Length: 5"]) + "busy!")
-    let ended = failure(answer(head) + "busy!", isEnd: true)
+    let whole = failure(response(head + ["Content-Length: 5"]) + "busy!")
+    let ended = failure(response(head) + "busy!", isEnd: true)
     for refusal in [whole?.refusal, ended?.refusal] {
       #expect(refusal?.status == 429)
       #expect(refusal?.headers.first(name: "retry-after") == "3")
@@ -70,7 +70,7 @@ import Testing
     }
     // The client waits only for the part of a long body that it keeps.
     let long = String(repeating: "x", count: 2 << 10)
-    #expect(failure(answer(head + ["Content-Length: 9999999"]) + long)?.refusal?.body == long)
+    #expect(failure(response(head + ["Content-Length: 9999999"]) + long)?.refusal?.body == long)
   }
 
   @Test(
@@ -89,11 +89,11 @@ import Testing
       good + ["X: " + String(repeating: "x", count: 20_000)],
     ])
   func whatIsNoAnswerFails(_ lines: [String]) {
-    #expect(failure(answer(lines))?.kind == .malformed)
+    #expect(failure(response(lines))?.kind == .malformed)
   }
 
   @Test func anAnswerWithoutEndFails() {
-    let endless = String(repeating: answer(["HTTP/1.1 102 Processing"]), count: 100)
+    let endless = String(repeating: response(["HTTP/1.1 102 Processing"]), count: 100)
     #expect(failure(endless)?.kind == .malformed)
     #expect(failure(String(repeating: "x", count: 20_000))?.kind == .malformed)
   }
@@ -104,14 +104,14 @@ import Testing
     ] {
       var configuration = WebSocketConfiguration()
       configuration.headers.add(name: name, value: value)
-      #expect(configuration.fault != nil)
+      #expect(configuration.violation != nil)
     }
     var configuration = WebSocketConfiguration()
     configuration.subprotocols = ["a, b"]
-    #expect(configuration.fault != nil)
+    #expect(configuration.violation != nil)
     configuration.subprotocols = ["a"]
     configuration.headers.add(name: "Host", value: "other")
-    #expect(configuration.fault == nil)
+    #expect(configuration.violation == nil)
     let channel = try connect(configuration) { _ in }
     defer { _ = try? channel.finish() }
     let request = String(buffer: try #require(try channel.readOutbound(as: ByteBuffer.self)))

@@ -43,8 +43,8 @@ import Testing
   }
 
   @Test func aProxyThatWantsCredentialsIsSaid() async throws {
-    let answer = "HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n"
-    try await ConnectProxy.with(answer: answer) { proxy in
+    let response = "HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n"
+    try await ConnectProxy.with(response: response) { proxy in
       var configuration = WebSocketConfiguration.longTimeouts
       configuration.proxy = HTTPProxy("http://user:secret@127.0.0.1:\(proxy.port)")
       let used = configuration

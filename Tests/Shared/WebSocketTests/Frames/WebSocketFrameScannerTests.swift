@@ -101,10 +101,10 @@ import Testing
     ] as [([UInt8], UInt16)])
   func messagesThatBreakTheRulesEndIt(_ bytes: [UInt8], _ code: UInt16) {
     var random = SeededRandom(seed: 1)
-    let fault = #expect(throws: WebSocketFault.self) {
+    let violation = #expect(throws: WebSocketFault.self) {
       try scan(bytes, sentBy: .server, limit: 10, using: &random)
     }
-    #expect(fault?.closeCode == code)
+    #expect(violation?.closeCode == code)
   }
 
   @Test func aMessageMayBeAsLargeAsTheLimitAndTheNextOneToo() throws {

@@ -46,10 +46,10 @@ import Testing
     ] as [([UInt8], WebSocketSide)])
   func headsThatBreakTheRulesAreRefused(_ bytes: [UInt8], _ sender: WebSocketSide) {
     var buffer = ByteBuffer(bytes: bytes)
-    let fault = #expect(throws: WebSocketFault.self) {
+    let violation = #expect(throws: WebSocketFault.self) {
       try WebSocketFrameHead.read(from: &buffer, sentBy: sender)
     }
-    #expect(fault?.closeCode == 1002)
+    #expect(violation?.closeCode == 1002)
   }
 
   @Test func aMaskIsTheSameHoweverThePayloadIsCut() {

@@ -25,8 +25,8 @@ import WebSocket
     var headers = Self.good
     headers.replaceOrAdd(name: name, value: value)
     let request = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/", headers: headers)
-    let fault = #expect(throws: WebSocketOffer.Fault.self) { try WebSocketOffer(request) }
-    #expect(fault?.status == status)
+    let violation = #expect(throws: WebSocketOffer.Fault.self) { try WebSocketOffer(request) }
+    #expect(violation?.status == status)
   }
 
   @Test func goodbyesHaveWhatFitsOfTheirReason() throws {

@@ -5,13 +5,13 @@ import NIOPosix
 ///
 /// - Parameter answer: said instead, to whatever comes.
 func withEchoServer<Result>(
-  host: String = "127.0.0.2", answer: String? = nil, _ body: (_ port: Int) async throws -> Result
+  host: String = "127.0.0.2", response: String? = nil, _ body: (_ port: Int) async throws -> Result
 ) async throws -> Result {
   let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
     .childChannelOption(.allowRemoteHalfClosure, value: true)
     .childChannelInitializer { channel in
       channel.eventLoop.makeCompletedFuture {
-        try channel.pipeline.syncOperations.addHandler(Echo(answer))
+        try channel.pipeline.syncOperations.addHandler(Echo(response))
       }
     }
     .bind(host: host, port: 0).get()
@@ -29,12 +29,12 @@ private final class Echo: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
 
-  private let answer: String?
+  private let response: String?
 
-  init(_ answer: String?) { self.answer = answer }
+  init(_ response: String?) { self.response = response }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    let bytes = answer.map { ByteBuffer(string: $0) } ?? unwrapInboundIn(data)
+    let bytes = response.map { ByteBuffer(string: $0) } ?? unwrapInboundIn(data)
     context.writeAndFlush(wrapOutboundOut(bytes), promise: nil)
   }
 

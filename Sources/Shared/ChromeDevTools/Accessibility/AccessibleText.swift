@@ -16,7 +16,7 @@ package struct AccessibleText: Sendable, Hashable {
     /// Of the text, in UTF-8.
     package var maximumBytes = 100_000
     /// Whether links have their addresses.
-    package var showsAddresses = true
+    package var includesURLs = true
     /// Whether what can be clicked or filled in has a number (`[button "Save" #12]`), for
     /// ``Page/click(_:timeout:)`` and ``Page/fill(_:with:timeout:)``. Numbers last as long as the
     /// page does.

@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 
 /// What a browser says on standard error: its address, and why it ends.
-final class BrowserOutput: ChannelInboundHandler, Sendable {
+final class BrowserStderrHandler: ChannelInboundHandler, Sendable {
   typealias InboundIn = ByteBuffer
 
   /// Told on an event loop.
@@ -15,7 +15,7 @@ final class BrowserOutput: ChannelInboundHandler, Sendable {
     var end: @Sendable () -> Void
   }
 
-  private static let longestLine = 2048
+  private static let maximumLineBytes = 2048
   /// In front of the address.
   private static let announcement = "DevTools listening on "
 
@@ -35,14 +35,14 @@ final class BrowserOutput: ChannelInboundHandler, Sendable {
   ) async throws -> (descriptor: Int32, channel: any Channel) {
     var ends: [Int32] = [-1, -1]
     guard linux_pipe(&ends) == 0 else {
-      throw BrowserFailure("there is no pipe for it: \(String(cString: strerror(errno)))")
+      throw BrowserError("cannot create a pipe: \(String(cString: strerror(errno)))")
     }
     do {
       let channel = try await NIOPipeBootstrap(group: eventLoop)
         .channelInitializer { channel in
           channel.eventLoop.makeCompletedFuture {
             try channel.pipeline.syncOperations.addHandler(
-              BrowserOutput(listener, channel.eventLoop))
+              BrowserStderrHandler(listener, channel.eventLoop))
           }
         }
         .takingOwnershipOfDescriptor(input: ends[0]).get()
@@ -57,7 +57,7 @@ final class BrowserOutput: ChannelInboundHandler, Sendable {
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     for byte in unwrapInboundIn(data).readableBytesView {
       if byte != UInt8(ascii: "\n") {
-        if line.value.count < Self.longestLine { line.value.append(byte) }
+        if line.value.count < Self.maximumLineBytes { line.value.append(byte) }
         continue
       }
       let text = String(decoding: line.value, as: UTF8.self)

@@ -6,15 +6,15 @@ import ServiceLifecycle
 import Synchronization
 
 /// Asks in the background whether there is a browser that answers, and how much memory all take.
-final class BrowserCheck: Service, CustomStringConvertible {
+final class BrowserHealthCheck: Service, CustomStringConvertible {
   private static let interval = Duration.seconds(2)
-  private static let patience = Duration.seconds(40)
+  private static let timeout = Duration.seconds(40)
   /// Memory is measured once in so many rounds.
   private static let roundsPerMeasurement = 5
 
   private let pool: BrowserPool
   private let metrics: BrowserMetrics
-  private let state = Mutex(Health.unhealthy("no browser has answered yet"))
+  private let state = Mutex(Health.unhealthy("no browser has responded yet"))
 
   init(_ pool: BrowserPool, _ metrics: BrowserMetrics) {
     self.pool = pool
@@ -30,7 +30,7 @@ final class BrowserCheck: Service, CustomStringConvertible {
     await cancelWhenGracefulShutdown { [self] in
       var round = 0
       repeat {
-        let health = await ask()
+        let health = await probe()
         if Task.isCancelled { return }
         state.withLock { $0 = health }
         if round.isMultiple(of: Self.roundsPerMeasurement) { measure() }
@@ -39,23 +39,23 @@ final class BrowserCheck: Service, CustomStringConvertible {
     }
   }
 
-  private func ask() async -> Health {
+  private func probe() async -> Health {
     // Nobody waits, and nobody has complained: one need not be started to know.
-    if pool.living.isEmpty, state.withLock({ $0.isHealthy }) { return .healthy }
+    if pool.running.isEmpty, state.withLock({ $0.isHealthy }) { return .healthy }
     do {
-      try await withDeadline(.now + Self.patience) { [pool] in
-        try await pool.withAny { control in _ = try await control.version() }
+      try await withDeadline(.now + Self.timeout) { [pool] in
+        try await pool.withAnyBrowser { control in _ = try await control.version() }
       }
       return .healthy
     } catch is DeadlinePassed {
-      return .unhealthy("no answer within \(Self.patience.text)")
+      return .unhealthy("no response within \(Self.timeout.text)")
     } catch {
       return .unhealthy("\(error)")
     }
   }
 
   private func measure() {
-    let bytes = pool.living.reduce(0) { $0 + $1.memory() }
+    let bytes = pool.running.reduce(0) { $0 + $1.memory() }
     metrics.memory.record(bytes)
   }
 }

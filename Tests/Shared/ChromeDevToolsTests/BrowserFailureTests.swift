@@ -9,7 +9,7 @@ import WebSocket
 @testable import ChromeDevTools
 
 /// Browsers that do not do what they should.
-@Suite struct BrowserFaultTests {
+@Suite struct BrowserFailureTests {
   private func withBrowser(
     _ script: @escaping @Sendable (ScriptedConnection) async throws -> Void,
     _ body: @escaping @Sendable (Browser) async throws -> Void

@@ -7,12 +7,12 @@ import WebSocket
 ///
 /// A command that does not fit into the session's budget is discarded as it arrives. Only that
 /// command fails.
-struct CommandScreen {
+struct CommandFilter {
   enum Step {
     /// Send these complete frames to the browser.
     case pass(ByteBuffer)
     /// Send this error to the client.
-    case answer(CommandRefusal)
+    case reply(CommandError)
     /// A nested command was refused: send this placeholder to the browser.
     case substitute(ByteBuffer)
     /// Create a context that outlives the connection, and reply to the client.
@@ -44,14 +44,14 @@ struct CommandScreen {
   /// Processes the next piece of a frame.
   ///
   /// - Throws: The error with which the connection must be closed.
-  mutating func take(_ piece: WebSocketFrameScanner.Piece) throws(WebSocketFault) -> Step? {
-    switch piece {
+  mutating func take(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) -> Step? {
+    switch chunk {
     case .head(let head, let bytes):
       frame = head
       if head.opcode == .binary {
-        throw WebSocketFault(closeCode: 1003, description: "commands are text")
+        throw WebSocketFault(closeCode: 1003, description: "commands must be text messages")
       }
-      if head.opcode.isControl { control = bytes } else { makeRoom(for: head) }
+      if head.opcode.isControl { control = bytes } else { reserveBudget(for: head) }
       return nil
     case .payload(var bytes, let offset, let isLast):
       guard let frame else { return nil }
@@ -75,7 +75,7 @@ struct CommandScreen {
     isSending = false
   }
 
-  private mutating func makeRoom(for head: WebSocketFrameHead) {
+  private mutating func reserveBudget(for head: WebSocketFrameHead) {
     let size = text.count + head.length
     guard discarded == nil, size > Self.smallCommandBytes else { return }
     isSending = false
@@ -95,17 +95,17 @@ struct CommandScreen {
   private mutating func finish() -> Step {
     var message = text
     text = []
-    if let discarded { message = Array(discarded.envelope.abridged.utf8) }
-    let verdict = rules.verdict(on: message, failure: discarded?.reason)
+    if let discarded { message = Array(discarded.envelope.routingJSON.utf8) }
+    let decision = rules.decision(on: message, failure: discarded?.reason)
     discarded = nil
     let step: Step
-    switch verdict {
-    case .passes: step = .pass(.textFrame(message, sentBy: .client))
-    case .becomes(let changed): step = .pass(.textFrame(changed, sentBy: .client))
-    case .isRefused(let refusal): step = .answer(refusal)
-    case .isRefusedInTarget(let changed): step = .substitute(.textFrame(changed, sentBy: .client))
-    case .createsContext(let command): step = .createContext(command)
-    case .endsSession(let reply): step = .endSession(reply: reply)
+    switch decision {
+    case .forward: step = .pass(.textFrame(message, sentBy: .client))
+    case .rewrite(let changed): step = .pass(.textFrame(changed, sentBy: .client))
+    case .reject(let refusal): step = .reply(refusal)
+    case .rejectInTarget(let changed): step = .substitute(.textFrame(changed, sentBy: .client))
+    case .createContext(let command): step = .createContext(command)
+    case .endSession(let reply): step = .endSession(reply: reply)
     }
     guard message.count > Self.smallCommandBytes else { return step }
     if case .pass(let frame) = step, frame.readableBytes > Self.smallCommandBytes {

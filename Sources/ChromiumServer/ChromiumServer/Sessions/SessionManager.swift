@@ -5,7 +5,7 @@ import Metrics
 import ServiceLifecycle
 
 /// The sessions that there are.
-final class Sessions: Service, CustomStringConvertible {
+final class SessionManager: Service, CustomStringConvertible {
   /// A fresh browser for each, or a fresh context of one browser.
   enum Isolation: String, CaseIterable, Sendable {
     case browser
@@ -20,15 +20,15 @@ final class Sessions: Service, CustomStringConvertible {
   }
 
   let limits: Observed<SessionLimits>
-  let gate: SessionGate
+  let limiter: SessionLimiter
   private let pool: BrowserPool
   private let isolation: Isolation
   private let maximumCommandBytes: Int
   private let metrics: SessionMetrics
   private let logger: Logger
   private let state = Observed(State())
-  private let births: AsyncStream<Session>
-  private let birth: AsyncStream<Session>.Continuation
+  private let startQueue: AsyncStream<Session>
+  private let startContinuation: AsyncStream<Session>.Continuation
 
   init(
     limits: Observed<SessionLimits>, pool: BrowserPool, isolation: Isolation,
@@ -41,11 +41,11 @@ final class Sessions: Service, CustomStringConvertible {
     self.metrics = metrics
     self.logger = logger
     let current = limits.current
-    gate = SessionGate(concurrency: current.concurrency, queue: current.queue) {
+    limiter = SessionLimiter(concurrency: current.concurrency, queue: current.queue) {
       metrics.queue.record($0)
     }
     // The gate bounds them.
-    (births, birth) = AsyncStream.makeStream()
+    (startQueue, startContinuation) = AsyncStream.makeStream()
   }
 
   var description: String { "sessions" }
@@ -55,10 +55,10 @@ final class Sessions: Service, CustomStringConvertible {
     await withDiscardingTaskGroup { group in
       group.addTask { [self] in await followLimits() }
       await withTaskCancellationOrGracefulShutdownHandler {
-        for await session in births { group.addTask { await self.run(session) } }
+        for await session in startQueue { group.addTask { await self.run(session) } }
       } onCancelOrGracefulShutdown: { [self] in
         endAll()
-        birth.finish()
+        startContinuation.finish()
       }
       group.cancelAll()
     }
@@ -67,20 +67,20 @@ final class Sessions: Service, CustomStringConvertible {
   private func followLimits() async {
     var known = limits.current
     while let new = try? await limits.first(where: { [known] in $0 == known ? nil : $0 }) {
-      gate.update(concurrency: new.concurrency, queue: new.queue)
+      limiter.update(concurrency: new.concurrency, queue: new.queue)
       known = new
     }
   }
 
   /// Admits no more clients, and ends the sessions that wait for a client to reconnect.
   func stopAdmitting() {
-    gate.close()
+    limiter.close()
     for session in state.current.sessions.values { session.endIfDetached(.stopping) }
   }
 
   /// Ends all sessions: their clients are told that the server ends.
   func endAll() {
-    gate.close()
+    limiter.close()
     let sessions = state.update { state -> [Session] in
       state.isStopping = true
       return Array(state.sessions.values)
@@ -95,7 +95,7 @@ final class Sessions: Service, CustomStringConvertible {
   /// Returns the running session with this ID, or starts it. Concurrent calls get the same session.
   ///
   /// A new session ends if no client connects to it.
-  func findOrBegin(id: String, owner: SessionOwner) async throws(SessionRefusal) -> Session {
+  func findOrStart(id: String, owner: SessionOwner) async throws(SessionError) -> Session {
     let start = ContinuousClock.now
     while true {
       let (known, isFirst) = state.update { state -> (Session?, Bool) in
@@ -118,33 +118,35 @@ final class Sessions: Service, CustomStringConvertible {
           }
         }
       } catch {
-        throw Task.isCancelled ? .cancelled : .waitedTooLong
+        throw Task.isCancelled ? .cancelled : .queueTimeout
       }
     }
   }
 
   private func begin(
     id: String, owner: SessionOwner, queuedAt start: ContinuousClock.Instant
-  ) async throws(SessionRefusal) -> Session {
-    try await gate.enter(until: start + limits.current.queueTimeout)
+  ) async throws(SessionError) -> Session {
+    try await limiter.acquire(until: start + limits.current.queueTimeout)
     metrics.wait.record(duration: .now - start)
-    do throws(SessionRefusal) {
-      let lodging = try await lodge()
+    do throws(SessionError) {
+      let lease = try await acquireLease()
       let session = Session(
-        id: id, owner: owner, lodging: lodging, maximumCommandBytes: maximumCommandBytes)
+        id: id, owner: owner, lease: lease, maximumCommandBytes: maximumCommandBytes)
       let isRunning = state.update { [self] state -> Bool in
-        guard !state.isStopping, case .enqueued = birth.yield(session) else { return false }
+        guard !state.isStopping, case .enqueued = startContinuation.yield(session) else {
+          return false
+        }
         state.sessions[id] = session
         metrics.active.record(state.sessions.count)
         return true
       }
       guard isRunning else {
-        await leave(lodging)
+        await releaseLease(lease)
         throw .stopping
       }
       return session
     } catch {
-      gate.leave()
+      limiter.release()
       throw error
     }
   }
@@ -157,101 +159,101 @@ final class Sessions: Service, CustomStringConvertible {
   /// Returns the running session that a page belongs to.
   func session(ofPage target: String, owner: SessionOwner) async -> Session? {
     let sessions = state.current.sessions.values.filter { $0.owner == owner && $0.end == nil }
-    for session in sessions where await session.lodging.has(page: target) { return session }
+    for session in sessions where await session.lease.has(page: target) { return session }
     return nil
   }
 
   private func run(_ session: Session) async {
     logger.info(
-      "A session began", metadata: ["browser": "\(session.lodging.browser.name)"])
-    async let contexts: Void = session.contextRequests.run(in: session.lodging) {
+      "A session started", metadata: ["browser": "\(session.lease.browser.name)"])
+    async let contexts: Void = session.contextQueue.run(in: session.lease) {
       session.end != nil
     }
-    let end = await session.live(limits)
-    session.contextRequests.finish()
+    let end = await session.supervise(limits)
+    session.contextQueue.finish()
     await contexts
-    if isolation == .browser { metrics.memory.record(session.lodging.browser.memory()) }
+    if isolation == .browser { metrics.memory.record(session.lease.browser.memory()) }
     // A browser that has gone by itself says why, if nobody asks it to go meanwhile.
-    if case .crashed = end { _ = await hasEnded(session.lodging.browser) }
+    if case .crashed = end { _ = await hasEnded(session.lease.browser) }
     // Cancelled, it is left to the end of the process's browsers.
-    await leave(session.lodging)
+    await releaseLease(session.lease)
     metrics.ended[end.name]?.increment()
     // Recorded under the lock: who comes second has the last word.
     state.update { [self] state -> Void in
       state.sessions[session.id] = nil
       metrics.active.record(state.sessions.count)
       // Also under the lock: a client that waits for this ID must find the slot free.
-      gate.leave()
+      limiter.release()
     }
     logger.info(
       "A session ended",
       metadata: [
-        "reason": "\(end.name)", "browser": "\(session.lodging.browser.name)",
-        "seconds": "\((ContinuousClock.now - session.began) / .seconds(1))",
+        "reason": "\(end.name)", "browser": "\(session.lease.browser.name)",
+        "seconds": "\((ContinuousClock.now - session.startTime) / .seconds(1))",
       ])
   }
 
   // MARK: Browsers
 
-  private func lodge() async throws(SessionRefusal) -> Lodging {
-    let browser = try anyBrowser()
+  private func acquireLease() async throws(SessionError) -> BrowserLease {
+    let browser = try acquireBrowser()
     let wasReady = browser.details != nil
-    do throws(SessionRefusal) {
-      return try await lodge(in: browser)
+    do throws(SessionError) {
+      return try await acquireLease(in: browser)
     } catch {
       // One that has just ended, and was not known to have. Those that do not start are another matter.
       guard wasReady || isolation == .context, case .noBrowser = error, await hasEnded(browser)
       else { throw error }
-      return try await lodge(in: anyBrowser())
+      return try await acquireLease(in: acquireBrowser())
     }
   }
 
-  private func anyBrowser() throws(SessionRefusal) -> Browser {
+  private func acquireBrowser() throws(SessionError) -> Browser {
     isolation == .browser ? try pool.take() : try pool.share()
   }
 
   private func hasEnded(_ browser: Browser) async -> Bool {
-    let end = try? await withDeadline(.now + .seconds(1)) { try await browser.waitUntilOver() }
+    let end = try? await withDeadline(.now + .seconds(1)) { try await browser.waitUntilEnded() }
     return end != nil
   }
 
-  private func lodge(in browser: Browser) async throws(SessionRefusal) -> Lodging {
+  private func acquireLease(in browser: Browser) async throws(SessionError) -> BrowserLease {
     do {
       if let control = browser.control { _ = try await control.version() }
       let details = try await browser.waitUntilReady()
-      let lodging = Lodging(
-        browser: browser, details: details, temporary: pool.places(of: browser).temporary)
-      return isolation == .context ? try await Self.movedIntoContext(lodging) : lodging
+      let lease = BrowserLease(
+        browser: browser, details: details, temporary: pool.directories(of: browser).temporary)
+      return isolation == .context ? try await Self.addingContext(lease) : lease
     } catch {
       if isolation == .browser { browser.stop() }
       switch error {
-      case let failure as BrowserFailure: throw .noBrowser(failure)
+      case let failure as BrowserError: throw .noBrowser(failure)
       case is CancellationError: throw .cancelled
-      default: throw .noBrowser(BrowserFailure("\(error)"))
+      default: throw .noBrowser(BrowserError("\(error)"))
       }
     }
   }
 
   /// A client that goes meanwhile leaves no context behind: what was begun is ended in a task of its
   /// own, which this one waits for.
-  private static func movedIntoContext(_ lodging: Lodging) async throws -> Lodging {
+  private static func addingContext(_ lease: BrowserLease) async throws -> BrowserLease {
     let moved = try await Task {
-      var lodging = lodging
-      try await lodging.moveIntoContext()
-      return lodging
+      var lease = lease
+      try await lease.createMainContext()
+      return lease
     }.value
     guard Task.isCancelled else { return moved }
-    await Task { await moved.disposeOfContext() }.value
+    await Task { await moved.disposeOfContexts() }.value
     throw CancellationError()
   }
 
   /// Returns when nothing is left of what was lent.
-  private func leave(_ lodging: Lodging) async {
+  private func releaseLease(_ lease: BrowserLease) async {
     if isolation == .context {
-      await lodging.disposeOfContext()
+      await lease.disposeOfContexts()
     } else {
-      lodging.browser.stop()
-      _ = try? await lodging.browser.waitUntilGone()
+      lease.browser.stop()
+      _ = try? await lease.browser.waitUntilCleanedUp()
     }
   }
 }

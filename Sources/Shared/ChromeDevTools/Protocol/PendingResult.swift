@@ -3,7 +3,7 @@ import Synchronization
 
 /// A value that one task waits for. What it waits for, the deadline and its cancellation race on
 /// different threads; the first wins, and the others do nothing.
-final class Pending<Value: Sendable>: Sendable {
+final class PendingResult<Value: Sendable>: Sendable {
   typealias Outcome = Result<Value, CDPError>
 
   private struct State {
@@ -34,11 +34,11 @@ final class Pending<Value: Sendable>: Sendable {
   /// - Parameter what: names what is waited for, in errors.
   func value(
     until deadline: NIODeadline?, on eventLoop: any EventLoop,
-    _ what: @escaping @Sendable () -> String
+    _ operation: @escaping @Sendable () -> String
   ) async throws(CDPError) -> Value {
     let timer = deadline.map { deadline in
       eventLoop.scheduleTask(deadline: deadline) {
-        _ = self.finish(.failure(CDPError(.timedOut, "\(what()): not in time")))
+        _ = self.finish(.failure(CDPError(.timedOut, "\(operation()): timed out")))
       }
     }
     defer { timer?.cancel() }
@@ -51,7 +51,7 @@ final class Pending<Value: Sendable>: Sendable {
         if let outcome { continuation.resume(returning: outcome) }
       }
     } onCancel: {
-      finish(.failure(CDPError(.cancelled, "\(what()): cancelled")))
+      finish(.failure(CDPError(.cancelled, "\(operation()): cancelled")))
     }.get()
   }
 }

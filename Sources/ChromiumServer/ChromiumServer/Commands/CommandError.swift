@@ -1,7 +1,7 @@
 import JSON
 
 /// The answer to a command that does not go to the browser.
-struct CommandRefusal: Error, Hashable {
+struct CommandError: Error, Hashable {
   var id: Int?
   var session: String?
   /// As JSON-RPC numbers errors.

@@ -3,11 +3,11 @@ import ServiceKit
 import ServiceLifecycle
 
 /// The server and its sessions: after SIGTERM it admits nobody, and lets sessions go on for a while.
-struct ServingUntilEmpty: Service, CustomStringConvertible {
+struct DrainingServer: Service, CustomStringConvertible {
   let server: HTTPServer
-  let sessions: Sessions
+  let sessions: SessionManager
   /// From the graceful shutdown until sessions are ended.
-  let patience: Duration
+  let timeout: Duration
 
   var description: String { "server" }
 
@@ -18,7 +18,7 @@ struct ServingUntilEmpty: Service, CustomStringConvertible {
         // Waits for the shutdown, and then for as long as sessions may go on.
         try? await gracefulShutdown()
         sessions.stopAdmitting()
-        try? await Task.sleep(for: patience)
+        try? await Task.sleep(for: timeout)
         sessions.endAll()
         // The server ends with its last connection, and is what is waited for.
         try await Task.sleep(for: .seconds(86_400))

@@ -1,5 +1,5 @@
 /// Names that nobody guesses.
-enum HexadecimalName {
+enum Hex {
   /// From the system's random numbers.
   static func random(bytes count: Int) -> String {
     text((0..<count).map { _ in UInt8.random(in: .min ... .max) })

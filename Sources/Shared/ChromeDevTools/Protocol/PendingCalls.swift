@@ -2,8 +2,8 @@ import JSON
 import Synchronization
 
 /// The commands that wait for their replies.
-final class CDPCalls: Sendable {
-  typealias Call = Pending<JSONNode>
+final class PendingCalls: Sendable {
+  typealias Call = PendingResult<JSONNode>
 
   private struct Entry {
     let method: String
@@ -29,7 +29,7 @@ final class CDPCalls: Sendable {
       if let end = state.end { throw end }
       guard state.entries.count < limit else {
         throw CDPError(
-          .tooManyPending, "\(method): \(limit) commands wait for their replies already")
+          .tooManyPending, "\(method): \(limit) commands are already pending")
       }
       state.lastID += 1
       let call = Call()
@@ -43,7 +43,7 @@ final class CDPCalls: Sendable {
   }
 
   /// A reply to what nobody waits for any more is dropped.
-  func receive(id: Int, _ reply: Result<JSONNode, CDPMessage.Refusal>) {
+  func receive(id: Int, _ reply: Result<JSONNode, CDPMessage.ErrorReply>) {
     guard let entry = state.withLock({ $0.entries.removeValue(forKey: id) }) else { return }
     entry.call.finish(
       reply.mapError { CDPError(.refused(code: $0.code), "\(entry.method): \($0.message)") })

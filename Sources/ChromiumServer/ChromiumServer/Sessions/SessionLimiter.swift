@@ -1,9 +1,9 @@
 import Synchronization
 
 /// Lets so many sessions be at one time; those who come later wait, the first of them first.
-final class SessionGate: Sendable {
+final class SessionLimiter: Sendable {
   private struct Waiter {
-    let number: UInt64
+    let id: UInt64
     let continuation: CheckedContinuation<Void, any Error>
   }
 
@@ -12,17 +12,17 @@ final class SessionGate: Sendable {
     var queue: Int
     var active = 0
     var waiters: [Waiter] = []
-    var lastNumber: UInt64 = 0
+    var lastID: UInt64 = 0
     var isClosed = false
   }
 
   private let state: Mutex<State>
-  private let onWaiting: @Sendable (Int) -> Void
+  private let onQueueLength: @Sendable (Int) -> Void
 
   /// - Parameter onWaiting: told how many wait, when that has changed; under a lock.
-  init(concurrency: Int, queue: Int, onWaiting: @escaping @Sendable (Int) -> Void = { _ in }) {
+  init(concurrency: Int, queue: Int, onQueueLength: @escaping @Sendable (Int) -> Void = { _ in }) {
     state = Mutex(State(concurrency: concurrency, queue: queue))
-    self.onWaiting = onWaiting
+    self.onQueueLength = onQueueLength
   }
 
   /// Those who are in, and those who wait.
@@ -37,51 +37,51 @@ final class SessionGate: Sendable {
     for waiter in admitted { waiter.continuation.resume() }
   }
 
-  /// Returns when the caller is in, who has to ``leave()`` then.
+  /// Returns when the caller is in, who has to ``release()`` then.
   ///
-  /// - Throws: `CancellationError`; ``SessionRefusal`` if there is no place in the queue either, or
+  /// - Throws: `CancellationError`; ``SessionError`` if there is no place in the queue either, or
   ///   the gate is closed.
-  func enter() async throws {
-    let number = state.withLock { state in
-      state.lastNumber += 1
-      return state.lastNumber
+  func acquire() async throws {
+    let id = state.withLock { state in
+      state.lastID += 1
+      return state.lastID
     }
     try await withTaskCancellationHandler {
       try await withCheckedThrowingContinuation { continuation in
         let outcome: Result<Void, any Error>? = state.withLock { state in
           if Task.isCancelled { return .failure(CancellationError()) }
-          if state.isClosed { return .failure(SessionRefusal.stopping) }
+          if state.isClosed { return .failure(SessionError.stopping) }
           if state.active < state.concurrency, state.waiters.isEmpty {
             state.active += 1
             return .success(())
           }
           guard state.waiters.count < state.queue else {
-            return .failure(SessionRefusal.full)
+            return .failure(SessionError.full)
           }
-          state.waiters.append(Waiter(number: number, continuation: continuation))
-          onWaiting(state.waiters.count)
+          state.waiters.append(Waiter(id: id, continuation: continuation))
+          onQueueLength(state.waiters.count)
           return nil
         }
         if let outcome { continuation.resume(with: outcome) }
       }
     } onCancel: {
       let waiter = state.withLock { state -> Waiter? in
-        guard let index = state.waiters.firstIndex(where: { $0.number == number }) else {
+        guard let index = state.waiters.firstIndex(where: { $0.id == id }) else {
           return nil
         }
-        defer { onWaiting(state.waiters.count) }
+        defer { onQueueLength(state.waiters.count) }
         return state.waiters.remove(at: index)
       }
       waiter?.continuation.resume(throwing: CancellationError())
     }
   }
 
-  /// As ``enter()``, for no longer than until `deadline`.
-  func enter(until deadline: ContinuousClock.Instant) async throws(SessionRefusal) {
+  /// As ``acquire()``, for no longer than until `deadline`.
+  func acquire(until deadline: ContinuousClock.Instant) async throws(SessionError) {
     let outcome = await withTaskGroup(of: Result<Void, any Error>?.self) { group in
       group.addTask { [self] in
         do {
-          try await enter()
+          try await acquire()
           return .success(())
         } catch {
           return .failure(error)
@@ -101,14 +101,14 @@ final class SessionGate: Sendable {
     }
     do {
       try outcome?.get()
-    } catch let refusal as SessionRefusal {
+    } catch let refusal as SessionError {
       throw refusal
     } catch {
-      throw Task.isCancelled ? .cancelled : .waitedTooLong
+      throw Task.isCancelled ? .cancelled : .queueTimeout
     }
   }
 
-  func leave() {
+  func release() {
     let admitted = state.withLock { state in
       state.active -= 1
       return admit(&state)
@@ -123,7 +123,7 @@ final class SessionGate: Sendable {
     state.active += count
     let admitted = Array(state.waiters.prefix(count))
     state.waiters.removeFirst(count)
-    onWaiting(state.waiters.count)
+    onQueueLength(state.waiters.count)
     return admitted
   }
 
@@ -133,24 +133,24 @@ final class SessionGate: Sendable {
       state.isClosed = true
       defer {
         state.waiters = []
-        onWaiting(0)
+        onQueueLength(0)
       }
       return state.waiters
     }
-    for waiter in refused { waiter.continuation.resume(throwing: SessionRefusal.stopping) }
+    for waiter in refused { waiter.continuation.resume(throwing: SessionError.stopping) }
   }
 }
 
 /// Why a client gets no session.
-enum SessionRefusal: Error, Hashable {
+enum SessionError: Error, Hashable {
   /// All sessions are taken, and so are the places in the queue.
   case full
   /// It has waited in the queue for as long as clients may.
-  case waitedTooLong
+  case queueTimeout
   /// The server is about to end.
   case stopping
   /// There is no browser.
-  case noBrowser(BrowserFailure)
+  case noBrowser(BrowserError)
   /// The session was started with another token.
   case otherOwner
   /// The client has gone.

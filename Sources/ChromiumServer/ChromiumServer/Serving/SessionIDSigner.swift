@@ -2,7 +2,7 @@ import Crypto
 
 /// Makes the ids in addresses, and knows its own again without keeping them: a client that makes one
 /// up reaches nobody's session by it.
-struct SessionAddresses: Sendable {
+struct SessionIDSigner: Sendable {
   enum Kind: String, Sendable, CaseIterable {
     /// A browser that starts when somebody connects to it.
     case browser
@@ -13,14 +13,14 @@ struct SessionAddresses: Sendable {
   private let key = SymmetricKey(size: .bits256)
 
   func new(_ kind: Kind) -> String {
-    let name = HexadecimalName.random(bytes: 12)
-    return name + seal(name, kind)
+    let name = Hex.random(bytes: 12)
+    return name + signature(name, kind)
   }
 
   /// Returns the browser ID that always belongs to this name and owner.
   func browser(named name: String, owner: SessionOwner) -> String {
     let prefix = String(sign("session \(owner.digest) \(name)").prefix(24))
-    return prefix + seal(prefix, .browser)
+    return prefix + signature(prefix, .browser)
   }
 
   /// Nil if the id is none that was made here.
@@ -28,16 +28,18 @@ struct SessionAddresses: Sendable {
     guard id.utf8.count == 32 + 24 else { return nil }
     let name = String(id.prefix(24))
     return Kind.allCases.first { kind in
-      let expected = name + seal(name, kind)
+      let expected = name + signature(name, kind)
       return zip(expected.utf8, id.utf8).reduce(UInt8(0)) { $0 | ($1.0 ^ $1.1) } == 0
     }
   }
 
-  private func seal(_ name: String, _ kind: Kind) -> String { sign("\(kind.rawValue) \(name)") }
+  private func signature(_ name: String, _ kind: Kind) -> String {
+    sign("\(kind.rawValue) \(name)")
+  }
 
   private func sign(_ text: String) -> String {
     let code = HMAC<SHA256>.authenticationCode(for: Array(text.utf8), using: key)
-    return HexadecimalName.text(Array(code).prefix(16))
+    return Hex.text(Array(code).prefix(16))
   }
 }
 
@@ -47,6 +49,6 @@ struct SessionOwner: Sendable, Hashable {
   let digest: String
 
   init(token: String?) {
-    digest = token.map { HexadecimalName.text(Array(SHA256.hash(data: Array($0.utf8)))) } ?? ""
+    digest = token.map { Hex.text(Array(SHA256.hash(data: Array($0.utf8)))) } ?? ""
   }
 }

@@ -5,7 +5,7 @@ import Synchronization
 /// Chromium pauses a page from `window.open` if any client asks for it, and resumes the page when
 /// any client says so. The server must resume it for an owner that will not, and must not resume
 /// it for an owner that wants to prepare the page first.
-final class PausingClients: Sendable {
+final class PausingConnections: Sendable {
   private let connections = Mutex<[ObjectIdentifier: ContextOwnership]>([:])
 
   /// Registers a connection with its session's contexts. Nil removes it.

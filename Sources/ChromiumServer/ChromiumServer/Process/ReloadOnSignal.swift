@@ -2,7 +2,7 @@ import ServiceLifecycle
 import UnixSignals
 
 /// Reads files again on SIGHUP.
-struct Reloading: Service, CustomStringConvertible {
+struct ReloadOnSignal: Service, CustomStringConvertible {
   let refresh: @Sendable () -> Void
 
   var description: String { "SIGHUP" }

@@ -2,7 +2,7 @@ import Core
 import JSON
 
 /// What a session has of a browser.
-struct Lodging: Sendable {
+struct BrowserLease: Sendable {
   let browser: Browser
   let details: BrowserDetails
   /// Where files go that its pages download.
@@ -22,7 +22,7 @@ struct Lodging: Sendable {
   var context: String? { ownership?.main }
 
   /// Its own part of a browser that others use too, with a page, as a fresh browser has one.
-  mutating func moveIntoContext() async throws {
+  mutating func createMainContext() async throws {
     let control = try control()
     let context = try await control.newContext()
     ownership = ContextOwnership(main: context)
@@ -30,12 +30,12 @@ struct Lodging: Sendable {
     do {
       page = try await newPage("about:blank")
     } catch {
-      await disposeOfContext()
+      await disposeOfContexts()
       throw error
     }
   }
 
-  /// Creates another context, which ``disposeOfContext()`` disposes of, and returns its ID.
+  /// Creates another context, which ``disposeOfContexts()`` disposes of, and returns its ID.
   func newContext(_ parameters: JSONValue) async throws -> String {
     let id = try await control().newContext(parameters)
     ownership?.insert(.context(id))
@@ -43,7 +43,7 @@ struct Lodging: Sendable {
   }
 
   /// Returns when its contexts are gone, or its browser is.
-  func disposeOfContext() async {
+  func disposeOfContexts() async {
     guard let ownership, let control = try? control() else { return }
     for context in ownership.contexts { _ = try? await control.dispose(of: context) }
     FileTree.remove(downloads)
@@ -64,7 +64,7 @@ struct Lodging: Sendable {
   func firstPage() async throws -> String {
     // A list of all targets is as long as the clients of a shared browser make it.
     if let page, await has(page: page) { return page }
-    guard let page = try await pages().first else { throw BrowserFailure("there is none") }
+    guard let page = try await pages().first else { throw BrowserError("all pages are closed") }
     return page.id
   }
 
@@ -79,9 +79,9 @@ struct Lodging: Sendable {
     ownership?.contains(.context(target.context ?? "")) ?? true
   }
 
-  private func control() throws(BrowserFailure) -> BrowserControl {
+  private func control() throws(BrowserError) -> BrowserControl {
     guard let control = browser.control else {
-      throw BrowserFailure("the browser has ended")
+      throw BrowserError("the browser has ended")
     }
     return control
   }

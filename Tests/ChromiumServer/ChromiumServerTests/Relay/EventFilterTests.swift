@@ -5,7 +5,7 @@ import WebSocket
 
 @testable import ChromiumServer
 
-@Suite struct EventScreenTests {
+@Suite struct EventFilterTests {
   private let view = ContextView(ContextOwnership(main: "OURS"))
 
   private func frame(_ text: String) -> ByteBuffer {
@@ -22,7 +22,7 @@ import WebSocket
 
   /// What becomes of messages of the browser, sent in pieces of a size.
   private func run(_ messages: [String], size: Int = 7) throws -> Outcome {
-    var screen = EventScreen(MessageFilter(replies: view.replies, view: view))
+    var filter = EventFilter(MessageFilter(replies: view.replies, view: view))
     var scanner = WebSocketFrameScanner(sentBy: .server, maximumMessageBytes: 64 << 20)
     var bytes = ByteBuffer()
     for message in messages { bytes.writeImmutableBuffer(frame(message)) }
@@ -32,8 +32,8 @@ import WebSocket
       part.readableBytes > 0
     {
       unread.writeImmutableBuffer(part)
-      while let piece = try scanner.next(&unread) {
-        for step in try screen.take(piece) {
+      while let chunk = try scanner.next(&unread) {
+        for step in try filter.take(chunk) {
           switch step {
           case .pass(let bytes): passed.writeImmutableBuffer(bytes)
           case .command(let text): outcome.commands.append(text)
@@ -57,12 +57,12 @@ import WebSocket
   func targetsOfOthersAreNotSeen(_ size: Int) throws {
     let mine = event("targetCreated", "A", "OURS")
     let other = #"{"method":"Page.loadEventFired","params":{"timestamp":1},"sessionId":"S-A"}"#
-    let gone = #"{"method":"Target.targetDestroyed","params":{"targetId":"B"}}"#
+    let cleanedUp = #"{"method":"Target.targetDestroyed","params":{"targetId":"B"}}"#
     let end = #"{"method":"Target.targetDestroyed","params":{"targetId":"A"}}"#
     let outcome = try run(
       [
         event("targetCreated", "B", "THEIRS"), mine, event("targetInfoChanged", "B", "THEIRS"),
-        other, event("targetCreated", "C", nil), gone, end,
+        other, event("targetCreated", "C", nil), cleanedUp, end,
       ], size: size)
     #expect(outcome.passed == [mine, other, end])
     #expect(outcome.commands.isEmpty)
@@ -108,7 +108,7 @@ import WebSocket
     let attached = event("attachedToTarget", "R", nil).replacing("page", with: "browser")
     let outcome = try run([attached])
     #expect(outcome.passed == [attached] && outcome.commands.isEmpty)
-    #expect(view.isBrowsers(session: "S-R"))
+    #expect(view.isBrowserTarget(session: "S-R"))
   }
 
   @Test func listsHaveOnlyWhatIsTheClients() throws {

@@ -15,10 +15,10 @@ struct AccessibleTextWriter {
   private var lines: TextLines
   /// What forms' labels say that their controls say again.
   private var labels: Set<String> = []
-  private let visits = Visits()
+  private let visits = VisitBudget()
 
   /// Counted together by a writer and those that it makes for parts.
-  private final class Visits {
+  private final class VisitBudget {
     var count = 0
     /// Each node has a few; those that are within themselves would have no end of them.
     var limit = 0
@@ -136,7 +136,7 @@ struct AccessibleTextWriter {
 
   private mutating func writeHeading(_ node: Node, _ tree: AccessibilityTree, _ depth: Int) {
     lines.endLine()
-    lines.leaveBlank()
+    lines.requestBlankLine()
     let text = plainText(of: node.children, tree, depth).onOneLine
     let title = text.isEmpty ? node.name.onOneLine : text
     if !title.isEmpty {
@@ -194,7 +194,7 @@ struct AccessibleTextWriter {
 
   private static let maximumNameBytes = 400
   private static let maximumValueBytes = 2000
-  private static let maximumAddressBytes = 2000
+  private static let maximumURLBytes = 2000
   private static let maximumOptions = 30
 
   private func control(_ node: Node, _ tree: AccessibilityTree) -> String {
@@ -239,20 +239,20 @@ struct AccessibleTextWriter {
     guard !text.isEmpty || address != nil else { return }
     // A heading that is a link, or in one.
     if lines.isAtLineStart, let level = headingLevel(node.children, tree, 0) {
-      lines.leaveBlank()
+      lines.requestBlankLine()
       lines.append(String(repeating: "#", count: min(max(level, 1), 6)) + " ")
     }
     let number = options.showsNumbers ? node.element.map { " #\($0)" } ?? "" : ""
     if let address {
       lines.append("[\(text)\(number)](\(address))", .item)
     } else {
-      lines.append(options.showsAddresses ? "[link \"\(text)\"\(number)]" : text, .item)
+      lines.append(options.includesURLs ? "[link \"\(text)\"\(number)]" : text, .item)
     }
   }
 
   /// Nil if it leads nowhere that has an address.
   private func address(of node: Node) -> String? {
-    guard options.showsAddresses, !node.url.isEmpty, node.url.utf8.count <= Self.maximumAddressBytes
+    guard options.includesURLs, !node.url.isEmpty, node.url.utf8.count <= Self.maximumURLBytes
     else { return nil }
     for scheme in ["javascript:", "data:", "blob:"] where node.url.lowercased().hasPrefix(scheme) {
       return nil

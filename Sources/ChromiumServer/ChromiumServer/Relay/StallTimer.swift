@@ -5,7 +5,7 @@ import WebSocket
 /// them opens stands still until the connections of all have let it go.
 ///
 /// Used on the event loop of the connection.
-struct Obstruction {
+struct StallTimer {
   /// More than a client needs that is only slow; less than others wait for a page.
   private static let limit = TimeAmount.seconds(5)
 

@@ -1,11 +1,11 @@
 import ServiceKit
 
 /// Why a session is over.
-enum SessionEnd: Sendable, Hashable {
+enum SessionEndReason: Sendable, Hashable {
   /// Its last client has closed its connection, or the browser.
   case left
   case idle
-  case tooLong
+  case sessionTimeout
   case neverConnected
   case crashed(String)
   case stopping
@@ -15,7 +15,7 @@ enum SessionEnd: Sendable, Hashable {
     switch self {
     case .left: "left"
     case .idle: "idle"
-    case .tooLong: "session_timeout"
+    case .sessionTimeout: "session_timeout"
     case .neverConnected: "connect_timeout"
     case .crashed: "crashed"
     case .stopping: "shutdown"
@@ -29,10 +29,10 @@ enum SessionEnd: Sendable, Hashable {
     switch self {
     case .left: (1000, "")
     case .idle: (1001, "no message for \(limits.idleTimeout.text)")
-    case .tooLong: (1001, "a session lasts \(limits.sessionTimeout.text) at the most")
-    case .neverConnected: (1001, "nobody has connected for \(limits.connectTimeout.text)")
+    case .sessionTimeout: (1001, "the session timeout of \(limits.sessionTimeout.text) expired")
+    case .neverConnected: (1001, "no client connected within \(limits.connectTimeout.text)")
     case .crashed(let reason): (1011, reason)
-    case .stopping: (1001, "the server is about to end")
+    case .stopping: (1001, "the server is shutting down")
     }
   }
 }

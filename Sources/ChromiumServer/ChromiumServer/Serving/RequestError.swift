@@ -2,7 +2,7 @@ import HTTPServer
 import NIOHTTP1
 
 /// An answer that gives a client nothing, and says why.
-struct Refusal: Error {
+struct RequestError: Error {
   /// What is counted: `chromium_refused_clients_total`.
   enum Cause: String, CaseIterable {
     /// Without a token, or with one that is not known.
@@ -22,7 +22,7 @@ struct Refusal: Error {
 
   let status: HTTPResponseStatus
   let reason: String
-  /// Nil if the client has gone by itself.
+  /// Nil if the client disconnected by itself.
   private(set) var cause: Cause?
   var allowed: [HTTPMethod] = []
   /// Seconds, after which it may be worth another try.
@@ -43,26 +43,26 @@ struct Refusal: Error {
       }
   }
 
-  init(_ refusal: SessionRefusal) {
+  init(_ refusal: SessionError) {
     switch refusal {
     case .full:
-      self.init(.tooManyRequests, "all sessions are taken, and the queue is full")
+      self.init(.tooManyRequests, "all sessions are in use and the queue is full")
       retryAfter = 1
       cause = .queueFull
-    case .waitedTooLong:
-      self.init(.tooManyRequests, "no session has become free in time")
+    case .queueTimeout:
+      self.init(.tooManyRequests, "timed out waiting for a session")
       retryAfter = 5
       cause = .queueTimeout
     case .stopping:
-      self.init(.serviceUnavailable, "the server is about to end")
+      self.init(.serviceUnavailable, "the server is shutting down")
       cause = .stopping
     case .noBrowser(let failure):
-      self.init(.serviceUnavailable, "there is no browser: \(failure)")
+      self.init(.serviceUnavailable, "no browser is available: \(failure)")
       retryAfter = 5
     case .otherOwner:
       self.init(.notFound, "there is no such session for this token")
     case .cancelled:
-      self.init(.serviceUnavailable, "the client has gone")
+      self.init(.serviceUnavailable, "the client disconnected")
       cause = nil
     }
   }

@@ -3,7 +3,7 @@ import WebSocket
 
 /// Selects the browser's messages that a ``MessageFilter`` must read. All others are streamed to
 /// the client without being buffered.
-struct EventScreen {
+struct EventFilter {
   enum Step {
     /// For the client.
     case pass(ByteBuffer)
@@ -13,8 +13,8 @@ struct EventScreen {
 
   private enum Message {
     case none
-    case passing
-    case kept(raw: ByteBuffer, text: [UInt8])
+    case streaming
+    case buffering(raw: ByteBuffer, text: [UInt8])
   }
 
   private let filter: MessageFilter
@@ -26,21 +26,21 @@ struct EventScreen {
   /// Processes the next piece of a frame.
   ///
   /// - Throws: The error with which the connection must be closed.
-  mutating func take(_ piece: WebSocketFrameScanner.Piece) throws(WebSocketFault) -> [Step] {
-    switch piece {
+  mutating func take(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) -> [Step] {
+    switch chunk {
     case .head(let head, let bytes):
       frame = head
       if head.opcode.isControl { return [.pass(bytes)] }
       switch message {
-      case .passing: return [.pass(bytes)]
+      case .streaming: return [.pass(bytes)]
       case .none where filter.isIdle:
-        message = .passing
+        message = .streaming
         return [.pass(bytes)]
-      case .none: message = .kept(raw: bytes, text: [])
-      case .kept(var raw, let text):
+      case .none: message = .buffering(raw: bytes, text: [])
+      case .buffering(var raw, let text):
         message = .none
         raw.writeImmutableBuffer(bytes)
-        message = .kept(raw: raw, text: text)
+        message = .buffering(raw: raw, text: text)
       }
       return []
     case .payload(let bytes, _, let isLast):
@@ -54,7 +54,7 @@ struct EventScreen {
   private mutating func add(
     _ bytes: ByteBuffer, isEnd: Bool
   ) throws(WebSocketFault) -> [Step] {
-    guard case .kept(var raw, var text) = message else {
+    guard case .buffering(var raw, var text) = message else {
       if isEnd { message = .none }
       return [.pass(bytes)]
     }
@@ -62,14 +62,14 @@ struct EventScreen {
     raw.writeImmutableBuffer(bytes)
     text += bytes.readableBytesView
     if isEnd || text.count >= MessageFilter.prefixBytes, !filter.mustRead(text) {
-      if !isEnd { message = .passing }
+      if !isEnd { message = .streaming }
       return [.pass(raw)]
     }
     guard text.count <= MessageFilter.maximumBytes else {
       throw WebSocketFault(closeCode: 1011, description: "a list of targets is too long")
     }
     guard isEnd else {
-      message = .kept(raw: raw, text: text)
+      message = .buffering(raw: raw, text: text)
       return []
     }
     switch try filter.read(text) {

@@ -79,7 +79,7 @@ struct TextLines {
   }
 
   /// Leaves a line free before the next one.
-  mutating func leaveBlank() { wantsBlankLine = true }
+  mutating func requestBlankLine() { wantsBlankLine = true }
 
   /// - Parameter first: in front of the first line in place of `prefix`; not there without a line.
   mutating func indent(_ prefix: String, first: String? = nil) {

@@ -3,14 +3,14 @@ import Testing
 
 @testable import ChromiumServer
 
-@Suite struct RefusalTests {
+@Suite struct RequestErrorTests {
   @Test(arguments: [
-    (SessionRefusal.full, "queue_full" as String?), (.waitedTooLong, "queue_timeout"),
-    (.stopping, "stopping"), (.noBrowser(BrowserFailure("it ended")), "browser"),
+    (SessionError.full, "queue_full" as String?), (.queueTimeout, "queue_timeout"),
+    (.stopping, "stopping"), (.noBrowser(BrowserError("it ended")), "browser"),
     (.cancelled, nil),
   ])
-  func whoGetsNoSessionIsCounted(refusal: SessionRefusal, reason: String?) {
-    #expect(Refusal(refusal).cause?.rawValue == reason)
+  func whoGetsNoSessionIsCounted(refusal: SessionError, reason: String?) {
+    #expect(RequestError(refusal).cause?.rawValue == reason)
   }
 
   @Test(arguments: [
@@ -19,6 +19,6 @@ import Testing
     (.serviceUnavailable, "browser"), (.internalServerError, nil),
   ])
   func whatIsRefusedOtherwiseIsCountedByStatus(status: HTTPResponseStatus, reason: String?) {
-    #expect(Refusal(status, "no").cause?.rawValue == reason)
+    #expect(RequestError(status, "no").cause?.rawValue == reason)
   }
 }

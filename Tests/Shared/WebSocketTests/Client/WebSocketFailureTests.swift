@@ -9,7 +9,7 @@ import Testing
 @testable import WebSocket
 
 /// Servers that do not do what they should.
-@Suite struct WebSocketFaultTests {
+@Suite struct WebSocketFailureTests {
   private func connectError(
     _ configuration: WebSocketConfiguration = .longTimeouts,
     _ script: @escaping @Sendable (ScriptedConnection) async throws -> Void
@@ -81,18 +81,18 @@ import Testing
   @Test func frameRulesThatAreBrokenEndTheConnectionWithACode() async throws {
     // A reserved bit, a masked frame, an unknown opcode, a message that goes on but has not begun.
     for bytes: [UInt8] in [[0xc1, 0], [0x81, 0x80, 0, 0, 0, 0], [0x83, 0], [0x80, 0]] {
-      let answer = Observed<UInt16?>(nil)
+      let response = Observed<UInt16?>(nil)
       try await withConnection { peer in
         try await peer.acceptWebSocket()
         try await peer.write(ByteBuffer(bytes: bytes))
         let code = try await peer.readFrame()?.payload.getInteger(at: 0, as: UInt16.self)
-        answer.update { $0 = code }
+        response.update { $0 = code }
       } _: { connection in
         let error = await webSocketError { _ = try await connection.receive() }
         #expect(error?.kind == .malformed)
         // Each call says it again.
         #expect(await webSocketError { _ = try await connection.receive() }?.kind == .malformed)
-        let last = try await answer.first { $0 }
+        let last = try await response.first { $0 }
         #expect(last == 1002)
       }
     }
@@ -102,7 +102,7 @@ import Testing
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.maximumMessageBytes = 1000
     for parts in [[1001], [600, 600]] {
-      let answer = Observed<UInt16?>(nil)
+      let response = Observed<UInt16?>(nil)
       try await withConnection(configuration) { peer in
         try await peer.acceptWebSocket()
         for (index, size) in parts.dropLast().enumerated() {
@@ -117,10 +117,10 @@ import Testing
         ).write(to: &head)
         try await peer.write(head)
         let code = try await peer.readFrame()?.payload.getInteger(at: 0, as: UInt16.self)
-        answer.update { $0 = code }
+        response.update { $0 = code }
       } _: { connection in
         #expect(await webSocketError { _ = try await connection.receive() }?.kind == .tooLarge)
-        let last = try await answer.first { $0 }
+        let last = try await response.first { $0 }
         #expect(last == 1009)
       }
     }
@@ -161,19 +161,19 @@ import Testing
   }
 
   @Test func aCloseIsSaidAndItsAnswerAwaited() async throws {
-    let said = Observed<ByteBuffer?>(nil)
+    let sentPayload = Observed<ByteBuffer?>(nil)
     try await withConnection { peer in
       try await peer.acceptWebSocket()
       while let frame = try await peer.readFrame() {
         guard frame.opcode == .close else { continue }
-        said.update { $0 = frame.payload }
+        sentPayload.update { $0 = frame.payload }
         // What comes before its own close is dropped.
         try await peer.sendText("too late")
         try await peer.send(.close, frame.payload)
       }
     } _: { connection in
       await connection.close(WebSocketClosure(code: 4001, reason: "enough"))
-      var payload = try #require(said.current)
+      var payload = try #require(sentPayload.current)
       #expect(payload.readInteger(as: UInt16.self) == 4001)
       #expect(String(buffer: payload) == "enough")
       #expect(try await connection.receive() == nil)

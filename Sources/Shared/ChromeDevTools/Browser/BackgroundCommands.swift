@@ -2,8 +2,8 @@ import JSON
 
 /// Commands that nobody waits for: dialogs that are dismissed, pages that are closed when whoever had
 /// them is gone. The browser's own task does them.
-struct BrowserChores: Sendable {
-  private struct Chore: Sendable {
+struct BackgroundCommands: Sendable {
+  private struct Command: Sendable {
     let method: String
     let params: JSONValue?
     let session: String?
@@ -12,25 +12,25 @@ struct BrowserChores: Sendable {
   private static let limit = 4096
   private static let timeout = Duration.seconds(10)
 
-  private let stream: AsyncStream<Chore>
-  private let continuation: AsyncStream<Chore>.Continuation
+  private let stream: AsyncStream<Command>
+  private let continuation: AsyncStream<Command>.Continuation
 
   init() {
     (stream, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.limit))
   }
 
   func add(_ method: String, _ params: JSONValue? = nil, session: String?) {
-    continuation.yield(Chore(method: method, params: params, session: session))
+    continuation.yield(Command(method: method, params: params, session: session))
   }
 
   /// Does them until the task is cancelled.
   func run(with client: CDPClient) async {
     await withDiscardingTaskGroup { group in
-      for await chore in stream {
+      for await command in stream {
         group.addTask {
           // What it was for may be gone.
           _ = try? await client.call(
-            chore.method, chore.params, session: chore.session, timeout: Self.timeout)
+            command.method, command.params, session: command.session, timeout: Self.timeout)
         }
       }
     }

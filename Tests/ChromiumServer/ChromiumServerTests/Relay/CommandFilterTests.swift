@@ -5,7 +5,7 @@ import WebSocket
 
 @testable import ChromiumServer
 
-@Suite struct CommandScreenTests {
+@Suite struct CommandFilterTests {
   private let rules = CommandRules(
     allowsAnyNetwork: false, downloads: "/d", sharedDirectory: nil)
 
@@ -27,15 +27,15 @@ import WebSocket
 
   private struct Outcome {
     var passed = ByteBuffer()
-    var answers: [CommandRefusal] = []
+    var replies: [CommandError] = []
     var hasEnded = false
-    var fault: WebSocketFault?
+    var violation: WebSocketFault?
   }
 
   /// Sends bytes through, in pieces of a size.
   private func run(_ bytes: ByteBuffer, size: Int) -> Outcome {
     var scanner = WebSocketFrameScanner(sentBy: .client, maximumMessageBytes: 64 << 20)
-    var screen = CommandScreen(rules, budget: budget)
+    var filter = CommandFilter(rules, budget: budget)
     var outcome = Outcome()
     var (rest, unread) = (bytes, ByteBuffer())
     do throws(WebSocketFault) {
@@ -43,17 +43,17 @@ import WebSocket
         part.readableBytes > 0
       {
         unread.writeImmutableBuffer(part)
-        while let piece = try scanner.next(&unread) {
-          switch try screen.take(piece) {
+        while let chunk = try scanner.next(&unread) {
+          switch try filter.take(chunk) {
           case .pass(let bytes)?: outcome.passed.writeImmutableBuffer(bytes)
-          case .answer(let refusal)?: outcome.answers.append(refusal)
+          case .reply(let refusal)?: outcome.replies.append(refusal)
           case .endSession?: outcome.hasEnded = true
           case .substitute?, .createContext?, nil: break
           }
         }
       }
     } catch {
-      outcome.fault = error
+      outcome.violation = error
     }
     return outcome
   }
@@ -87,7 +87,7 @@ import WebSocket
     let (text, close) = (command("Page.enable"), frame([0x03, 0xe8], .close))
     let outcome = run(joined(fragments(text), close), size: size)
     #expect(outcome.passed == joined(frame([1], .ping), frame(text, key: 0), close))
-    #expect(outcome.fault == nil && outcome.answers.isEmpty)
+    #expect(outcome.violation == nil && outcome.replies.isEmpty)
   }
 
   @Test(arguments: [1, 7, 1 << 16])
@@ -96,7 +96,7 @@ import WebSocket
     let next = frame(command("Page.enable"), key: 0)
     stream.writeImmutableBuffer(next)
     let outcome = run(stream, size: size)
-    #expect(outcome.answers.map(\.id) == [7])
+    #expect(outcome.replies.map(\.id) == [7])
     #expect(outcome.passed == next)
     #expect(run(frame(command("Browser.close")), size: size).hasEnded)
   }
@@ -117,10 +117,10 @@ import WebSocket
     let large = long("Page.navigate", bytes: 2 << 20)
     let oversized = long("Page.navigate", bytes: 4 << 20)
     let outcome = run(joined(frame(oversized), fragments(oversized), frame(large)), size: size)
-    let refusal = CommandRefusal(
+    let refusal = CommandError(
       id: 8, session: "S", code: -32000,
       reason: "Page.navigate: the command is larger than 3 MiB (--max-command-mib)")
-    #expect(outcome.answers == [refusal, refusal])
+    #expect(outcome.replies == [refusal, refusal])
     let isPassed = outcome.passed == joined(frame([1], .ping), frame(large, key: 0))
     #expect(isPassed)
   }
@@ -129,14 +129,14 @@ import WebSocket
     let large = frame(long("Page.navigate", bytes: 2 << 20))
     let other = budget.makeReservation()
     #expect(other.resize(to: 2 << 20))
-    #expect(run(large, size: 1 << 16).answers.map(\.id) == [8])
+    #expect(run(large, size: 1 << 16).replies.map(\.id) == [8])
     #expect(other.resize(to: 0))
-    #expect(run(large, size: 1 << 16).answers.isEmpty)
+    #expect(run(large, size: 1 << 16).replies.isEmpty)
     // The closed connection has released its share.
     #expect(other.resize(to: budget.limit))
   }
 
   @Test func binaryMessagesAreRefused() {
-    #expect(run(frame([1, 2], .binary), size: 4).fault?.closeCode == 1003)
+    #expect(run(frame([1, 2], .binary), size: 4).violation?.closeCode == 1003)
   }
 }

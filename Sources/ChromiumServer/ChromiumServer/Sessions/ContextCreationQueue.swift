@@ -5,7 +5,7 @@ import JSON
 ///
 /// Such a context outlives the client's connection. The server always learns its ID, even if the
 /// client disconnects before the reply, so it can dispose of the context when the session ends.
-struct ContextRequests: Sendable {
+struct ContextCreationQueue: Sendable {
   private struct Request: Sendable {
     let command: Command
     let reply: @Sendable (String) -> Void
@@ -36,11 +36,11 @@ struct ContextRequests: Sendable {
   /// Runs the commands one at a time, until ``finish()`` or cancellation.
   ///
   /// - Parameter hasEnded: Whether the session has ended. Queued commands are then dropped.
-  func run(in lodging: Lodging, hasEnded: @Sendable () -> Bool) async {
+  func run(in lease: BrowserLease, hasEnded: @Sendable () -> Bool) async {
     for await request in requests where !hasEnded() {
       let command = request.command
       do {
-        let id = try await lodging.newContext(Self.parameters(of: command))
+        let id = try await lease.newContext(Self.parameters(of: command))
         request.reply(command.reply(["browserContextId": id]))
       } catch {
         request.reply(command.refused("\(error)").reply)
@@ -51,9 +51,9 @@ struct ContextRequests: Sendable {
   /// Copies the known parameters. Other client input must not reach the server's connection: all
   /// sessions depend on it, and it closes if the browser cannot parse a command.
   private static func parameters(of command: Command) throws -> JSONValue {
-    func text(_ node: JSONNode, _ name: String) throws(BrowserFailure) -> JSONValue {
+    func text(_ node: JSONNode, _ name: String) throws(BrowserError) -> JSONValue {
       guard let text = node.string, text.utf8.allSatisfy({ $0 < 0x80 }) else {
-        throw BrowserFailure("\(name) takes only ASCII strings")
+        throw BrowserError("\(name) takes only ASCII strings")
       }
       return .string(text)
     }
