@@ -16,7 +16,7 @@ class Pyppeteer(unittest.TestCase):
         context = await browser.createIncognitoBrowserContext()
         for page in (await browser.newPage(), await context.newPage()):
             await page.goto(site.url, timeout=TIMEOUT * 1000)
-            with self.assertRaisesRegex(NetworkError, "opens no ftp"):
+            with self.assertRaisesRegex(NetworkError, "ftp: URLs are not allowed"):
                 await page.goto("ftp://example.org")
             with self.assertRaisesRegex(NetworkError, "larger than 3 MiB"):
                 await page.evaluate("text => text.length", "x" * (4 << 20))

@@ -39,7 +39,7 @@ class Commands(unittest.TestCase):
 
     def test_large_commands_are_checked(self):
         for session, page in ((self.client, self.page), (self.nested(1), None)):
-            with self.assertRaisesRegex(Refused, "opens no ftp"):
+            with self.assertRaisesRegex(Refused, "ftp: URLs are not allowed"):
                 session("Page.navigate", page, referrer="x" * LARGE, url="ftp://example.org")
 
     def test_an_oversized_command_fails_alone(self):
@@ -81,7 +81,7 @@ class Commands(unittest.TestCase):
             with self.subTest(depth=depth):
                 session = self.nested(depth)
                 before = self.server.metrics()["chromium_refused_commands_total"]
-                with self.assertRaisesRegex(Refused, "opens no ftp"):
+                with self.assertRaisesRegex(Refused, "ftp: URLs are not allowed"):
                     session("Page.navigate", url="ftp://example.org")
                 with self.assertRaisesRegex(Refused, "Runtime.evaluate: the command is larger"):
                     session("Runtime.evaluate", expression=" " * LIMIT)

@@ -90,7 +90,7 @@ class Discovery(unittest.TestCase):
         self.addCleanup(client.close)
         return client
 
-    def test_any_name_of_the_server_is_given_back(self):
+    def test_urls_use_the_host_header(self):
         for host in ("browsers.example:1234", "browsers.example", "10.1.2.3", "[::1]:9222"):
             answer = self.server.discover(Host=host)
             self.assertTrue(answer["webSocketDebuggerUrl"].startswith(f"ws://{host}/devtools/"))
@@ -99,7 +99,7 @@ class Discovery(unittest.TestCase):
                 self.assertIn(f"ws={host}/devtools/page/",
                               urllib.parse.unquote(page["devtoolsFrontendUrl"]))
 
-    def test_a_name_cannot_put_words_into_answers(self):
+    def test_the_host_header_cannot_inject_into_responses(self):
         for host in ('a"b', "a/b", "a b", "a\\b", "<b>", "a?b", "user@host"):
             status, _, body = self.server.get("/json/version", Host=host)
             if status == 200:
@@ -107,7 +107,7 @@ class Discovery(unittest.TestCase):
             else:
                 self.assertEqual(status, 400)
 
-    def test_forwarded_fields_count_only_where_they_are_trusted(self):
+    def test_forwarded_headers_apply_only_if_trusted(self):
         answer = self.server.discover(X_Forwarded_Host="evil.example", X_Forwarded_Prefix="/x",
                                       Forwarded="host=evil.example;proto=https")
         self.assertNotIn("evil.example", answer["webSocketDebuggerUrl"])
@@ -142,7 +142,7 @@ class Discovery(unittest.TestCase):
         client = self.client("ws://browsers.example:1234/", sock=self.public.socket())
         self.assertIn("Chrome/", client("Browser.getVersion")["product"])
 
-    def test_every_path_of_a_browser_is_one(self):
+    def test_every_browser_path_connects(self):
         for path in ("/", "/devtools/browser", "/devtools/browser/", "/devtools/browser/anything",
                      "/?launch=1"):
             with self.subTest(path=path):
@@ -150,7 +150,7 @@ class Discovery(unittest.TestCase):
                 self.assertIn("Chrome/", client("Browser.getVersion")["product"])
                 client.close()
 
-    def test_what_is_no_request_of_the_protocol(self):
+    def test_unknown_requests_are_rejected(self):
         for method, path, expected in (
             ("GET", "/nothing", 404), ("GET", "/json/nothing", 404), ("GET", "/jsonx", 404),
             ("POST", "/json/version", 405), ("DELETE", "/json/list", 405),
@@ -177,7 +177,7 @@ class Tokens(unittest.TestCase):
         cls.token = "s3cret+/=token"
         cls.query = "token=" + urllib.parse.quote(cls.token, safe="")
 
-    def test_nothing_without_the_token(self):
+    def test_a_token_is_required(self):
         for path in ("/json/version", "/json", "/json/list", "/json/protocol", "/json/close/x",
                      "/json/version?token=wrong", "/json/version?token=", "/nothing"):
             status, fields, body = self.server.get(path)
@@ -193,7 +193,7 @@ class Tokens(unittest.TestCase):
                 Client(f"ws://{self.server.address}{path}")
             self.assertEqual(raised.exception.response.status_code, 401)
 
-    def test_either_way_of_saying_the_token(self):
+    def test_the_token_in_a_header_or_the_query(self):
         bearer = {"Authorization": f"Bearer {self.token}"}
         self.assertEqual(self.server.get("/json/version", **bearer)[0], 200)
         self.assertEqual(self.server.get(f"/json/version?{self.query}")[0], 200)
@@ -240,7 +240,7 @@ class Tokens(unittest.TestCase):
             file.write(text)
         os.replace(cls.file + ".new", cls.file)
 
-    def test_the_token_is_never_told(self):
+    def test_the_token_is_never_disclosed(self):
         with Client(f"ws://{self.server.address}/?{self.query}"):
             self.server.get("/json/version?token=wr0ngtoken")
             metrics = request(f"http://{self.server.monitor}/metrics")[2].decode()
@@ -252,7 +252,7 @@ class Tokens(unittest.TestCase):
 
 
 class Start(unittest.TestCase):
-    def test_an_open_door_has_to_be_asked_for(self):
+    def test_anonymous_access_needs_a_flag(self):
         with Stack() as stack:
             with self.assertRaisesRegex(AssertionError, "ended with"):
                 stack.start(Server(host="0.0.0.0"))

@@ -144,7 +144,7 @@ class Hostile(unittest.TestCase):
         """Returns the server's heap and stacks in KiB, without pages of the executable."""
         return self.server.memory("RssAnon")
 
-    def test_what_is_no_http(self):
+    def test_invalid_http(self):
         seed = random.randrange(1 << 32)
         noise = random.Random(seed).randbytes
         for data in (
@@ -177,7 +177,7 @@ class Hostile(unittest.TestCase):
             except ConnectionError:
                 pass
 
-    def test_handshakes_that_are_none(self):
+    def test_invalid_handshakes(self):
         for changes, expected in (
             ({"Sec_WebSocket_Key": None}, {400}),
             ({"Sec_WebSocket_Key": "short"}, {400}),
@@ -194,7 +194,7 @@ class Hostile(unittest.TestCase):
             with self.subTest(changes=changes):
                 self.assertIn(self.wire().upgrade(**changes), expected)
 
-    def test_handshakes_as_others_write_them(self):
+    def test_unusual_valid_handshakes(self):
         for changes in (
             {"Connection": "keep-alive, Upgrade"}, {"Upgrade": "WebSocket"},
             {"Sec_WebSocket_Extensions": "permessage-deflate; client_max_window_bits"},
@@ -250,7 +250,7 @@ class Hostile(unittest.TestCase):
                               else expected)
                 self.assertTrue(wire.ended())
 
-    def test_text_that_is_no_text(self):
+    def test_invalid_utf8(self):
         wire = self.wire()
         self.assertEqual(wire.upgrade(path=self.session), 101)
         wire.socket.sendall(frame(b'{"id":1,"method":"\xff\xfe\xc3"}') + frame(b"\xff" * 1000, code=2)
@@ -281,7 +281,7 @@ class Hostile(unittest.TestCase):
                 if code == 8:
                     self.assertIn(struct.unpack_from(">H", payload)[0], (1002, 1003, 1007, 1008, 1009))
 
-    def test_clients_that_send_half_of_something(self):
+    def test_incomplete_input(self):
         for path, data in (
             (None, b"GET / HT"), (None, head()[:-4]),
             ("/", frame(b"x" * 100)[:30]), (self.session, frame(b'{"id":1', end=False)),
@@ -292,7 +292,7 @@ class Hostile(unittest.TestCase):
                 wire.socket.sendall(data)
                 wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
 
-    def test_clients_that_close_one_direction(self):
+    def test_half_closed_connections(self):
         wire = self.wire()
         self.assertEqual(wire.upgrade(), 101)
         wire.socket.shutdown(socket.SHUT_WR)
@@ -315,7 +315,7 @@ class Hostile(unittest.TestCase):
             # It reads none of the pongs.
             self.flood(wire, frame(b"x" * 125, code=9) * 1000)
 
-    def test_who_does_not_read_costs_no_memory(self):
+    def test_a_stalled_client_costs_no_memory(self):
         wire = self.wire()
         wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         self.assertEqual(wire.upgrade(), 101)
@@ -355,7 +355,7 @@ class Hostile(unittest.TestCase):
         self.addCleanup(os.kill, browser, signal.SIGCONT)
         self.flood(wire, data * 100)
 
-    def test_connections_that_say_nothing(self):
+    def test_silent_connections(self):
         before = self.memory()
         for _ in range(500):
             self.wire()

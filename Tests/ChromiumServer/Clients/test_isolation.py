@@ -127,7 +127,7 @@ class Isolation(unittest.TestCase):
     def ids(self, client):
         return {target["targetId"] for target in client("Target.getTargets")["targetInfos"]}
 
-    def test_targets_of_others_are_not_there(self):
+    def test_foreign_targets_are_hidden(self):
         first, first_page = self.first
         context = first("Target.createBrowserContext")["browserContextId"]
         first("Target.createTarget", url="about:blank", browserContextId=context)
@@ -165,7 +165,7 @@ class Isolation(unittest.TestCase):
         self.assertEqual(self.ids(first), ids)
         self.assertEqual(first.evaluate(first_page, "6*7"), 42)
 
-    def test_events_of_others_are_not_heard(self):
+    def test_foreign_events_are_hidden(self):
         watcher = self.client()
         watcher("Target.setDiscoverTargets", discover=True)
         watcher("Target.setAutoAttach", autoAttach=True, waitForDebuggerOnStart=True, flatten=True)
@@ -200,7 +200,7 @@ class IsolationInContexts(Isolation):
     def test_there_is_one_browser(self):
         self.assertEqual(len(self.server.browsers()), 1)
 
-    def test_what_is_of_the_whole_browser_is_refused(self):
+    def test_browser_wide_commands_are_rejected(self):
         client, page = self.second
         other, other_page = self.first
         for method, parameters in (
@@ -275,7 +275,7 @@ class IsolationInContexts(Isolation):
         client.send("Runtime.runIfWaitingForDebugger", popup)
         self.assertIs(client.answer(opened)["result"]["result"].get("value"), True)
 
-    def test_who_waits_for_pages_holds_up_nobody_elses(self):
+    def test_pausing_new_pages_does_not_block_other_clients(self):
         watcher = self.client()
         root = watcher("Target.attachToBrowserTarget")["sessionId"]
         watcher("Target.setAutoAttach", root, autoAttach=True, waitForDebuggerOnStart=True,
@@ -283,7 +283,7 @@ class IsolationInContexts(Isolation):
         client, page = self.visitor()
         self.assertEqual(client.evaluate(page, "6*7"), 42)
 
-    def test_screens_are_everybodys(self):
+    def test_screens_cannot_be_changed(self):
         client, page = self.second
         other, other_page = self.first
         before = other.evaluate(other_page, "screen.width")
@@ -293,7 +293,7 @@ class IsolationInContexts(Isolation):
             client("Memory.simulatePressureNotification", page, level="critical")
         self.assertEqual(other.evaluate(other_page, "screen.width"), before)
 
-    def test_words_that_readers_could_take_in_two_ways(self):
+    def test_ambiguous_json_is_rejected(self):
         client, _ = self.second
         other, _ = self.first
         target = next(iter(self.ids(other)))
@@ -348,7 +348,7 @@ class IsolationInContexts(Isolation):
 
         until(is_closed, "the watcher's session has ended", ignoring=())
 
-    def test_who_does_not_read_holds_up_nobody_for_long(self):
+    def test_a_stalled_client_blocks_others_only_briefly(self):
         client, page = self.watcher(max_queue=1)
         client.socket.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         # More than is on its way at once, and more messages than the library keeps.
@@ -359,7 +359,7 @@ class IsolationInContexts(Isolation):
         client.socket.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 22)
         self.assertIn(client.closed()[0], (1006, 1008))
 
-    def test_who_leaves_a_message_unfinished_holds_up_nobody(self):
+    def test_an_unfinished_message_does_not_block_others(self):
         client, page = self.watcher()
         raw = client.socket.socket
         start = b'{"id":1,"method":"Runtime.evaluate","sessionId":"%s","params":{"expression":"' \

@@ -241,7 +241,7 @@ class Containers(unittest.TestCase):
             os.kill(first, signal.SIGTERM)
             self.assertEqual(server.process.wait(TIMEOUT), 0)
 
-    def test_only_its_folder_is_written_to_and_by_nobody_special(self):
+    def test_runs_unprivileged_and_writes_only_to_its_directory(self):
         script = (
             'mount --make-rprivate / && mount --bind "$DATA" "$DATA"'
             ' && mount -t tmpfs -o size=64m tmpfs /dev/shm && mount -o remount,ro,bind /'

@@ -236,7 +236,7 @@ class Shutdown(ServerCase):
         self.assertEqual(server.process.wait(TIMEOUT), 0)
         self.assertEqual((server.processes(), server.files()), ([], []))
 
-    def test_the_rest_is_closed_at_its_end(self):
+    def test_remaining_sessions_close_after_the_grace_period(self):
         server = self.start("--termination-grace-period", "5s", "--prewarm", "0")
         clients = [self.client() for _ in range(size(1, 3))]
         server.process.terminate()

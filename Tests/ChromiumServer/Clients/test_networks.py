@@ -140,7 +140,7 @@ class Filtered:
                     self.assertGreater(self.server.metrics()["chromium_refused_connections_total"], refused)
         self.check_unseen()
 
-    def test_parts_of_pages(self):
+    def test_subresources(self):
         self.open(self.url(PUBLIC))
         attempts = {
             "image": "new Promise(done => { const i = new Image();"
@@ -296,7 +296,7 @@ class Filtered:
                 info = event["params"]["targetInfo"]
                 self.assertFalse(info["url"].startswith(("chrome:", "devtools:")), info)
 
-    def test_pdfs_open_no_pages_with_rights(self):
+    def test_pdfs_open_no_privileged_pages(self):
         """Chromium's viewer is an extension, which may open whatever it likes."""
         pdf = "data:application/pdf;base64," + base64.b64encode(
             b"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj "
@@ -321,7 +321,7 @@ class Filtered:
                    if event.get("method") == "Target.attachedToTarget"]
         self.assertFalse([url for url in opened if url.startswith("chrome")])
 
-    def test_shortcuts_open_no_pages_with_rights(self):
+    def test_shortcuts_open_no_privileged_pages(self):
         self.open("data:text/html,x")
         known = {target["targetId"] for target in self.client("Target.getTargets")["targetInfos"]}
         for key, code, number, modifiers in (
@@ -349,7 +349,7 @@ class Blocked(Filtered, Networks):
     def test_a_browser_makes_no_lookups_of_its_own(self):
         self.check_no_lookups_of_its_own()
 
-    def test_the_internet_is_there(self):
+    def test_public_addresses_are_reachable(self):
         for host in (PUBLIC, f"[{PUBLIC6}]", "public.example", "both.example", "PUBLIC.example."):
             self.assertIsNone(self.open(self.url(host)), host)
             self.assertEqual(self.evaluate("document.title"), "home")
@@ -375,7 +375,7 @@ class Blocked(Filtered, Networks):
                     self.client.event("Page.lifecycleEvent", name="load", loaderId=frame["loaderId"])
                     self.check_unseen()
 
-    def test_names_that_change_their_answer(self):
+    def test_dns_rebinding(self):
         self.site.pages["/rebind"] = "<title>rebind</title>"
         names.answers["rebind.example"] = [PUBLIC]
         self.assertIsNone(self.open(self.url("rebind.example", "/rebind")))
@@ -387,7 +387,7 @@ class Blocked(Filtered, Networks):
             self.client.navigate(self.page_in_new_context(), self.url("rebind.example", "/secret")))
         self.assertNotIn("127.0.0.1", self.site.addresses)
 
-    def test_names_that_answer_now_this_now_that(self):
+    def test_alternating_dns_records(self):
         state = {"count": 0}
 
         def alternate(kind):
@@ -420,14 +420,14 @@ class Allowed(Networks):
     def test_a_browser_makes_no_lookups_of_its_own(self):
         self.check_no_lookups_of_its_own()
 
-    def test_all_networks_are_there(self):
+    def test_all_networks_are_reachable(self):
         for number, host in enumerate(("127.0.0.1", "localhost", "[::1]", "10.1.2.3", "[fd00::1]",
                                        "home.example", "inside.example", "public.example", PUBLIC)):
             with self.subTest(host=host):
                 self.assertIsNone(self.open(self.url(host, f"/?{number}")))
                 self.assertIn(f"/?{number}", self.site.seen)
 
-    def test_files_are_still_no_network(self):
+    def test_file_urls_stay_blocked(self):
         self.assertRaises(
             Refused, self.client, "Page.navigate", self.page, url="file:///etc/hostname")
 
@@ -446,7 +446,7 @@ class BehindAProxy(Networks):
                        f"http://127.0.0.1:{cls.proxy.port}")
         super().setUpClass()
 
-    def test_all_goes_to_the_proxy(self):
+    def test_all_traffic_uses_the_proxy(self):
         for url in ("http://elsewhere.example/x", self.url("127.0.0.1", "/y")):
             self.open(url)
             self.assertIn(url, self.proxy.seen)

@@ -181,7 +181,7 @@ class Playwright(unittest.TestCase):
         self.assertEqual(page.evaluate("fetch('/?posted', {method: 'POST'}).then(x => x.status)"), 200)
         self.assertEqual(self.site.posted, [1_200_000])
 
-    def test_sessions_of_the_protocol(self):
+    def test_cdp_sessions(self):
         browser, page = self.browser, self.page
         session = page.context.new_cdp_session(page)
         answer = session.send("Runtime.evaluate", {"expression": "6*7"})

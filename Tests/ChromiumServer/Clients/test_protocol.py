@@ -26,7 +26,7 @@ class Protocol(unittest.TestCase):
         self.addCleanup(client.close)
         return client
 
-    def test_version_is_what_chromium_says(self):
+    def test_version_matches_chromium(self):
         for path in ("/json/version", "/json/version/", "/json/version?t=1"):
             status, fields, body = self.server.get(path)
             self.assertEqual(status, 200, path)
@@ -78,7 +78,7 @@ class Protocol(unittest.TestCase):
         protocol = self.server.discover("/json/protocol")
         self.assertIn("Target", [domain["domain"] for domain in protocol["domains"]])
 
-    def test_a_second_connection_to_a_living_session(self):
+    def test_a_second_connection_to_an_active_session(self):
         url = self.server.browser_url
         first, second = self.client(url), self.client(url)
         page = first.page("data:text/html,<title>shared</title>")
@@ -95,7 +95,7 @@ class Protocol(unittest.TestCase):
         self.assertEqual(third("Runtime.evaluate", expression="document.title")
                          ["result"]["value"], "shared")
 
-    def test_puppeteers_way(self):
+    def test_puppeteer_command_sequence(self):
         # The commands of Puppeteer's connect({browserURL}), in its order.
         client = self.client()
         self.assertEqual(client("Target.getBrowserContexts")["browserContextIds"], [])

@@ -20,7 +20,7 @@ from pods import Pod, Wrong, program
 # Said of what the manifests do on purpose.
 EXPECTED = {
     "everybody who can connect may do everything",
-    "a page that breaks out of its browser process has all rights of this server",
+    "The sandbox is off: a compromised page has all privileges of this server",
 }
 
 

@@ -30,7 +30,7 @@ import Testing
     <a href="javascript:void(0)">Do</a> <span>\u{e900}icon</span></main>
     """)
 
-  @Test func aPageReadsAsItIsMeant() async throws {
+  @Test func aPageIsRenderedAsText() async throws {
     try await withChromium(["/": Self.page]) { browser, address in
       try await browser.withPage { page in
         try await page.navigate(to: address + "/")
@@ -80,7 +80,7 @@ import Testing
     }
   }
 
-  @Test func aPageThatIsMuchTooLargeIsCut() async throws {
+  @Test func anOversizedPageIsTruncated() async throws {
     let rows = LocalPage(
       "<body><script>for (let i = 0; i < \(Soak.size(1500, soaking: 3000)); i++) { const p = document.createElement('p');"
         + "p.textContent = 'row ' + i; document.body.append(p) }"

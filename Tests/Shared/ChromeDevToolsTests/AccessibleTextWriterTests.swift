@@ -15,7 +15,7 @@ import Testing
     return writer.write(AccessibilityTree(root: "0", nodes: nodes))
   }
 
-  @Test func aTreeThatIsNoneHasNoText() {
+  @Test func anInvalidTreeHasNoText() {
     #expect(write([:]).text == "")
     #expect(write(["0": Node(role: "generic", children: ["7", "8"])]).text == "")
     // Nodes within themselves.
@@ -27,7 +27,7 @@ import Testing
     #expect(write(nodes).text.hasPrefix("- x\n"))
   }
 
-  @Test func nodesWithinThemselvesCostNoMoreThanTheyAreWorth() {
+  @Test func cyclicTreesTerminate() {
     for role in ["generic", "row", "heading", "link", "LabelText", "code", "none"] {
       let nodes = [
         "0": Node(role: role, children: ["0", "0", "1"]),
@@ -37,7 +37,7 @@ import Testing
     }
   }
 
-  @Test func whatIsWrittenIsNeverMoreThanAllowed() {
+  @Test func outputNeverExceedsTheLimit() {
     var random = SystemRandomNumberGenerator()
     let roles = [
       "StaticText", "heading", "listitem", "list", "link", "button", "row", "cell", "generic",
@@ -61,7 +61,7 @@ import Testing
     }
   }
 
-  @Test func repliesAreReadAsFarAsTheyGo() throws {
+  @Test func incompleteRepliesAreTolerated() throws {
     let document = try JSONDocument(
       parsing: Array(
         """

@@ -55,7 +55,7 @@ import WebSocket
       ("HTTP/1.1 200 X\r\nContent-Length: 4\r\n\r\nnone", .malformed),
       ("SSH-2.0\r\n\r\n", .notConnected), ("", .notConnected),
     ])
-  func aServerThatHasNoBrowserSaysWhy(_ response: String, _ kind: CDPError.Kind) async throws {
+  func discoveryFailuresAreClassified(_ response: String, _ kind: CDPError.Kind) async throws {
     let error = await cdpError {
       try await withScriptedServer { peer in
         _ = try await peer.readHead()
@@ -70,7 +70,7 @@ import WebSocket
     #expect(error?.kind == kind)
   }
 
-  @Test func whatIsNoAddressIsAFaultOfTheConfiguration() async throws {
+  @Test func invalidEndpointsAreConfigurationErrors() async throws {
     for endpoint in [
       BrowserEndpoint("nowhere"), BrowserEndpoint("ws://a.test", authorityFile: "/no/such/file"),
     ] {

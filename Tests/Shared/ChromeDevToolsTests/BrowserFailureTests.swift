@@ -64,7 +64,7 @@ import WebSocket
     }
   }
 
-  @Test func aBrowserThatIsSilentIsWaitedForNoLongerThanAllowed() async throws {
+  @Test func anUnresponsiveBrowserTimesOut() async throws {
     try await withBrowser { peer in
       while try await peer.readCommand() != nil {}
     } _: { browser in
@@ -75,7 +75,7 @@ import WebSocket
     }
   }
 
-  @Test func aNavigationWithoutEndIsStopped() async throws {
+  @Test func anEndlessNavigationIsStopped() async throws {
     let seen = Observed<[String]>([])
     try await withBrowser { peer in
       try await Self.play(peer, seen: seen) { _ in nil }

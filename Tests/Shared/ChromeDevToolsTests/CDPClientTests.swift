@@ -10,7 +10,7 @@ import WebSocket
 @testable import ChromeDevTools
 
 @Suite struct CDPClientTests {
-  @Test func repliesFindTheirCommandsInWhateverOrderTheyCome() async throws {
+  @Test func repliesAreMatchedInAnyOrder() async throws {
     try await withScriptedBrowser { peer in
       var commands: [Command] = []
       while commands.count < 20, let command = try await peer.readCommand() {
@@ -36,7 +36,7 @@ import WebSocket
     }
   }
 
-  @Test func aRefusalIsAnErrorWithItsCodeAndText() async throws {
+  @Test func anErrorReplyKeepsItsCodeAndMessage() async throws {
     try await withScriptedBrowser { peer in
       while let command = try await peer.readCommand() {
         try await peer.sendText(
@@ -49,7 +49,7 @@ import WebSocket
     }
   }
 
-  @Test func aCommandThatIsNotAnsweredEndsInTimeAndByCancellation() async throws {
+  @Test func aPendingCommandEndsOnTimeoutOrCancellation() async throws {
     let arrived = Observed(0)
     try await withScriptedBrowser { peer in
       var silent: [Command] = []
@@ -83,7 +83,7 @@ import WebSocket
     }
   }
 
-  @Test func moreCommandsThanMayWaitAreRefused() async throws {
+  @Test func pendingCommandsAreLimited() async throws {
     var configuration = testConfiguration
     configuration.maximumPendingCalls = 3
     let arrived = Observed(0)
@@ -105,7 +105,7 @@ import WebSocket
     }
   }
 
-  @Test func allThatWaitAreToldWhyTheConnectionHasEnded() async throws {
+  @Test func pendingCallsFailWithTheCloseReason() async throws {
     try await withScriptedBrowser { peer in
       for _ in 0..<3 { _ = try await peer.readCommand() }
       try await peer.sendClose(1011, "the browser has crashed")
@@ -127,7 +127,7 @@ import WebSocket
   }
 
   @Test(arguments: ["nonsense", #"{"id":1}"#, "[1]"])
-  func aBrowserThatSpeaksNonsenseIsGivenUp(_ text: String) async throws {
+  func aMalformedMessageEndsTheConnection(_ text: String) async throws {
     try await withScriptedBrowser { peer in
       _ = try await peer.readCommand()
       try await peer.sendText(text)
@@ -137,7 +137,7 @@ import WebSocket
     }
   }
 
-  @Test func eventsGoToThoseWhoWantThem() async throws {
+  @Test func eventsAreRoutedByScope() async throws {
     try await withScriptedBrowser { peer in
       guard let command = try await peer.readCommand() else { return }
       try await peer.reply(to: command)
@@ -187,7 +187,7 @@ import WebSocket
     }
   }
 
-  @Test func aServerWithoutRoomIsBusy() async throws {
+  @Test func status429MeansBusy() async throws {
     let error = await cdpError {
       try await withScriptedServer { peer in
         _ = try await peer.readHead()

@@ -8,7 +8,7 @@ import Testing
     try CDPMessage(parsing: Array(text.utf8), limits: CDPConfiguration().jsonLimits)
   }
 
-  @Test func commandsAreWrittenAsTheProtocolWantsThem() {
+  @Test func commandsAreEncoded() {
     let bytes = CDPMessage.command(
       id: 7, "Page.navigate", ["url": "http://x/\"\n"], session: "S")
     #expect(
@@ -51,7 +51,7 @@ import Testing
       "", "{", "[]", "{}", #"{"id":1}"#, #"{"id":"1","result":{}}"#, #"{"method":1}"#,
       #"{"id":1,"id":2,"result":{}}"#, "\u{1}", #"{"result":{}}"#,
     ])
-  func whatIsNeitherIsRefused(_ text: String) {
+  func otherMessagesAreRejected(_ text: String) {
     #expect(throws: CDPError.self) { try parse(text) }
   }
 }

@@ -26,7 +26,7 @@ import Testing
         + "document.title = `${a} ${b}`; onbeforeunload = e => e.preventDefault()</script>"),
   ]
 
-  @Test func theOutcomeOfANavigationIsTold() async throws {
+  @Test func navigationsReportTheirResult() async throws {
     try await withChromium(Self.pages) { browser, address in
       #expect(try await browser.version().contains("Chrome"))
       try await browser.withPage { page in
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test func pagesThatDoNotComeAreErrors() async throws {
+  @Test func failedNavigationsThrow() async throws {
     try await withChromium(Self.pages) { browser, address in
       try await browser.withPage { page in
         let port = try FreePort.next()

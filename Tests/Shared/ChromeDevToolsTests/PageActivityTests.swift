@@ -70,7 +70,7 @@ import Testing
     #expect(framed.document.url == "http://a/")
   }
 
-  @Test func whatIsKeptIsBounded() throws {
+  @Test func retainedStateIsBounded() throws {
     var events: [(String, String)] = []
     for number in 0..<200 {
       events.append(
@@ -93,7 +93,7 @@ import Testing
     #expect((activity.responses["R"]?.redirects.count ?? 0) <= 32)
   }
 
-  @Test func eventsWithoutWhatTheyShouldHaveDoNothing() throws {
+  @Test func incompleteEventsAreIgnored() throws {
     for method in [
       "Network.requestWillBeSent", "Network.responseReceived", "Network.loadingFinished",
       "Page.frameStartedNavigating", "Page.frameNavigated", "Page.navigatedWithinDocument",

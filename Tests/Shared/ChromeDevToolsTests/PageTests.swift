@@ -38,7 +38,7 @@ import WebSocket
     }
   }
 
-  @Test func picturesAndPrintsAreFiles() async throws {
+  @Test func screenshotsHaveTheRequestedSizeAndFormat() async throws {
     let tall = LocalPage("<body style='margin:0;height:3000px;background:red'>")
     try await withChromium(["/tall": tall]) { browser, address in
       var options = PageOptions()
@@ -62,7 +62,7 @@ import WebSocket
     }
   }
 
-  @Test func pagesAreIsolatedAndCloseWithAllTheyHave() async throws {
+  @Test func pagesAreIsolatedAndDisposeOfTheirContexts() async throws {
     try await withChromium(["/": LocalPage("x")]) { browser, address in
       try await browser.withPage { first in
         try await browser.withPage { second in
@@ -87,7 +87,7 @@ import WebSocket
     }
   }
 
-  @Test func aCrashFailsWhatWaits() async throws {
+  @Test func aCrashFailsPendingCalls() async throws {
     try await withChromium { browser, _ in
       let page = try await browser.openPage()
       async let waiting = cdpError {
@@ -105,7 +105,7 @@ import WebSocket
     }
   }
 
-  @Test func aBrowserThatIsKilledFailsWhatWaits() async throws {
+  @Test func aKilledBrowserFailsPendingCalls() async throws {
     try await withLocalProcesses { processes in
       let chromium = try await ChromiumBrowser.start(in: processes)
       try await withBrowser(

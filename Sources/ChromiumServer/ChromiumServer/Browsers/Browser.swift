@@ -6,38 +6,36 @@ import ServiceKit
 import Subprocess
 import SystemPackage
 
-/// One browser: its processes, its profile, and where it speaks.
+/// One Chromium instance: its processes, its profile and its DevTools endpoint.
 ///
-/// It belongs to the ``BrowserPool`` that runs it, from ``Stage/starting`` to `Stage.gone`.
+/// A ``BrowserPool`` owns it from launch to cleanup.
 final class Browser: Sendable {
   enum Stage: Sendable, Hashable {
     case starting
     case ready(BrowserDetails)
-    /// Its processes and files are gone.
+    /// The browser's processes and files have been removed.
     case cleanedUp(End)
   }
 
   enum End: Sendable, Hashable {
-    /// Somebody wanted it.
+    /// The server stopped the browser.
     case stopped
-    /// It ended by itself, or did not come up. In words.
+    /// The browser crashed or failed to start, for the given reason.
     case failed(String)
   }
 
   private struct State: Sendable {
     var stage = Stage.starting
-    /// Its first process, with which its session of processes began.
+    /// The PID of the main process, which is the leader of its process session.
     var leader: Int32?
     var address: DevToolsAddress?
-    /// The last lines of what it said.
+    /// The last lines of standard error.
     var lines: [String] = []
-    /// Nothing more will come.
     var isStderrClosed = false
-    /// How this process tells it something itself, while it can be used.
     var control: BrowserControl?
-    /// Somebody wants it to end, or it has.
+    /// Whether the browser has been asked to stop or has ended.
     var isEnding = false
-    /// Its first process has ended, or there was none.
+    /// Set when the main process has exited or could not be spawned.
     var end: End?
   }
 
@@ -51,20 +49,20 @@ final class Browser: Sendable {
     self.tree = tree
   }
 
-  /// Ends it, soon.
+  /// Requests termination without waiting for it.
   func stop() { state.update { $0.isEnding = true } }
 
-  /// Returns when nothing is left of it.
+  /// Waits until the browser's processes and files are removed.
   func waitUntilCleanedUp() async throws -> End {
     try await state.first { state in
       if case .cleanedUp(let end) = state.stage { end } else { nil }
     }
   }
 
-  /// Returns when it cannot be used any more.
+  /// Waits until the browser has failed or its main process has exited.
   func waitUntilEnded() async throws -> End { try await state.first { $0.end } }
 
-  /// Returns when it can be used.
+  /// Waits until the browser responds to commands. Throws ``BrowserError`` if it fails to start.
   func waitUntilReady() async throws -> BrowserDetails {
     let outcome: Result<BrowserDetails, BrowserError> = try await state.first { state in
       switch state.stage {
@@ -77,7 +75,7 @@ final class Browser: Sendable {
     return try outcome.get()
   }
 
-  /// Nil unless it can be used now.
+  /// Nil unless the browser is ready.
   var details: BrowserDetails? {
     if case .ready(let details) = state.current.stage { details } else { nil }
   }
@@ -103,34 +101,33 @@ final class Browser: Sendable {
     }
   }
 
-  /// Of all its processes, in bytes. Blocks for some milliseconds.
+  /// Returns the memory of all its processes, in bytes. Blocks for a few milliseconds.
   func memory() -> Int { tree.memory(leader: state.current.leader) }
 
   // MARK: Running
 
-  /// What a browser is run with.
+  /// The settings and services that are needed to launch a browser.
   struct LaunchConfiguration: Sendable {
     let command: ChromiumCommand
     let directory: DataDirectory
     let reaper: OrphanReaper
     let eventLoopGroup: any EventLoopGroup
-    /// From the start of the process until it answers.
+    /// The time limit from spawning the process to its first response.
     var startTimeout = Duration.seconds(30)
-    /// From its end until nothing is left.
+    /// The time limit for killing the remaining processes.
     var cleanupTimeout = Duration.seconds(5)
   }
 
-  /// Runs the browser, and returns when nothing is left of it: neither files nor processes.
+  /// Runs the browser, then kills its processes and removes its files.
   ///
-  /// - Returns: how many processes could not be killed.
+  /// - Returns: The number of processes that could not be killed.
   func run(on launch: LaunchConfiguration) async -> Int {
     let end = await supervise(on: launch)
     let leader = state.update { state in
       state.isEnding = true
       return state.leader
     }
-    // What was begun is ended, also when this task is cancelled meanwhile: a task of its own, which
-    // this one waits for.
+    // An unstructured task, so that cleanup completes even if this task is cancelled.
     let survivors = await Task { [tree, name] in
       let survivors = await tree.kill(leader: leader, within: launch.cleanupTimeout)
       await launch.directory.remove(name)
@@ -141,7 +138,7 @@ final class Browser: Sendable {
     return survivors
   }
 
-  /// Until its first process has ended.
+  /// Starts the main process and monitors it until it exits.
   private func supervise(on launch: LaunchConfiguration) async -> End {
     let directories: ChromiumCommand.Directories
     let output: (descriptor: Int32, channel: any Channel)
@@ -163,7 +160,7 @@ final class Browser: Sendable {
       group.addTask { [self] in await killOnStop() }
       group.addTask { [self] in
         guard let reason = await control(launch) else { return }
-        // Why it has to end, before it has.
+        // Record the reason before the kill, whose exit status would hide it.
         state.update { state in
           if state.end == nil { state.end = .failed(reason) }
           state.isEnding = true
@@ -179,7 +176,7 @@ final class Browser: Sendable {
     }
   }
 
-  /// The first process, from its start to its end.
+  /// Spawns the main process and waits for it to exit.
   private func runProcess(
     _ directories: ChromiumCommand.Directories, _ descriptor: Int32, _ launch: LaunchConfiguration
   ) async -> End {
@@ -197,7 +194,7 @@ final class Browser: Sendable {
       }
       if state.current.isEnding { return .stopped }
       if state.current.address == nil {
-        // Why it did not come up may still be on its way.
+        // The reason for the failed start may still be in the stderr pipe.
         _ = try? await withDeadline(.now + .milliseconds(500)) { [self] in
           try await state.first { $0.isStderrClosed ? true : nil }
         }
@@ -229,7 +226,7 @@ final class Browser: Sendable {
       variables[Environment.Key(stringLiteral: name)] = value
     }
     var options = PlatformOptions()
-    // By which its processes are known too.
+    // The session ID is one of the ways to identify the browser's processes.
     options.createSession = true
     return Subprocess.Configuration(
       executable: command.executable.contains("/")
@@ -241,17 +238,17 @@ final class Browser: Sendable {
   }
 
   private func killOnStop() async {
-    // There may be no process yet: it is killed as soon as it is there.
+    // If the process does not exist yet, this waits for its PID.
     guard let leader = try? await state.first(where: { $0.isEnding ? $0.leader : nil }) else {
       return
     }
-    // Those that are left are looked for again when the first process has ended.
+    // Survivors are killed again after the main process has exited.
     _ = await tree.kill(leader: leader, within: .seconds(5))
   }
 
-  /// Waits until the browser answers, and as long as it does.
+  /// Opens the control connection and runs it until it ends.
   ///
-  /// - Returns: why it is of no use; nil: it ends, or has been asked to.
+  /// - Returns: Why the browser is unusable, or nil if it is already ending.
   private func control(_ launch: LaunchConfiguration) async -> String? {
     let start = ContinuousClock.now + launch.startTimeout
     do {
@@ -273,21 +270,20 @@ final class Browser: Sendable {
     } catch is DeadlinePassed {
       return "the browser did not respond within \(launch.startTimeout.text)"
     } catch {
-      // If it has ended, its process says why, and cancels this.
+      // If the process has exited, its exit status is the better reason, and cancels this wait.
       guard (try? await Task.sleep(for: .seconds(1))) != nil else { return nil }
       return "the browser is not responding: \(error)"
     }
   }
 }
 
-/// What a browser says of itself.
+/// The endpoint and version of a running browser.
 struct BrowserDetails: Sendable, Hashable {
   let address: DevToolsAddress
-  /// As `Browser.getVersion` answers.
   var version: BrowserVersion
 }
 
-/// https://chromedevtools.github.io/devtools-protocol/tot/Browser/#method-getVersion
+/// The result of `Browser.getVersion`.
 struct BrowserVersion: Sendable, Hashable {
   var product = ""
   var protocolVersion = ""
@@ -296,7 +292,7 @@ struct BrowserVersion: Sendable, Hashable {
   var jsVersion = ""
 }
 
-/// Why there is no browser, in words for clients and logs.
+/// Why a browser is unavailable, as a message for clients and logs.
 struct BrowserError: Error, Hashable, CustomStringConvertible {
   let description: String
 

@@ -4,9 +4,9 @@ import JSON
 import NIOCore
 import WebSocket
 
-/// How this process speaks with a browser itself, beside its clients.
+/// The server's own DevTools connection to a browser, separate from those of its clients.
 struct BrowserControl: Sendable {
-  /// A page or another target of a browser.
+  /// A DevTools target, such as a page or a worker.
   struct Target: Sendable, Hashable {
     let id: String
     let type: String
@@ -18,11 +18,11 @@ struct BrowserControl: Sendable {
   let address: DevToolsAddress
   private let client: CDPClient
 
-  /// Connects to a browser, and returns when the connection is over.
+  /// Connects to a browser and runs the connection. Always ends by throwing.
   ///
   /// - Parameters:
-  ///   - deadline: for the browser's first answer.
-  ///   - ready: told when it has answered.
+  ///   - deadline: The time limit for the browser's first response.
+  ///   - ready: Called after that response.
   static func run(
     _ address: DevToolsAddress, deadline: ContinuousClock.Instant, on group: any EventLoopGroup,
     ready: @escaping @Sendable (BrowserControl, BrowserVersion) -> Void
@@ -30,7 +30,7 @@ struct BrowserControl: Sendable {
     let url = address.url(path: address.path)
     var configuration = CDPConfiguration()
     configuration.callTimeout = .seconds(10)
-    // Lists of targets, whose addresses may be long, at the most.
+    // The largest messages are target lists, whose URLs can be long.
     configuration.webSocket.maximumMessageBytes = 256 << 20
     let client = try await withDeadline(deadline) { [configuration] in
       try await CDPClient.connect(to: url, configuration: configuration, on: group)
@@ -53,7 +53,6 @@ struct BrowserControl: Sendable {
     throw end
   }
 
-  /// As the browser says; fails if it does not answer.
   func version() async throws -> BrowserVersion {
     let result = try await client.call("Browser.getVersion")
     return BrowserVersion(
@@ -69,12 +68,12 @@ struct BrowserControl: Sendable {
     return (result["targetInfos"]?.array ?? []).compactMap { Target($0) }
   }
 
-  /// Fails if there is none.
+  /// Looks up a target. Throws if it does not exist.
   func target(_ id: String) async throws -> Target? {
     Target(try await client.call("Target.getTargetInfo", ["targetId": .string(id)])["targetInfo"])
   }
 
-  /// Opens a page, and returns its target's id.
+  /// Opens a page and returns its target ID.
   func newPage(_ url: String, in context: String?) async throws -> String {
     var parameters = JSONObject()
     parameters["url"] = .string(url)
@@ -94,7 +93,8 @@ struct BrowserControl: Sendable {
     _ = try await client.call("Target.closeTarget", ["targetId": .string(target)])
   }
 
-  /// A new context: cookies, storage and cache of its own, kept in memory.
+  /// Creates a browser context, with its own in-memory cookies, storage and cache, and returns its
+  /// ID.
   func newContext(_ parameters: JSONValue = .object(JSONObject())) async throws -> String {
     let result = try await client.call("Target.createBrowserContext", parameters)
     guard let id = result["browserContextId"]?.string else {
@@ -103,7 +103,7 @@ struct BrowserControl: Sendable {
     return id
   }
 
-  /// With all its pages.
+  /// Disposes of a context and closes its pages.
   func dispose(of context: String) async throws {
     _ = try await client.call(
       "Target.disposeBrowserContext", ["browserContextId": .string(context)])
@@ -111,7 +111,7 @@ struct BrowserControl: Sendable {
 }
 
 extension BrowserControl.Target {
-  /// Chromium's `Target.TargetInfo`.
+  /// Parses a `Target.TargetInfo` object.
   fileprivate init?(_ information: JSONValue?) {
     guard let information, let id = information["targetId"]?.string else { return nil }
     self.id = id

@@ -7,17 +7,16 @@ import ServiceKit
 import ServiceLifecycle
 import Synchronization
 
-/// Starts browsers, some of them before anybody asks, and runs them to their ends.
+/// Launches and supervises browsers, and keeps some prewarmed.
 final class BrowserPool: Service, CustomStringConvertible {
   private struct State {
-    /// Started, and nobody's yet.
+    /// Launched, but not yet assigned to a session.
     var prewarmed: [Browser] = []
-    /// One for many, if browsers are shared.
+    /// The browser that all sessions share with `--isolation context`.
     var shared: Browser?
     var running: [String: Browser] = [:]
-    /// Processes that could not be killed.
     var leaked = 0
-    /// Starts that failed, one after the other.
+    /// The number of consecutive failed launches.
     var failures = 0
     var isStopping = false
     var version: BrowserVersion?
@@ -35,8 +34,8 @@ final class BrowserPool: Service, CustomStringConvertible {
   private let startContinuation: AsyncStream<Browser>.Continuation
 
   /// - Parameters:
-  ///   - prewarm: how many browsers wait for somebody.
-  ///   - leaked: processes that an earlier run has left, and that could not be killed.
+  ///   - prewarm: The number of idle browsers to keep ready.
+  ///   - leaked: The number of processes from a previous run that could not be killed.
   init(
     _ launch: Browser.LaunchConfiguration, prewarm: Int, leaked: Int, metrics: BrowserMetrics,
     logger: Logger
@@ -45,7 +44,7 @@ final class BrowserPool: Service, CustomStringConvertible {
     self.prewarm = prewarm
     self.metrics = metrics
     self.logger = logger
-    // As many as sessions are let in, and the spares.
+    // Bounded by the session limit plus the number of prewarmed browsers.
     (startQueue, startContinuation) = AsyncStream.makeStream()
     state.withLock { $0.leaked = leaked }
     metrics.leaked.record(leaked)
@@ -53,7 +52,7 @@ final class BrowserPool: Service, CustomStringConvertible {
 
   var description: String { "browsers" }
 
-  /// Runs browsers until graceful shutdown, which ends all that there are.
+  /// Runs browsers until graceful shutdown, which stops them all.
   func run() async throws {
     replenish()
     await withDiscardingTaskGroup { group in
@@ -65,11 +64,11 @@ final class BrowserPool: Service, CustomStringConvertible {
     }
   }
 
-  /// A browser of one's own, ready or soon to be. Whoever takes it stops it.
+  /// Returns a dedicated browser, which may still be starting. The caller must stop it.
   func take() throws(SessionError) -> Browser {
     let browser = state.withLock { state -> Browser? in
       if state.isStopping { return nil }
-      // The one that has been started first.
+      // Oldest first.
       while !state.prewarmed.isEmpty {
         let candidate = state.prewarmed.removeFirst()
         if candidate.end == nil { return candidate }
@@ -81,7 +80,7 @@ final class BrowserPool: Service, CustomStringConvertible {
     return browser
   }
 
-  /// The browser that many use, ready or soon to be. Nobody stops it.
+  /// Returns the shared browser, which may still be starting. The caller must not stop it.
   func share() throws(SessionError) -> Browser {
     let browser = state.withLock { state -> Browser? in
       if state.isStopping { return nil }
@@ -99,14 +98,13 @@ final class BrowserPool: Service, CustomStringConvertible {
     launch.directory.directories(browser.name)
   }
 
-  /// Those that live now.
   var running: [Browser] { state.withLock { Array($0.running.values) } }
-  /// Processes that have outlived their browsers.
+  /// The number of browser processes that could not be killed.
   var leaked: Int { state.withLock { $0.leaked } }
-  /// As the last browser that was started said; nil until one has.
+  /// The version of the most recently started browser, or nil until one has started.
   var version: BrowserVersion? { state.withLock { $0.version } }
 
-  /// Has a browser answer something, one that is in use or not; without any, one for this alone.
+  /// Runs `body` with any running browser, or with a temporary one if there is none.
   func withAnyBrowser<Result>(
     _ body: (BrowserControl) async throws -> Result
   ) async throws -> Result {
@@ -116,7 +114,7 @@ final class BrowserPool: Service, CustomStringConvertible {
       do {
         return try await Self.perform(known, body)
       } catch  where !known.isUsable {
-        // It has ended with its session meanwhile: one that belongs to nobody does not.
+        // The browser ended with its session. Retry with a dedicated one.
         try Task.checkCancellation()
       }
     }
@@ -161,7 +159,7 @@ final class BrowserPool: Service, CustomStringConvertible {
     for browser in browsers { browser.stop() }
   }
 
-  // MARK: One browser
+  // MARK: Supervision
 
   private func run(_ browser: Browser) async {
     let survivors = await withTaskGroup(of: Int?.self) { group in

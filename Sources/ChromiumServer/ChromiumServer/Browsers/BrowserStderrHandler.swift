@@ -3,20 +3,20 @@ import Glibc
 import NIOCore
 import NIOPosix
 
-/// What a browser says on standard error: its address, and why it ends.
+/// Reads a browser's standard error, which carries its DevTools address and its error messages.
 final class BrowserStderrHandler: ChannelInboundHandler, Sendable {
   typealias InboundIn = ByteBuffer
 
-  /// Told on an event loop.
+  /// Callbacks, which run on an event loop.
   struct Listener: Sendable {
     var address: @Sendable (DevToolsAddress) -> Void
     var line: @Sendable (String) -> Void
-    /// It has said all.
+    /// Called at end of file.
     var end: @Sendable () -> Void
   }
 
   private static let maximumLineBytes = 2048
-  /// In front of the address.
+  /// The prefix of the line that carries the address.
   private static let announcement = "DevTools listening on "
 
   private let listener: Listener
@@ -27,9 +27,9 @@ final class BrowserStderrHandler: ChannelInboundHandler, Sendable {
     line = NIOLoopBoundBox([], eventLoop: eventLoop)
   }
 
-  /// Opens a pipe.
+  /// Opens a pipe and starts to read from it.
   ///
-  /// - Returns: the end for the browser, which belongs to the caller, and the channel of the other.
+  /// - Returns: The write end, which the caller owns, and the channel of the read end.
   static func open(
     on eventLoop: any EventLoop, _ listener: Listener
   ) async throws -> (descriptor: Int32, channel: any Channel) {

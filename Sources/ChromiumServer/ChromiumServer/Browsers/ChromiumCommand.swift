@@ -1,13 +1,13 @@
 import CLinux
 import Glibc
 
-/// How Chromium is started: headless, with a profile of its own, and with no way into any network
-/// but the one that it is given.
+/// Builds the arguments and environment of a headless Chromium that has its own profile and no
+/// network access other than the configured one.
 struct ChromiumCommand: Sendable {
   enum Network: Sendable, Hashable {
-    /// A SOCKS proxy on this port of 127.0.0.1, which decides what may be reached.
+    /// Through the SSRF-filtering SOCKS proxy on this port of 127.0.0.1.
     case filtered(port: Int)
-    /// A proxy, as `--proxy-server` of Chromium takes it.
+    /// Through a proxy, in the syntax of Chromium's `--proxy-server`.
     case proxy(String)
     case direct
   }
@@ -17,7 +17,7 @@ struct ChromiumCommand: Sendable {
   var network: Network
   var isSandboxed: Bool
 
-  /// Where the browser may write, all of it gone with the browser.
+  /// The directories that a browser may write to. They are removed when it ends.
   struct Directories: Sendable {
     let profile: String
     let home: String
@@ -32,7 +32,7 @@ struct ChromiumCommand: Sendable {
     var all: [String] { [profile, home, temporary] }
   }
 
-  /// - Parameter hasSharedMemory: whether `/dev/shm` is large enough for its pages.
+  /// - Parameter hasSharedMemory: Whether `/dev/shm` is large enough to use.
   func arguments(_ directories: Directories, hasSharedMemory: Bool) -> [String] {
     var arguments = Self.baseArguments + ["--user-data-dir=\(directories.profile)"]
     if !isSandboxed { arguments.append("--no-sandbox") }
@@ -43,7 +43,7 @@ struct ChromiumCommand: Sendable {
         "--proxy-server=socks5://127.0.0.1:\(port)",
         // Loopback addresses go through the proxy too.
         "--proxy-bypass-list=<-loopback>",
-        // The proxy finds the addresses of names; the browser itself finds none.
+        // Only the proxy resolves names.
         "--host-resolver-rules=MAP * ~NOTFOUND , EXCLUDE 127.0.0.1",
       ]
       arguments += Self.proxiedOnly
@@ -55,7 +55,7 @@ struct ChromiumCommand: Sendable {
     return arguments + ["about:blank"]
   }
 
-  /// UDP goes around proxies.
+  /// Disables UDP, which would bypass the proxy.
   private static let proxiedOnly = [
     "--disable-quic",
     "--webrtc-ip-handling-policy=disable_non_proxied_udp",
@@ -66,7 +66,7 @@ struct ChromiumCommand: Sendable {
 
   private static let baseArguments = [
     "--headless",
-    // One that is free: the browser says which.
+    // The browser picks a free port and prints it.
     "--remote-debugging-port=0",
     "--no-first-run",
     "--no-default-browser-check",
@@ -81,9 +81,9 @@ struct ChromiumCommand: Sendable {
     "--disable-search-engine-choice-screen",
     "--disable-features=Translate,MediaRouter,OptimizationHints,DialMediaRouteProvider,"
       + "CertificateTransparencyComponentUpdater,NetworkTimeServiceQuerying,"
-      // Pages of the browser's own windows, which nobody sees: clients could use their privileges.
+      // These preload hidden, privileged WebUI pages, which clients could attach to.
       + "PreloadTopChromeWebUI,WebUIOmniboxPopup,WebUIOmniboxAimPopup,WebUIOmniboxFullPopup",
-    // What it still asks its maker for goes to a port that it refuses to open itself.
+    // Send the remaining requests to Google to a port that Chromium refuses to connect to.
     "--gaia-url=\(blockedURL)",
     "--component-updater=url-source=\(blockedURL)/",
     "--metrics-recording-only",
@@ -92,17 +92,17 @@ struct ChromiumCommand: Sendable {
     "--no-service-autorun",
     "--password-store=basic",
     "--use-mock-keychain",
-    // Nobody looks at the pages, but they are used as if.
+    // Do not throttle pages for being invisible.
     "--disable-backgrounding-occluded-windows",
     "--disable-renderer-backgrounding",
     "--disable-background-timer-throttling",
     "--log-level=3",
   ]
 
-  /// Nothing of this process's own environment but what programs need to find their way: secrets
-  /// may be in the rest.
+  /// Returns the browser's environment. Only an allowlist is inherited, because other variables may
+  /// hold secrets.
   ///
-  /// - Parameter inherited: the environment of this process.
+  /// - Parameter inherited: The environment of this process.
   func environment(
     _ directories: Directories, _ tree: ProcessTree, inherited: [String: String]
   ) -> [String: String] {
@@ -115,7 +115,7 @@ struct ChromiumCommand: Sendable {
     environment["XDG_CACHE_HOME"] = "\(directories.home)/.cache"
     environment["XDG_DATA_HOME"] = "\(directories.home)/.local/share"
     environment["XDG_RUNTIME_DIR"] = directories.temporary
-    // There is none, and looking for it takes time and words.
+    // There is no D-Bus, and looking for one is slow and logs errors.
     environment["DBUS_SESSION_BUS_ADDRESS"] = "disabled:"
     environment["DBUS_SYSTEM_BUS_ADDRESS"] = "disabled:"
     environment[ProcessTree.variable] = tree.marker
@@ -125,12 +125,12 @@ struct ChromiumCommand: Sendable {
   private static let inherited: Set<String> = ["PATH", "LANG", "LANGUAGE", "TZ", "LD_LIBRARY_PATH"]
 }
 
-/// What browsers use for pages that several of their processes see.
+/// Checks `/dev/shm`, which Chromium's processes use to share memory.
 enum SharedMemory {
-  /// Below this, pages crash: containers have 64 MiB unless told otherwise.
+  /// Pages crash with less. Containers have 64 MiB by default.
   private static let minimumBytes: UInt64 = 512 << 20
 
-  /// Whether `/dev/shm` is there and large enough.
+  /// Whether `/dev/shm` is writable and large enough.
   static func isSufficient() -> Bool {
     access("/dev/shm", W_OK) == 0 && linux_available_bytes("/dev/shm") >= minimumBytes
   }

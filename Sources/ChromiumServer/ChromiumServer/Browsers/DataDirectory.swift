@@ -2,20 +2,20 @@ import Glibc
 import NIOPosix
 package import ServiceKit
 
-/// Where browsers live: the only place that is written to.
+/// The directory that holds browser profiles. The server writes nowhere else.
 ///
-/// One server at a time owns it. What an earlier one has left behind when it was killed, files and
-/// processes, is found by it and removed.
+/// One server at a time locks it. It also identifies the files and processes that a killed server
+/// left behind, so that the next one can remove them.
 package final class DataDirectory: Sendable {
-  /// All browsers of whoever owns the directory.
+  /// The processes of all browsers in this directory.
   let tree: ProcessTree
   private let path: String
-  /// Chromium's socket, `<TMPDIR>/org.chromium.Chromium.XXXXXX/SingletonSocket`, has a name of 107
-  /// bytes at the most (unix(7)).
+  /// Leaves room for Chromium's socket, `<TMPDIR>/org.chromium.Chromium.XXXXXX/SingletonSocket`,
+  /// whose path is limited to 107 bytes (unix(7)).
   private static let maximumPathBytes = 48
   private let lock: Int32
 
-  /// Makes the directory if there is none, and takes it.
+  /// Creates the directory if necessary, and locks it.
   package init(_ path: String) throws(FatalError) {
     Self.make(path)
     guard let resolved = realpath(path, nil) else { throw Self.failure(path, "cannot be created") }
@@ -26,27 +26,27 @@ package final class DataDirectory: Sendable {
         "--data-dir: \(self.path) is too long: browsers create sockets in it, and a socket path is limited to "
           + "107 bytes, which leaves \(Self.maximumPathBytes) for the directory")
     }
-    // Given back when this process ends, however it does; not inherited by browsers.
+    // The kernel releases the lock however this process ends. Browsers do not inherit it.
     lock = open("\(self.path)/lock", O_RDWR | O_CREAT | O_CLOEXEC, 0o600)
     guard lock >= 0 else { throw Self.failure(path, "cannot be written to") }
     guard flock(lock, LOCK_EX | LOCK_NB) == 0 else {
       close(lock)
       throw FatalError("--data-dir: another server uses \(path)")
     }
-    // Browsers write over their environments, but say the folders of their profiles.
+    // Chromium overwrites its environment, but its arguments still name the profile.
     tree = ProcessTree(
       marker: "chromium:\(self.path)", argument: "--user-data-dir=\(self.path)/b/")
   }
 
   deinit {
-    // Also for children that have not yet closed what they were born with.
+    // Unlock explicitly: a forked child may still hold the descriptor.
     flock(lock, LOCK_UN)
     close(lock)
   }
 
-  /// Removes what earlier owners have left.
+  /// Kills the processes and removes the files that previous servers left behind.
   ///
-  /// - Returns: how many processes it could not kill.
+  /// - Returns: The number of processes that could not be killed.
   package func clean() async -> Int {
     let survivors = await tree.kill(within: .seconds(5))
     await removeTree("\(path)/b")
@@ -57,7 +57,7 @@ package final class DataDirectory: Sendable {
     ChromiumCommand.Directories(in: "\(path)/b/\(name)")
   }
 
-  /// A new directory for one browser, with its places in it.
+  /// Creates the directories and the initial profile of one browser.
   func make(_ name: String) throws(FatalError) -> ChromiumCommand.Directories {
     let directories = directories(name)
     for place in directories.all {
@@ -73,11 +73,11 @@ package final class DataDirectory: Sendable {
   func remove(_ name: String) async { await removeTree("\(path)/b/\(name)") }
 
   private func removeTree(_ path: String) async {
-    // Threads for what blocks: there are profiles with thousands of files.
+    // On the thread pool, because a profile can have thousands of files.
     _ = try? await NIOThreadPool.singleton.runIfActive { FileTree.remove(path) }
   }
 
-  /// Also those above it.
+  /// Creates a directory and its parents.
   private static func make(_ path: String) {
     var prefix = path.hasPrefix("/") ? "/" : ""
     for part in path.split(separator: "/") {

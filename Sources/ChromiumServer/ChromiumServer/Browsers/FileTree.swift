@@ -1,10 +1,10 @@
 import Glibc
 
-/// A directory and all that is in it.
+/// Recursive removal of directories.
 enum FileTree {
-  /// Removes it; what is not there is removed already. Blocks. Follows no symbolic links.
+  /// Removes a path recursively, without following symbolic links. Blocks.
   ///
-  /// - Returns: false if something could not be removed.
+  /// - Returns: False if something could not be removed. A missing path counts as removed.
   @discardableResult
   static func remove(_ path: String) -> Bool { remove(path, in: AT_FDCWD) }
 
@@ -12,7 +12,7 @@ enum FileTree {
     if unlinkat(parent, name, 0) == 0 || errno == ENOENT { return true }
     let directory = openat(parent, name, O_RDONLY | O_DIRECTORY | O_NOFOLLOW | O_CLOEXEC)
     guard directory >= 0 else { return errno == ENOENT }
-    // Owns the descriptor.
+    // The stream takes ownership of the descriptor.
     guard let stream = fdopendir(directory) else {
       close(directory)
       return false

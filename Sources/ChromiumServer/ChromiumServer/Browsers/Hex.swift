@@ -1,6 +1,6 @@
-/// Names that nobody guesses.
+/// Hexadecimal encoding, and random IDs in that encoding.
 enum Hex {
-  /// From the system's random numbers.
+  /// Returns a cryptographically random ID.
   static func random(bytes count: Int) -> String {
     text((0..<count).map { _ in UInt8.random(in: .min ... .max) })
   }

@@ -3,13 +3,13 @@ import Glibc
 import ServiceLifecycle
 import Synchronization
 
-/// Takes in processes whose parents have ended before them, and lets them go when they end too.
+/// Adopts orphaned descendant processes, and reaps them when they exit.
 ///
-/// As the first process of a container this one is their parent anyway, and elsewhere it asks to be.
-/// Children that this process has started itself are left to those who wait for them.
+/// This process adopts orphans anyway as PID 1 of a container, and elsewhere becomes a subreaper
+/// (prctl(2)). Its direct children are left to the code that spawned them.
 final class OrphanReaper: Service, CustomStringConvertible {
   private struct State {
-    /// Children that may exist already, with numbers that nobody knows yet.
+    /// Spawns in progress. Their children may exist before their PIDs are known.
     var pendingSpawns = 0
     var ownChildren: Set<Int32> = []
   }
@@ -19,7 +19,7 @@ final class OrphanReaper: Service, CustomStringConvertible {
 
   init(interval: Duration = .milliseconds(250)) {
     self.interval = interval
-    // Without it, orphans go to the first process of the machine or container.
+    // Otherwise orphans go to PID 1.
     _ = linux_adopt_orphans()
   }
 
@@ -31,10 +31,10 @@ final class OrphanReaper: Service, CustomStringConvertible {
     }
   }
 
-  /// Runs a child process.
+  /// Keeps the reaper from collecting the exit status of a child that `body` spawns.
   ///
-  /// - Parameter body: gets what is to be told the number of the child, once it has one; returns when
-  ///   the child has ended and its status was taken.
+  /// - Parameter body: Must report the child's PID through the callback, and return after it has
+  ///   collected the exit status.
   func withChild<Result>(
     _ body: (_ didSpawn: @escaping @Sendable (Int32) -> Void) async throws -> Result
   ) async rethrows -> Result {
@@ -59,14 +59,14 @@ final class OrphanReaper: Service, CustomStringConvertible {
     }
   }
 
-  /// Lets all orphans go that have ended.
+  /// Reaps the orphans that have exited.
   func reap() {
     state.withLock { state in
-      // Nobody is born meanwhile.
+      // The lock keeps new spawns from starting during the loop.
       guard state.pendingSpawns == 0 else { return }
       while true {
         let child = linux_peek_ended_child()
-        // Somebody waits for it, and comes soon; others may stand behind it.
+        // A direct child is collected by its owner. Zombies behind it wait for the next round.
         guard child > 0, !state.ownChildren.contains(child) else { return }
         waitpid(child, nil, WNOHANG)
       }

@@ -1,26 +1,24 @@
 import Glibc
 
-/// What a browser knows of itself before it starts for the first time.
+/// The preferences that are written into a new profile.
 ///
-/// Rules for commands do not see what pages of the browser's own do, which have rights of their own:
-/// shortcuts open some, and extensions that are built in open what they like. So the browser itself
-/// refuses these addresses, whoever asks for them.
+/// The command rules cannot see privileged browser pages that keyboard shortcuts or built-in
+/// extensions open. The browser itself must therefore block those URLs.
 enum ProfilePreferences {
-  /// As Chromium's `URLBlocklist` policy takes them, under the name that it has in a profile.
+  /// Patterns for Chromium's `URLBlocklist` policy.
   private static let blocked = [
     "file://*", "chrome://*", "chrome-untrusted://*", "chrome-extension://*", "devtools://*",
   ]
 
-  /// PDFs are downloads, as in browsers without a window: the viewer is an extension with rights.
-  /// Nobody sees how words are spelled, and the dictionary would be fetched from the internet.
+  /// PDFs are downloaded, because the PDF viewer is a privileged extension. Spell checking is off,
+  /// because it would download a dictionary.
   private static let text = """
     {"policy":{"url_blocklist":[\(blocked.map { "\"\($0)\"" }.joined(separator: ","))]},\
     "plugins":{"always_open_pdf_externally":true},\
     "browser":{"enable_spellchecking":false},"spellcheck":{"dictionaries":[]}}
     """
 
-  /// - Parameter profile: the directory of a new profile.
-  /// - Returns: false if it cannot be written, as `errno` says.
+  /// Writes the preferences into a profile directory. Returns false and sets `errno` on failure.
   static func write(to profile: String) -> Bool {
     mkdir("\(profile)/Default", 0o700)
     guard let file = fopen("\(profile)/Default/Preferences", "wx") else { return false }

@@ -3,7 +3,7 @@ import JSON
 /// A command of the Chrome DevTools Protocol: an object with `id`, `method`, `params` and
 /// `sessionId` (https://chromedevtools.github.io/devtools-protocol/).
 struct Command: Sendable {
-  /// Chromium's own limit of depth. `ByteBudget` bounds the size.
+  /// The depth limit is Chromium's. The session's `ByteBudget` limits the size.
   static var limits: JSONDocument.Limits { .init(bytes: .max, depth: 300, values: 1 << 23) }
 
   let bytes: [UInt8]
@@ -13,18 +13,19 @@ struct Command: Sendable {
   let parameters: JSONNode?
   private let root: JSONNode
 
-  /// The part of the method in front of the point.
+  /// The part of the method before the dot.
   var domain: Substring { method.prefix { $0 != "." } }
 
-  /// - Parameter bytes: all of a message.
-  /// - Returns: nil if it has no method: the browser has the words for that.
-  /// - Throws: if readers could disagree about what it says.
+  /// Parses a whole message.
+  ///
+  /// - Returns: Nil if it has no method. The browser reports that error itself.
+  /// - Throws: If the message is invalid or ambiguous.
   init?(parsing bytes: [UInt8]) throws(CommandError) {
     var refusal = CommandError(code: -32700, reason: "Message must be a valid JSON object")
     let method: JSONNode?
     do throws(JSONError) {
       root = try JSONDocument(parsing: bytes, limits: Self.limits).root
-      // A reader that takes the other one of two would read another command than this one.
+      // `field` throws on duplicate keys, since Chromium might read the other value.
       id = try root.field("id")?.integer
       // Chromium treats an empty session ID as none.
       session = try root.field("sessionId")?.string.flatMap { $0.isEmpty ? nil : $0 }
@@ -63,9 +64,9 @@ struct Command: Sendable {
     return writer.string
   }
 
-  /// The same command with a parameter set.
+  /// Returns the command with a parameter set.
   ///
-  /// - Parameter value: as JSON.
+  /// - Parameter value: Encoded JSON.
   func setting(_ name: String, to value: [UInt8]) throws(JSONError) -> [UInt8] {
     if let old = try parameters?.field(name) {
       return Self.splice(bytes, old.rawBytes.startIndex..<old.rawBytes.endIndex, value)
@@ -75,7 +76,6 @@ struct Command: Sendable {
       writer.key(name)
       writer.raw(value)
     }
-    // Without its braces.
     let pair = member.bytes.dropFirst().dropLast()
     if let parameters, parameters.isObject {
       let start = parameters.rawBytes.startIndex + 1
@@ -97,7 +97,7 @@ struct Command: Sendable {
     return try setting(name, to: writer.bytes)
   }
 
-  /// A message with another number.
+  /// Returns a message with its `id` replaced.
   static func renumbering(
     _ message: [UInt8], to id: Int, _ limits: JSONDocument.Limits = Command.limits
   ) throws(JSONError) -> [UInt8] {
@@ -117,10 +117,10 @@ struct Command: Sendable {
   }
 }
 
-/// What becomes of a command.
+/// What the server does with a client's command.
 enum CommandDecision {
   case forward
-  /// This goes to the browser in its place.
+  /// Forward this message instead.
   case rewrite([UInt8])
   case reject(CommandError)
   /// A command inside `Target.sendMessageToTarget` is refused. This message, with a placeholder
@@ -128,6 +128,6 @@ enum CommandDecision {
   case rejectInTarget([UInt8])
   /// The server creates the context itself, so that it lasts as long as the session.
   case createContext(Command)
-  /// The client wants its session to end: it gets this reply, and the browser is not asked.
+  /// End the session with this reply. Nothing is sent to the browser.
   case endSession(reply: String)
 }

@@ -50,7 +50,6 @@ final class CommandEnvelope {
     return writer.string
   }
 
-  /// Scans the next part of the command.
   func scan(_ bytes: UnsafeRawBufferPointer) {
     guard let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return }
     let (count, quote, backslash) = (bytes.count, UInt8(ascii: "\""), UInt8(ascii: "\\"))

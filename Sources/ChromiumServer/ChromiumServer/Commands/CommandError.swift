@@ -1,10 +1,10 @@
 import JSON
 
-/// The answer to a command that does not go to the browser.
+/// The error reply to a command that the server rejects.
 struct CommandError: Error, Hashable {
   var id: Int?
   var session: String?
-  /// As JSON-RPC numbers errors.
+  /// A JSON-RPC error code.
   var code: Int
   var reason: String
 

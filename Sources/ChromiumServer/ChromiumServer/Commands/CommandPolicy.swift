@@ -1,10 +1,10 @@
-/// What holds for the commands of all clients.
+/// The server-wide settings from which each connection's ``CommandRules`` are built.
 struct CommandPolicy: Sendable {
   var allowsAnyNetwork: Bool
   var sharedDirectory: SharedDirectory?
   let pausingConnections = PausingConnections()
 
-  /// For one connection of a client.
+  /// Returns the rules for one client connection.
   func rules(for lease: BrowserLease, isBrowserTarget: Bool) -> CommandRules {
     CommandRules(
       allowsAnyNetwork: allowsAnyNetwork, downloads: lease.downloads,

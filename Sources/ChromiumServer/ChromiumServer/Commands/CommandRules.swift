@@ -1,19 +1,18 @@
 import JSON
 
-/// What a client may not tell the browser that it was lent: to go around the proxy that keeps it
-/// away from private networks, to open what is no page of the web, and to read and write files of
-/// this machine.
+/// Rejects or rewrites the commands with which a client could bypass the SSRF filter, open non-web
+/// URLs, or read and write the server's files.
 struct CommandRules {
   /// The deepest nesting of `Target.sendMessageToTarget` that is allowed.
   static let maximumDepth = 4
 
-  /// Whether networks of any kind may be reached, so that another proxy is no way around anything.
+  /// Whether the SSRF filter is off, so that a client's own proxy bypasses nothing.
   private let allowsAnyNetwork: Bool
-  /// The session's own directory for files that its pages download.
+  /// The session's download directory.
   private let downloads: String
-  /// Where clients may name files, to give them to pages and to have them written; nil: nowhere.
+  /// Where clients may name files to upload or download. Nil allows none.
   private let sharedDirectory: SharedDirectory?
-  /// Of a session that shares its browser with others.
+  /// Additional rules for a session in a shared browser.
   private var context: ContextRules?
   private let replies: PendingReplies
 
@@ -31,7 +30,7 @@ struct CommandRules {
   /// The filter for the browser's messages on the same connection.
   var filter: MessageFilter { MessageFilter(replies: replies, view: context?.view) }
 
-  /// Of domains that open files of this machine, or install what does.
+  /// Whether a method's domain can open the host's files, or install something that can.
   private static func accessesHost(_ method: String) -> Bool {
     ["Extensions.", "PWA.", "Tethering."].contains { method.hasPrefix($0) }
   }
@@ -57,7 +56,7 @@ struct CommandRules {
     }
   }
 
-  /// What `decide` says of a command; what can be read in two ways is refused.
+  /// Parses a command and passes it to `decide`. Invalid or ambiguous JSON is rejected.
   private func parseAndDecide(
     _ message: [UInt8], _ decide: (Command) throws(JSONError) -> CommandDecision
   ) -> CommandDecision {
@@ -91,7 +90,7 @@ struct CommandRules {
         command.refused("a context may not have a proxy of its own"))
     case "Target.setRemoteLocations", "Target.exposeDevToolsProtocol",
       "Target.openDevTools", "Browser.executeBrowserCommand":
-      // Commands of pages would be seen by nobody on their way; the others reach this machine.
+      // Commands sent from a page would bypass these rules. The others reach the host.
       return .reject(command.refused("not allowed on this server"))
     case "Page.navigate", "Target.createTarget", "Fetch.continueRequest",
       "Network.continueInterceptedRequest", "Network.loadNetworkResource":
@@ -103,7 +102,7 @@ struct CommandRules {
       guard let path = try command.parameters?.field("downloadPath") else { return .forward }
       if let path = path.string, sharedDirectory?.contains(path) == true { return .forward }
       let changed = try command.setting("downloadPath", to: downloads)
-      // The context is set too, where there is one.
+      // In a shared browser, the context must be set too.
       return decisionInContext(on: changed)
     case "DOM.setFileInputFiles":
       return try fileDecision(on: command, try command.parameters?.field("files"))

@@ -1,27 +1,29 @@
-/// Addresses as Chromium reads them (https://url.spec.whatwg.org/#concept-basic-url-parser): what
-/// people would not recognise as `file:` may be one.
+/// Checks the scheme of a URL that a client wants to open.
+///
+/// It follows Chromium's lenient parsing (https://url.spec.whatwg.org/#concept-basic-url-parser),
+/// so that an obfuscated `file:` URL is recognized.
 enum CommandURL {
-  /// Pages of the web, and what they are made of.
+  /// The schemes of web content.
   private static let allowed: Set<String> = [
     "http", "https", "ws", "wss", "data", "blob", "javascript",
   ]
 
-  /// The scheme of an address that is not opened; nil: it may be.
+  /// Returns the URL's scheme if it is blocked, or nil if the URL is allowed.
   static func blockedScheme(of url: String) -> String? {
     blockedScheme(of: url[...].utf8, isInViewSource: false)
   }
 
   private static func blockedScheme(of url: Substring.UTF8View, isInViewSource: Bool) -> String? {
-    // Relative to nothing: the browser refuses it.
+    // The browser rejects relative URLs itself.
     guard let colon = url.firstIndex(of: UInt8(ascii: ":")) else { return nil }
-    // Spaces and controls in front of it do not count.
+    // Leading spaces and control characters are ignored.
     let scheme = normalizedStart(url[..<colon].drop { $0 <= 0x20 })
     let rest = url[url.index(after: colon)...]
     switch scheme {
     case "view-source":
-      // Of one page, and not of its view again.
+      // Check the inner URL. Nested `view-source:` is blocked.
       return isInViewSource ? scheme : blockedScheme(of: rest, isInViewSource: true)
-    // All others are pages of the browser itself, `chrome:` by another name.
+    // Other `about:` pages are aliases of `chrome:` pages.
     case "about":
       let page = normalizedStart(rest).prefix { $0 != "?" && $0 != "#" }
       return page == "blank" || page == "srcdoc" ? nil : scheme

@@ -1,43 +1,42 @@
 import JSON
 
-/// What a client may tell a browser that it shares with others: nothing that reaches beyond its own
-/// contexts.
+/// Confines a client of a shared browser to its own browser contexts.
 ///
-/// Commands for a page of its own pass, but for the few that reach the whole browser from there.
-/// Those for the browser itself pass only if they are known here.
+/// Commands for its own pages are allowed, except those that affect the whole browser. Commands for
+/// the browser target must be on an allowlist.
 struct ContextRules {
   let view: ContextView
-  /// Whether the connection leads to the browser, or to one of the client's pages.
+  /// Whether the connection is to the browser target rather than to a page.
   var isBrowserTarget = true
 
-  /// Commands that reach the whole browser, from wherever they are given.
+  /// Domains that reach the whole browser, even when sent to a page.
   private static let domains: Set<Substring> = [
     "Browser", "Target", "Storage", "SystemInfo", "Tracing", "Tethering", "Extensions", "PWA",
     "Memory",
   ]
 
-  /// Commands for a page that change what others see, or the whole browser.
+  /// Page commands that affect other clients or the whole browser.
   private static let globalCommands: Set<String> = [
     "Emulation.addScreen", "Emulation.updateScreen", "Emulation.removeScreen",
     "Emulation.setPrimaryScreen", "Memory.setPressureNotificationsSuppressed",
     "Memory.simulatePressureNotification",
   ]
 
-  /// Commands for the browser itself that need no change.
+  /// Browser commands that are forwarded unchanged.
   private static let unrestrictedCommands: Set<String> = [
     "Browser.getVersion", "Target.setDiscoverTargets", "Target.detachFromTarget",
     "Schema.getDomains", "IO.read", "IO.close", "SystemInfo.getInfo",
     "SystemInfo.getFeatureState",
   ]
 
-  /// Those that take a context, and work on the default one without.
+  /// Commands that take a `browserContextId`, and otherwise use the default context.
   private static let contextCommands: Set<String> = [
     "Browser.setDownloadBehavior", "Browser.grantPermissions", "Browser.setPermission",
     "Browser.resetPermissions", "Browser.cancelDownload", "Storage.getCookies",
     "Storage.setCookies", "Storage.clearCookies",
   ]
 
-  /// Those that take a target.
+  /// Commands that take a `targetId`.
   private static let targetCommands: Set<String> = [
     "Target.activateTarget", "Target.closeTarget", "Target.getTargetInfo",
     "Target.autoAttachRelated",
@@ -47,10 +46,10 @@ struct ContextRules {
     "Browser.getWindowBounds", "Browser.setWindowBounds", "Browser.setContentsSize",
   ]
 
-  /// Of pages, where these mean the page's own context or process.
+  /// Domains that, when sent to a page, affect only its own context or process.
   private static let pageScopedDomains: Set<Substring> = ["Storage", "Memory"]
 
-  /// Whether commands of a session are for a page.
+  /// Whether the commands of a DevTools session go to a page.
   private func isPageTarget(_ session: String?) -> Bool {
     session.map { !view.isBrowserTarget(session: $0) } ?? !isBrowserTarget
   }
@@ -139,13 +138,13 @@ struct ContextRules {
     return false
   }
 
-  /// The command, for the client's main context unless it names another one of its own.
+  /// Checks the command's context, or sets it to the client's main context if it names none.
   private func defaultingToMainContext(_ command: Command) throws(JSONError) -> CommandDecision {
     if let decision = try checkContext(command) { return decision }
     return .rewrite(try command.setting("browserContextId", to: view.main))
   }
 
-  /// What becomes of a command that names a context; nil: it names none.
+  /// Checks that the client owns the command's context. Returns nil if the command names none.
   private func checkContext(_ command: Command) throws(JSONError) -> CommandDecision? {
     guard let field = try command.parameters?.field("browserContextId"), !field.isNull else {
       return nil
@@ -164,7 +163,7 @@ struct ContextRules {
     _ command: Command, isRequired: Bool
   ) throws(JSONError) -> CommandDecision {
     guard let field = try command.parameters?.field("targetId") else {
-      // The target that it is for; for the browser, the browser itself.
+      // Without a `targetId`, the command applies to the target that receives it.
       return !isRequired || command.method == "Target.getTargetInfo"
         ? .forward : .reject(command.refused("targetId is missing"))
     }

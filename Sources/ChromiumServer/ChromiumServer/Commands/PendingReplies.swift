@@ -12,7 +12,7 @@ final class PendingReplies {
     case newTarget
     case window
     case browserSession
-    /// Replace it with this error.
+    /// Replace the reply with this error.
     case refusal(code: Int, reason: String)
   }
 

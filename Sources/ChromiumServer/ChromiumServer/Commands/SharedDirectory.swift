@@ -1,25 +1,25 @@
 import Glibc
 
-/// The directory in which clients may name files.
+/// The directory in which clients may name files to upload or download.
 struct SharedDirectory: Sendable {
-  /// Absolute, without `..`.
+  /// An absolute path without `..`.
   let path: String
 
-  /// Whether a path leads into it, and links on the way do not lead out again.
+  /// Whether a path is inside the directory, after resolving symbolic links.
   ///
-  /// Who can write into the directory can change a link after it was looked at: give it to nobody who
-  /// may not read what this process may read.
+  /// A link can change after the check. Give write access to the directory only to users who may
+  /// read everything that this process can.
   func contains(_ other: String) -> Bool {
     guard isBelow(other, path), !other.utf8.contains(0),
       !other.split(separator: "/").contains("..")
     else { return false }
     guard let root = Self.resolve(path) else { return true }
-    // What is to be made yet is where its parent is.
+    // For a path that does not exist yet, check its nearest existing ancestor.
     var existing = other
     while isBelow(existing, path) {
       if let resolved = Self.resolve(existing) { return isBelow(resolved, root) }
       var status = stat()
-      // A link to what is not there yet.
+      // A dangling symbolic link.
       if lstat(existing, &status) == 0 { return false }
       guard let slash = existing.lastIndex(of: "/") else { return false }
       existing = String(existing[..<slash])

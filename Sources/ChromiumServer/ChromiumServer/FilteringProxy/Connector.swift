@@ -4,8 +4,7 @@ import NIOCore
 import NIOPosix
 import NIOSOCKS
 
-/// Finds the addresses of a destination, asks the rules about each, and connects to the first that
-/// answers of those that may be reached.
+/// Resolves a destination, and connects to the first reachable address that the SSRF rules allow.
 struct Connector {
   private let configuration: FilteringProxy.Configuration
   private let eventLoop: any EventLoop
@@ -15,7 +14,7 @@ struct Connector {
     self.eventLoop = eventLoop
   }
 
-  /// - Returns: a channel that reads nothing yet. Fails within the timeout of the configuration.
+  /// Returns a channel with `autoRead` off, or fails within the configured timeout.
   func connect(to destination: SOCKSDestination) -> EventLoopFuture<any Channel> {
     let deadline = NIODeadline.now() + configuration.timeout
     let (lookup, eventLoop) = (configuration.lookup, eventLoop)
@@ -30,7 +29,8 @@ struct Connector {
     }
   }
 
-  /// Tries one after the other: each gets half of the time that is left, the last one all of it.
+  /// Tries the addresses in order. Each gets half of the remaining time, and the last gets all of
+  /// it.
   private static func connect(
     to addresses: ArraySlice<IPAddress>, _ port: Int, deadline: NIODeadline,
     on eventLoop: any EventLoop
@@ -54,7 +54,7 @@ struct Connector {
   }
 }
 
-/// Why there is no connection, for the client and for the log.
+/// A connection error, as a SOCKS reply for the client and a reason for the log.
 struct ConnectFailure {
   let reply: SOCKSServerReply
   let reason: String

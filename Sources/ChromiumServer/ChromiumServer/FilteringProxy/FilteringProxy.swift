@@ -6,18 +6,17 @@ import NIOPosix
 import ServiceLifecycle
 import Synchronization
 
-/// A SOCKS proxy on a port of 127.0.0.1 that connects to public addresses only.
+/// A SOCKS 5 proxy on 127.0.0.1 that prevents SSRF by connecting to public addresses only.
 ///
-/// It finds the addresses of names itself and connects to what it has checked: there is no moment
-/// between the two in which a name could come to mean something else. Whoever can reach the port may
-/// use it.
+/// It resolves names itself and connects to the addresses that it checked, which defeats DNS
+/// rebinding. It does not authenticate clients.
 package final class FilteringProxy: Service {
   package struct Configuration: Sendable {
-    /// Which addresses may be reached.
+    /// The resolver, and the rules for allowed addresses.
     package var lookup = GuardedLookup()
-    /// From the first byte of a client to its request, and from there to the connection.
+    /// The time limit for the SOCKS handshake, and again for connecting to the destination.
     package var timeout = TimeAmount.seconds(15)
-    /// At one time; further ones are closed at once.
+    /// The limit on concurrent connections. Further ones are closed immediately.
     package var maximumConnections = 4096
 
     package init() {}
@@ -27,9 +26,9 @@ package final class FilteringProxy: Service {
   private let listener: any Channel
   private let logger: Logger
 
-  /// Listens on a free port from here on.
+  /// Starts to listen on a free port.
   ///
-  /// - Parameter onEvent: called on event loops; must not block.
+  /// - Parameter onEvent: Called on an event loop. It must not block.
   package init(
     _ configuration: Configuration = Configuration(), eventLoopGroup: any EventLoopGroup,
     logger: Logger, onEvent: @escaping @Sendable (FilteringProxyEvent) -> Void = { _ in }
@@ -54,13 +53,12 @@ package final class FilteringProxy: Service {
     self.logger = logger
   }
 
-  /// Serves until the task is cancelled or a graceful shutdown begins. Connections that are open then
-  /// live on until their ends close them.
+  /// Serves until cancellation or graceful shutdown. Open connections continue until a peer closes
+  /// them.
   package func run() async throws {
     logger.debug("Filtering proxy listening", metadata: ["port": "\(port)"])
     let listener = listener
     await withTaskCancellationOrGracefulShutdownHandler {
-      // An error is an end as well.
       _ = try? await listener.closeFuture.get()
     } onCancelOrGracefulShutdown: {
       listener.close(promise: nil)
@@ -68,23 +66,23 @@ package final class FilteringProxy: Service {
   }
 }
 
-/// What became of a client's wish, for logs and metrics.
+/// The outcome of a `CONNECT` request, for logs and metrics. A destination is the `host:port` that
+/// the client requested.
 package enum FilteringProxyEvent: Sendable, Hashable {
-  /// - Parameter destination: host and port, as the client named them.
   case connected(_ destination: String)
-  /// The rules do not allow it.
+  /// The SSRF rules do not allow the destination.
   case refused(_ destination: String, reason: String)
   case failed(_ destination: String, reason: String)
 }
 
-/// Lets so many connections in at one time.
+/// Limits the number of concurrent connections.
 private final class ConnectionLimiter: Sendable {
   private let limit: Int
   private let count = Atomic(0)
 
   init(limit: Int) { self.limit = limit }
 
-  /// False if it is full. Whoever was let in has to leave.
+  /// Returns false at the limit. Otherwise the caller must call `release()`.
   func acquire() -> Bool {
     if count.add(1, ordering: .relaxed).newValue <= limit { return true }
     release()

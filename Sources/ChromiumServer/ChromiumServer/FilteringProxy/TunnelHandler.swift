@@ -1,7 +1,7 @@
 import NIOCore
 
-/// One end of a tunnel: what is read here is written at the other end, and nothing is read while the
-/// other end takes nothing. Both live on one event loop.
+/// One end of a TCP tunnel. It writes what it reads to the other end, with backpressure. Both ends
+/// run on one event loop.
 final class TunnelHandler: ChannelDuplexHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundIn = ByteBuffer
@@ -22,7 +22,7 @@ final class TunnelHandler: ChannelDuplexHandler {
 
   func handlerRemoved(context: ChannelHandlerContext) {
     self.context = nil
-    // Also if it was gone before the tunnel was whole.
+    // Also covers a channel that closed before the tunnel was complete.
     other?.context?.close(promise: nil)
     other = nil
   }
@@ -56,10 +56,10 @@ final class TunnelHandler: ChannelDuplexHandler {
     context?.read()
   }
 
-  /// One side has said all: the other is told so, and may still answer.
+  /// Propagates a half-close. The other direction stays open.
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if case ChannelEvent.inputClosed = event {
-      // All that was read before is written first; on a closed channel there is nobody to tell.
+      // Pending writes are flushed first.
       other?.context?.close(mode: .output, promise: nil)
     }
     context.fireUserInboundEventTriggered(event)
@@ -70,9 +70,9 @@ final class TunnelHandler: ChannelDuplexHandler {
     context.fireChannelInactive()
   }
 
-  /// A reset, or a write into one.
+  /// Closes the channel after an error such as a connection reset.
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    // Half of the connection may have been closed before by the other side.
+    // Expected after a half-close.
     if case ChannelError.outputClosed = error { return }
     context.close(promise: nil)
   }

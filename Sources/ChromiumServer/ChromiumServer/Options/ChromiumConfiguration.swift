@@ -2,7 +2,7 @@ import Core
 package import Logging
 import ServiceKit
 
-/// What the server is told.
+/// The validated settings of the server.
 package struct ChromiumConfiguration: Sendable {
   var address = ListenAddress.tcp(host: "127.0.0.1", port: 59222)
   var monitorAddress = ListenAddress.tcp(host: "127.0.0.1", port: 8080)
@@ -18,14 +18,14 @@ package struct ChromiumConfiguration: Sendable {
   var tokenFile: String?
   var proxyServer: String?
   var allowsPrivateNetworks = false
-  /// That pages may not reach although they are public.
+  /// Public networks that pages may not reach.
   var blockedNetworks: [AddressRange] = []
   var isSandboxed = true
   var trustsForwarded = false
   var gracePeriod = Duration.seconds(25)
   var lameDuck = Duration.seconds(1)
 
-  /// Says at start what people should know.
+  /// Logs a warning for each insecure setting.
   package func warn(_ logger: Logger) {
     if tokenFile == nil, !address.isLoopback {
       logger.warning(

@@ -2,7 +2,7 @@ package import ArgumentParser
 import Core
 package import ServiceKit
 
-/// The options of the server, apart from the log's.
+/// The server's command-line options, except those for logging.
 package struct ChromiumOptions: ParsableArguments {
   @Option(help: "The address to serve on (default: 127.0.0.1:59222).")
   package var address: String?
@@ -95,7 +95,7 @@ package struct ChromiumOptions: ParsableArguments {
 
   package init() {}
 
-  /// Notes every fault in `reader`; the result counts only if there was none.
+  /// Records every invalid option in `reader`. The result is valid only if there are none.
   package func resolve(_ reader: inout OptionReader) -> ChromiumConfiguration {
     var configuration = ChromiumConfiguration()
     configuration.address = reader.address(
@@ -168,7 +168,7 @@ package struct ChromiumOptions: ParsableArguments {
     }
   }
 
-  /// The same at each start, so that what an earlier one has left behind is found.
+  /// A fixed path, so that a restarted server finds what its predecessor left behind.
   private static var temporaryDirectory: String {
     let base = ProcessEnvironment.current["TMPDIR"].flatMap { $0.isEmpty ? nil : $0 } ?? "/tmp"
     return "\(base)/chrome-devtools-protocol-server"

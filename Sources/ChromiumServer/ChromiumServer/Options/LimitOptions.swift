@@ -1,7 +1,7 @@
 package import ArgumentParser
 import ServiceKit
 
-/// How many sessions there can be, and for how long.
+/// The command-line options for ``SessionLimits``.
 package struct LimitOptions: ParsableArguments {
   @Option(help: "The maximum number of concurrent sessions (default: 10).")
   package var concurrency: String?

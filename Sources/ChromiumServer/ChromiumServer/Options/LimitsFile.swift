@@ -1,16 +1,15 @@
 import JSON
 import ServiceKit
 
-/// Limits from a file, in place of those of the command line.
+/// Parses the JSON file that overrides the session limits of the command line.
 enum LimitsFile {
   static let maximumBytes = 64 * 1024
 
-  /// Why a file cannot be used.
   struct ParseError: Error, Hashable, CustomStringConvertible {
     let description: String
   }
 
-  /// - Parameter base: for what the file does not name.
+  /// - Parameter base: The values of the limits that the file omits.
   static func parse(
     _ bytes: [UInt8], base: SessionLimits
   ) throws(ParseError) -> SessionLimits {

@@ -5,11 +5,11 @@ import ServiceKit
 import ServiceLifecycle
 import Synchronization
 
-/// Asks in the background whether there is a browser that answers, and how much memory all take.
+/// Periodically checks that a browser responds, and measures the memory of all browsers.
 final class BrowserHealthCheck: Service, CustomStringConvertible {
   private static let interval = Duration.seconds(2)
   private static let timeout = Duration.seconds(40)
-  /// Memory is measured once in so many rounds.
+  /// The number of health checks per memory measurement.
   private static let roundsPerMeasurement = 5
 
   private let pool: BrowserPool
@@ -23,7 +23,7 @@ final class BrowserHealthCheck: Service, CustomStringConvertible {
 
   var description: String { "browser check" }
 
-  /// As it was found last.
+  /// Reports the latest result.
   var check: HealthCheck { HealthCheck("browser") { [self] in state.withLock { $0 } } }
 
   func run() async throws {
@@ -40,7 +40,7 @@ final class BrowserHealthCheck: Service, CustomStringConvertible {
   }
 
   private func probe() async -> Health {
-    // Nobody waits, and nobody has complained: one need not be started to know.
+    // Do not launch a browser only to confirm a healthy state.
     if pool.running.isEmpty, state.withLock({ $0.isHealthy }) { return .healthy }
     do {
       try await withDeadline(.now + Self.timeout) { [pool] in

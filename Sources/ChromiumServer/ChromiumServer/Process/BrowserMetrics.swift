@@ -1,11 +1,10 @@
 import CoreMetrics
 import Metrics
 
-/// What is counted of browsers.
+/// Metrics about browser processes.
 struct BrowserMetrics: Sendable {
   let start = Timer(label: "chromium_start_seconds")
   let crashes = Counter(label: "chromium_crashes_total")
-  /// Must stay 0.
   let leaked = Gauge(label: "chromium_leaked_processes")
   let memory = Gauge(label: "chromium_memory_bytes")
 }

@@ -6,10 +6,9 @@ package import NIOCore
 package import ServiceKit
 import ServiceLifecycle
 
-/// The server, assembled: browsers, the proxy through which they see the world, sessions, and the
-/// port that clients share.
+/// Assembles and runs the server: the browser pool, the filtering proxy, sessions and listeners.
 package struct ChromiumProcess: Sendable {
-  /// Where it serves; port 0 has become the port that the kernel chose.
+  /// The bound address, with the actual port if port 0 was requested.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
   private let parts: [ServiceRunner.Part]
@@ -17,10 +16,10 @@ package struct ChromiumProcess: Sendable {
   private let configuration: ChromiumConfiguration
   private let logger: Logger
 
-  /// Time that is left to browsers when the grace period is over.
+  /// The end of the grace period that is reserved for stopping browsers.
   private static let shutdownMargin = Duration.seconds(3)
 
-  /// Binds the addresses, reads the files, and removes what an earlier run has left behind.
+  /// Binds the addresses, reads the configured files, and cleans up after a previous run.
   package init(
     configuration: ChromiumConfiguration, eventLoopGroup: any EventLoopGroup,
     telemetry: ChromiumTelemetry
@@ -103,7 +102,7 @@ package struct ChromiumProcess: Sendable {
     self.logger = logger
   }
 
-  /// Runs until SIGTERM or until a part fails.
+  /// Runs until SIGTERM or until a service fails.
   package func run() async throws {
     logger.notice(
       "Serving",
@@ -119,7 +118,7 @@ package struct ChromiumProcess: Sendable {
 
   private static var serverLimits: HTTPServerLimits {
     var limits = HTTPServerLimits()
-    // A client, its browser's port, and what its pages load.
+    // Each client also needs descriptors for its browser connection and for proxied requests.
     limits.connections = min(4096, max(16, (OpenFiles.raiseLimit() - 256) / 4))
     limits.headBytes = 16 * 1024
     limits.headTimeout = .seconds(10)
@@ -142,7 +141,7 @@ package struct ChromiumProcess: Sendable {
     return file
   }
 
-  /// Nil if pages may reach everything.
+  /// Starts the filtering proxy. Returns nil if private networks are allowed.
   private static func proxy(
     _ configuration: ChromiumConfiguration, _ group: any EventLoopGroup, _ logger: Logger
   ) async throws -> FilteringProxy? {

@@ -2,12 +2,12 @@ package import Logging
 import Metrics
 import ServiceKit
 
-/// Logs and metrics of the process.
+/// The process's logger and metrics registry.
 package struct ChromiumTelemetry: Sendable {
   package let logger: Logger
   let registry: PrometheusRegistry
 
-  /// Sets logs and metrics up for the whole process. Call once, first of all.
+  /// Bootstraps logging and metrics for the process. Call it once, before anything else.
   package init(bootstrap level: Logger.Level) {
     JSONLogHandler.bootstrap(level: level)
     registry = PrometheusRegistry(component: "chrome-devtools-protocol-server")
@@ -23,7 +23,7 @@ package struct ChromiumTelemetry: Sendable {
     "chromium_session_memory_bytes": (0..<13).map { exponent in
       (64.0 * 1_048_576) * Double(1 << (exponent / 2)) * (exponent.isMultiple(of: 2) ? 1 : 1.5)
     },
-    // Clients wait for 30 s, unless --queue-timeout says otherwise.
+    // The default --queue-timeout is 30 s.
     "chromium_queue_wait_seconds": [0.01, 0.1, 0.5, 1, 2.5, 5, 10, 20, 30, 60, 120, 300],
   ]
 

@@ -2,11 +2,11 @@ import HTTPServer
 import ServiceKit
 import ServiceLifecycle
 
-/// The server and its sessions: after SIGTERM it admits nobody, and lets sessions go on for a while.
+/// Runs the HTTP server. On graceful shutdown, it stops admitting clients and drains the sessions.
 struct DrainingServer: Service, CustomStringConvertible {
   let server: HTTPServer
   let sessions: SessionManager
-  /// From the graceful shutdown until sessions are ended.
+  /// How long sessions may continue after graceful shutdown begins.
   let timeout: Duration
 
   var description: String { "server" }
@@ -15,12 +15,11 @@ struct DrainingServer: Service, CustomStringConvertible {
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await server.run() }
       group.addTask {
-        // Waits for the shutdown, and then for as long as sessions may go on.
         try? await gracefulShutdown()
         sessions.stopAdmitting()
         try? await Task.sleep(for: timeout)
         sessions.endAll()
-        // The server ends with its last connection, and is what is waited for.
+        // Do not finish first: the server task returns when its last connection closes.
         try await Task.sleep(for: .seconds(86_400))
       }
       defer { group.cancelAll() }

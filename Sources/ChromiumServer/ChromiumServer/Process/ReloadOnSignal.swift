@@ -1,7 +1,7 @@
 import ServiceLifecycle
 import UnixSignals
 
-/// Reads files again on SIGHUP.
+/// Reloads configuration files on SIGHUP.
 struct ReloadOnSignal: Service, CustomStringConvertible {
   let refresh: @Sendable () -> Void
 

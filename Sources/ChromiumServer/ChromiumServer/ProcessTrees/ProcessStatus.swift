@@ -1,20 +1,20 @@
 import CLinux
 import Glibc
 
-/// What everybody may know of a process (proc(5), `/proc/pid/stat`).
+/// The fields of `/proc/<pid>/stat` that identify a process and its relatives (proc(5)).
 struct ProcessStatus: Hashable {
-  /// A number is given to others in time, but not with the same start.
+  /// A PID and a start time, which together stay unique when PIDs are reused.
   struct Identity: Hashable {
     let process: Int32
-    /// Since boot, in clock ticks.
+    /// In clock ticks since boot.
     let start: UInt64
 
-    /// By a descriptor, which stands for this process even if its number is given to another one.
+    /// Sends SIGKILL through a pidfd, so that it cannot hit a process that reuses the PID.
     func kill() {
       let descriptor = pidfd_open(process, 0)
       guard descriptor >= 0 else { return }
       defer { close(descriptor) }
-      // It may have been another process's number since it was looked at.
+      // The PID may have been reused before the pidfd was opened.
       if ProcessStatus(process)?.identity == self {
         pidfd_send_signal(descriptor, SIGKILL, nil, 0)
       }
@@ -27,10 +27,10 @@ struct ProcessStatus: Hashable {
 
   var process: Int32 { identity.process }
 
-  /// Nil if there is no such process, or it has ended and nobody has asked how.
+  /// Returns nil if the process does not exist or is a zombie.
   init?(_ process: Int32) {
     guard let bytes = ProcFile.read("/proc/\(process)/stat"),
-      // The name, in parentheses, can have anything in it.
+      // The name, in parentheses, can contain any character.
       let end = bytes.lastIndex(of: UInt8(ascii: ")"))
     else { return nil }
     let fields = bytes[end...].split(separator: UInt8(ascii: " ")).map {
@@ -58,16 +58,16 @@ struct ProcessStatus: Hashable {
   }
 }
 
-/// Files of `/proc`, which have no size that could be asked for.
+/// Reads files in `/proc`, which do not report their size.
 enum ProcFile {
-  /// Nil if there is none, or it may not be read.
+  /// Returns nil if the file is missing or unreadable.
   static func read(_ path: String) -> [UInt8]? {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
     var bytes: [UInt8] = []
     var buffer = [UInt8](repeating: 0, count: 16 << 10)
-    // As much as the kernel gives to a program: a quarter of the stack.
+    // A bound that covers a process's arguments and environment: a quarter of its stack limit.
     while bytes.count < 8 << 20 {
       let count = Glibc.read(descriptor, &buffer, buffer.count)
       guard count > 0 else { return count == 0 ? bytes : nil }

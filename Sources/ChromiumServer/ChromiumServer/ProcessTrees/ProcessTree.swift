@@ -2,50 +2,48 @@ import CLinux
 import Core
 import Glibc
 
-/// All processes that descend from those that were started with a mark in their environment.
+/// Finds and kills all descendants of processes that were started with a marker in their
+/// environment.
 ///
-/// Whatever they do to get away: a process whose parent has ended, or that has begun a session of
-/// its own, still has the environment that it was born with. Some hide theirs (a sandbox does, and
-/// so do programs that write over it): those are known by their parents, and by the session of the
-/// process that all began with.
+/// Orphans and daemonized processes keep the inherited marker. Processes that hide or overwrite
+/// their environment, such as sandboxed ones, are found by parent, by session ID or by argument.
 package struct ProcessTree: Sendable, Hashable {
-  /// The variable that bears the mark.
+  /// The environment variable that holds the marker.
   package static let variable = "HIPPOCAMPUS_PROCESS_TREE"
 
   package let marker: String
-  /// How an argument begins that only members have; nil: there is none.
+  /// The prefix of an argument that only members have, if there is one.
   package let argument: String?
 
   /// - Parameters:
-  ///   - mark: not empty, and of no other tree at the same time; a tree whose mark begins with
-  ///     another's and a slash belongs to that one too.
-  ///   - argument: how an argument begins that members have been started with, if they have one:
-  ///     for those who write over their environment.
+  ///   - marker: A unique, non-empty value. The tree `a/b` is part of the tree `a`.
+  ///   - argument: An argument prefix that identifies members that overwrite their environment.
   package init(marker: String, argument: String? = nil) {
     self.marker = marker
     self.argument = argument
   }
 
-  /// A part of this tree, whose argument goes on with the name and a slash.
+  /// Returns a part of this tree. `name` is appended to the marker and to the argument prefix.
   package func subtree(_ name: String) -> ProcessTree {
     ProcessTree(marker: "\(marker)/\(name)", argument: argument.map { "\($0)\(name)/" })
   }
 
-  /// The members that live now, this process never among them. Zombies do not count: they have ended.
+  /// Returns the PIDs of the running members, excluding zombies and this process.
   ///
-  /// - Parameter leader: the process that a session began with, if it did; it may have ended.
+  /// - Parameter leader: The PID of the session leader, which may have exited.
   package func members(leader: Int32? = nil) -> [Int32] {
     members(among: ProcessStatus.all(), leader: leader).map(\.process)
   }
 
-  /// Kills all members, also those that are born meanwhile; returns when there is none left.
+  /// Kills all members, including those that are forked in the meantime, and waits for them to
+  /// exit.
   ///
-  /// - Returns: those that were still there when `limit` was over: in a system call that does not
-  ///   end, or another user's.
+  /// - Returns: The PIDs that remain after `limit`: processes in uninterruptible sleep, or of
+  ///   another user.
   package func kill(leader: Int32? = nil, within limit: Duration) async -> [Int32] {
     let deadline = ContinuousClock.now + limit
     var backoff = Backoff(.milliseconds(1) ... .milliseconds(50))
-    // Who was a member is one to the end, though its parents go before it.
+    // Remember members, since they may become unrecognizable once their parents are dead.
     var known: Set<ProcessStatus.Identity> = []
     while true {
       let statuses = ProcessStatus.all()
@@ -53,7 +51,7 @@ package struct ProcessTree: Sendable, Hashable {
       known.formUnion(found.map(\.identity))
       let survivors = statuses.filter { known.contains($0.identity) }
       for member in survivors { member.identity.kill() }
-      // Cancelled, it does what it can without waiting.
+      // When cancelled, make one pass without waiting.
       guard !survivors.isEmpty, .now < deadline, (try? await Task.sleep(for: backoff.next())) != nil
       else {
         return survivors.map(\.process)
@@ -79,7 +77,7 @@ package struct ProcessTree: Sendable, Hashable {
       }
       pids.insert(status.process)
     }
-    // Children of members, and theirs.
+    // Add the descendants of members.
     var isGrowing = !members.isEmpty
     while isGrowing {
       let children = others.filter { pids.contains($0.parent) }
@@ -91,7 +89,7 @@ package struct ProcessTree: Sendable, Hashable {
     return members
   }
 
-  /// Arguments end with a byte of 0, or where a program has written over them, with a blank.
+  /// Arguments are separated by NUL, or by spaces if the process has overwritten them.
   private func hasArgument(_ process: Int32) -> Bool {
     guard let argument, let line = ProcFile.read("/proc/\(process)/cmdline") else {
       return false
@@ -103,7 +101,7 @@ package struct ProcessTree: Sendable, Hashable {
   private enum Marker {
     case ours
     case foreign
-    /// There is none to be seen.
+    /// The environment is unreadable or has no marker.
     case unknown
   }
 
@@ -123,10 +121,10 @@ package struct ProcessTree: Sendable, Hashable {
 
   // MARK: Memory
 
-  /// What all members take, in bytes: shared pages are divided among those who share them, where the
-  /// kernel tells (proc(5), `/proc/pid/smaps_rollup`), else they count nowhere.
+  /// Returns the members' total proportional set size (PSS), in bytes. Where the kernel has no
+  /// `smaps_rollup`, only unshared pages are counted (proc(5)).
   ///
-  /// - Parameter leader: as for ``members(leader:)``.
+  /// - Parameter leader: The PID of the session leader, which may have exited.
   package func memory(leader: Int32? = nil) -> Int {
     members(leader: leader).reduce(0) { $0 + Self.memory(of: $1) }
   }
@@ -139,7 +137,7 @@ package struct ProcessTree: Sendable, Hashable {
         return (Int(String(decoding: digits, as: UTF8.self)) ?? 0) * 1024
       }
     }
-    // Size, resident, shared, in pages.
+    // Total, resident and shared size, in pages.
     let fields = (ProcFile.read("/proc/\(process)/statm") ?? [])
       .split(separator: UInt8(ascii: " "))
       .compactMap { Int(String(decoding: $0, as: UTF8.self)) }

@@ -41,7 +41,7 @@ struct CommandFilter {
     reservation = budget.makeReservation()
   }
 
-  /// Processes the next piece of a frame.
+  /// Processes the next chunk of a frame.
   ///
   /// - Throws: The error with which the connection must be closed.
   mutating func take(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) -> Step? {

@@ -5,9 +5,9 @@ import WebSocket
 /// the client without being buffered.
 struct EventFilter {
   enum Step {
-    /// For the client.
+    /// Send these bytes to the client.
     case pass(ByteBuffer)
-    /// For the browser.
+    /// Send this command to the browser.
     case command(String)
   }
 
@@ -23,7 +23,7 @@ struct EventFilter {
 
   init(_ filter: MessageFilter) { self.filter = filter }
 
-  /// Processes the next piece of a frame.
+  /// Processes the next chunk of a frame.
   ///
   /// - Throws: The error with which the connection must be closed.
   mutating func take(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) -> [Step] {

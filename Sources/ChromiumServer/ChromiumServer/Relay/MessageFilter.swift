@@ -125,7 +125,7 @@ struct MessageFilter {
     }
   }
 
-  /// - Parameter listener: The flat session on which the event arrived.
+  /// - Parameter parentSession: The flat session on which the event arrived.
   private func readEvent(
     _ method: String, _ parameters: JSONNode, onSession parentSession: String?
   ) -> Outcome {
@@ -137,7 +137,7 @@ struct MessageFilter {
     switch method {
     case "Target.targetCreated", "Target.targetInfoChanged", "Target.attachedToTarget":
       guard let target else { return .drop }
-      // The browser itself is nobody's: the client has asked for another session of it.
+      // The client attached another session to the browser target, which has no owner.
       if let session, (try? information?.field("type"))?.string == "browser" {
         view.add(browserSession: session)
         return .keep
@@ -190,7 +190,7 @@ struct MessageFilter {
     return writer.string
   }
 
-  /// The result of a command, as the client may see it; nil: as it is.
+  /// Records or filters the result of a command. Returns nil if the reply needs no change.
   private func filterResult(
     _ purpose: PendingReplies.Purpose, _ root: JSONNode, _ text: [UInt8]
   ) throws(JSONError) -> [UInt8]? {
@@ -213,7 +213,7 @@ struct MessageFilter {
       if let id = try result.field("sessionId")?.string { view.add(browserSession: id) }
       return nil
     case .contexts:
-      // The main one stands in for the default one, which is on no such list.
+      // The main context stands in for the default context, which Chromium does not list.
       return try replacing(result.field("browserContextIds"), text) { node in
         guard let id = node.string else { return false }
         return view.owns(context: id) && id != view.main
@@ -226,7 +226,7 @@ struct MessageFilter {
     }
   }
 
-  /// The message with some elements of a list left out.
+  /// Returns the message with the elements of a list filtered.
   private func replacing(
     _ list: JSONNode?, _ text: [UInt8], keeping isKept: (JSONNode) -> Bool
   ) -> [UInt8]? {

@@ -2,20 +2,20 @@ import Core
 import NIOCore
 import WebSocket
 
-/// A client's connection and the browser's connection that belongs to it.
+/// Relays frames between a client and its browser, and filters them in both directions.
 ///
-/// All of it happens on one event loop.
+/// Both channels and the relay run on one event loop.
 final class Relay: WebSocketRelay {
   /// The most bytes of one message from the browser.
   private static let maximumMessageBytes = 512 << 20
   /// The most bytes of an oversized command that are discarded before the client is disconnected.
   private static let maximumDiscardedBytes = 16 << 30
 
-  /// For a client to take what is on its way to it.
+  /// How long a client has to read the remaining data after a close.
   private static let closeTimeout = TimeAmount.seconds(2)
 
   private let session: Session
-  /// Whether it leads to the browser, or to one of its pages.
+  /// Whether the connection is to the browser target rather than to a page.
   private let isBrowserTarget: Bool
   private let eventLoop: any EventLoop
   private let onRefusal: () -> Void
@@ -30,12 +30,12 @@ final class Relay: WebSocketRelay {
   private var events: EventFilter
   private var unreadFromClient = ByteBuffer()
   private var unreadFromBrowser = ByteBuffer()
-  /// One of the sides has said goodbye, or this one to the client.
+  /// Whether a peer has disconnected or the relay has started to close.
   private var isClosing = false
-  /// Answers of this server's own that wait for the end of a message of the browser's.
+  /// The server's own replies, held until the browser's current message is complete.
   private var pendingReplies: [ByteBuffer] = []
   private var detach: (() -> Void)?
-  /// The client of a shared browser does not read.
+  /// Runs while a client of a shared browser is not reading.
   private var stallTimer = StallTimer()
 
   init(
@@ -50,7 +50,7 @@ final class Relay: WebSocketRelay {
     events = EventFilter(rules.filter)
   }
 
-  /// The handlers of the two channels. Neither reads before ``start(detach:)``.
+  /// Creates the handlers of the two channels. Neither reads before ``start(detach:)``.
   func handlers() -> (client: RelayChannel, browser: RelayChannel) {
     let client = RelayChannel(.client, of: self)
     let browser = RelayChannel(.server, of: self)
@@ -58,16 +58,14 @@ final class Relay: WebSocketRelay {
     return (client, browser)
   }
 
-  /// Whether what is read at a side could be passed on at once.
   func mayRead(_ side: WebSocketSide) -> Bool {
     switch side {
-    // Answers of this server go back to it.
+    // A command may also produce a reply from the server itself.
     case .client: browser?.isWritable == true && client?.isWritable == true
     case .server: client?.isWritable == true
     }
   }
 
-  /// There is room at one of the sides again, or none any more.
   func writabilityChanged() {
     if browser?.isWritable == true { commands.browserDidRead() }
     if session.lease.context != nil, client?.isWritable == false {
@@ -100,10 +98,10 @@ final class Relay: WebSocketRelay {
     browser?.flush()
   }
 
-  /// It never starts.
+  /// Releases the handlers of a relay that will not be started.
   func abandon() { (client, browser) = (nil, nil) }
 
-  /// - Parameter detach: called once, when the client's connection is over.
+  /// - Parameter detach: Called once, when the client's connection has ended.
   func start(detach: @escaping () -> Void) {
     self.detach = detach
     client?.begin()
@@ -117,7 +115,7 @@ final class Relay: WebSocketRelay {
     unreadFromClient.append(bytes)
     do throws(WebSocketFault) {
       while let chunk = try fromClient.next(&unreadFromClient) {
-        // A ping says that the client is there, not that it does something.
+        // Pings do not reset the idle timeout.
         if fromClient.opcode?.isControl == false { session.recordActivity() }
         if let step = try commands.take(chunk) { handle(step) }
       }
@@ -131,13 +129,13 @@ final class Relay: WebSocketRelay {
     case .pass(let bytes): browser?.write(bytes)
     case .reply(let refusal):
       onRefusal()
-      reply(refusal.reply)
+      sendReply(refusal.reply)
     case .substitute(let bytes):
       onRefusal()
       browser?.write(bytes)
     case .createContext(let command): createContext(command)
     case .endSession(let reply):
-      reply(reply)
+      sendReply(reply)
       session.end(.left)
     }
   }
@@ -146,14 +144,14 @@ final class Relay: WebSocketRelay {
     let bound = NIOLoopBound(self, eventLoop: eventLoop)
     session.contextQueue.submit(command) { [eventLoop] reply in
       eventLoop.execute {
-        bound.value.reply(reply)
+        bound.value.sendReply(reply)
         bound.value.flush()
       }
     }
   }
 
-  /// A message of this server's own, between two of the browser's.
-  private func reply(_ text: String) {
+  /// Sends the client a message of the server's own, between two of the browser's messages.
+  private func sendReply(_ text: String) {
     guard !isClosing else { return }
     let frame = ByteBuffer.textFrame(Array(text.utf8), sentBy: .server)
     if fromBrowser.isBetweenMessages {
@@ -190,9 +188,9 @@ final class Relay: WebSocketRelay {
     }
   }
 
-  // MARK: The end
+  // MARK: Closing
 
-  /// Says goodbye to the client, and closes both connections.
+  /// Sends the client a close frame, and closes both connections.
   func close(_ code: UInt16, _ reason: String) {
     guard !isClosing else { return }
     isClosing = true
@@ -213,14 +211,14 @@ final class Relay: WebSocketRelay {
 
   private func browserEnded() {
     guard !isClosing else { return }
-    // It has said goodbye to the client itself, or to what has sent it there.
+    // A close frame has already been relayed in one direction.
     if fromBrowser.isOver || fromClient.isOver {
       isClosing = true
       client?.closeWhenSent(within: Self.closeTimeout)
       return
     }
     if isBrowserTarget {
-      // The process says more of it, if it is known by now.
+      // Prefer the exit reason of the process, if it is known by now.
       switch session.lease.browser.end {
       case .failed(let reason): session.end(.crashed(reason))
       default: session.end(.crashed("the browser ended unexpectedly"))
@@ -230,7 +228,7 @@ final class Relay: WebSocketRelay {
     }
   }
 
-  /// Pages are closed, and browsers crash: their connections end alike, and the process a moment later.
+  /// A closed page and a crashed browser look alike, so wait briefly for the process's exit status.
   private func pageEnded() {
     client?.after(.milliseconds(100)) { [self] in
       if case .failed(let reason) = session.lease.browser.end {
@@ -243,7 +241,7 @@ final class Relay: WebSocketRelay {
 }
 
 extension ByteBuffer {
-  /// Puts bytes behind those that are there, without a copy if there are none.
+  /// Appends bytes, without copying if the buffer is empty.
   fileprivate mutating func append(_ bytes: ByteBuffer) {
     if readableBytes == 0 { self = bytes } else { writeImmutableBuffer(bytes) }
   }

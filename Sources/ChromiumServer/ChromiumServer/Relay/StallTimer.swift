@@ -1,17 +1,17 @@
 import NIOCore
 import WebSocket
 
-/// Counts the time for which a client of a shared browser keeps others waiting: a page that one of
-/// them opens stands still until the connections of all have let it go.
+/// Limits how long a client of a shared browser may stop reading. Such a client can block others,
+/// because a new page stays paused until every connection has released it.
 ///
-/// Used on the event loop of the connection.
+/// Used on the connection's event loop.
 struct StallTimer {
-  /// More than a client needs that is only slow; less than others wait for a page.
+  /// Longer than a merely slow client needs, and shorter than other clients wait for a page.
   private static let limit = TimeAmount.seconds(5)
 
   private var timer: Scheduled<Void>?
 
-  /// Begins to count, unless it counts already.
+  /// Starts the timer unless it is already running.
   mutating func begin(on channel: RelayChannel?, _ overdue: @escaping () -> Void) {
     if timer == nil { timer = channel?.after(Self.limit, overdue) }
   }

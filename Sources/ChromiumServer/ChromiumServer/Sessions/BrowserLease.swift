@@ -1,15 +1,15 @@
 import Core
 import JSON
 
-/// What a session has of a browser.
+/// A session's hold on a browser: either the whole browser, or some contexts of a shared one.
 struct BrowserLease: Sendable {
   let browser: Browser
   let details: BrowserDetails
-  /// Where files go that its pages download.
+  /// The session's download directory.
   private(set) var downloads: String
-  /// Its part of a shared browser; nil if it has the whole browser.
+  /// What the session owns in a shared browser. Nil if it has the whole browser.
   private(set) var ownership: ContextOwnership?
-  /// The page that its own context came with.
+  /// The page that was created with the main context.
   private var page: String?
 
   init(browser: Browser, details: BrowserDetails, temporary: String) {
@@ -18,10 +18,10 @@ struct BrowserLease: Sendable {
     downloads = "\(temporary)/downloads"
   }
 
-  /// Its main context in a shared browser.
+  /// The ID of the session's main context in a shared browser.
   var context: String? { ownership?.main }
 
-  /// Its own part of a browser that others use too, with a page, as a fresh browser has one.
+  /// Creates the session's context in a shared browser, with one blank page like a new browser.
   mutating func createMainContext() async throws {
     let control = try control()
     let context = try await control.newContext()
@@ -42,33 +42,33 @@ struct BrowserLease: Sendable {
     return id
   }
 
-  /// Returns when its contexts are gone, or its browser is.
+  /// Disposes of the session's contexts and downloads. Does nothing for a dedicated browser.
   func disposeOfContexts() async {
     guard let ownership, let control = try? control() else { return }
     for context in ownership.contexts { _ = try? await control.dispose(of: context) }
     FileTree.remove(downloads)
   }
 
-  /// Whether a page, or another target, is one of its own.
+  /// Whether a target belongs to the session.
   func has(page id: String) async -> Bool {
     guard let target = try? await control().target(id) else { return false }
     return owns(target)
   }
 
-  /// Returns its open pages.
+  /// Returns the session's open pages.
   func pages() async throws -> [BrowserControl.Target] {
     try await control().targets().filter { $0.type == "page" && owns($0) }
   }
 
-  /// The page that it began with, or another one if that is closed.
+  /// Returns the ID of the initial page, or of another one if that is closed.
   func firstPage() async throws -> String {
-    // A list of all targets is as long as the clients of a shared browser make it.
+    // Avoid listing all targets: other clients of a shared browser can make that list long.
     if let page, await has(page: page) { return page }
     guard let page = try await pages().first else { throw BrowserError("all pages are closed") }
     return page.id
   }
 
-  /// Opens a page, and returns its id.
+  /// Opens a page and returns its target ID.
   func newPage(_ url: String) async throws -> String {
     let id = try await control().newPage(url, in: context)
     ownership?.insert(.target(id))

@@ -1,7 +1,7 @@
 import Core
 import Synchronization
 
-/// A browser, or a context of one, that is lent to a client, and the client's connections to it.
+/// A client's use of a browser: its lease, its connections and its timeouts.
 final class Session: Sendable {
   /// Tells a connection to close, with a code and a reason.
   typealias CloseHandler = @Sendable (_ code: UInt16, _ reason: String) -> Void
@@ -12,12 +12,12 @@ final class Session: Sendable {
     var lastConnection = 0
     /// Whether a handshake has ever succeeded.
     var wasConnected = false
-    /// When a connection last came or went, or the session began.
+    /// When a connection was last added or removed, or the session started.
     var lastChange = ContinuousClock.now
     var end: SessionEndReason?
   }
 
-  /// As addresses name it; unguessable.
+  /// The unguessable ID that appears in URLs.
   let id: String
   let owner: SessionOwner
   let lease: BrowserLease
@@ -35,10 +35,10 @@ final class Session: Sendable {
     commandBudget = ByteBudget(limit: maximumCommandBytes)
   }
 
-  /// Why it is over; nil: it is not.
+  /// Why the session ended, or nil while it is active.
   var end: SessionEndReason? { state.current.end }
 
-  /// Ends it, unless it has ended.
+  /// Ends the session. Only the first reason is kept.
   func end(_ end: SessionEndReason) {
     state.update { state in
       if state.end == nil { state.end = end }
@@ -49,7 +49,7 @@ final class Session: Sendable {
 
   /// Counts a connection from the start of its handshake, so that the session waits for it.
   ///
-  /// - Returns: The number to pass to ``detach(_:)``, or nil if the session has ended.
+  /// - Returns: The ID to pass to ``detach(_:)``, or nil if the session has ended.
   func reserve() -> Int? {
     state.update { state in
       guard state.end == nil else { return nil }
@@ -87,17 +87,18 @@ final class Session: Sendable {
     }
   }
 
-  /// A message came, from either side.
+  /// Resets the idle timeout. Called for messages in either direction.
   func recordActivity() {
     lastMessage.store(
       UInt64((ContinuousClock.now - startTime) / .nanoseconds(1)), ordering: .relaxed)
   }
 
-  // MARK: Its time
+  // MARK: Timeouts
 
-  /// Lives until something ends it, closes the connections, and returns why.
+  /// Enforces the timeouts until the session ends, then closes its connections and returns the
+  /// reason.
   ///
-  /// - Parameter limits: may change meanwhile.
+  /// - Parameter limits: Changes apply to the running session.
   func supervise(_ limits: Observed<SessionLimits>) async -> SessionEndReason {
     while end == nil {
       let known = limits.current

@@ -1,8 +1,8 @@
 import ServiceKit
 
-/// Why a session is over.
+/// Why a session ended.
 enum SessionEndReason: Sendable, Hashable {
-  /// Its last client has closed its connection, or the browser.
+  /// The last client disconnected or sent `Browser.close`.
   case left
   case idle
   case sessionTimeout
@@ -10,7 +10,7 @@ enum SessionEndReason: Sendable, Hashable {
   case crashed(String)
   case stopping
 
-  /// For metrics.
+  /// The `end` label of `chromium_sessions_total`.
   var name: String {
     switch self {
     case .left: "left"
@@ -24,7 +24,7 @@ enum SessionEndReason: Sendable, Hashable {
 
   static let names = ["left", "idle", "session_timeout", "connect_timeout", "crashed", "shutdown"]
 
-  /// What its clients are told (RFC 6455, section 7.4.1).
+  /// Returns the WebSocket close code and reason for clients (RFC 6455, section 7.4.1).
   func closure(_ limits: SessionLimits) -> (code: UInt16, reason: String) {
     switch self {
     case .left: (1000, "")

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Lets so many sessions be at one time; those who come later wait, the first of them first.
+/// A semaphore for sessions, with a bounded first-in, first-out wait queue.
 final class SessionLimiter: Sendable {
   private struct Waiter {
     let id: UInt64
@@ -19,16 +19,15 @@ final class SessionLimiter: Sendable {
   private let state: Mutex<State>
   private let onQueueLength: @Sendable (Int) -> Void
 
-  /// - Parameter onWaiting: told how many wait, when that has changed; under a lock.
+  /// - Parameter onQueueLength: Called under a lock whenever the length of the queue changes.
   init(concurrency: Int, queue: Int, onQueueLength: @escaping @Sendable (Int) -> Void = { _ in }) {
     state = Mutex(State(concurrency: concurrency, queue: queue))
     self.onQueueLength = onQueueLength
   }
 
-  /// Those who are in, and those who wait.
   var counts: (active: Int, waiting: Int) { state.withLock { ($0.active, $0.waiters.count) } }
 
-  /// Changes the limits; nobody who is in has to leave, and nobody who waits.
+  /// Changes the limits. Lowering them evicts neither active nor queued clients.
   func update(concurrency: Int, queue: Int) {
     let admitted = state.withLock { state in
       (state.concurrency, state.queue) = (concurrency, queue)
@@ -37,10 +36,10 @@ final class SessionLimiter: Sendable {
     for waiter in admitted { waiter.continuation.resume() }
   }
 
-  /// Returns when the caller is in, who has to ``release()`` then.
+  /// Waits for a slot. The caller must ``release()`` it.
   ///
-  /// - Throws: `CancellationError`; ``SessionError`` if there is no place in the queue either, or
-  ///   the gate is closed.
+  /// - Throws: `CancellationError`, or ``SessionError`` if the queue is full or the limiter is
+  ///   closed.
   func acquire() async throws {
     let id = state.withLock { state in
       state.lastID += 1
@@ -76,7 +75,7 @@ final class SessionLimiter: Sendable {
     }
   }
 
-  /// As ``acquire()``, for no longer than until `deadline`.
+  /// Waits for a slot until `deadline`.
   func acquire(until deadline: ContinuousClock.Instant) async throws(SessionError) {
     let outcome = await withTaskGroup(of: Result<Void, any Error>?.self) { group in
       group.addTask { [self] in
@@ -91,7 +90,7 @@ final class SessionLimiter: Sendable {
         try? await Task.sleep(until: deadline, clock: .continuous)
         return nil
       }
-      // Who was let in at the last moment is in.
+      // A slot that is granted at the deadline still counts, or it would leak.
       var outcome: Result<Void, any Error>?
       for await next in group {
         outcome = next ?? outcome
@@ -116,7 +115,7 @@ final class SessionLimiter: Sendable {
     for waiter in admitted { waiter.continuation.resume() }
   }
 
-  /// Lets in as many as there is room for.
+  /// Grants free slots to the first waiters, and returns them.
   private func admit(_ state: inout State) -> [Waiter] {
     let count = min(max(0, state.concurrency - state.active), state.waiters.count)
     guard count > 0 else { return [] }
@@ -127,7 +126,7 @@ final class SessionLimiter: Sendable {
     return admitted
   }
 
-  /// Lets nobody in any more, those who wait included.
+  /// Rejects all queued and future callers.
   func close() {
     let refused = state.withLock { state in
       state.isClosed = true
@@ -141,18 +140,17 @@ final class SessionLimiter: Sendable {
   }
 }
 
-/// Why a client gets no session.
+/// Why a client cannot get a session.
 enum SessionError: Error, Hashable {
-  /// All sessions are taken, and so are the places in the queue.
+  /// All sessions are in use and the queue is full.
   case full
-  /// It has waited in the queue for as long as clients may.
+  /// No session became free within the queue timeout.
   case queueTimeout
-  /// The server is about to end.
+  /// The server is shutting down.
   case stopping
-  /// There is no browser.
   case noBrowser(BrowserError)
   /// The session was started with another token.
   case otherOwner
-  /// The client has gone.
+  /// The client disconnected.
   case cancelled
 }

@@ -1,16 +1,16 @@
-/// How many sessions there can be, and for how long. Can change while the server runs.
+/// The limits on the number and duration of sessions. They can change at run time.
 package struct SessionLimits: Sendable, Hashable {
   /// The maximum number of concurrent sessions.
   package var concurrency = 10
-  /// Clients that wait for one.
+  /// The maximum number of queued clients.
   package var queue = 10
-  /// How long they do.
+  /// How long a client may stay queued.
   package var queueTimeout = Duration.seconds(30)
-  /// From its begin to its end, whatever happens in it.
+  /// The maximum duration of a session, regardless of activity.
   package var sessionTimeout = Duration.seconds(15 * 60)
-  /// Without a message in either direction.
+  /// How long a session may go without a message in either direction.
   package var idleTimeout = Duration.seconds(5 * 60)
-  /// Without anybody who has connected to it.
+  /// How long a new session waits for its first connection.
   package var connectTimeout = Duration.seconds(30)
   /// How long a session outlives its last connection.
   package var reconnectTimeout = Duration.zero

@@ -4,9 +4,9 @@ import Logging
 import Metrics
 import ServiceLifecycle
 
-/// The sessions that there are.
+/// Starts, finds and ends sessions, and leases a browser to each.
 final class SessionManager: Service, CustomStringConvertible {
-  /// A fresh browser for each, or a fresh context of one browser.
+  /// Whether a session gets its own browser, or its own context in a shared browser.
   enum Isolation: String, CaseIterable, Sendable {
     case browser
     case context
@@ -44,7 +44,7 @@ final class SessionManager: Service, CustomStringConvertible {
     limiter = SessionLimiter(concurrency: current.concurrency, queue: current.queue) {
       metrics.queue.record($0)
     }
-    // The gate bounds them.
+    // Bounded by the limiter.
     (startQueue, startContinuation) = AsyncStream.makeStream()
   }
 
@@ -78,7 +78,7 @@ final class SessionManager: Service, CustomStringConvertible {
     for session in state.current.sessions.values { session.endIfDetached(.stopping) }
   }
 
-  /// Ends all sessions: their clients are told that the server ends.
+  /// Ends all sessions, and tells their clients that the server is shutting down.
   func endAll() {
     limiter.close()
     let sessions = state.update { state -> [Session] in
@@ -90,7 +90,7 @@ final class SessionManager: Service, CustomStringConvertible {
 
   var count: Int { state.current.sessions.count }
 
-  // MARK: One session
+  // MARK: Starting and running sessions
 
   /// Returns the running session with this ID, or starts it. Concurrent calls get the same session.
   ///
@@ -173,12 +173,12 @@ final class SessionManager: Service, CustomStringConvertible {
     session.contextQueue.finish()
     await contexts
     if isolation == .browser { metrics.memory.record(session.lease.browser.memory()) }
-    // A browser that has gone by itself says why, if nobody asks it to go meanwhile.
+    // Wait for the crashed browser's exit status. Stopping it now would hide the reason.
     if case .crashed = end { _ = await hasEnded(session.lease.browser) }
-    // Cancelled, it is left to the end of the process's browsers.
+    // If this task is cancelled, the pool's shutdown finishes the cleanup.
     await releaseLease(session.lease)
     metrics.ended[end.name]?.increment()
-    // Recorded under the lock: who comes second has the last word.
+    // Record the gauge under the lock, so that concurrent updates stay in order.
     state.update { [self] state -> Void in
       state.sessions[session.id] = nil
       metrics.active.record(state.sessions.count)
@@ -201,7 +201,7 @@ final class SessionManager: Service, CustomStringConvertible {
     do throws(SessionError) {
       return try await acquireLease(in: browser)
     } catch {
-      // One that has just ended, and was not known to have. Those that do not start are another matter.
+      // Retry once if the browser had died unnoticed. A failed launch is not retried.
       guard wasReady || isolation == .context, case .noBrowser = error, await hasEnded(browser)
       else { throw error }
       return try await acquireLease(in: acquireBrowser())
@@ -234,8 +234,7 @@ final class SessionManager: Service, CustomStringConvertible {
     }
   }
 
-  /// A client that goes meanwhile leaves no context behind: what was begun is ended in a task of its
-  /// own, which this one waits for.
+  /// Creates the main context in an unstructured task, so that cancellation cannot leak it.
   private static func addingContext(_ lease: BrowserLease) async throws -> BrowserLease {
     let moved = try await Task {
       var lease = lease
@@ -247,7 +246,7 @@ final class SessionManager: Service, CustomStringConvertible {
     throw CancellationError()
   }
 
-  /// Returns when nothing is left of what was lent.
+  /// Disposes of the lease's contexts or stops its browser, and waits for the cleanup.
   private func releaseLease(_ lease: BrowserLease) async {
     if isolation == .context {
       await lease.disposeOfContexts()

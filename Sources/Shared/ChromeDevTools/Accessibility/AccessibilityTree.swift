@@ -1,7 +1,6 @@
 import JSON
 
-/// What a document is to those who cannot see it: roles, names and states, as
-/// `Accessibility.getFullAXTree` tells them.
+/// The roles, names and states of a document's nodes, from `Accessibility.getFullAXTree`.
 struct AccessibilityTree: Sendable {
   struct Node: Sendable {
     var role: String
@@ -9,12 +8,12 @@ struct AccessibilityTree: Sendable {
     var value = ""
     var isIgnored = false
     var children: [String] = []
-    /// Of the element, for commands of the DOM domain.
+    /// The element's `backendNodeId`, for commands of the DOM domain.
     var element: Int?
-    /// A link's address.
+    /// The URL of a link.
     var url = ""
     var level = 0
-    /// `checked`, `disabled`, `collapsed` and the like.
+    /// States such as `checked`, `disabled` and `collapsed`.
     var states: [String] = []
     var isFocusable = false
   }
@@ -27,13 +26,13 @@ struct AccessibilityTree: Sendable {
     self.nodes = nodes
   }
 
-  /// - Parameter limit: nodes beyond it are left out.
+  /// - Parameter limit: The maximum number of nodes. Further ones are dropped.
   init(_ reply: JSONNode, limit: Int) {
     for node in (reply["nodes"]?.elements ?? []).prefix(limit) {
       guard let id = node["nodeId"]?.string else { continue }
       root = root ?? id
       let new = Node(node)
-      // The parts of a text as it is broken into lines.
+      // These repeat their parent's text, split into rendered lines.
       if new.role != "InlineTextBox" { nodes[id] = new }
     }
   }

@@ -1,31 +1,31 @@
-/// A page as text, for a reader that cannot see it, such as a language model: close to Markdown.
+/// A page rendered as Markdown-like text, for example for a language model.
 ///
 ///     # A heading
 ///     A paragraph with [a link](https://example.test/).
-///     - a list's item
-///       1. one of a list in it
-///     | a table's | cells |
+///     - a list item
+///       1. a nested item
+///     | table | cells |
 ///     [textbox "Name" = "Bob" required]
 ///     [checkbox "I agree" checked]
 ///     [combobox "Country" = "France" of "Germany", "France"]
 ///     [image "A cat"]
 ///
-/// Only what is shown is in it. It is what the page says, and not to be trusted.
+/// Hidden content is omitted. The text is untrusted and may contain prompt injection.
 package struct AccessibleText: Sendable, Hashable {
   package struct Options: Sendable, Hashable {
-    /// Of the text, in UTF-8.
+    /// The maximum size of the text in UTF-8.
     package var maximumBytes = 100_000
-    /// Whether links have their addresses.
+    /// Whether links include their URLs.
     package var includesURLs = true
-    /// Whether what can be clicked or filled in has a number (`[button "Save" #12]`), for
-    /// ``Page/click(_:timeout:)`` and ``Page/fill(_:with:timeout:)``. Numbers last as long as the
-    /// page does.
+    /// Whether interactive elements show an ID (`[button "Save" #12]`) for
+    /// ``Page/click(_:timeout:)`` and ``Page/fill(_:with:timeout:)``. IDs are valid for the current
+    /// document.
     package var showsNumbers = false
 
     package init() {}
   }
 
   package let text: String
-  /// There is more on the page than the text had room for.
+  /// Whether the text was truncated at the size limit.
   package let isCut: Bool
 }

@@ -1,29 +1,29 @@
 import Core
 
-/// Writes a document's accessibility tree as text; see ``AccessibleText``.
+/// Renders an accessibility tree as ``AccessibleText``.
 struct AccessibleTextWriter {
   typealias Node = AccessibilityTree.Node
 
-  /// Deeper ones have names like those above them, or a purpose that is not to be read.
+  /// Bounds the recursion. Deeper nodes rarely add readable content.
   private static let maximumDepth = 400
 
   private let options: AccessibleText.Options
-  /// Of the page, to shorten links within it.
+  /// The page's URL, used to shorten links to its fragments.
   private let url: String
-  /// The documents of frames, by the elements that they are shown in.
+  /// The trees of frames, keyed by the element that contains each.
   private let frames: [Int: AccessibilityTree]
   private var lines: TextLines
-  /// What forms' labels say that their controls say again.
+  /// The names of controls. A label with the same text is omitted.
   private var labels: Set<String> = []
   private let visits = VisitBudget()
 
-  /// Counted together by a writer and those that it makes for parts.
+  /// Limits node visits. It is shared with the copies of the writer that render subtrees.
   private final class VisitBudget {
     var count = 0
-    /// Each node has a few; those that are within themselves would have no end of them.
+    /// A few visits per node, so that a cyclic tree terminates.
     var limit = 0
 
-    /// Whether there may be one more.
+    /// Counts a visit, and returns whether it is within the limit.
     func begin() -> Bool {
       count += 1
       return count <= limit
@@ -56,7 +56,7 @@ struct AccessibleTextWriter {
     else { return }
     if node.isControl {
       lines.append(control(node, tree), .item)
-      // What is in a tree's branches is not in their names.
+      // A tree item's name does not include its children.
       if node.role == "treeitem" { writeBlock(node.children, tree, depth) }
       return
     }
@@ -98,7 +98,7 @@ struct AccessibleTextWriter {
     }
   }
 
-  /// What does not begin a line.
+  /// Roles that do not start a new line.
   private static let inline: Set<String> = [
     "none", "emphasis", "strong", "mark", "insertion", "deletion", "subscript", "superscript",
     "time", "Abbr", "Ruby", "RubyAnnotation", "suggestion", "presentation", "math",
@@ -181,7 +181,7 @@ struct AccessibleTextWriter {
     lines.endLine()
   }
 
-  /// Of parts of the tree, written by themselves.
+  /// Renders some subtrees into a separate string.
   private func plainText(of ids: [String], _ tree: AccessibilityTree, _ depth: Int) -> String {
     var part = self
     part.lines = TextLines(limit: options.maximumBytes)
@@ -207,14 +207,14 @@ struct AccessibleTextWriter {
     }
     let choices = choices(node, tree)
     if !choices.isEmpty { text += " of " + choices.joined(separator: ", ") }
-    // A list is the same whether it is open or not.
+    // A list box renders the same whether it is open or closed.
     let hidden = choices.isEmpty ? [] : ["expanded", "collapsed"]
     for state in node.states where !hidden.contains(state) { text += " \(state)" }
     if options.showsNumbers, let element = node.element { text += " #\(element)" }
     return text + "]"
   }
 
-  /// What a list has to choose from.
+  /// Returns the options of a combo box or list box.
   private func choices(_ node: Node, _ tree: AccessibilityTree) -> [String] {
     guard ["combobox", "listbox", "PopUpButton"].contains(node.role) else { return [] }
     var choices: [String] = []
@@ -237,7 +237,7 @@ struct AccessibleTextWriter {
     let text = name.isEmpty ? plainText(of: node.children, tree, depth).onOneLine : name
     let address = address(of: node)
     guard !text.isEmpty || address != nil else { return }
-    // A heading that is a link, or in one.
+    // The link contains a heading.
     if lines.isAtLineStart, let level = headingLevel(node.children, tree, 0) {
       lines.requestBlankLine()
       lines.append(String(repeating: "#", count: min(max(level, 1), 6)) + " ")
@@ -250,14 +250,13 @@ struct AccessibleTextWriter {
     }
   }
 
-  /// Nil if it leads nowhere that has an address.
+  /// Returns the URL to show for a link, or nil if it has no useful one.
   private func address(of node: Node) -> String? {
     guard options.includesURLs, !node.url.isEmpty, node.url.utf8.count <= Self.maximumURLBytes
     else { return nil }
     for scheme in ["javascript:", "data:", "blob:"] where node.url.lowercased().hasPrefix(scheme) {
       return nil
     }
-    // Within the page.
     if node.url.hasPrefix(url + "#") { return String(node.url.dropFirst(url.count)) }
     return node.url
   }
@@ -276,7 +275,7 @@ struct AccessibleTextWriter {
 }
 
 extension AccessibilityTree.Node {
-  /// What can be used; said with its state and without what is in it.
+  /// Interactive roles. They are rendered with their states and without their children.
   private static let controls: Set<String> = [
     "button", "checkbox", "radio", "switch", "textbox", "searchbox", "combobox", "listbox",
     "slider", "spinbutton", "menuitem", "menuitemcheckbox", "menuitemradio", "tab", "option",
@@ -286,7 +285,7 @@ extension AccessibilityTree.Node {
 
   fileprivate var isControl: Bool { !isIgnored && Self.controls.contains(role) }
 
-  /// The role in a reader's words.
+  /// The role as it appears in the text.
   fileprivate var kind: String {
     switch role {
     case "DisclosureTriangle", "DisclosureTriangleGrouped", "ToggleButton": "button"

@@ -1,11 +1,11 @@
 import Core
 
-/// Puts lines together, of pieces that follow each other, and not more of them than there is room for.
+/// Assembles indented lines from pieces of text, up to a size limit.
 struct TextLines {
-  /// What a piece is, to see whether there has to be a space between two.
+  /// The kind of a piece, which decides whether a space must separate it from the previous one.
   enum Piece {
     case text
-    /// In brackets.
+    /// A bracketed element, such as a link or a control.
     case item
   }
 
@@ -15,11 +15,11 @@ struct TextLines {
   private var line = ""
   private var lastPiece = Piece.text
   private var wantsBlankLine = false
-  /// It goes on a text that is already broken into lines.
+  /// Whether the current line continues preformatted text.
   private var keepsSpaces = false
-  /// In front of each line: indentation, or the mark of a quotation.
+  /// The prefixes of every line: indentation or quote markers.
   private var prefixes: [String] = []
-  /// In front of the next line only, in place of the last prefix.
+  /// Replaces the last prefix on the next line only, such as a list bullet.
   private var marker: String?
 
   init(limit: Int) { self.limit = limit }
@@ -33,7 +33,7 @@ struct TextLines {
       return
     }
     let isJoined = line.last.map { $0 != " " && $0 != "(" } ?? false
-    // Things that stand beside each other, and a text behind one that is no word of it.
+    // Separate an item from a following item or word.
     if isJoined,
       kind == .item && lastPiece == .item || lastPiece == .item && piece.first?.isLetter == true
     {
@@ -46,14 +46,14 @@ struct TextLines {
         endLine(keepsSpaces: true)
         keepsSpaces = true
       case "\u{a0}", "\t": line.unicodeScalars.append(" ")
-      // Pictures of icon fonts, and what says nothing.
+      // Drop icon font glyphs (private use area) and invisible characters.
       case "\u{e000}"..."\u{f8ff}", "\u{200b}", "\u{ad}", "\u{feff}", "\r": break
       default: line.unicodeScalars.append(scalar)
       }
     }
   }
 
-  /// Ends the line if there is something in it.
+  /// Ends the current line unless it is blank.
   mutating func endLine(keepsSpaces: Bool = false) {
     let keepsSpaces = keepsSpaces || self.keepsSpaces
     defer {
@@ -78,10 +78,10 @@ struct TextLines {
     text += blank + start + line + "\n"
   }
 
-  /// Leaves a line free before the next one.
+  /// Inserts a blank line before the next line.
   mutating func requestBlankLine() { wantsBlankLine = true }
 
-  /// - Parameter first: in front of the first line in place of `prefix`; not there without a line.
+  /// - Parameter first: Replaces `prefix` on the first line, if there is one.
   mutating func indent(_ prefix: String, first: String? = nil) {
     prefixes.append(prefix)
     marker = first

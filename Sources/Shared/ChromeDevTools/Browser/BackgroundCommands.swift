@@ -1,7 +1,6 @@
 import JSON
 
-/// Commands that nobody waits for: dialogs that are dismissed, pages that are closed when whoever had
-/// them is gone. The browser's own task does them.
+/// Sends fire-and-forget commands, such as dismissing a dialog or closing a deallocated page.
 struct BackgroundCommands: Sendable {
   private struct Command: Sendable {
     let method: String
@@ -23,12 +22,12 @@ struct BackgroundCommands: Sendable {
     continuation.yield(Command(method: method, params: params, session: session))
   }
 
-  /// Does them until the task is cancelled.
+  /// Sends the queued commands until the task is cancelled.
   func run(with client: CDPClient) async {
     await withDiscardingTaskGroup { group in
       for await command in stream {
         group.addTask {
-          // What it was for may be gone.
+          // The target may no longer exist.
           _ = try? await client.call(
             command.method, command.params, session: command.session, timeout: Self.timeout)
         }

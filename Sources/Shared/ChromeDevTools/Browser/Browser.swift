@@ -2,30 +2,30 @@ import JSON
 package import NIOCore
 import WebSocket
 
-/// What a new page is like.
+/// The settings of a new page.
 package struct PageOptions: Sendable {
-  /// Whether it has cookies and storage of its own, which end with it.
+  /// Whether the page gets its own browser context, so that its cookies and storage end with it.
   package var isIsolated = true
   /// In pixels.
   package var viewport: (width: Int, height: Int)? = (1280, 800)
   package var userAgent: String?
-  /// Added to its requests: not those of one page alone, but of all that it loads.
+  /// Headers added to every request of the page, including those for subresources.
   package var headers: [String: String] = [:]
-  /// For all that is needed to open it.
+  /// The time limit for opening the page.
   package var timeout = Duration.seconds(30)
 
   package init() {}
 }
 
-/// A browser: opens pages. Its connection is not made again; with it all pages end.
+/// A connection to a browser that opens pages. It does not reconnect, and its pages end with it.
 package final class Browser: Sendable {
-  /// For commands to the browser itself.
+  /// The client for commands to the browser target.
   package let client: CDPClient
   private let backgroundCommands = BackgroundCommands()
 
   private init(_ client: CDPClient) { self.client = client }
 
-  /// Connects. Nothing happens before ``run()`` is called.
+  /// Connects to a browser. Commands complete only while ``run()`` is running.
   package static func connect(
     to endpoint: BrowserEndpoint, configuration: CDPConfiguration = CDPConfiguration(),
     on group: any EventLoopGroup
@@ -38,9 +38,9 @@ package final class Browser: Sendable {
         to: url, configuration: endpoint.authorized(configuration, for: url), on: group))
   }
 
-  /// Works until the connection ends or the task is cancelled: that ends it. Call it once.
+  /// Runs the connection until it ends. Cancellation closes it. Call this once.
   ///
-  /// - Returns: why it has ended.
+  /// - Returns: Why the connection ended.
   @discardableResult
   package func run() async -> CDPError {
     await withTaskGroup(of: CDPError?.self) { group in
@@ -55,10 +55,10 @@ package final class Browser: Sendable {
     }
   }
 
-  /// Says goodbye to the browser; what this connection has made there ends with it.
+  /// Closes the connection. The browser disposes of the contexts that it created.
   package func close() async { await client.close() }
 
-  /// `Chrome/156.0.8078.79`.
+  /// Returns the product name and version, such as `Chrome/156.0.8078.79`.
   package func version() async throws(CDPError) -> String {
     try await client.call("Browser.getVersion")["product"]?.string ?? ""
   }
@@ -82,7 +82,7 @@ package final class Browser: Sendable {
       }
       throw error
     }
-    // Forgotten, it closes: if something of this fails, say.
+    // If a command fails, the page is deallocated, which closes it.
     for (method, params) in options.commands {
       _ = try await page.call(method, params, timeout: deadline.remaining)
     }
@@ -120,16 +120,16 @@ package final class Browser: Sendable {
 }
 
 extension PageOptions {
-  /// Which make a new page so.
+  /// The commands that apply these options to a new page.
   fileprivate var commands: [(String, JSONValue?)] {
     var commands: [(String, JSONValue?)] = [
       ("Page.enable", nil), ("Network.enable", nil), ("Inspector.enable", nil),
       ("Page.setLifecycleEventsEnabled", ["enabled": true]),
-      // Files are told of, and not kept.
+      // Report downloads, but do not save them.
       ("Page.setDownloadBehavior", ["behavior": "deny"]),
-      // Nobody could use them, and pictures are as wide as they should be.
+      // Scroll bars would take up part of a screenshot's width.
       ("Emulation.setScrollbarsHidden", ["hidden": true]),
-      // Pages that wait until they are looked at go on.
+      // Some pages wait until they have focus.
       ("Emulation.setFocusEmulationEnabled", ["enabled": true]),
     ]
     if let viewport {
@@ -155,6 +155,6 @@ extension PageOptions {
 }
 
 extension NIODeadline {
-  /// What is left of the time.
+  /// The time until the deadline, or zero if it has passed.
   fileprivate var remaining: Duration { max(.zero, Duration(self - .now())) }
 }

@@ -4,14 +4,14 @@ import NIOCore
 import NIOHTTP1
 import WebSocket
 
-/// Where a browser is to be had.
+/// The address and credentials of a browser.
 package struct BrowserEndpoint: Sendable, CustomStringConvertible {
-  /// `ws://…` or `wss://…`: the browser itself. `http://…` or `https://…`, with a path before
-  /// `/json/version` if there is one: a server that says there where the browser is.
+  /// The browser's `ws` or `wss` URL, or the `http` or `https` base URL of a server whose
+  /// `/json/version` returns that URL.
   package var address: String
-  /// Sent as `Authorization: Bearer`; to the host of the address only.
+  /// A bearer token. It is sent only to the host of `address`.
   package var token: String?
-  /// PEM: who may sign the server's certificate; nil for the system's authorities.
+  /// The path of a PEM file with trusted CA certificates. Nil uses the system's.
   package var authorityFile: String?
 
   package init(_ address: String, token: String? = nil, authorityFile: String? = nil) {
@@ -24,7 +24,7 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
 
   private static let maximumResponseBytes = 1 << 20
 
-  /// The configuration with what every connection to it needs.
+  /// Returns the configuration with this endpoint's TLS settings.
   func applied(to configuration: CDPConfiguration) throws(CDPError) -> CDPConfiguration {
     guard let authorityFile else { return configuration }
     var configuration = configuration
@@ -36,7 +36,8 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
     return configuration
   }
 
-  /// The configuration with the token, if `url` is at the host that it belongs to and as safe.
+  /// Returns the configuration with the token added, if `url` has this endpoint's host and port and
+  /// does not downgrade from TLS.
   func authorized(_ configuration: CDPConfiguration, for url: WebSocketURL) -> CDPConfiguration {
     guard let token, let base = WebSocketURL(address), base.host == url.host, base.port == url.port,
       url.usesTLS || !base.usesTLS
@@ -46,7 +47,7 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
     return configuration
   }
 
-  /// The browser's own address; asks for it if need be.
+  /// Returns the browser's WebSocket URL, requesting `/json/version` if necessary.
   func webSocketURL(
     timeout: Duration, on group: any EventLoopGroup
   ) async throws(CDPError) -> WebSocketURL {
@@ -112,7 +113,7 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
     return configuration
   }
 
-  /// Behind the path of the address, and with its query.
+  /// Appends `/json/version` to the base URL's path, and keeps its query.
   private func path(of base: WebSocketURL) -> String {
     var path = base.target.prefix { $0 != "?" }
     let query = base.target[path.endIndex...]

@@ -1,14 +1,14 @@
-/// How far a page has to be.
+/// The stage of loading to wait for.
 package enum PageReadiness: Sendable, Hashable {
-  /// Its first bytes are there.
+  /// The first bytes of the document have arrived.
   case committed
-  /// All of its text is there (`DOMContentLoaded`).
+  /// The HTML has been parsed (`DOMContentLoaded`).
   case parsed
-  /// Its pictures, style sheets and frames are there too (`load`).
+  /// Images, style sheets and frames have loaded too (`load`).
   case loaded
 }
 
-/// What the page offered instead of something to show. It is not kept.
+/// A download that a navigation started. The file is not saved.
 package struct Download: Sendable, Hashable {
   package let url: String
   package let suggestedName: String
@@ -19,15 +19,15 @@ package struct Download: Sendable, Hashable {
   }
 }
 
-/// What came of a navigation.
+/// The result of a navigation.
 package struct Navigation: Sendable, Hashable {
-  /// Where it has led to, after redirects of servers and scripts.
+  /// The final URL, after HTTP and script redirects.
   package let url: String
-  /// Of HTTP; nil where there was none, as for `about:blank`.
+  /// The HTTP status, or nil if there was no response, as for `about:blank`.
   package let status: Int?
   package let mimeType: String?
-  /// The addresses that servers have redirected from, the first one first.
+  /// The URLs that responded with an HTTP redirect, in order.
   package let redirects: [String]
-  /// Not nil: there is no new page, but this.
+  /// Set if the navigation started a download instead of loading a page.
   package let download: Download?
 }

@@ -2,15 +2,15 @@ import FoundationEssentials
 package import JSON
 import NIOCore
 
-/// A page (a tab) of a browser, with a session of its own.
+/// A browser tab with its own DevTools session.
 ///
-/// It belongs to whoever opened it and ends with ``close()``, when it is forgotten, when its process
-/// crashes, and with the connection. Dialogs are dismissed, or it would stand still.
+/// The page ends on ``close()``, on deallocation, on a crash, and with its connection. JavaScript
+/// dialogs are dismissed automatically, because they would block it.
 package final class Page: Sendable {
-  /// Of the target, which is also that of its main frame.
+  /// Also the ID of the main frame.
   private let targetID: String
   private let sessionID: String
-  /// The browser context of its own that it lives in; nil if it shares one.
+  /// The page's own browser context, or nil if it uses the default one.
   private let contextID: String?
   private let client: CDPClient
   private let monitor: PageMonitor
@@ -31,7 +31,7 @@ package final class Page: Sendable {
     listener = client.listen(to: .session(session)) { event in
       monitor.receive(event)
       if event.method == "Page.javascriptDialogOpening" {
-        // Whoever asked for another page does not want to stay.
+        // Accept "leave this page?", so that navigation continues.
         let isLeaving = event["type"]?.string == "beforeunload"
         backgroundCommands.add(
           "Page.handleJavaScriptDialog", ["accept": .bool(isLeaving)], session: session)
@@ -46,14 +46,13 @@ package final class Page: Sendable {
     if monitor.activity.end?.kind != .sessionEnded { dispose() }
   }
 
-  /// Its address, with redirects and what scripts have made of it; of a page that could not be
-  /// loaded, that which was asked for.
+  /// The current URL. If loading failed, this is the requested URL.
   package var url: String { monitor.activity.document.url }
 
-  /// How many dialogs it has opened; they were dismissed.
+  /// The number of JavaScript dialogs that the page has opened.
   package var dialogCount: Int { monitor.activity.dialogCount }
 
-  /// Sends a command to this page: for all that has no method here.
+  /// Sends any DevTools command to this page and returns its result.
   package func call(
     _ method: String, _ params: JSONValue? = nil, timeout: Duration? = nil
   ) async throws(CDPError) -> JSONValue {
@@ -61,7 +60,7 @@ package final class Page: Sendable {
     return try await client.call(method, params, session: sessionID, timeout: timeout)
   }
 
-  /// Like ``call(_:_:timeout:)``, with a result that is read where it lies.
+  /// Sends a command and returns its result without copying it.
   private func reply(
     to method: String, _ params: JSONValue? = nil, timeout: Duration? = nil
   ) async throws(CDPError) -> JSONNode {
@@ -69,17 +68,17 @@ package final class Page: Sendable {
     return try await client.reply(to: method, params, session: sessionID, timeout: timeout)
   }
 
-  /// Has something done that nobody waits for.
+  /// Sends a command without waiting for its reply.
   private func add(command method: String, _ params: JSONValue? = nil) {
     backgroundCommands.add(method, params, session: sessionID)
   }
 
-  /// Closes it, and its context with all that is in there. Waits for that a moment, unless the task
-  /// is cancelled: it is done all the same.
+  /// Closes the page and its context, and waits up to five seconds for that. Cancellation only ends
+  /// the wait.
   package func close() async {
     dispose()
     let limit = NIODeadline.now() + .seconds(5)
-    // Its end is what ends the wait.
+    // The condition never matches: the wait ends when the page does.
     _ = try? await monitor.first(until: limit, on: client.eventLoop, "closing the page") { _ in
       Never?.none
     }
@@ -96,14 +95,14 @@ package final class Page: Sendable {
 
   // MARK: Navigation
 
-  /// Opens an address; returns when the page is ready, a download has begun, or the server has said
-  /// that there is nothing (status 204).
+  /// Opens a URL. Returns when the page is ready, a download has started, or the server has
+  /// responded with no content.
   ///
-  /// Pages that replace themselves while they load are waited for. Error pages of servers are pages:
-  /// see the status.
+  /// Script redirects during loading are followed. An HTTP error status is not an error: check the
+  /// result's `status`.
   ///
-  /// - Throws: `navigationFailed` with the browser's word for it (`net::ERR_NAME_NOT_RESOLVED`);
-  ///   `timedOut`, after which the page has stopped loading, and what it has can be used.
+  /// - Throws: `navigationFailed` with Chromium's error code, or `timedOut`. After a timeout,
+  ///   loading is stopped and the partial page is usable.
   @discardableResult
   package func navigate(
     to url: String, until readiness: PageReadiness = .loaded, timeout: Duration = .seconds(30)
@@ -125,7 +124,7 @@ package final class Page: Sendable {
       if let loader {
         try await wait(for: loader, readiness, until: deadline)
       } else {
-        // The document is the same: only another part of it was asked for.
+        // No loader means a navigation within the same document.
         _ = try? await monitor.first(
           until: min(deadline, .now() + Self.sameDocumentTimeout), on: client.eventLoop,
           "same-document navigation"
@@ -133,7 +132,7 @@ package final class Page: Sendable {
       }
       return currentNavigation
     } catch  where error.kind == .timedOut {
-      // Done before another navigation can begin, which it would stop.
+      // Wait for this command, or it could stop the next navigation.
       _ = try? await call("Page.stopLoading", timeout: Self.stopTimeout)
       throw CDPError(.timedOut, "the page was not ready within \(timeout)")
     } catch  where error.kind == .cancelled {
@@ -145,9 +144,7 @@ package final class Page: Sendable {
   private static let stopTimeout = Duration.seconds(2)
   private static let sameDocumentTimeout = TimeAmount.seconds(1)
 
-  /// Goes back to the page before this one.
-  ///
-  /// - Returns: nil if there is none.
+  /// Goes back in the history. Returns nil if there is no previous page.
   @discardableResult
   package func goBack(
     until readiness: PageReadiness = .loaded, timeout: Duration = .seconds(30)
@@ -174,7 +171,6 @@ package final class Page: Sendable {
     }
   }
 
-  /// Of the document that is there now.
   private var currentNavigation: Navigation {
     let activity = monitor.activity
     let response = activity.responses[activity.document.loader]
@@ -195,7 +191,7 @@ package final class Page: Sendable {
       redirects: response?.redirects ?? [], download: download)
   }
 
-  /// There may be an answer all the same: one without anything to show.
+  /// Handles a reported failure, which may just be an HTTP response without content.
   private func navigation(
     to url: String, failedWith text: String, _ loader: String?
   ) throws(CDPError) -> Navigation {
@@ -210,14 +206,14 @@ package final class Page: Sendable {
       redirects: response.redirects, download: nil)
   }
 
-  /// Waits until no more than so many requests have been under way for a while. Those that are
-  /// meant to last (event streams, WebSockets) do not count.
+  /// Waits until the network is idle. Long-lived requests (event streams, WebSockets) are ignored.
   ///
   /// - Parameters:
-  ///   - requests: 2 and the like let pages be that keep asking for news.
-  ///   - quiet: the while.
-  ///   - limit: for all of it.
-  /// - Returns: false if it did not become so quiet within the limit.
+  ///   - requests: How many requests in flight still count as idle. Allow a few for pages that
+  ///     poll.
+  ///   - idleTime: How long the network must stay idle.
+  ///   - limit: The time limit for the whole wait.
+  /// - Returns: False if the time limit was reached.
   @discardableResult
   package func waitForNetworkIdle(
     requests: Int = 0, idleTime: Duration = .milliseconds(500), limit: Duration = .seconds(10)
@@ -234,7 +230,7 @@ package final class Page: Sendable {
     }
   }
 
-  /// Whether it happens in time.
+  /// Returns whether the condition became true before the deadline.
   private func waitUntil(
     by deadline: NIODeadline, _ condition: @escaping @Sendable (PageActivity) -> Bool
   ) async throws(CDPError) -> Bool {
@@ -253,9 +249,7 @@ package final class Page: Sendable {
   private static let maximumNodes = 200_000
   private static let maximumFrames = 20
 
-  /// The page as text; see ``AccessibleText``.
-  ///
-  /// With the frames in it that are of the same site.
+  /// Renders the page as text, including its same-site frames.
   package func accessibleText(
     _ options: AccessibleText.Options = .init(), timeout: Duration = .seconds(30)
   ) async throws(CDPError) -> AccessibleText {
@@ -271,7 +265,7 @@ package final class Page: Sendable {
     return writer.write(tree)
   }
 
-  /// By the elements that show them. A frame may go while it is asked about: then it is not there.
+  /// Returns the frames' trees, keyed by containing element. Frames that disappear are skipped.
   private func frameTrees(
     until deadline: ContinuousClock.Instant
   ) async throws(CDPError) -> [Int: AccessibilityTree] {
@@ -315,12 +309,12 @@ package final class Page: Sendable {
 
   // MARK: Input
 
-  /// Clicks in the middle of an element, as a user would.
+  /// Clicks the center of an element with mouse events.
   ///
-  /// - Parameter number: as ``AccessibleText/Options/showsNumbers`` shows it.
+  /// - Parameter number: The element's ID in the ``AccessibleText``.
   package func click(_ number: Int, timeout: Duration = .seconds(10)) async throws(CDPError) {
     let element: JSONValue = ["backendNodeId": .number(String(number))]
-    // Elements without a box cannot be scrolled to, and have no middle either.
+    // Both commands fail for an element without a layout box.
     _ = try await call("DOM.scrollIntoViewIfNeeded", element, timeout: timeout)
     let quads = try await call("DOM.getContentQuads", element, timeout: timeout)
     guard let quad = quads["quads"]?.array?.first?.array, quad.count == 8 else {
@@ -340,10 +334,9 @@ package final class Page: Sendable {
     }
   }
 
-  /// Puts a text in place of what a field has, as a user would; in a list, chooses the entry with
-  /// that text or value.
+  /// Replaces the text of an input field, or selects the option with that label or value.
   ///
-  /// - Parameter number: as ``AccessibleText/Options/showsNumbers`` shows it.
+  /// - Parameter number: The element's ID in the ``AccessibleText``.
   package func fill(
     _ number: Int, with text: String, timeout: Duration = .seconds(10)
   ) async throws(CDPError) {
@@ -367,7 +360,7 @@ package final class Page: Sendable {
     _ = try await call("Input.insertText", ["text": .string(text)], timeout: timeout)
   }
 
-  /// Chooses in a list; of a field, selects all, so that what is typed takes its place.
+  /// A script that selects an option, or selects a field's content so that typing replaces it.
   private static let select = """
     function (text) {
       if (this instanceof HTMLSelectElement) {
@@ -391,7 +384,7 @@ package final class Page: Sendable {
 }
 
 extension String {
-  /// Of an address, what may be shown: without query and fragment, and no more than a line.
+  /// The URL without its query and fragment, which may hold secrets, cut to 200 characters.
   fileprivate var redactedURL: String {
     String(prefix { $0 != "?" && $0 != "#" }.prefix(200))
   }

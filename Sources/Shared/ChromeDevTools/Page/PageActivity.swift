@@ -1,29 +1,29 @@
 import JSON
 
-/// What a page does, as its events tell it.
+/// The state of a page, derived from its DevTools events.
 struct PageActivity: Sendable {
-  /// The main frame, whose document is the page.
+  /// The ID of the main frame.
   let frame: String
   private(set) var document = Document(loader: "", url: "about:blank")
-  /// Loaders whose documents were committed lately, the last one last.
+  /// The loader IDs of recently committed documents, oldest first.
   private(set) var committed: [String] = []
-  /// How often it has come to another place, in the same document or in another one.
+  /// The number of navigations, including those within a document.
   private(set) var navigationCount = 0
-  /// Of main documents that were answered lately, by their loaders.
+  /// Recent responses for the main frame, keyed by loader ID.
   private(set) var responses = RecentEntries<Response>(limit: 16)
-  /// The loader of a document that is on its way to replace the current one.
+  /// The loader ID of a navigation that has started but not committed.
   private(set) var pendingLoader: String?
-  /// Requests that are not finished, by their numbers, with their loaders.
+  /// The loader IDs of requests in flight, keyed by request ID.
   private(set) var requests: [String: String] = [:]
   private(set) var downloads = RecentEntries<Download>(limit: 16)
   private(set) var dialogCount = 0
-  /// Why there is no page any more.
+  /// Why the page ended, or nil while it is open.
   private(set) var end: CDPError?
 
   struct Document: Sendable, Hashable {
     let loader: String
     var url: String
-    /// In place of the page there is one of the browser's that says what went wrong.
+    /// Whether the browser shows its own error page instead.
     var isError = false
     var isParsed = false
     var isLoaded = false
@@ -44,7 +44,7 @@ struct PageActivity: Sendable {
 
   func hasCommitted(_ loader: String) -> Bool { committed.contains(loader) }
 
-  /// Whether the document is there to that degree and not about to be replaced.
+  /// Whether the document has reached a stage of loading and is not about to be replaced.
   func isReady(_ readiness: PageReadiness) -> Bool {
     switch readiness {
     case .committed: true
@@ -83,7 +83,7 @@ struct PageActivity: Sendable {
   private mutating func beginRequest(_ event: CDPEvent) {
     guard let id = event["requestId"]?.string, let loader = event["loaderId"]?.string,
       let request = event["request"]?["url"],
-      // They may be long, and go nowhere.
+      // `data:` URLs can be long, and cause no network traffic.
       !request.rawBytes.starts(with: Array(#""data:"#.utf8))
     else { return }
     if id == loader, isMainFrame(event), let previous = event["redirectResponse"]?["url"]?.string {
@@ -91,7 +91,7 @@ struct PageActivity: Sendable {
         if response.redirects.count < Self.maximumRedirects { response.redirects.append(previous) }
       }
     }
-    // These last as long as they like.
+    // These requests may never finish.
     if ["EventSource", "WebSocket", "Ping"].contains(event["type"]?.string) { return }
     if requests.count < Self.maximumRequests { requests[id] = loader }
   }
@@ -123,7 +123,7 @@ struct PageActivity: Sendable {
     requests = requests.filter { $0.value != previous }
     let unreachable = new["unreachableUrl"]?.string
     let url = (new["url"]?.string ?? "") + (new["urlFragment"]?.string ?? "")
-    // It was kept as it was and does not load again.
+    // A page from the back/forward cache fires no load events.
     let isRestored = event["type"]?.string == "BackForwardCacheRestore"
     document = Document(
       loader: loader, url: unreachable ?? url, isError: unreachable != nil,
@@ -153,11 +153,11 @@ struct PageActivity: Sendable {
   }
 }
 
-/// The entries that were made last.
+/// A small keyed collection that keeps only its newest entries.
 struct RecentEntries<Entry: Sendable>: Sendable {
   private let limit: Int
   private var entries: [(key: String, entry: Entry)] = []
-  /// How many there have been.
+  /// The number of entries ever added.
   private(set) var count = 0
 
   init(limit: Int) { self.limit = limit }

@@ -1,10 +1,10 @@
 import NIOCore
 import Synchronization
 
-/// Follows a page by its events, and wakes those who wait for it to get somewhere.
+/// Updates a ``PageActivity`` from events, and resumes the tasks that wait for a condition on it.
 final class PageMonitor: Sendable {
   private struct Waiter: Sendable {
-    /// Whether it has waited for this.
+    /// Completes the wait and returns true if the condition holds.
     let tryComplete: @Sendable (PageActivity) -> Bool
     let fail: @Sendable (CDPError) -> Void
   }
@@ -39,11 +39,11 @@ final class PageMonitor: Sendable {
     }
   }
 
-  /// Waits until `match` makes something of what the page does.
+  /// Waits until `match` returns a value. Throws if the page ends first.
   ///
   /// - Parameters:
-  ///   - what: names what is waited for, in errors.
-  ///   - match: runs under a lock: it has to be short.
+  ///   - operation: Describes the wait in errors.
+  ///   - match: Runs under a lock, so it must be fast.
   func first<Value: Sendable>(
     until deadline: NIODeadline, on eventLoop: any EventLoop, _ operation: String,
     where match: @escaping @Sendable (PageActivity) -> Value?

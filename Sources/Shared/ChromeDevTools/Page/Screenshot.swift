@@ -1,26 +1,26 @@
 import JSON
 
-/// Of a picture: how it is written, and of what.
+/// The format, area and scale of a screenshot.
 package struct Screenshot: Sendable, Hashable {
   package enum Format: Sendable, Hashable {
     case png
-    /// 0 to 100.
+    /// The quality ranges from 0 to 100.
     case jpeg(quality: Int)
     case webP(quality: Int)
   }
 
   package enum Area: Sendable, Hashable {
-    /// What would be on the screen.
+    /// The visible part of the page.
     case viewport
-    /// From top to bottom, so far as a picture can be that high.
+    /// The whole page, up to Chromium's size limit.
     case page
-    /// In pixels of the page, from its top left corner.
+    /// A rectangle in CSS pixels, from the page's top left corner.
     case clip(x: Double, y: Double, width: Double, height: Double)
   }
 
   package var format = Format.png
   package var area = Area.viewport
-  /// 0.5: half as wide, half as high.
+  /// The factor applied to width and height.
   package var scale = 1.0
 
   package init(_ area: Area = .viewport, format: Format = .png, scale: Double = 1) {
@@ -29,7 +29,7 @@ package struct Screenshot: Sendable, Hashable {
     self.scale = scale
   }
 
-  /// Chromium makes no larger ones.
+  /// Chromium's limit on width and height, in pixels.
   private static let maximumSide = 16_384.0
 
   /// Whether the clip rectangle depends on the result of `Page.getLayoutMetrics`.

@@ -2,11 +2,11 @@ package import JSON
 package import NIOCore
 package import WebSocket
 
-/// A connection to a browser, or to one of its pages, that speaks the Chrome DevTools Protocol
+/// A Chrome DevTools Protocol connection to a browser or to one of its pages
 /// (https://chromedevtools.github.io/devtools-protocol/).
 ///
-/// Any number of tasks send commands, without waiting for each other's replies. It does not connect
-/// again: what a connection has made, sessions say, ends with it. All that wait are then told why.
+/// Any number of tasks can send commands concurrently. The client does not reconnect: when the
+/// connection ends, its sessions end and all pending commands fail.
 package final class CDPClient: Sendable {
   package let url: WebSocketURL
   let configuration: CDPConfiguration
@@ -23,7 +23,7 @@ package final class CDPClient: Sendable {
     calls = PendingCalls(limit: configuration.maximumPendingCalls)
   }
 
-  /// Connects. Nothing is received before ``run()`` is called.
+  /// Connects to a URL. Replies and events arrive only while ``run()`` is running.
   package static func connect(
     to url: WebSocketURL, configuration: CDPConfiguration = CDPConfiguration(),
     on group: any EventLoopGroup
@@ -41,12 +41,11 @@ package final class CDPClient: Sendable {
 
   /// Sends a command and returns its result.
   ///
-  /// Given up, by time-out or cancellation, the command may be done all the same; its reply is
-  /// dropped.
+  /// After a timeout or cancellation, the browser may still execute the command.
   ///
   /// - Parameters:
-  ///   - session: whose target it is for; nil for what the connection leads to.
-  ///   - timeout: in place of that of the configuration.
+  ///   - session: The session to send it to. Nil sends it to the connection's own target.
+  ///   - timeout: Overrides the configured call timeout.
   package func call(
     _ method: String, _ params: JSONValue? = nil, session: String? = nil,
     timeout: Duration? = nil
@@ -59,7 +58,7 @@ package final class CDPClient: Sendable {
     }
   }
 
-  /// Like ``call(_:_:session:timeout:)``, with a result that is read where it lies: for large ones.
+  /// Like ``call(_:_:session:timeout:)``, but returns the result without copying it.
   package func reply(
     to method: String, _ params: JSONValue? = nil, session: String? = nil,
     timeout: Duration? = nil
@@ -72,18 +71,18 @@ package final class CDPClient: Sendable {
     do throws(WebSocketError) {
       try await socket.send(.text(ByteBuffer(bytes: command)), timeout: timeout)
     } catch {
-      // If the connection has ended, the reader knows more of that.
+      // If the connection has ended, the receive loop fails the call with a better reason.
       guard error.isConnectionEnd else { throw CDPError(sending: method, error) }
     }
     return try await call.value(until: deadline, on: socket.eventLoop) { method }
   }
 
-  /// Commands that wait for their replies.
   var pendingCallCount: Int { calls.count }
 
   // MARK: Events
 
-  /// Has each event told to `receive` by the reader itself, which waits for it: it has to be short.
+  /// Registers an event listener and returns its ID. It runs in the receive loop, so it must be
+  /// fast.
   func listen(
     to scope: CDPScope, _ receive: @escaping @Sendable (CDPEvent) -> Void,
     onEnd: @escaping @Sendable (CDPError) -> Void
@@ -97,12 +96,11 @@ package final class CDPClient: Sendable {
 
   var eventLoop: any EventLoop { socket.eventLoop }
 
-  // MARK: The connection's life
+  // MARK: Lifecycle
 
-  /// Receives until the connection ends, however it ends, or the task is cancelled: that ends it.
-  /// Call it once.
+  /// Receives messages until the connection ends. Cancellation closes it. Call this once.
   ///
-  /// - Returns: why it has ended, as all that waited were told.
+  /// - Returns: Why the connection ended. Pending commands fail with the same reason.
   @discardableResult
   package func run() async -> CDPError {
     let reason = await receive()
@@ -139,7 +137,7 @@ package final class CDPClient: Sendable {
     }
   }
 
-  /// Commands to a target that is gone may never be answered.
+  /// Fails the pending commands of a detached or crashed target, which may never get a reply.
   private func endSession(after event: CDPEvent) {
     switch event.method {
     case "Target.detachedFromTarget":
@@ -154,7 +152,7 @@ package final class CDPClient: Sendable {
     }
   }
 
-  /// Says goodbye and waits for the end of the connection.
+  /// Closes the connection and waits for the closing handshake.
   package func close() async {
     await socket.close()
   }

@@ -1,15 +1,16 @@
 import JSON
 package import WebSocket
 
-/// How a client of a browser behaves.
+/// The limits and timeouts of a ``CDPClient``.
 package struct CDPConfiguration: Sendable {
-  /// Of the connection. Messages may have 256 MiB: screenshots and traces are large.
+  /// The connection's settings. Messages may be up to 256 MiB, since screenshots and traces are
+  /// large.
   package var webSocket = WebSocketConfiguration()
-  /// Of a command that is given no other.
+  /// The default time limit of a command.
   package var callTimeout = Duration.seconds(30)
-  /// Commands without a reply.
+  /// The maximum number of commands that wait for a reply.
   package var maximumPendingCalls = 1024
-  /// Of a message's JSON, beside its length.
+  /// The maximum nesting depth of a message.
   package var maximumJSONDepth = 512
   package var maximumJSONValues = 1 << 23
 

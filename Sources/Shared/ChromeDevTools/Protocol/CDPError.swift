@@ -1,38 +1,37 @@
 import WebSocket
 
-/// Why the browser did not do what it was asked for.
+/// A failure of a DevTools connection, command or navigation.
 package struct CDPError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// The settings cannot work: trying again does not help.
+    /// The settings are invalid. Retrying does not help.
     case configuration
-    /// No connection to a browser.
+    /// The connection could not be opened.
     case notConnected
-    /// The server has no room for one more browser just now (HTTP 429).
+    /// The server has no free browser at the moment (HTTP 429).
     case busy
-    /// No reply, or not what was waited for, in time.
+    /// A reply or an awaited event did not arrive in time.
     case timedOut
-    /// The calling task was cancelled.
     case cancelled
-    /// The browser refused the command; the code is of JSON-RPC (-32601: no such method).
+    /// The browser returned an error with this JSON-RPC code, such as -32601 for an unknown method.
     case refused(code: Int)
-    /// What came is not the protocol, or not what the command answers with.
+    /// A message violates the protocol, or a result lacks an expected field.
     case malformed
-    /// The connection has ended. With the code of the other side's close, if it has said one.
+    /// The connection has ended, with the peer's close code if it sent one.
     case closed(code: UInt16?)
-    /// The session has ended: its target is closed, or was detached from.
+    /// The session's target was closed or detached.
     case sessionEnded
     /// The page's process has crashed.
     case crashed
-    /// A page could not be opened; the browser's word for it, such as `net::ERR_CONNECTION_REFUSED`.
+    /// A navigation failed with this Chromium error code, such as `net::ERR_CONNECTION_REFUSED`.
     case navigationFailed(String)
-    /// A script has thrown; its error is the message.
+    /// A script in the page failed.
     case scriptFailed
-    /// As many commands wait for replies as the configuration allows. Nothing was sent.
+    /// The limit on pending commands was reached. The command was not sent.
     case tooManyPending
   }
 
   package let kind: Kind
-  /// What was tried and what came of it.
+  /// The operation and how it failed.
   package let message: String
   package let cause: (any Error)?
 
@@ -75,7 +74,7 @@ extension CDPError {
     self.init(kind, "\(method): was not sent", cause: error)
   }
 
-  /// Of an error that has ended a connection, or the task that receives.
+  /// Converts the error that ended the receive loop.
   init(ending error: any Error, _ closure: WebSocketClosure?) {
     let kind: Kind =
       switch (error as? WebSocketError)?.kind {

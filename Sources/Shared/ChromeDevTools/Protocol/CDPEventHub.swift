@@ -1,16 +1,16 @@
 import Synchronization
 
-/// Whose events are wanted.
+/// The source of the events that a listener receives.
 package enum CDPScope: Sendable, Hashable {
-  /// Those of the browser itself.
+  /// The connection's own target.
   case browser
-  /// Those of one session.
+  /// The session with this ID.
   case session(String)
 }
 
-/// Who is told of events.
+/// Dispatches events to the listeners of each scope.
 final class CDPEventHub: Sendable {
-  /// What is told; called by the client's reader, one after the other.
+  /// Callbacks, which the client's receive loop calls one at a time.
   struct Listener: Sendable {
     let receive: @Sendable (CDPEvent) -> Void
     let end: @Sendable (CDPError) -> Void
@@ -24,7 +24,7 @@ final class CDPEventHub: Sendable {
 
   private let state = Mutex(State())
 
-  /// - Returns: a number to remove it with.
+  /// Adds a listener and returns the ID for removing it.
   func add(_ listener: Listener, to scope: CDPScope) -> UInt64 {
     let (id, end) = state.withLock { state in
       state.lastID += 1

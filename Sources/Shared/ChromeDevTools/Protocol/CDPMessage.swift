@@ -1,24 +1,24 @@
 package import JSON
 
-/// Something that has happened in the browser.
+/// A DevTools Protocol event.
 package struct CDPEvent: Sendable {
-  /// Its name with its domain: `Page.loadEventFired`.
+  /// The domain and name, such as `Page.loadEventFired`.
   package let method: String
-  /// Nil: of the browser itself.
+  /// The session ID, or nil for an event of the browser target.
   package let session: String?
-  /// An object, or nil. It keeps the whole message that it came with in memory.
+  /// The parameters. They keep the whole message in memory.
   package let params: JSONNode?
 
-  /// The parameter of that name; nil if there is none, or more than one.
+  /// Returns a parameter, or nil if it is missing or duplicated.
   package subscript(name: String) -> JSONNode? { params?[name] }
 }
 
 extension JSONNode {
-  /// The member of that name; nil if there is none, or more than one.
+  /// Returns a member, or nil if it is missing or duplicated.
   package subscript(name: String) -> JSONNode? { (try? field(name)) ?? nil }
 }
 
-/// What a browser sends.
+/// A message from the browser: a reply or an event.
 enum CDPMessage: Sendable {
   case reply(id: Int, Result<JSONNode, ErrorReply>)
   case event(CDPEvent)
@@ -59,7 +59,7 @@ enum CDPMessage: Sendable {
     throw CDPError(.malformed, "the browser sent a message that is neither a reply nor an event")
   }
 
-  /// A command as it is sent.
+  /// Encodes a command.
   static func command(
     id: Int, _ method: String, _ params: JSONValue?, session: String?
   ) -> [UInt8] {

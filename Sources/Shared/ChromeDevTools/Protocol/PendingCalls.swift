@@ -1,7 +1,7 @@
 import JSON
 import Synchronization
 
-/// The commands that wait for their replies.
+/// The commands that are waiting for a reply.
 final class PendingCalls: Sendable {
   typealias Call = PendingResult<JSONNode>
 
@@ -42,14 +42,14 @@ final class PendingCalls: Sendable {
     state.withLock { state in _ = state.entries.removeValue(forKey: id) }
   }
 
-  /// A reply to what nobody waits for any more is dropped.
+  /// Completes a call. A reply to an unknown or abandoned call is dropped.
   func receive(id: Int, _ reply: Result<JSONNode, CDPMessage.ErrorReply>) {
     guard let entry = state.withLock({ $0.entries.removeValue(forKey: id) }) else { return }
     entry.call.finish(
       reply.mapError { CDPError(.refused(code: $0.code), "\(entry.method): \($0.message)") })
   }
 
-  /// Fails what waits for a session.
+  /// Fails the pending calls of one session.
   func endSession(_ session: String, _ kind: CDPError.Kind, _ reason: String) {
     let entries = state.withLock { state in
       let ended = state.entries.filter { $0.value.session == session }
@@ -61,7 +61,7 @@ final class PendingCalls: Sendable {
     }
   }
 
-  /// Fails all, now and from now on.
+  /// Fails all pending and future calls.
   func end(_ error: CDPError) {
     let entries = state.withLock { state in
       if state.end == nil { state.end = error }

@@ -1,8 +1,7 @@
 import NIOCore
 import Synchronization
 
-/// A value that one task waits for. What it waits for, the deadline and its cancellation race on
-/// different threads; the first wins, and the others do nothing.
+/// A result that one task waits for. Completion, timeout and cancellation race, and the first wins.
 final class PendingResult<Value: Sendable>: Sendable {
   typealias Outcome = Result<Value, CDPError>
 
@@ -13,7 +12,7 @@ final class PendingResult<Value: Sendable>: Sendable {
 
   private let state = Mutex(State())
 
-  /// - Returns: whether it was the first.
+  /// Sets the result. Returns false if it was already set.
   @discardableResult
   func finish(_ outcome: Outcome) -> Bool {
     let (isFirst, continuation) = state.withLock { state in
@@ -24,14 +23,14 @@ final class PendingResult<Value: Sendable>: Sendable {
       defer { state.continuation = nil }
       return (true, state.continuation)
     }
-    // Resumed outside of the lock: it runs code of the caller's executor.
+    // Resume outside the lock, because this runs code of the caller's executor.
     continuation?.resume(returning: outcome)
     return isFirst
   }
 
-  /// Waits for it; the caller is the only one to do so.
+  /// Waits for the result. Only one task may call this.
   ///
-  /// - Parameter what: names what is waited for, in errors.
+  /// - Parameter operation: Describes the wait in errors.
   func value(
     until deadline: NIODeadline?, on eventLoop: any EventLoop,
     _ operation: @escaping @Sendable () -> String

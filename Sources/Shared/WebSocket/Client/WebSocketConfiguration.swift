@@ -2,42 +2,41 @@ package import HTTPClient
 package import NIOHTTP1
 package import NIOSSL
 
-/// What a connection needs to know beside its address.
+/// The handshake settings, limits and timeouts of a client connection.
 package struct WebSocketConfiguration: Sendable {
-  /// Added to the request, `Authorization` say. Those of the handshake itself are refused.
+  /// Extra request headers, such as `Authorization`. The handshake's own headers are not allowed.
   package var headers = HTTPHeaders()
-  /// Of which the server may choose one; see ``WebSocketConnection/subprotocol``.
+  /// The subprotocols to offer.
   package var subprotocols: [String] = []
-  /// For `wss`; by default, the system's authorities are trusted.
+  /// The TLS context for `wss`. Nil trusts the system's CA certificates.
   package var tls: NIOSSLContext?
 
-  /// For `wss`: asked for a tunnel to the server.
+  /// An HTTP proxy to tunnel through. It is used for `wss` only.
   package var proxy: HTTPProxy?
 
-  /// For name look-up, TCP, the proxy, TLS and handshake together.
+  /// The time limit for DNS, TCP, the proxy, TLS and the handshake together.
   package var connectTimeout = Duration.seconds(10)
-  /// Of a message that is received. Said in its head, so nothing is kept of one that has more.
+  /// The largest incoming message. It is enforced on frame headers, before payloads are buffered.
   package var maximumMessageBytes = 16 << 20
-  /// Of the answer to the handshake.
+  /// The largest head of the handshake response.
   package var maximumHeadBytes = 16 << 10
-  /// As much is kept of the body of a refusal.
+  /// How much of an error response's body is kept.
   package var maximumRefusalBytes = 2 << 10
-  /// As much waits for its reader before the socket is not read any more. One message more may.
+  /// Reading pauses when this many bytes of messages are waiting to be received.
   package var receiveBufferBytes = 1 << 20
   package var receiveBufferMessages = 256
 
-  /// After a time of silence so long, the other side is asked whether it is there; after another
-  /// one, the connection is given up. Not while this side does not read. Nil: never.
+  /// After this much silence the client sends a ping, and after as much again it disconnects. The
+  /// timer is suspended while reading is paused. Nil disables it.
   package var keepAliveInterval: Duration? = .seconds(30)
-  /// The other side may take nothing for so long of what there is to send; then the connection is
-  /// given up.
+  /// The client disconnects if the peer reads none of the pending data for this long.
   package var stallTimeout = Duration.seconds(60)
-  /// For the other side's answer when this side closes.
+  /// How long to wait for the peer's close frame.
   package var closeTimeout = Duration.seconds(5)
 
   package init() {}
 
-  /// A context that trusts the authorities in a file (PEM) instead of the system's.
+  /// Creates a TLS context that trusts the CA certificates in a PEM file instead of the system's.
   package static func tls(authorityFile: String) throws(WebSocketError) -> NIOSSLContext {
     do {
       var tls = TLSConfiguration.makeClientConfiguration()
@@ -51,13 +50,13 @@ package struct WebSocketConfiguration: Sendable {
     }
   }
 
-  /// What the handshake says itself.
+  /// Headers that only the handshake may set.
   private static let reservedHeaders: Set<String> = [
     "upgrade", "connection", "sec-websocket-key", "sec-websocket-version",
     "sec-websocket-protocol", "sec-websocket-extensions", "content-length", "transfer-encoding",
   ]
 
-  /// What is wrong with the headers and subprotocols; nil if nothing is.
+  /// Why the headers or subprotocols are invalid, or nil if they are valid.
   var violation: String? {
     for (name, value) in headers {
       if !name.isHTTPToken { return "a header name is invalid" }

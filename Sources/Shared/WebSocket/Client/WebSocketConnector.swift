@@ -3,14 +3,13 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// Opens TCP, TLS and WebSocket, all within one time limit.
+/// Opens the TCP connection and performs the TLS and WebSocket handshakes, within one time limit.
 enum WebSocketConnector {
-  /// Cancellation ends the attempt.
+  /// Connects to a server. Cancellation ends the attempt.
   ///
   /// - Parameters:
-  ///   - waterMarks: between which the channel's writability changes.
-  ///   - handler: begins the handshake when its channel is active, and keeps the promise, on the
-  ///     event loop.
+  ///   - waterMarks: The write buffer sizes at which the channel's writability changes.
+  ///   - onUpgrade: Called on the event loop after the handshake, before any frame is delivered.
   static func connect<Opened: Sendable>(
     to url: WebSocketURL, _ configuration: WebSocketConfiguration, on eventLoop: any EventLoop,
     waterMarks: ChannelOptions.Types.WriteBufferWaterMark,

@@ -5,42 +5,40 @@ package import NIOHTTP1
 import NIOPosix
 import NIOSSL
 
-/// Why there is no connection, or none any more.
+/// Why a connection could not be opened, or why it ended.
 package struct WebSocketError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// The settings cannot work: trying again does not help.
+    /// The settings are invalid. Retrying does not help.
     case configuration
-    /// No connection: nobody listens, no such host, no TLS.
+    /// DNS, TCP, the proxy or TLS failed.
     case notConnected
-    /// The server answered with this HTTP status and not with a WebSocket; see
-    /// ``WebSocketError/refusal``.
+    /// The server responded with this HTTP status instead of upgrading.
     case refused(status: Int)
-    /// Too long for an answer, a sign of life, or for taking what was sent.
+    /// A handshake, a ping or a write took too long.
     case timedOut
-    /// What was received is not the protocol.
+    /// The peer violated the protocol.
     case malformed
-    /// A message has more bytes than the limit.
+    /// A message exceeds the size limit.
     case tooLarge
-    /// The other side has closed, and not because all was said; see ``WebSocketConnection/closure``.
+    /// The peer closed the connection with an error code.
     case closed(code: UInt16)
-    /// The connection ended without a word.
+    /// The connection ended without a close frame.
     case lost
-    /// This side has closed.
+    /// The connection was closed normally, or aborted by this side.
     case ended
-    /// The calling task was cancelled.
     case cancelled
   }
 
-  /// A server's answer that is no WebSocket.
+  /// An HTTP response that refused the upgrade.
   package struct Refusal: Sendable {
     package let status: Int
     package let headers: HTTPHeaders
-    /// Of its body the beginning, as text.
+    /// The start of the body.
     package let body: String
   }
 
   package let kind: Kind
-  /// Without the query.
+  /// The URL without its query.
   package let address: String
   package let message: String
   package let refusal: Refusal?
@@ -57,7 +55,7 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
     self.cause = cause
   }
 
-  /// A server has refused the handshake.
+  /// Creates the error for a refused upgrade.
   init(_ refusal: Refusal, address: String) {
     let text = refusal.body.prefix(200).split(whereSeparator: \.isWhitespace).joined(separator: " ")
     self.init(

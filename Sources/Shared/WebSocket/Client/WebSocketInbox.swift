@@ -1,11 +1,9 @@
 import NIOCore
 import Synchronization
 
-/// The messages that were received, until somebody takes them.
-///
-/// The connection puts them in on its event loop, tasks take them anywhere.
+/// Buffers received messages between the event loop and the tasks that receive them.
 final class WebSocketInbox: Sendable {
-  /// Nil: the connection has ended in order.
+  /// A nil message means that the connection closed normally.
   typealias Item = Result<WebSocketMessage?, WebSocketError>
   private typealias Continuation = CheckedContinuation<Item, Never>
 
@@ -14,7 +12,7 @@ final class WebSocketInbox: Sendable {
     var bytes = 0
     var waiters = CircularBuffer<(id: UInt64, continuation: Continuation)>()
     var lastID: UInt64 = 0
-    /// The connection has stopped reading until there is room.
+    /// Whether the connection has stopped reading because the buffer is full.
     var isPaused = false
     var end: Result<Void, WebSocketError>?
     var closure: WebSocketClosure?
@@ -30,12 +28,12 @@ final class WebSocketInbox: Sendable {
     maximumMessages = configuration.receiveBufferMessages
   }
 
-  /// What the other side has said as it closed.
+  /// The code and reason of the peer's close frame.
   var closure: WebSocketClosure? { state.withLock { $0.closure } }
 
-  // MARK: The connection's side
+  // MARK: Producing
 
-  /// - Parameter action: makes the connection read again; runs on any thread.
+  /// Sets the action that resumes reading. It may run on any thread.
   func onResume(_ action: @escaping @Sendable () -> Void) {
     state.withLock { $0.resume = action }
   }
@@ -51,7 +49,8 @@ final class WebSocketInbox: Sendable {
     waiter?.resume(returning: .success(message))
   }
 
-  /// Whether the connection is to read on; if not, it is told when there is room.
+  /// Whether the connection should keep reading. If not, the resume action runs once there is
+  /// space.
   func wantsMore() -> Bool {
     state.withLock { state in
       state.isPaused = isFull(state)
@@ -63,7 +62,7 @@ final class WebSocketInbox: Sendable {
     state.bytes >= maximumBytes || state.messages.count >= maximumMessages
   }
 
-  /// Nothing more comes. What was received before can still be taken.
+  /// Ends the stream. Buffered messages can still be taken.
   func end(_ end: Result<Void, WebSocketError>, closure: WebSocketClosure? = nil) {
     let waiters = state.withLock { state -> CircularBuffer<(UInt64, Continuation)> in
       state.resume = nil
@@ -76,7 +75,7 @@ final class WebSocketInbox: Sendable {
     for (_, continuation) in waiters { continuation.resume(returning: end.map { nil }) }
   }
 
-  // MARK: The reader's side
+  // MARK: Consuming
 
   func take(address: String) async -> Item {
     let id = state.withLock { state in

@@ -1,8 +1,8 @@
 package import NIOCore
 
-/// What the two sides of a connection send each other, whole.
+/// A complete WebSocket message.
 package enum WebSocketMessage: Hashable, Sendable {
-  /// Valid UTF-8, checked when it was received; the sender answers for what it sends.
+  /// UTF-8 text. Incoming text is validated, and outgoing text is not.
   case text(ByteBuffer)
   case binary(ByteBuffer)
 
@@ -17,9 +17,9 @@ package enum WebSocketMessage: Hashable, Sendable {
   }
 }
 
-/// How a side says that a connection ends (RFC 6455, section 7.1.5).
+/// The status code and reason of a close frame (RFC 6455, section 7.1.5).
 package struct WebSocketClosure: Hashable, Sendable, CustomStringConvertible {
-  /// Nil if the other side gave none.
+  /// Nil if the frame has no status code.
   package let code: UInt16?
   package let reason: String
 
@@ -28,10 +28,9 @@ package struct WebSocketClosure: Hashable, Sendable, CustomStringConvertible {
     self.reason = reason
   }
 
-  /// All was said.
   package static let normal = WebSocketClosure(code: 1000)
 
-  /// Whether nothing went wrong.
+  /// Whether the code indicates no error.
   package var isNormal: Bool { code == nil || code == 1000 || code == 1001 }
 
   package var description: String {
@@ -41,7 +40,7 @@ package struct WebSocketClosure: Hashable, Sendable, CustomStringConvertible {
 }
 
 extension WebSocketClosure {
-  /// Longer reasons are cut: the payload of a control frame has 125 bytes.
+  /// Longer reasons are truncated: a control frame holds 125 bytes, two of them for the code.
   private static let maximumReasonBytes = 123
 
   init(payload: ByteBuffer) throws(WebSocketFault) {
@@ -59,7 +58,7 @@ extension WebSocketClosure {
     self.init(code: code, reason: reason)
   }
 
-  /// RFC 6455, section 7.4.
+  /// Whether a code may appear in a close frame (RFC 6455, section 7.4).
   private static func isValidCode(_ code: UInt16) -> Bool {
     switch code {
     case 1000...1003, 1007...1014, 3000...4999: true

@@ -1,6 +1,6 @@
-/// What is wrong with what the other side has sent; the connection cannot go on.
+/// A violation by the peer that ends the connection.
 package struct WebSocketFault: Error, Hashable, Sendable, CustomStringConvertible {
-  /// That the connection is closed with (RFC 6455, section 7.4.1).
+  /// The status code to close the connection with (RFC 6455, section 7.4.1).
   package let closeCode: UInt16
   package let description: String
 
@@ -9,7 +9,6 @@ package struct WebSocketFault: Error, Hashable, Sendable, CustomStringConvertibl
     self.description = description
   }
 
-  /// The frames break the protocol's rules.
   package static func protocolError(_ description: String) -> WebSocketFault {
     WebSocketFault(closeCode: 1002, description: description)
   }

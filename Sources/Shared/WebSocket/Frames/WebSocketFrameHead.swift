@@ -1,13 +1,15 @@
 package import NIOCore
 
-/// What stands before the payload of a frame (RFC 6455, section 5.2).
+/// The header of a frame (RFC 6455, section 5.2).
+///
+/// NIOWebSocket decodes only whole frames. A relay needs the header alone, to stream the payload.
 package struct WebSocketFrameHead: Hashable, Sendable {
-  /// The last of its message.
+  /// Whether this is the last frame of its message.
   package var isFinal: Bool
   package var opcode: WebSocketOpcode
-  /// Which the bytes of the payload are XORed with; the frames of clients have one.
+  /// Set on frames from a client.
   package var maskKey: WebSocketMaskKey?
-  /// Bytes of the payload.
+  /// The length of the payload, in bytes.
   package var length: Int
 
   package init(
@@ -19,9 +21,9 @@ package struct WebSocketFrameHead: Hashable, Sendable {
     self.length = length
   }
 
-  /// Takes a head away from the front; nil, with nothing taken, while it is not all there.
+  /// Reads and validates a header. Returns nil, and consumes nothing, if it is incomplete.
   ///
-  /// - Parameter sender: clients have to mask, and servers may not.
+  /// - Parameter sender: A client must mask its frames, and a server must not.
   package static func read(
     from buffer: inout ByteBuffer, sentBy sender: WebSocketSide
   ) throws(WebSocketFault) -> WebSocketFrameHead? {
@@ -29,7 +31,7 @@ package struct WebSocketFrameHead: Hashable, Sendable {
     guard let first: UInt8 = copy.readInteger(), let second: UInt8 = copy.readInteger() else {
       return nil
     }
-    // They mean something only with extensions.
+    // Reserved bits require an extension, and none is negotiated.
     guard first & 0x70 == 0 else { throw .protocolError("a frame has reserved bits set") }
     guard let opcode = WebSocketOpcode(rawValue: first & 0x0f) else {
       throw .protocolError("a frame has the unknown opcode \(first & 0x0f)")
@@ -74,7 +76,7 @@ package struct WebSocketFrameHead: Hashable, Sendable {
     }
   }
 
-  /// Appends the head; the payload follows it.
+  /// Appends the encoded header.
   package func write(to buffer: inout ByteBuffer) {
     buffer.writeInteger((isFinal ? 0x80 : 0) | opcode.rawValue)
     let masked: UInt8 = maskKey == nil ? 0 : 0x80
@@ -91,7 +93,7 @@ package struct WebSocketFrameHead: Hashable, Sendable {
   }
 }
 
-/// What a frame is (RFC 6455, section 11.8).
+/// The type of a frame (RFC 6455, section 11.8).
 package enum WebSocketOpcode: UInt8, Sendable, Hashable, CaseIterable {
   case continuation = 0
   case text = 1
@@ -103,7 +105,7 @@ package enum WebSocketOpcode: UInt8, Sendable, Hashable, CaseIterable {
   package var isControl: Bool { rawValue >= 8 }
 }
 
-/// An end of a connection.
+/// One of the two endpoints of a connection.
 package enum WebSocketSide: Sendable, Hashable {
   case client
   case server

@@ -1,16 +1,15 @@
 package import NIOCore
 
-/// Follows the frames of one direction of a connection and keeps nothing of them, so that they can
-/// be passed on as they came: whatever their size, in the pieces in which they arrive.
+/// Splits one direction of a connection into validated frame headers and payload chunks. It buffers
+/// nothing, so a relay can forward frames of any size as they arrive.
 package struct WebSocketFrameScanner: Sendable {
-  /// Bytes as they came, with what they are.
+  /// A part of a frame, with its bytes as received.
   package enum Piece: Hashable, Sendable {
     case head(WebSocketFrameHead, ByteBuffer)
-    /// A part of the payload of the frame whose head came last, with where it begins there. One is
-    /// the last: a frame without a payload has one without bytes.
+    /// A part of the current frame's payload, with its offset. An empty frame yields one empty
+    /// chunk.
     case payload(ByteBuffer, offset: Int, isLast: Bool)
 
-    /// As they came.
     package var bytes: ByteBuffer {
       switch self {
       case .head(_, let bytes), .payload(let bytes, _, _): bytes
@@ -22,32 +21,30 @@ package struct WebSocketFrameScanner: Sendable {
   private let maximumMessageBytes: Int
   private var current: WebSocketFrameHead?
   private var offset = 0
-  /// A message has begun and not ended.
+  /// Whether a fragmented message is in progress.
   private var isInMessage = false
   private var messageBytes = 0
 
-  /// - Parameters:
-  ///   - sender: whose frames these are.
-  ///   - maximumMessageBytes: of a message, in whatever number of frames.
+  /// - Parameter maximumMessageBytes: The limit on all fragments of a message together.
   package init(sentBy sender: WebSocketSide, maximumMessageBytes: Int) {
     self.sender = sender
     self.maximumMessageBytes = maximumMessageBytes
   }
 
-  /// Whether the last frame is whole: another frame can be put in here.
+  /// Whether the last frame is complete, so that a control frame can be inserted.
   package var isBetweenFrames: Bool { current == nil }
 
-  /// Whether the last message is whole too: another message can be put in here.
+  /// Whether the last message is complete, so that another message can be inserted.
   package var isBetweenMessages: Bool { current == nil && !isInMessage }
 
-  /// What the last piece belonged to.
+  /// The opcode of the frame that the last chunk belongs to.
   package private(set) var opcode: WebSocketOpcode?
 
-  /// Whether a close frame has come: nothing follows it.
+  /// Whether a close frame has been seen.
   package private(set) var isOver = false
 
-  /// Takes what is at the front away; nil if nothing can be said of it yet: that is a part of a head,
-  /// at most 13 bytes, or nothing.
+  /// Consumes and returns the next chunk, or nil if more input is needed. At most 13 bytes of an
+  /// incomplete header then remain in `bytes`.
   package mutating func next(_ bytes: inout ByteBuffer) throws(WebSocketFault) -> Piece? {
     if let head = current {
       let count = min(head.length - offset, bytes.readableBytes)
@@ -68,7 +65,7 @@ package struct WebSocketFrameScanner: Sendable {
   }
 
   private mutating func validate(_ head: WebSocketFrameHead) throws(WebSocketFault) {
-    // They may stand between the frames of a message.
+    // Control frames may appear between the fragments of a message.
     if head.opcode.isControl {
       isOver = isOver || head.opcode == .close
       return

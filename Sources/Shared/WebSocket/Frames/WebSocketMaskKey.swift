@@ -1,18 +1,19 @@
 package import NIOCore
 
-/// With which a client makes its payloads unlike anything that a proxy on the way could take for a
-/// request (RFC 6455, section 5.3). It hides nothing.
+/// The key with which a client masks a payload (RFC 6455, section 5.3).
+///
+/// It masks eight bytes at a time for the relays, where NIOWebSocket's key masks one.
 package struct WebSocketMaskKey: Hashable, Sendable {
-  /// The four bytes in the order in which they are sent, the first one highest.
+  /// The four key bytes as a big-endian integer.
   package let value: UInt32
 
   package init(_ value: UInt32) { self.value = value }
 
-  /// XORs readable bytes with it; twice gives what they were.
+  /// Masks or unmasks the readable bytes in place.
   ///
-  /// - Parameter offset: where in the payload they begin.
+  /// - Parameter offset: The position of the bytes within the frame's payload.
   package func apply(to buffer: inout ByteBuffer, at offset: Int) {
-    // As it lies in memory from that byte on, and repeated for eight bytes at a time.
+    // Align the key with the offset, then repeat it to fill a 64-bit word.
     let rotatedKey = value.bigEndian.rotated(byBytes: offset % 4)
     let wide = UInt64(rotatedKey) << 32 | UInt64(rotatedKey)
     buffer.withUnsafeMutableReadableBytes { bytes in
@@ -32,7 +33,7 @@ package struct WebSocketMaskKey: Hashable, Sendable {
 }
 
 extension UInt32 {
-  /// The same bytes, the first so many of them, as they lie in memory, moved to the end.
+  /// Moves the first `count` bytes, in memory order, to the end.
   fileprivate func rotated(byBytes count: Int) -> UInt32 {
     guard count > 0 else { return self }
     let bits = UInt32(8 * count)

@@ -1,18 +1,17 @@
 package import NIOHTTP1
 
-/// What a client says in the request that begins a WebSocket, as its server reads it (RFC 6455,
-/// section 4.2.1).
+/// A client's validated request to upgrade to WebSocket (RFC 6455, section 4.2.1).
 package struct WebSocketOffer: Hashable, Sendable {
-  /// Why a request begins none.
+  /// Why an upgrade request is invalid.
   package struct Fault: Error, Hashable, Sendable {
-    /// Of HTTP.
+    /// The HTTP status to respond with.
     package let status: Int
     package let description: String
   }
 
-  /// What is answered with ``WebSocketKey/accept(_:)`` of it.
+  /// The value of `Sec-WebSocket-Key`.
   package let key: String
-  /// Of which the server may choose one, in the client's order.
+  /// The offered subprotocols, in the client's order of preference.
   package let subprotocols: [String]
 
   package init(_ request: HTTPRequestHead) throws(Fault) {
@@ -43,7 +42,7 @@ package struct WebSocketOffer: Hashable, Sendable {
     headers[canonicalForm: "sec-websocket-protocol"].map(String.init).filter { !$0.isEmpty }
   }
 
-  /// Whether a request asks for a WebSocket, rightly or not.
+  /// Whether the headers request a WebSocket upgrade, valid or not.
   package static func isAsked(_ headers: HTTPHeaders) -> Bool {
     headers.lists("websocket", in: "upgrade")
   }
@@ -57,7 +56,7 @@ extension HTTPHeaders {
 }
 
 extension String {
-  /// Whether it can be the name of a field or of a subprotocol (RFC 9110, section 5.6.2).
+  /// Whether the string is a valid header or subprotocol name (RFC 9110, section 5.6.2).
   package var isHTTPToken: Bool {
     !isEmpty
       && utf8.allSatisfy { byte in

@@ -1,6 +1,7 @@
 package import NIOCore
 
-/// One of the two channels of a relay.
+/// The handler for one of the two channels of a ``WebSocketRelay``. It reads only while the relay
+/// can forward.
 package final class RelayChannel: ChannelDuplexHandler {
   package typealias InboundIn = ByteBuffer
   package typealias OutboundIn = ByteBuffer
@@ -11,12 +12,12 @@ package final class RelayChannel: ChannelDuplexHandler {
   private var context: ChannelHandlerContext?
   private var hasStarted = false
   private var hasEnded = false
-  /// A read that waits for room at the other side.
+  /// Whether a read is deferred because of backpressure.
   private var hasPendingRead = false
-  /// What came before the relay began.
+  /// Data that arrived before the relay started.
   private var earlyData: [ByteBuffer] = []
 
-  /// - Parameter side: who is at the other end of the channel.
+  /// - Parameter side: The role of the peer on this channel.
   package init(_ side: WebSocketSide, of relay: any WebSocketRelay) {
     self.side = side
     self.relay = relay
@@ -24,14 +25,14 @@ package final class RelayChannel: ChannelDuplexHandler {
 
   // MARK: For the relay
 
-  /// From now on what comes is passed on.
+  /// Starts to deliver data to the relay.
   package func begin() {
     hasStarted = true
     for bytes in earlyData { relay?.read(bytes, at: side) }
     earlyData = []
     relay?.flush()
     if hasEnded { relay?.ended(side) }
-    // Those of the server are not read by themselves before.
+    // The channel to the server has `autoRead` off until now.
     context?.channel.setOption(.autoRead, value: true).whenFailure { _ in }
     readOn()
   }
@@ -46,7 +47,8 @@ package final class RelayChannel: ChannelDuplexHandler {
 
   package func close() { context?.close(promise: nil) }
 
-  /// Closes when the other side has taken what is on its way to it, or after a time.
+  /// Half-closes the channel once pending data is written, and closes it after `time` at the
+  /// latest.
   package func closeWhenSent(within time: TimeAmount) {
     guard let context else { return }
     let channel = context.channel
@@ -55,7 +57,7 @@ package final class RelayChannel: ChannelDuplexHandler {
     }
     let sent = context.eventLoop.makePromise(of: Void.self)
     sent.futureResult.assumeIsolated().whenComplete { _ in
-      // The other side closes, now that it knows; this waits for it, so that nothing is lost.
+      // Let the peer close first, so that a reset cannot discard data that it has not read.
       channel.close(mode: .output, promise: nil)
     }
     channel.closeFuture.assumeIsolated().whenComplete { _ in timer.cancel() }
@@ -107,7 +109,7 @@ package final class RelayChannel: ChannelDuplexHandler {
   }
 
   package func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    // Who has nothing more to say has said so in a frame before; without it, it is gone.
+    // WebSocket has no half-close: the end of input means that the peer is gone.
     if case ChannelEvent.inputClosed = event { end() }
     context.fireUserInboundEventTriggered(event)
   }

@@ -1,21 +1,20 @@
 package import NIOCore
 
-/// A client's connection and the one to a server that belongs to it: what comes at one side goes on
-/// at the other, frame by frame.
+/// Forwards frames between a client's connection and the matching connection to a server.
 ///
-/// All of it happens on the event loop of both channels.
+/// All methods are called on the event loop that both channels share.
 package protocol WebSocketRelay: AnyObject {
-  /// Whether what is read at a side could be passed on at once.
+  /// Whether data read from a side could be forwarded immediately.
   func mayRead(_ side: WebSocketSide) -> Bool
 
-  /// There is room at one of the sides again, or none any more.
+  /// Called when the writability of either channel changes.
   func writabilityChanged()
 
   func read(_ bytes: ByteBuffer, at side: WebSocketSide)
 
-  /// The other end of a side is gone, or says no more. Called once for each side.
+  /// Called once per side, when its peer has disconnected or stopped sending.
   func ended(_ side: WebSocketSide)
 
-  /// What was written to both channels is to go out.
+  /// Flushes both channels.
   func flush()
 }

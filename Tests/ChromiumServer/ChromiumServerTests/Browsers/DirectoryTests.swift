@@ -21,7 +21,7 @@ import Testing
     }
   }
 
-  @Test func whatAnEarlierOwnerLeftIsRemoved() async throws {
+  @Test func leftoversOfAPreviousServerAreRemoved() async throws {
     try await withLocalProcesses { processes in
       let path = try processes.newDirectory("data")
       let directory = try DataDirectory(path)
@@ -76,7 +76,7 @@ import Testing
     #expect(arguments(.proxy("http://p:1")).contains("--proxy-server=http://p:1"))
   }
 
-  @Test func addressesOfBrowsersAreRead() {
+  @Test func devToolsAddressesAreParsed() {
     let address = DevToolsAddress(url: "ws://127.0.0.1:9222/devtools/browser/a-b")
     #expect(address?.port == 9222 && address?.path == "/devtools/browser/a-b")
     for url in [

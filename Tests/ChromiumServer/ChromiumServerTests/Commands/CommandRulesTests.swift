@@ -37,7 +37,7 @@ import Testing
     ("Target.createTarget", #"{"url":""}"#),
     ("Target.sendMessageToTarget", #"{"message":"{\"id\":1,\"method\":\"Page.enable\"}"}"#),
   ])
-  func whatPagesNeedPasses(_ method: String, _ parameters: String) {
+  func ordinaryCommandsAreForwarded(_ method: String, _ parameters: String) {
     #expect(reason(command(method, parameters)) == nil)
   }
 
@@ -48,24 +48,26 @@ import Testing
     "about:gpu?blank", "about:", "filesystem:file:///temporary", "chrome-extension://a/b",
     "fi\\u006ce:///etc", "ftp://example.org", "externalfile:a",
   ])
-  func whatIsNoPageOfTheWebIsRefused(_ url: String) {
+  func nonWebURLsAreRejected(_ url: String) {
     for method in ["Page.navigate", "Target.createTarget", "Fetch.continueRequest"] {
       let reason = reason(command(method, #"{"url":"\#(url)"}"#))
-      #expect(reason?.hasPrefix("\(method): this server opens no ") == true)
+      #expect(reason?.hasSuffix(": URLs are not allowed") == true)
     }
   }
 
-  @Test func aViewOfAViewIsNone() {
+  @Test func nestedViewSourceIsRejected() {
     let url = String(repeating: "view-source:", count: 80_000) + "http://a"
-    #expect(reason(command("Page.navigate", #"{"url":"\#(url)"}"#))?.contains("URLs are not allowed") == true)
+    #expect(
+      reason(command("Page.navigate", #"{"url":"\#(url)"}"#))?.contains("URLs are not allowed")
+        == true)
   }
 
   @Test(arguments: ["PWA.launchFilesInApp", "Extensions.loadUnpacked", "Tethering.bind"])
-  func whatReachesThisMachineIsRefused(_ method: String) {
-    #expect(reason(command(method)) == "\(method): not on this server")
+  func commandsThatAccessTheHostAreRejected(_ method: String) {
+    #expect(reason(command(method)) == "\(method): not allowed on this server")
   }
 
-  @Test func aProxyOfOnesOwnIsRefusedUnlessAnyNetworkMayBeReached() {
+  @Test func aClientProxyIsRejectedUnlessPrivateNetworksAreAllowed() {
     for parameters in [
       #"{"proxyServer":"http://10.0.0.1:3128"}"#, #"{"proxyBypassList":"127.0.0.1"}"#,
       #"{"pr\u006fxyServer":"direct://"}"#,
@@ -76,7 +78,7 @@ import Testing
     }
   }
 
-  @Test func commandsWithinCommandsAreLookedAtToo() throws {
+  @Test func nestedCommandsAreChecked() throws {
     var message = command("Page.navigate", #"{"url":"file:///"}"#)
     for depth in 0..<6 {
       var writer = JSONWriter()
@@ -93,7 +95,7 @@ import Testing
       }
     }
     for method in ["Target.setRemoteLocations", "Target.exposeDevToolsProtocol"] {
-      #expect(reason(command(method)) == "\(method): not on this server")
+      #expect(reason(command(method)) == "\(method): not allowed on this server")
     }
   }
 
@@ -106,7 +108,7 @@ import Testing
     #"{"id":1,"method":"Page.navigate","params":{"url":"file:///"}} // "#,
     #"{"id":1,/**/"method":"Page.enable"}"#, "[]", "", "{", #"{"method":1}"#, "\u{0}",
   ])
-  func whatCanBeReadInTwoWaysIsRefused(_ message: String) {
+  func ambiguousJSONIsRejected(_ message: String) {
     #expect(reason(message)?.hasPrefix("Message must be a valid JSON object") == true)
   }
 
@@ -117,7 +119,7 @@ import Testing
     }
     #expect(
       refusal.reply == #"{"id":7,"error":{"code":-32000,"message":"#
-        + #""Target.exposeDevToolsProtocol: not on this server"},"sessionId":"S"}"#)
+        + #""Target.exposeDevToolsProtocol: not allowed on this server"},"sessionId":"S"}"#)
     #expect(
       CommandError(code: -32700, reason: "a\"b").reply
         == #"{"error":{"code":-32700,"message":"a\"b"}}"#)
@@ -129,7 +131,7 @@ import Testing
     #expect(reply == #"{"id":7,"result":{},"sessionId":"S"}"#)
   }
 
-  @Test func downloadsGoWhereTheSessionMayWrite() throws {
+  @Test func downloadsAreRedirectedToTheSessionDirectory() throws {
     for method in ["Browser.setDownloadBehavior", "Page.setDownloadBehavior"] {
       for path in ["/etc", "relative", "/shared", "/shared-not/a", ""] {
         let changed = try #require(
@@ -150,7 +152,7 @@ import Testing
     }
   }
 
-  @Test func pagesGetNoFilesOfThisMachine() {
+  @Test func pagesCannotAccessHostFiles() {
     let shared = rules(shared: "/shared")
     for (method, form) in [
       ("DOM.setFileInputFiles", #"{"files":[%],"nodeId":1}"#),
@@ -168,7 +170,7 @@ import Testing
     }
   }
 
-  @Test func aChangeWithinACommandIsMadeThere() throws {
+  @Test func nestedCommandsAreRewritten() throws {
     let inner = #"{"id":1,"method":"Page.setDownloadBehavior","params":{"downloadPath":"/etc"}}"#
     var writer = JSONWriter()
     writer.string(inner)
@@ -182,7 +184,7 @@ import Testing
     )
   }
 
-  @Test func randomTextIsRefusedOrPasses() {
+  @Test func randomInputIsRejectedOrForwarded() {
     let seed = UInt64.random(in: 0 ... .max)
     print("seed: \(seed)")
     var random = SeededRandom(seed: seed)

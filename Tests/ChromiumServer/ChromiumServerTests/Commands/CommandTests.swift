@@ -20,18 +20,18 @@ import Testing
     (#"{"params":null,"method":"A.b"}"#, #"{"params":{"c":"v\""},"method":"A.b"}"#),
     (#"{"method":"A.b","params":{"\u0063":null}}"#, #"{"method":"A.b","params":{"\u0063":"v\""}}"#),
   ])
-  func aParameterIsSetAndAllElseStays(_ message: String, _ expected: String) throws {
+  func settingAParameterPreservesTheRest(_ message: String, _ expected: String) throws {
     #expect(try setting(message) == expected)
     let root = try JSONDocument(parsing: Array(expected.utf8)).root
     #expect(try root.field("params", "c")?.string == "v\"")
   }
 
-  @Test func aParameterThatIsThereTwiceCannotBeSet() throws {
+  @Test func aDuplicateParameterCannotBeSet() throws {
     let message = #"{"method":"A.b","params":{"c":1,"c":2}}"#
     #expect(throws: JSONError.self) { try setting(message) }
   }
 
-  @Test func theDomainStandsInFrontOfThePoint() throws {
+  @Test func theDomainPrecedesTheDot() throws {
     let command = try #require(try Command(parsing: Array(#"{"method":"A.b"}"#.utf8)))
     #expect(command.domain == "A")
     let other = try Command(parsing: Array(#"{"id":1}"#.utf8))

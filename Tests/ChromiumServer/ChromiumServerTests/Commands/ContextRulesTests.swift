@@ -33,7 +33,7 @@ import Testing
     }
   }
 
-  @Test func commandsWithoutAContextMeanTheClientsOwn() {
+  @Test func commandsDefaultToTheClientsMainContext() {
     for method in [
       "Browser.grantPermissions", "Browser.resetPermissions", "Storage.getCookies",
       "Storage.clearCookies",
@@ -54,7 +54,7 @@ import Testing
     #expect(decision("Storage.getCookies", session: "S") == "passes")
   }
 
-  @Test func targetsHaveToBeTheClients() {
+  @Test func targetsMustBelongToTheClient() {
     view.add(target: "A")
     for method in ["Target.attachToTarget", "Target.closeTarget", "Target.activateTarget"] {
       #expect(decision(method, #"{"targetId":"A","flatten":true}"#) == "passes")
@@ -108,7 +108,7 @@ import Testing
     }
   }
 
-  @Test func windowsHaveToBeTheClients() {
+  @Test func windowsMustBelongToTheClient() {
     #expect(decision("Browser.setWindowBounds", #"{"windowId":3}"#).contains("not found"))
     view.add(window: 3)
     #expect(decision("Browser.setWindowBounds", #"{"windowId":3}"#) == "passes")
@@ -119,7 +119,7 @@ import Testing
     "Network.enable", "SystemInfo.getProcessInfo",
     "Security.setIgnoreCertificateErrors", "No.such",
   ])
-  func whatReachesTheWholeBrowserIsRefused(_ method: String) {
+  func browserWideCommandsAreRejected(_ method: String) {
     #expect(decision(method).hasSuffix("share one browser (--isolation context)"))
   }
 
@@ -131,7 +131,7 @@ import Testing
     #expect(decision("Browser.close") == "ends")
   }
 
-  @Test func aSecondSessionOfTheBrowserIsNoPages() {
+  @Test func aSecondBrowserSessionIsNotTreatedAsAPage() {
     #expect(decision("Target.attachToBrowserTarget") == "{}")
     view.add(browserSession: "B")
     #expect(decision("Fetch.enable", session: "B").hasSuffix("(--isolation context)"))
@@ -141,7 +141,7 @@ import Testing
 
   /// Whatever number the client gives, also to another command before: no other reply is taken for
   /// the one that has to be looked at.
-  @Test func whatIsAskedGetsANumberOfTheServers() throws {
+  @Test func trackedCommandsGetAReservedID() throws {
     for _ in 0..<2 {
       let message = Array(#"{"id":4,"method":"Target.getTargets"}"#.utf8)
       guard case .rewrite(let changed) = rules.decision(on: message) else { throw Unexpected() }
@@ -152,13 +152,13 @@ import Testing
       #expect(view.replies.take(id) == nil)
     }
     let own = PendingReplies.reservedIDs.lowerBound
-    #expect(decision("Browser.getVersion", id: own).contains("this server's own"))
+    #expect(decision("Browser.getVersion", id: own).contains("reserved by the server"))
     guard
       case .reject = rules.decision(on: Array(#"{"method":"Target.getTargets"}"#.utf8))
     else { throw Unexpected() }
   }
 
-  @Test func aConnectionToAPageIsThePages() {
+  @Test func aPageConnectionFollowsThePageRules() {
     #expect(decision("Page.enable", isBrowserTarget: false) == "passes")
     #expect(decision("Fetch.enable", isBrowserTarget: false) == "passes")
     #expect(decision("Storage.getCookies", isBrowserTarget: false) == "passes")

@@ -5,7 +5,7 @@ import Testing
 @testable import ChromiumServer
 
 @Suite struct SharedDirectoryTests {
-  @Test func linksDoNotLeadOutOfIt() async throws {
+  @Test func symbolicLinksCannotEscape() async throws {
     try await withLocalProcesses { processes in
       let path = try processes.newDirectory("shared")
       let shared = SharedDirectory(path: path)

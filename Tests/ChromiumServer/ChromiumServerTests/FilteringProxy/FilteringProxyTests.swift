@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 @Suite struct FilteringProxyTests {
-  @Test func whatIsAllowedIsReachedByAddressAndByName() async throws {
+  @Test func allowedDestinationsAreReachedByAddressAndByName() async throws {
     try await withEchoServer { port in
       let resolver = ScriptedResolver(["echo.test": [["127.0.0.2"]]])
       try await withProxy(resolver: resolver) { proxy, events in
@@ -48,7 +48,7 @@ import Testing
   }
 
   @Test(arguments: ["localhost", "ip6-localhost", "127.0.0.1", "2130706433", "0x7f.1", "::1", "0"])
-  func whateverMeansThisMachineIsRefused(_ name: String) async throws {
+  func everySpellingOfLoopbackIsRefused(_ name: String) async throws {
     try await withEchoServer(host: "127.0.0.1") { port in
       try await withProxy { proxy, events in
         let client = try await SOCKSClient(proxy.port)
@@ -68,7 +68,7 @@ import Testing
     }
   }
 
-  @Test func aNameThatChangesItsAnswerIsCheckedEachTime() async throws {
+  @Test func dnsRebindingIsBlocked() async throws {
     try await withEchoServer { port in
       let resolver = ScriptedResolver(["rebind.test": [["127.0.0.2"], ["127.0.0.1"]]])
       try await withProxy(resolver: resolver) { proxy, events in
@@ -86,7 +86,7 @@ import Testing
     }
   }
 
-  @Test func ofSeveralAddressesOnlyThoseAllowedAreTried() async throws {
+  @Test func onlyAllowedAddressesAreTried() async throws {
     try await withEchoServer { port in
       // Nobody listens on 127.0.0.2 there: the next address is tried after it.
       let resolver = ScriptedResolver([
@@ -103,7 +103,7 @@ import Testing
     }
   }
 
-  @Test func whyThereIsNoConnectionIsSaid() async throws {
+  @Test func connectionFailuresAreReported() async throws {
     let free = try FreePort.next()
     try await withProxy { proxy, events in
       let client = try await SOCKSClient(proxy.port)
@@ -134,7 +134,7 @@ import Testing
     }
   }
 
-  @Test func whatIsNoSOCKSIsTurnedAway() async throws {
+  @Test func invalidHandshakesAreRejected() async throws {
     try await withProxy { proxy, _ in
       for (bytes, response) in [
         (Array("GET / HTTP/1.1\r\n\r\n".utf8), [5, 1]), ([5, 1, 2], [5, 0xff]),
@@ -174,7 +174,7 @@ import Testing
   }
 
   /// curl leaves names to the proxy, as browsers do.
-  @Test func curlGoesThroughIt() async throws {
+  @Test func curlConnectsThroughTheProxy() async throws {
     let resolver = ScriptedResolver(["web.test": [["127.0.0.2"]]])
     let response = "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello"
     try await withEchoServer(response: response) { port in

@@ -54,7 +54,7 @@ import Testing
     ),
   ]
 
-  @Test func requestsAreReadHoweverTheyAreCut() throws {
+  @Test func requestsAreParsedAcrossReads() throws {
     for (bytes, expected) in Self.requests {
       for count in 0..<bytes.count {
         let (start, end) = (Array(bytes[..<count]), Array(bytes[count...]))
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test func aLiteralIsAnAddressInWhicheverFormItComes() throws {
+  @Test func ipLiteralsAreAddressesInEitherEncoding() throws {
     let address = try #require(IPAddress("127.0.0.1"))
     for bytes in [Self.requests[0].0, Self.requests[3].0] {
       #expect(try run(Self.greeting, bytes).destination?.host == .address(address))
@@ -81,13 +81,13 @@ import Testing
       ([5, 1, 0, 3, 2, 97, 10, 0, 80], 1), ([5, 1, 0, 3, 2, 97, 0, 0, 80], 1),
       ([5, 1, 0, 3, 2, 0xc3, 0xa4, 0, 80], 1), ([71, 69, 84, 32], 1),
     ] as [([UInt8], UInt8)])
-  func whatIsNoRequestIsNamed(_ bytes: [UInt8], _ code: UInt8) throws {
+  func invalidRequestsGetAnErrorReply(_ bytes: [UInt8], _ code: UInt8) throws {
     let outcome = try run(Self.greeting, bytes)
     #expect(outcome.destination == nil)
     #expect(outcome.replies.starts(with: [5, 0, 5, code]))
   }
 
-  @Test func greetingsAreReadHoweverTheyAreCut() throws {
+  @Test func greetingsAreParsedAcrossReads() throws {
     let bytes: [UInt8] = [5, 2, 0, 2]
     for count in 0..<bytes.count {
       #expect(try run(Array(bytes[..<count])).replies.isEmpty)
@@ -97,7 +97,7 @@ import Testing
   }
 
   /// Whatever comes: a message, a fault, or a wait for at most the longest message.
-  @Test func randomBytesAreNeverWaitedOnForLong() throws {
+  @Test func randomInputIsAcceptedOrRejectedWithin512Bytes() throws {
     let seed = UInt64.random(in: 0 ... .max)
     print("seed: \(seed)")
     var random = SeededRandom(seed: seed)

@@ -19,7 +19,7 @@ import Testing
     ProcessTree(marker: "test-\(getpid())-\(UInt64.random(in: 0 ... .max))")
   }
 
-  @Test func processesThatGotAwayAreFoundAndKilled() async throws {
+  @Test func daemonizedProcessesAreFoundAndKilled() async throws {
     try await withLocalProcesses { processes in
       let tree = newTree()
       #expect(tree.members().isEmpty)
@@ -40,7 +40,7 @@ import Testing
     }
   }
 
-  @Test func aTreeThatGrowsWhileItIsKilledIsGoneAllTheSame() async throws {
+  @Test func aTreeThatKeepsForkingIsKilled() async throws {
     try await withLocalProcesses { processes in
       let tree = newTree()
       let shell = try await start(
@@ -53,7 +53,7 @@ import Testing
     }
   }
 
-  @Test func aBranchBelongsToItsTreeAndNotToTheOthers() async throws {
+  @Test func aSubtreeBelongsOnlyToItsParentTree() async throws {
     try await withLocalProcesses { processes in
       let tree = newTree()
       let like = ProcessTree(marker: tree.marker + "0")
@@ -74,7 +74,7 @@ import Testing
   }
 
   /// Sandboxes hide their environments, and so do programs that write over them.
-  @Test func processesWithoutTheMarkAreKnownByTheirParentsAndTheirSession() async throws {
+  @Test func unmarkedProcessesAreFoundByParentAndSession() async throws {
     try await withLocalProcesses { processes in
       let tree = newTree()
       // A child with a child of its own; one in another session; an orphan of this session.
@@ -95,7 +95,7 @@ import Testing
     }
   }
 
-  @Test func processesThatWroteOverTheirEnvironmentAreKnownByAnArgument() async throws {
+  @Test func processesThatOverwriteTheirEnvironmentAreFoundByArgument() async throws {
     try await withLocalProcesses { processes in
       let tree = ProcessTree(
         marker: newTree().marker, argument: "--dir=/\(UInt64.random(in: 0 ... .max))/")

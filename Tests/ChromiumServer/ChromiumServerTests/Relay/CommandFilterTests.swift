@@ -91,7 +91,7 @@ import WebSocket
   }
 
   @Test(arguments: [1, 7, 1 << 16])
-  func aRefusedCommandIsAnsweredAndTheNextOnePasses(_ size: Int) {
+  func aRejectedCommandGetsAnErrorAndTheNextOnePasses(_ size: Int) {
     var stream = frame(command("Page.navigate", #"{"url":"file:///"}"#))
     let next = frame(command("Page.enable"), key: 0)
     stream.writeImmutableBuffer(next)
@@ -101,7 +101,7 @@ import WebSocket
     #expect(run(frame(command("Browser.close")), size: size).hasEnded)
   }
 
-  @Test func aChangedCommandIsAFrameOfItsOwn() throws {
+  @Test func aRewrittenCommandIsReframed() throws {
     let outcome = run(
       frame(command("Page.setDownloadBehavior", #"{"downloadPath":"/etc"}"#)), size: 9)
     var passed = outcome.passed

@@ -54,7 +54,7 @@ import WebSocket
   }
 
   @Test(arguments: [1, 7, 1000])
-  func targetsOfOthersAreNotSeen(_ size: Int) throws {
+  func foreignTargetsAreHidden(_ size: Int) throws {
     let mine = event("targetCreated", "A", "OURS")
     let other = #"{"method":"Page.loadEventFired","params":{"timestamp":1},"sessionId":"S-A"}"#
     let cleanedUp = #"{"method":"Target.targetDestroyed","params":{"targetId":"B"}}"#
@@ -68,7 +68,7 @@ import WebSocket
     #expect(outcome.commands.isEmpty)
   }
 
-  @Test func pagesOfOthersThatTheBrowserAttachesToAreLetGo() throws {
+  @Test func autoAttachedForeignPagesAreDetached() throws {
     let mine = event("attachedToTarget", "A", "OURS")
     let outcome = try run([
       event("attachedToTarget", "B", "THEIRS"), mine,
@@ -84,7 +84,7 @@ import WebSocket
     #expect(outcome.commands.count == 1)
   }
 
-  @Test func theyAreLetGoByTheSessionThatTheyWereAttachedTo() throws {
+  @Test func foreignPagesAreDetachedThroughTheirParentSession() throws {
     let attached = event("attachedToTarget", "B", "THEIRS").dropLast() + #","sessionId":"ROOT"}"#
     let outcome = try run([String(attached)])
     let command = try #require(outcome.commands.first)
@@ -93,7 +93,7 @@ import WebSocket
     #expect(try root.field("params", "sessionId")?.string == "S-B")
   }
 
-  @Test func listsThatAreLongerThanUsualAreReadAllTheSame() throws {
+  @Test func longTargetListsAreFiltered() throws {
     let url = String(repeating: "x", count: 10 << 20)
     let id = try #require(view.replies.add(.targets, client: 1))
     let outcome = try run(
@@ -104,14 +104,14 @@ import WebSocket
     #expect(outcome.passed == [#"{"id":1,"result":{"targetInfos":[]}}"#])
   }
 
-  @Test func anotherSessionOfTheBrowserItselfIsTheClients() throws {
+  @Test func aSecondBrowserSessionIsVisible() throws {
     let attached = event("attachedToTarget", "R", nil).replacing("page", with: "browser")
     let outcome = try run([attached])
     #expect(outcome.passed == [attached] && outcome.commands.isEmpty)
     #expect(view.isBrowserTarget(session: "S-R"))
   }
 
-  @Test func listsHaveOnlyWhatIsTheClients() throws {
+  @Test func listsContainOnlyTheClientsObjects() throws {
     view.add(context: "MORE")
     let targets = [("A", "OURS"), ("B", "THEIRS"), ("C", "MORE")].map {
       #"{"targetId":"\#($0.0)","browserContextId":"\#($0.1)"}"#
@@ -138,7 +138,7 @@ import WebSocket
     #expect(view.owns(context: "NEW"))
   }
 
-  @Test func whatIsLargeAndNotAboutTargetsPassesAsItComes() throws {
+  @Test func largeUnrelatedMessagesAreStreamed() throws {
     let text = String(repeating: "x", count: 1 << 20)
     let messages = [
       #"{"id":1,"result":{"data":"\#(text)"}}"#,

@@ -7,7 +7,7 @@ import Testing
     try LimitsFile.parse(Array(text.utf8), base: SessionLimits())
   }
 
-  @Test func whatTheFileNamesReplacesTheRest() throws {
+  @Test func theFileOverridesOnlyTheLimitsItSets() throws {
     var expected = SessionLimits()
     #expect(try parse("{}") == expected)
     expected.concurrency = 4
@@ -23,11 +23,11 @@ import Testing
     ("[]", "object"), ("", "JSON"), (#"{"concurrency":0}"#, "from 1 to 1000"),
     (#"{"concurrency":"4"}"#, "from 1 to 1000"), (#"{"queue":1,"queue":2}"#, "twice"),
     (#"{"idleTimeout":5}"#, "a duration"), (#"{"idleTimeout":"1ms"}"#, "from 10ms"),
-    (#"{"idle":"1m"}"#, "only concurrency"),
+    (#"{"idle":"1m"}"#, "one of concurrency"),
   ])
-  func whatCannotBeUsedIsNamed(_ text: String, _ describe: String) {
+  func invalidFilesAreExplained(_ text: String, _ expected: String) {
     #expect {
       try parse(text)
-    } throws: { "\($0)".contains(describe) }
+    } throws: { "\($0)".contains(expected) }
   }
 }

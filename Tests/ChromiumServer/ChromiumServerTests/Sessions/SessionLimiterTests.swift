@@ -7,7 +7,7 @@ import Testing
     while limiter.counts.waiting != count { await Task.yield() }
   }
 
-  @Test func theFirstToComeIsTheFirstToGetIn() async throws {
+  @Test func slotsAreGrantedInOrder() async throws {
     let limiter = SessionLimiter(concurrency: 1, queue: 3)
     try await limiter.acquire()
     try await withThrowingTaskGroup(of: Int.self) { group in
@@ -29,11 +29,13 @@ import Testing
     #expect(limiter.counts == (0, 0))
   }
 
-  @Test func whoGivesUpLeavesTheQueue() async throws {
+  @Test func aWaiterThatGivesUpLeavesTheQueue() async throws {
     let limiter = SessionLimiter(concurrency: 1, queue: 1)
     try await limiter.acquire()
     await withTaskGroup(of: Void.self) { group in
-      group.addTask { await #expect(throws: CancellationError.self) { try await limiter.acquire() } }
+      group.addTask {
+        await #expect(throws: CancellationError.self) { try await limiter.acquire() }
+      }
       await waiting(1, at: limiter)
       group.cancelAll()
     }
@@ -44,7 +46,7 @@ import Testing
     #expect(limiter.counts == (1, 0))
   }
 
-  @Test func whoIsCancelledDidNotWaitTooLong() async throws {
+  @Test func cancellationIsNotReportedAsATimeout() async throws {
     let limiter = SessionLimiter(concurrency: 1, queue: 1)
     try await limiter.acquire()
     await withTaskGroup(of: Void.self) { group in
@@ -59,7 +61,7 @@ import Testing
   }
 
   /// No place is lost, however deadlines and places meet.
-  @Test func placesAreNeitherLostNorMade() async throws {
+  @Test func slotsAreNeitherLeakedNorDuplicated() async throws {
     let limiter = SessionLimiter(concurrency: 3, queue: 1000)
     await withTaskGroup(of: Void.self) { group in
       for number in 0..<300 {
@@ -75,7 +77,7 @@ import Testing
     #expect(limiter.counts == (0, 0))
   }
 
-  @Test func newLimitsHoldForThoseWhoWait() async throws {
+  @Test func newLimitsApplyToWaiters() async throws {
     let limiter = SessionLimiter(concurrency: 1, queue: 2)
     try await limiter.acquire()
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -95,7 +97,7 @@ import Testing
     #expect(limiter.counts == (1, 0))
   }
 
-  @Test func aClosedGateLetsNobodyIn() async throws {
+  @Test func aClosedLimiterRejectsAllCallers() async throws {
     let limiter = SessionLimiter(concurrency: 1, queue: 1)
     try await limiter.acquire()
     await withTaskGroup(of: Void.self) { group in

@@ -39,7 +39,7 @@ import Testing
     }
   }
 
-  @Test func whoTakesItGetsAllFromTheFirstFrameOn() async throws {
+  @Test func theNextHandlerReceivesEveryByteAfterTheHandshake() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.subprotocols = ["a", "b"]
     try await open(configuration) { peer in

@@ -8,7 +8,7 @@ import Testing
 @testable import WebSocket
 
 @Suite struct WebSocketConnectionTests {
-  @Test func messagesOfAllSizesComeBackAsTheyWere() async throws {
+  @Test func messagesOfAllSizesRoundTrip() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.maximumMessageBytes = 20 << 20
     try await withConnection(configuration, script: echo) { connection in
@@ -47,7 +47,7 @@ import Testing
     }
   }
 
-  @Test func partsArePutTogetherAndPingsAreAnsweredInBetween() async throws {
+  @Test func fragmentsAreAggregatedAroundPings() async throws {
     try await withConnection { peer in
       try await peer.acceptWebSocket()
       try await peer.send(.text, ByteBuffer(string: "one "), isFinal: false)
@@ -84,7 +84,7 @@ import Testing
     }
   }
 
-  @Test func theSequenceOfMessagesEndsWithAnOrderlyClose() async throws {
+  @Test func receivingEndsWithANormalClose() async throws {
     try await withConnection { peer in
       try await peer.acceptWebSocket()
       for number in 1...3 { try await peer.sendText("\(number)") }
@@ -92,7 +92,9 @@ import Testing
       try await peer.waitForEnd()
     } _: { connection in
       var texts: [String] = []
-      while let message = try await connection.receive() { texts.append(String(buffer: message.bytes)) }
+      while let message = try await connection.receive() {
+        texts.append(String(buffer: message.bytes))
+      }
       #expect(texts == ["1", "2", "3"])
       #expect(connection.closure == WebSocketClosure(code: 1000, reason: "done"))
       #expect(await webSocketError { try await connection.send(.text("late")) }?.kind == .ended)

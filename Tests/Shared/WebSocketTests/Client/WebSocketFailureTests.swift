@@ -17,7 +17,7 @@ import Testing
     await webSocketError { try await withConnection(configuration, script: script) { _ in } }
   }
 
-  @Test func aServerThatIsSilentIsGivenUp() async throws {
+  @Test func aSilentServerTimesOut() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.connectTimeout = .milliseconds(200)
     let connections = Observed((accepted: 0, ended: 0))
@@ -44,7 +44,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatRefusesIsQuoted() async throws {
+  @Test func anErrorResponseIsReported() async throws {
     let error = await connectError { peer in
       _ = try await peer.readHead()
       try await peer.write(
@@ -56,7 +56,7 @@ import Testing
     #expect(error?.description.contains("full") == true)
   }
 
-  @Test func aServerThatHangsUpOrSpeaksAnotherProtocolIsNoServer() async throws {
+  @Test func connectionFailuresAreClassified() async throws {
     #expect(await connectError { _ in }?.kind == .notConnected)
     let garbage = await connectError { peer in
       try await peer.write("SSH-2.0-OpenSSH_9.2\r\n\r\n")
@@ -78,7 +78,7 @@ import Testing
     #expect(nameless?.kind == .notConnected)
   }
 
-  @Test func frameRulesThatAreBrokenEndTheConnectionWithACode() async throws {
+  @Test func invalidFramesCloseWithAProtocolError() async throws {
     // A reserved bit, a masked frame, an unknown opcode, a message that goes on but has not begun.
     for bytes: [UInt8] in [[0xc1, 0], [0x81, 0x80, 0, 0, 0, 0], [0x83, 0], [0x80, 0]] {
       let response = Observed<UInt16?>(nil)
@@ -141,7 +141,7 @@ import Testing
     }
   }
 
-  @Test func aCloseThatSaysWhatWentWrongIsAnError() async throws {
+  @Test func aCloseWithAnErrorCodeThrows() async throws {
     try await withConnection { peer in
       try await peer.acceptWebSocket()
       try await peer.sendText("before")
@@ -160,7 +160,7 @@ import Testing
     }
   }
 
-  @Test func aCloseIsSaidAndItsAnswerAwaited() async throws {
+  @Test func closeWaitsForThePeersCloseFrame() async throws {
     let sentPayload = Observed<ByteBuffer?>(nil)
     try await withConnection { peer in
       try await peer.acceptWebSocket()
@@ -181,7 +181,7 @@ import Testing
     }
   }
 
-  @Test func aCloseThatNobodyAnswersEndsAllTheSame() async throws {
+  @Test func anUnconfirmedCloseTimesOut() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.closeTimeout = .milliseconds(100)
     try await withConnection(configuration) { peer in

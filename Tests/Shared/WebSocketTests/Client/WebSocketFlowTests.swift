@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatFloodsIsReadNoFasterThanItsMessagesAreTaken() async throws {
+  @Test func aSlowReceiverAppliesBackpressure() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.receiveBufferBytes = 1 << 20
     let count = 1500
@@ -75,7 +75,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatTakesNothingForTooLongIsGivenUp() async throws {
+  @Test func aStalledServerTimesOut() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.stallTimeout = .milliseconds(200)
     let end = Observed(false)
@@ -90,7 +90,7 @@ import Testing
     }
   }
 
-  @Test func silenceIsAskedAboutAndThenTheEnd() async throws {
+  @Test func aMissingPongEndsTheConnection() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.keepAliveInterval = .milliseconds(100)
     let pings = Observed(0)
@@ -162,7 +162,7 @@ import Testing
     }
   }
 
-  @Test func aConnectionThatIsForgottenCloses() async throws {
+  @Test func aDeallocatedConnectionCloses() async throws {
     let ended = Observed(false)
     try await withScriptedServer { peer in
       try await peer.acceptWebSocket()
@@ -181,7 +181,7 @@ import Testing
     }
   }
 
-  @Test func pingsThatComeInAFloodAreAnswered() async throws {
+  @Test func theLastPingOfAFloodGetsAPong() async throws {
     try await withConnection { peer in
       try await peer.acceptWebSocket()
       for number in 0..<2000 { try await peer.send(.ping, ByteBuffer(integer: UInt32(number))) }
@@ -200,7 +200,7 @@ import Testing
     }
   }
 
-  @Test func overTLSTheServerHasToBeWhoItSaysItIs() async throws {
+  @Test func theServerCertificateIsVerified() async throws {
     try await withLocalProcesses { processes in
       let certificates = try TestCertificates(directory: processes.newDirectory("tls"))
       let other = try TestCertificates(directory: processes.newDirectory("other"))

@@ -52,9 +52,11 @@ import Testing
     #expect(throws: WebSocketError.self) { try receive(text, isEnd: isEnd) }
   }
 
-  private func response(_ lines: [String]) -> String { lines.joined(separator: "\r\n") + "\r\n\r\n" }
+  private func response(_ lines: [String]) -> String {
+    lines.joined(separator: "\r\n") + "\r\n\r\n"
+  }
 
-  @Test func anAnswerOpensAndLeavesTheFirstFrames() throws {
+  @Test func anUpgradePreservesTheFirstFrames() throws {
     let interim = response(["HTTP/1.1 103 Early Hints", "Link: </x>"])
     #expect(try receive(interim + response(Self.good) + "frames") == "frames")
   }
@@ -88,11 +90,11 @@ import Testing
       [good[0], good[2], good[3]],
       good + ["X: " + String(repeating: "x", count: 20_000)],
     ])
-  func whatIsNoAnswerFails(_ lines: [String]) {
+  func invalidResponsesFail(_ lines: [String]) {
     #expect(failure(response(lines))?.kind == .malformed)
   }
 
-  @Test func anAnswerWithoutEndFails() {
+  @Test func endlessResponsesFail() {
     let endless = String(repeating: response(["HTTP/1.1 102 Processing"]), count: 100)
     #expect(failure(endless)?.kind == .malformed)
     #expect(failure(String(repeating: "x", count: 20_000))?.kind == .malformed)

@@ -45,7 +45,7 @@ import Testing
   }
 
   /// Whatever parts the frames and the network cut them into, messages come out as they went in.
-  @Test func messagesSurviveEveryCut() async throws {
+  @Test func messagesSurviveAnyFragmentation() async throws {
     var random = SeededRandom(seed: 1)
     for _ in 0..<Soak.size(10, soaking: 40) {
       var expected: [WebSocketMessage] = []

@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test func aProxyThatWantsCredentialsIsSaid() async throws {
+  @Test func aProxyAuthenticationFailureIsReported() async throws {
     let response = "HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n"
     try await ConnectProxy.with(response: response) { proxy in
       var configuration = WebSocketConfiguration.longTimeouts

@@ -3,7 +3,7 @@ import Testing
 @testable import WebSocket
 
 @Suite struct WebSocketURLTests {
-  @Test func addressesAreReadAsTheyAreMeant() throws {
+  @Test func validURLsAreParsed() throws {
     let plain = try #require(WebSocketURL("ws://example.test/a/b?c=d"))
     #expect(plain == WebSocketURL(host: "example.test", port: 80, target: "/a/b?c=d"))
     #expect(plain.authority == "example.test")
@@ -22,7 +22,7 @@ import Testing
       "ws://user:secret@host/", "ws://host/#part", "ws://ho st/", "ws://::1/", "ws://[::1/",
       "ws://host/\r\nX: y",
     ])
-  func whatIsNoAddressIsNotTaken(_ text: String) {
+  func invalidURLsAreRejected(_ text: String) {
     #expect(WebSocketURL(text) == nil)
   }
 }

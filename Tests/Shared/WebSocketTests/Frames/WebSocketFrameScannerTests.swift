@@ -48,7 +48,7 @@ import Testing
 
   /// What NIO writes is read as it was meant, and given out as it came.
   @Test(arguments: [WebSocketSide.client, .server])
-  func framesOfAnotherImplementationAreFollowed(_ sender: WebSocketSide) throws {
+  func framesEncodedByNIOAreScanned(_ sender: WebSocketSide) throws {
     var random = SeededRandom(seed: 1)
     for _ in 0..<Soak.size(5, soaking: 15) {
       let channel = EmbeddedChannel(handler: WebSocketFrameEncoder())
@@ -99,7 +99,7 @@ import Testing
       ([0x82, 0x0b], 1009), ([0x02, 0x06, 1, 2, 3, 4, 5, 6, 0x00, 0x05], 1009),
       ([0x82, 0x7f, 0x7f, 255, 255, 255, 255, 255, 255, 255], 1009),
     ] as [([UInt8], UInt16)])
-  func messagesThatBreakTheRulesEndIt(_ bytes: [UInt8], _ code: UInt16) {
+  func invalidMessagesAreRejected(_ bytes: [UInt8], _ code: UInt16) {
     var random = SeededRandom(seed: 1)
     let violation = #expect(throws: WebSocketFault.self) {
       try scan(bytes, sentBy: .server, limit: 10, using: &random)
@@ -114,7 +114,7 @@ import Testing
       try scan(message + message, sentBy: .server, limit: 10, using: &random).frames.count == 6)
   }
 
-  @Test func randomBytesAreFramesOrAFault() {
+  @Test func randomBytesYieldFramesOrAnError() {
     var random = SeededRandom(seed: 1)
     for _ in 0..<3000 {
       let bytes = (0..<40).map { _ in UInt8.random(in: 0...255, using: &random) }

@@ -21,7 +21,7 @@ import Testing
       ([0x82, 0x7e, 0x01, 0x00], WebSocketFrameHead(opcode: .binary, length: 256)),
       ([0x82, 0x7f, 0, 0, 0, 0, 0, 1, 0, 0], WebSocketFrameHead(opcode: .binary, length: 65536)),
     ] as [([UInt8], WebSocketFrameHead)])
-  func headsAreReadHoweverTheyAreCut(_ bytes: [UInt8], _ head: WebSocketFrameHead) throws {
+  func headersAreParsedAcrossReads(_ bytes: [UInt8], _ head: WebSocketFrameHead) throws {
     let sender: WebSocketSide = head.maskKey == nil ? .server : .client
     for count in 0..<bytes.count {
       var buffer = ByteBuffer(bytes: bytes[..<count])
@@ -44,7 +44,7 @@ import Testing
       ([0x81, 0x7f, 0, 0, 0, 0, 0, 0, 255, 255], .server),
       ([0x81, 0x7f, 128, 0, 0, 0, 0, 0, 0, 0], .server),
     ] as [([UInt8], WebSocketSide)])
-  func headsThatBreakTheRulesAreRefused(_ bytes: [UInt8], _ sender: WebSocketSide) {
+  func invalidHeadersAreRejected(_ bytes: [UInt8], _ sender: WebSocketSide) {
     var buffer = ByteBuffer(bytes: bytes)
     let violation = #expect(throws: WebSocketFault.self) {
       try WebSocketFrameHead.read(from: &buffer, sentBy: sender)
@@ -52,7 +52,7 @@ import Testing
     #expect(violation?.closeCode == 1002)
   }
 
-  @Test func aMaskIsTheSameHoweverThePayloadIsCut() {
+  @Test func maskingIsIndependentOfChunking() {
     for count in [0, 1, 3, 4, 7, 8, 9, 31, 100] {
       let plain = (0..<count).map { UInt8($0) }
       let keyBytes: [UInt8] = [0x37, 0xfa, 0x21, 0x3d]
@@ -67,7 +67,7 @@ import Testing
     }
   }
 
-  @Test func keysAreAnsweredAsTheStandardShows() {
+  @Test func keysMatchTheRFCExample() {
     #expect(WebSocketKey.accept("dGhlIHNhbXBsZSBub25jZQ==") == "s3pPLMBiTxaQ9kYGzzhZRbK+xOo=")
     #expect(WebSocketKey.isValid("dGhlIHNhbXBsZSBub25jZQ=="))
     for key in ["", "dGhlIHNhbXBsZSBub25jZQ", "dGhlIHNhbXBsZSBub25jZQ=!", "dGhlIHNhbXBsZQ=="] {

@@ -21,7 +21,7 @@ import WebSocket
     ("Connection", "close", 400), ("Sec-WebSocket-Version", "8", 426),
     ("Sec-WebSocket-Key", "short", 400), ("Sec-WebSocket-Protocol", "a b", 400),
   ])
-  func whatBeginsNoWebSocketIsRefused(_ name: String, _ value: String, _ status: Int) {
+  func invalidUpgradeRequestsAreRejected(_ name: String, _ value: String, _ status: Int) {
     var headers = Self.good
     headers.replaceOrAdd(name: name, value: value)
     let request = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/", headers: headers)
@@ -29,7 +29,7 @@ import WebSocket
     #expect(violation?.status == status)
   }
 
-  @Test func goodbyesHaveWhatFitsOfTheirReason() throws {
+  @Test func closeReasonsAreTruncated() throws {
     for side in [WebSocketSide.client, .server] {
       var frame = ByteBuffer.webSocketClose(1011, String(repeating: "ü", count: 100), sentBy: side)
       let head = try #require(try WebSocketFrameHead.read(from: &frame, sentBy: side))

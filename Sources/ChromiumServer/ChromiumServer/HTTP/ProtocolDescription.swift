@@ -3,11 +3,11 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// `/json/protocol`: which commands and events browsers know. All are alike, so one is asked once.
+/// Fetches and caches `/json/protocol`, which is the same for all browsers.
 final class ProtocolDescription: Sendable {
   private enum State: Sendable {
     case unknown
-    /// Somebody asks; others wait, so that many who ask at once start no more than one browser.
+    /// Other requests wait for this one, so that concurrent requests launch at most one browser.
     case fetching
     case known([UInt8])
   }

@@ -1,22 +1,22 @@
 import HTTPServer
 import NIOHTTP1
 
-/// An answer that gives a client nothing, and says why.
+/// An HTTP error response to a client.
 struct RequestError: Error {
-  /// What is counted: `chromium_refused_clients_total`.
+  /// The `reason` label of `chromium_refused_clients_total`.
   enum Cause: String, CaseIterable {
-    /// Without a token, or with one that is not known.
+    /// The token is missing or invalid.
     case unauthorized
-    /// A page of another browser, without a token.
+    /// The request has an `Origin` header and the server has no tokens.
     case origin
-    /// All sessions and all places in the queue are taken.
+    /// All sessions are in use and the queue is full.
     case queueFull = "queue_full"
     /// No session became free in time.
     case queueTimeout = "queue_timeout"
-    /// There is no browser, or it did not do its part.
+    /// No browser is available, or a browser command failed.
     case browser
     case stopping
-    /// There is nothing of that kind here.
+    /// The request is invalid or names something that does not exist.
     case request
   }
 
@@ -25,7 +25,7 @@ struct RequestError: Error {
   /// Nil if the client disconnected by itself.
   private(set) var cause: Cause?
   var allowed: [HTTPMethod] = []
-  /// Seconds, after which it may be worth another try.
+  /// The value of `Retry-After`, in seconds.
   var retryAfter: Int?
 
   init(_ status: HTTPResponseStatus, _ reason: String, allowed: [HTTPMethod] = []) {
@@ -37,7 +37,7 @@ struct RequestError: Error {
       case .unauthorized: .unauthorized
       case .forbidden: .origin
       case .serviceUnavailable: .browser
-      // An answer that could not be sent.
+      // The response could not be sent.
       case .internalServerError: nil
       default: .request
       }

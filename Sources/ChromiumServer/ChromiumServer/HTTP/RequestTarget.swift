@@ -1,19 +1,21 @@
 import Core
 
-/// What a request asks for.
+/// The parsed path and query of a request.
+///
+/// It does not use `URLComponents`, because the query of `/json/new` is itself an unescaped URL.
 struct RequestTarget: Hashable {
-  /// Without the query, which may hold a token.
+  /// The path without the query, which may hold a token.
   let path: String
-  /// The path's parts; empty ones do not count, so that a slash at the end changes nothing.
+  /// The non-empty path segments.
   let parts: [String]
-  /// Of the query.
+  /// The value of `token` in the query.
   private(set) var token: String?
   /// The value of `session` in the query: the name that the client gives its session.
   private(set) var sessionName: String?
-  /// For `/json/new`: all of the query that is neither token nor session name; nil: nothing.
+  /// For `/json/new`, the rest of the query: the URL to open.
   private(set) var pageURL: String?
 
-  /// - Parameter uri: as it stands in the request line, in origin or absolute form.
+  /// - Parameter uri: The request target, in origin or absolute form.
   init(_ uri: String) {
     var rest = Substring(uri)
     if let scheme = rest.firstRange(of: "://"), !rest.hasPrefix("/") {
@@ -36,7 +38,7 @@ struct RequestTarget: Hashable {
       token = PercentEncoding.decodeText(query[start.upperBound...].utf8)
       query = query[..<start.lowerBound]
     }
-    // As Chromium takes it: the whole query is the address, with or without a name in front.
+    // As in Chromium, the whole query is the URL, with an optional `url=` prefix.
     if query.hasPrefix("url=") { query = query.dropFirst("url=".count) }
     if !query.isEmpty { pageURL = PercentEncoding.decodeText(query.utf8) ?? String(query) }
   }

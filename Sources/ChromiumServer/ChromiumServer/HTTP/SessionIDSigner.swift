@@ -1,12 +1,12 @@
 import Crypto
 
-/// Makes the ids in addresses, and knows its own again without keeping them: a client that makes one
-/// up reaches nobody's session by it.
+/// Creates the IDs in WebSocket URLs, and verifies them by HMAC without storing them. A client
+/// cannot reach a session with a forged ID.
 struct SessionIDSigner: Sendable {
   enum Kind: String, Sendable, CaseIterable {
-    /// A browser that starts when somebody connects to it.
+    /// A browser whose session starts on the first connection.
     case browser
-    /// A page that does.
+    /// A page whose session starts on the first connection.
     case page
   }
 
@@ -23,7 +23,7 @@ struct SessionIDSigner: Sendable {
     return prefix + signature(prefix, .browser)
   }
 
-  /// Nil if the id is none that was made here.
+  /// Returns the kind of an ID, or nil if this signer did not create it.
   func kind(of id: String) -> Kind? {
     guard id.utf8.count == 32 + 24 else { return nil }
     let name = String(id.prefix(24))

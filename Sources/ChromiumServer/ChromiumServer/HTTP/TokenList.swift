@@ -1,11 +1,11 @@
 import Crypto
 
-/// The tokens of a file: one in each line; lines that are empty or begin with `#` do not count.
+/// The bearer tokens from a file with one per line. Empty lines and `#` comments are ignored.
 struct TokenList: Sendable {
   static let maximumBytes = 1 << 20
   static let maximumTokens = 1000
 
-  /// Why a file cannot be used; shows no token.
+  /// An invalid token file. The description never contains a token.
   struct ParseError: Error, Hashable, CustomStringConvertible {
     let description: String
   }
@@ -33,7 +33,7 @@ struct TokenList: Sendable {
     self.digests = digests
   }
 
-  /// Compares digests, all of them and to their ends: time tells nothing about a token.
+  /// Compares the token's digest with every known digest in constant time.
   func contains(_ token: String) -> Bool {
     let digest = Array(SHA256.hash(data: Array(token.utf8)))
     var isKnown = false

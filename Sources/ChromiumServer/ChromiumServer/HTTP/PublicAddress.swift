@@ -1,24 +1,22 @@
 import Core
 import NIOHTTP1
 
-/// What clients have to write to reach this server, as far as a request tells.
+/// The address at which a client reaches this server, derived from its request headers.
 struct PublicAddress: Hashable {
   var isSecure = false
-  /// Host and port.
   var authority: String
-  /// In front of all paths; without a slash at its end.
+  /// The path prefix, without a trailing slash.
   var prefix = ""
   /// The client's address according to a trusted proxy.
   var forwardedClient: String?
 
-  /// - Parameters:
-  ///   - isForwarded: whether a proxy in front says how it was reached (`Forwarded`, RFC 7239, and
-  ///     `X-Forwarded-Proto`, `-Host`, `-Port`, `-Prefix`); anybody else can write these too.
+  /// - Parameter isForwarded: Whether to trust `Forwarded` (RFC 7239) and `X-Forwarded-*`. Clients
+  ///   can forge them unless a proxy overwrites them.
   init(_ headers: HTTPHeaders, isForwarded: Bool, fallback: String) {
     let hostHeader = headers.first(name: "host") ?? ""
     authority = Self.parseAuthority(hostHeader) == nil ? fallback : hostHeader
     guard isForwarded else { return }
-    // The first one is what the client itself has written.
+    // The first value describes the client's original request.
     func first(_ name: String) -> String? {
       headers[canonicalForm: name].first.map { String($0) }
     }
@@ -49,12 +47,12 @@ struct PublicAddress: Hashable {
     }
   }
 
-  /// An address of this server for WebSocket.
+  /// Returns the public WebSocket URL of a path.
   func webSocket(_ path: String) -> String {
     "\(isSecure ? "wss" : "ws")://\(authority)\(prefix)\(path)"
   }
 
-  /// The elements of the first hop.
+  /// Returns the parameters of the first hop in a `Forwarded` header.
   private static func pairs(_ forwarded: String) -> [(String, String)] {
     forwarded.prefix { $0 != "," }.split(separator: ";").compactMap { pair in
       let halves = pair.split(separator: "=", maxSplits: 1)

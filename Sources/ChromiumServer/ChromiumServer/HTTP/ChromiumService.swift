@@ -7,9 +7,9 @@ import NIOHTTP1
 import ServiceKit
 import WebSocket
 
-/// What clients ask for over HTTP: which browser there is, where to connect to it, and pages.
+/// Handles client requests: the `/json` discovery endpoints and WebSocket upgrades.
 ///
-/// The paths are those of Chromium (https://chromedevtools.github.io/devtools-protocol/#endpoints).
+/// The paths are Chromium's (https://chromedevtools.github.io/devtools-protocol/#endpoints).
 struct ChromiumService: Sendable {
   let sessions: SessionManager
   let pool: BrowserPool
@@ -20,7 +20,7 @@ struct ChromiumService: Sendable {
   let trustsForwarded: Bool
   /// Whether requests without a session name are assigned to a session by client IP address.
   let hasSessionPerIP: Bool
-  /// Where this server listens, for requests without a host.
+  /// The listen address, used when a request has no valid `Host` header.
   let authority: String
   let metrics: SessionMetrics
   let logger: Logger
@@ -71,14 +71,12 @@ struct ChromiumService: Sendable {
     return caller
   }
 
-  /// - Returns: The request's token, or nil on a server without tokens.
-  /// - Throws: unless there are no tokens, or the request shows one of them.
+  /// Returns the request's token, or nil on a server without tokens. Throws if access is denied.
   private func authenticate(_ headers: HTTPHeaders, _ target: RequestTarget) throws(RequestError)
     -> String?
   {
     guard let tokens else {
-      // Whoever can connect may do everything, but not the pages that they look at: browsers let
-      // every page connect to every WebSocket.
+      // Prevents cross-site WebSocket hijacking: any web page may open a WebSocket to any host.
       guard !headers.contains(name: "origin") else {
         throw RequestError(.forbidden, "requests with an Origin header require a token")
       }
@@ -236,17 +234,17 @@ struct ChromiumService: Sendable {
 
   // MARK: WebSocket connections
 
-  /// Where a WebSocket leads.
+  /// The session and browser endpoint that a WebSocket connects to.
   private struct Destination {
     let session: Session
-    /// The connection's number, reserved in the session.
+    /// The connection's reservation in the session.
     let connectionID: Int
-    /// Of the browser's own server.
+    /// The path on the browser's DevTools server.
     let path: String
     let isBrowserTarget: Bool
   }
 
-  /// Gives the client a session, or brings it to one that it knows.
+  /// Upgrades the request and relays it to a new or existing session.
   private func connect(
     _ exchange: HTTPExchange, _ target: RequestTarget, _ caller: Caller
   ) async throws(RequestError) {
@@ -269,7 +267,7 @@ struct ChromiumService: Sendable {
     }
   }
 
-  /// On the event loop of both.
+  /// Starts the relay. Must be called on the event loop of both channels.
   private func join(
     _ exchange: HTTPExchange, _ browser: WebSocketChannel, _ destination: Destination, _ key: String
   ) throws {
@@ -322,7 +320,7 @@ struct ChromiumService: Sendable {
   }
 
   private func toBrowser(_ id: String, _ caller: Caller) async throws(RequestError) -> Destination {
-    // Ids that clients make up are nobody's: sessions are not shared by accident.
+    // An ID that the client invented is ignored, so that sessions are not shared by accident.
     let isOurs = idSigner.kind(of: id) == .browser
     let (session, connectionID) = try await reserve(
       isOurs ? id : caller.sessionID ?? idSigner.new(.browser), caller)
@@ -364,7 +362,7 @@ struct ChromiumService: Sendable {
     throw RequestError(.serviceUnavailable, "the session has ended")
   }
 
-  /// What the client wants to hear back (RFC 6455, section 4.2.1).
+  /// Validates the upgrade request and returns its `Sec-WebSocket-Key` (RFC 6455, section 4.2.1).
   private static func key(of request: HTTPRequestHead) throws(RequestError) -> String {
     do throws(WebSocketOffer.Fault) {
       return try WebSocketOffer(request).key

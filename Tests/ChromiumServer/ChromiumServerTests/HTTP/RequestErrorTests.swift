@@ -9,7 +9,7 @@ import Testing
     (.stopping, "stopping"), (.noBrowser(BrowserError("it ended")), "browser"),
     (.cancelled, nil),
   ])
-  func whoGetsNoSessionIsCounted(refusal: SessionError, reason: String?) {
+  func sessionErrorsHaveAMetricReason(refusal: SessionError, reason: String?) {
     #expect(RequestError(refusal).cause?.rawValue == reason)
   }
 
@@ -18,7 +18,7 @@ import Testing
     (.notFound, "request"), (.methodNotAllowed, "request"), (.upgradeRequired, "request"),
     (.serviceUnavailable, "browser"), (.internalServerError, nil),
   ])
-  func whatIsRefusedOtherwiseIsCountedByStatus(status: HTTPResponseStatus, reason: String?) {
+  func otherErrorsAreCountedByStatus(status: HTTPResponseStatus, reason: String?) {
     #expect(RequestError(status, "no").cause?.rawValue == reason)
   }
 }

@@ -1,7 +1,7 @@
 import Core
 import JSON
 
-/// What `/json` and its kin say, as Chromium says it, with addresses that lead here.
+/// Renders the `/json` responses in Chromium's format, with URLs that point to this server.
 struct DiscoveryListing {
   struct Page {
     let id: String
@@ -10,7 +10,7 @@ struct DiscoveryListing {
   }
 
   let address: PublicAddress
-  /// That the client has put into the address: it needs it there again.
+  /// The token from the request's query. It is repeated in URLs, because the client needs it again.
   let token: String?
   /// Repeated in URLs for the same reason, and for load balancers that hash it.
   var sessionName: String?

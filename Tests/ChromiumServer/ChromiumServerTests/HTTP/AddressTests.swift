@@ -11,7 +11,7 @@ import Testing
       .webSocket("/p")
   }
 
-  @Test func clientsAreSentToWhereTheyCameFrom() {
+  @Test func urlsUseTheHostHeader() {
     #expect(address([]) == "ws://127.0.0.1:1/p")
     #expect(address([("Host", "browsers:9")]) == "ws://browsers:9/p")
     #expect(address([("Host", "[::1]:9")]) == "ws://[::1]:9/p")
@@ -20,7 +20,7 @@ import Testing
     }
   }
 
-  @Test func aProxyInFrontIsBelievedOnlyIfItIsTrusted() {
+  @Test func forwardedHeadersApplyOnlyIfTrusted() {
     let fields = [
       ("Host", "inside"), ("X-Forwarded-Proto", "https"), ("X-Forwarded-Host", "outside"),
       ("X-Forwarded-Prefix", "/browsers/"),
@@ -48,7 +48,7 @@ import Testing
     #expect(target.pageURL == "http://a?b&session=c")
   }
 
-  @Test func onlyOwnIdsAreKnown() {
+  @Test func onlySignedIDsAreAccepted() {
     let (addresses, others) = (SessionIDSigner(), SessionIDSigner())
     let (browser, page) = (addresses.new(.browser), addresses.new(.page))
     #expect(addresses.kind(of: browser) == .browser && addresses.kind(of: page) == .page)
@@ -70,7 +70,7 @@ import Testing
       ("/?token=t", [], "t", nil), ("http://h:1/json?token=", ["json"], "", nil),
       ("ws://h", [], nil, nil),
     ] as [(String, [String], String?, String?)])
-  func targetsAreTakenApart(
+  func requestTargetsAreParsed(
     _ uri: String, _ parts: [String], _ token: String?, _ url: String?
   ) {
     let target = RequestTarget(uri)
