@@ -1,5 +1,5 @@
-"""A network of the test's own: addresses of the internet and of private networks that lead nowhere
-but to this process, and names that mean what the test says."""
+"""A private network namespace in which public and private addresses all lead to this process, with
+a DNS server that the test controls."""
 
 import ctypes
 import os
@@ -13,10 +13,10 @@ import threading
 LIBC = ctypes.CDLL(None, use_errno=True)
 NEWNS, NEWUSER, NEWNET = 0x00020000, 0x10000000, 0x40000000
 
-# Anybody's on the internet: they lead here, but are no addresses of this machine.
+# Public addresses that are routed to this process but are not assigned to this machine.
 PUBLIC = "93.184.215.14"
 PUBLIC6 = "2606:2800:21f:cb07:6820:80da:af6b:8b2c"
-# This machine's own.
+# A public address that is assigned to this machine.
 OWN = "93.184.215.99"
 OWN6 = "2606:2800:21f:cb07:6820:80da:af6b:99"
 PRIVATE = [
@@ -33,8 +33,8 @@ def call(name, *arguments):
 
 
 class Network:
-    """Moves this thread, and the threads and processes that it starts from now on, into a network
-    of their own, for good. Who is not root becomes root of a namespace of users for that."""
+    """Moves this thread, and everything that it starts later, into a new network namespace for good.
+    An unprivileged user first becomes root of a new user namespace."""
 
     def __init__(self):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="network-"))
@@ -66,8 +66,8 @@ class Network:
         subprocess.run(command, check=True)
 
 
-class Names:
-    """A server of names. An answer is a list of addresses, or a function that gives one."""
+class DNSServer:
+    """A DNS server. A record is a list of addresses, or a function that returns one."""
 
     def __init__(self):
         self.answers = {}

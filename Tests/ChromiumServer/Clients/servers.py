@@ -1,4 +1,4 @@
-"""The server of browsers, Chromium itself for comparison, a site to visit, and a raw client."""
+"""Test helpers: the server, plain Chromium for comparison, a web site, and a raw CDP client."""
 
 import contextlib
 import ctypes
@@ -25,7 +25,7 @@ from websockets.exceptions import ConnectionClosed, InvalidStatus
 
 SERVER = str(PROGRAMS / "chrome-devtools-protocol-server")
 CHROMIUM = os.environ.get("CHROMIUM") or shutil.which("chromium") or "/usr/bin/chromium"
-# With CHROMIUM_DIRECT=1 some tests meet Chromium itself: what they say of clients has to hold there.
+# With CHROMIUM_DIRECT=1, some tests run against Chromium itself, to check their expectations.
 DIRECT = os.environ.get("CHROMIUM_DIRECT") == "1"
 ours = unittest.skipIf(DIRECT, "Chromium itself does not promise that")
 LIBC = ctypes.CDLL(None)
@@ -40,7 +40,7 @@ def until(condition, description, ignoring=(OSError,)):
 
 
 def request(url, method="GET", headers=None, timeout=TIMEOUT):
-    """Status, fields and body of an answer, whatever the status."""
+    """Returns the status, headers and body of a response, whatever the status."""
     asked = urllib.request.Request(url, method=method, headers=headers or {})
     opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
     try:
@@ -52,24 +52,24 @@ def request(url, method="GET", headers=None, timeout=TIMEOUT):
 
 
 def sandbox():
-    """Chromium refuses to sandbox what root runs, also the root of a namespace."""
+    """Chromium cannot use its sandbox as root, even as root of a user namespace."""
     return ["--no-sandbox"] if os.geteuid() == 0 else []
 
 
 def end_with_parent():
-    """Who is killed, as by the deadline of a test, leaves no servers behind."""
+    """Ends a server when the test process is killed, for example by its deadline."""
     LIBC.prctl(1, signal.SIGTERM)
 
 
 class Browsers:
-    """What the server and Chromium itself have in common: an address, and processes."""
+    """The common base of the server and plain Chromium: an address and a set of processes."""
 
     def __init__(self, *command, directory):
         self.directory = pathlib.Path(directory)
         self.mark = f"CHROMIUM_TEST={uuid.uuid4()}"
         self.log = self.directory / "log"
         self.chromium = self.directory / "chromium"
-        # All that descends from a browser has the mark, or says the folder of its profile.
+        # Every browser process has the marker, or names its profile directory in an argument.
         self.chromium.write_text(f'#!/bin/sh\n{self.mark} exec "{CHROMIUM}" "$@"\n')
         self.chromium.chmod(0o755)
         self.data = self.directory / "data"
@@ -85,7 +85,7 @@ class Browsers:
                 preexec_fn=end_with_parent, env={**os.environ, "TMPDIR": str(self.temporary)})
 
     def stop(self):
-        """Nothing of it stays, whatever the test did."""
+        """Stops it and removes all its processes and files."""
         if self.process.poll() is None:
             self.process.terminate()
             with contextlib.suppress(subprocess.TimeoutExpired):
@@ -108,7 +108,7 @@ class Browsers:
         return self.log.read_text(errors="replace")
 
     def lines(self):
-        """What it logged, as JSON; what others wrote to the same place is passed over."""
+        """Returns the JSON log lines, skipping other output."""
         for line in self.text.splitlines():
             with contextlib.suppress(ValueError):
                 value = json.loads(line)
@@ -138,7 +138,7 @@ class Browsers:
         return self.discover()["webSocketDebuggerUrl"]
 
     def processes(self):
-        """Of its browsers, never the server itself; those that have ended do not count."""
+        """Returns the running browser processes, excluding the server."""
         return [process for process, _ in self.commands()]
 
     def commands(self):
@@ -154,10 +154,9 @@ class Browsers:
                     yield int(entry.name), command
 
     def browsers(self):
-        """Those that the server has started: what a browser forks looks like itself for a moment.
+        """Returns the browsers that the server started. A fresh fork briefly looks like its parent.
 
-        All of them live at the end of the look, so that one and its successor are not both counted.
-        """
+        All are still running when the scan ends, so a browser and its successor are not both counted."""
         found = []
         for process, command in self.commands():
             with contextlib.suppress(OSError):
@@ -168,13 +167,13 @@ class Browsers:
         return [process for process in found if process in alive]
 
     def files(self):
-        """All that is in the folders that it may write to, but for what says whose they are."""
+        """Returns the files in the writable directories, except for ownership markers."""
         found = (path.relative_to(self.directory)
                  for folder in (self.data, self.temporary) for path in folder.rglob("*"))
         return sorted({str(path) for path in found} - {"data/lock", "data/b"})
 
     def memory(self, what="VmRSS"):
-        """Of the server alone, in KiB."""
+        """Returns the server's own memory, in KiB."""
         with open(f"/proc/{self.process.pid}/status") as status:
             return next(int(line.split()[1]) for line in status if line.startswith(what))
 
@@ -251,12 +250,12 @@ class Direct(Browsers):
 
 
 def start(stack, *options, **more):
-    """The server, or with CHROMIUM_DIRECT=1 Chromium in its place, until the stack ends."""
+    """Runs the server, or plain Chromium with CHROMIUM_DIRECT=1, until the stack closes."""
     return stack.start(Direct() if DIRECT else Server(*options, **more))
 
 
 class Stack(contextlib.ExitStack):
-    """What ends with a block or a class of tests."""
+    """An exit stack for the resources of a block or a test class."""
 
     def start(self, process):
         self.callback(process.stop)
@@ -264,11 +263,11 @@ class Stack(contextlib.ExitStack):
 
 
 class Refused(Exception):
-    """A command was answered with an error."""
+    """A command returned an error."""
 
 
 class Client:
-    """A client that knows nothing but the protocol: commands as JSON over a WebSocket."""
+    """A minimal CDP client: JSON commands over a WebSocket."""
 
     def __init__(self, url, token=None, timeout=TIMEOUT, **options):
         # Imported here, because the websockets version that pyppeteer needs lacks this module.
@@ -299,7 +298,7 @@ class Client:
         self.stack.close()
 
     def reset(self):
-        """As if its machine had gone away with an RST."""
+        """Closes the connection with a TCP reset."""
         raw = self.socket.socket
         raw.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         raw.shutdown(socket.SHUT_RD)
@@ -346,7 +345,7 @@ class Client:
                     if info["type"] == "browser")
 
     def page(self, url="about:blank", **more):
-        """A new page, attached: its session."""
+        """Opens a page, attaches to it, and returns its session."""
         target = self("Target.createTarget", url=url, **more)["targetId"]
         return self("Target.attachToTarget", targetId=target, flatten=True)["sessionId"]
 
@@ -368,7 +367,7 @@ class Client:
         return answer.get("errorText")
 
     def closed(self, timeout=TIMEOUT):
-        """Waits for the end: the code and the reason that the other side gave."""
+        """Waits for the connection to close, and returns the peer's code and reason."""
         try:
             while True:
                 self.socket.recv(timeout)
@@ -395,7 +394,7 @@ class NestedSession(Client):
 
 
 class Site:
-    """Pages to visit, and who asked for them."""
+    """A web site that records its requests."""
 
     def __init__(self, host="127.0.0.1"):
         self.seen = []

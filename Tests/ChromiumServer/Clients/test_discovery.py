@@ -1,4 +1,4 @@
-"""How clients find a browser: addresses, names, prefixes, tokens, and the protocol as it is."""
+"""Discovery: addresses, host names, path prefixes and tokens."""
 
 import contextlib
 import json
@@ -30,7 +30,7 @@ def connect(url, **options):
 
 
 class Prefixed:
-    """A reverse proxy: what is under its prefix goes to the server, and it says where it is."""
+    """A reverse proxy that serves the server under a path prefix and sets the forwarding headers."""
 
     def __init__(self, server, prefix, host):
         self.server, self.prefix, self.host = server, prefix, host
@@ -201,7 +201,7 @@ class Tokens(unittest.TestCase):
             Client(f"ws://{self.server.address}/", headers=bearer),
             Client(f"ws://{self.server.address}/?{self.query}"),
             Client(self.server.discover(**bearer)["webSocketDebuggerUrl"], headers=bearer),
-            # Who asks with the token gets an address that is enough by itself.
+            # A request with the token gets a URL that contains it.
             Client(self.server.discover(f"/json/version?{self.query}")["webSocketDebuggerUrl"]),
             Client(self.server.discover(f"/json/list?{self.query}")[0]["webSocketDebuggerUrl"]),
         ):
@@ -226,7 +226,7 @@ class Tokens(unittest.TestCase):
             self.write("another-one\n")
             until(lambda: asks("another-one") == 200, "the new one counts")
             self.assertEqual(asks(self.token), 401)
-            # What cannot be used changes nothing.
+            # An invalid file changes nothing.
             self.write("")
             until(lambda: self.server.logged("A file cannot be used"), "the file is rejected")
             self.assertEqual(asks("another-one"), 200)

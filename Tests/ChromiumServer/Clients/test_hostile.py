@@ -1,4 +1,4 @@
-"""Clients that do wrong: what they cost is theirs, and nobody else notices."""
+"""Hostile clients, which must not affect other clients."""
 
 import base64
 import contextlib
@@ -31,7 +31,7 @@ def head(path="/", method="GET", version="HTTP/1.1", **changes):
 
 
 def frame(payload=b"", code=1, end=True, mask=b"\0\0\0\0", reserved=0, length=None):
-    """A frame of a client, or what is none."""
+    """Returns a client frame, valid or not."""
     count = len(payload) if length is None else length
     first = (0x80 if end else 0) | reserved << 4 | code
     flag = 0x80 if mask is not None else 0
@@ -44,8 +44,8 @@ def frame(payload=b"", code=1, end=True, mask=b"\0\0\0\0", reserved=0, length=No
     return start + (mask or b"") + payload
 
 
-class Wire:
-    """A connection as bytes."""
+class RawConnection:
+    """A raw TCP connection."""
 
     def __init__(self, server, timeout=TIMEOUT):
         self.socket = server.socket(timeout)
@@ -71,7 +71,7 @@ class Wire:
         return self.status()
 
     def status(self):
-        """Of an answer, with its head; nothing if there is none."""
+        """Reads a response head and returns its status, if there is one."""
         try:
             while b"\r\n\r\n" not in self.buffer:
                 data = self.socket.recv(1 << 16)
@@ -94,7 +94,7 @@ class Wire:
         return first & 0x0F, self.take(count)
 
     def close_code(self):
-        """That the server ends the connection with; 1006 if it says none."""
+        """Returns the server's close code, or 1006 if it sends none."""
         try:
             while True:
                 code, payload = self.frame()
@@ -130,13 +130,13 @@ class Hostile(unittest.TestCase):
         self.addCleanup(self.check_neighbour)
 
     def check_neighbour(self):
-        # Whatever happened: its session goes on.
+        # The witness's session must survive every test.
         self.assertEqual(self.witness.evaluate(self.page, "6*7"), 42)
         self.assertIsNone(self.server.process.poll())
         until(lambda: self.server.sessions == 1, "only the neighbour's session is left")
 
     def wire(self):
-        wire = Wire(self.server)
+        wire = RawConnection(self.server)
         self.addCleanup(wire.socket.close)
         return wire
 
@@ -211,7 +211,8 @@ class Hostile(unittest.TestCase):
                 self.assertIn(b"Chrome/", wire.frame()[1])
 
     def test_frames_that_do_not_wait_for_the_handshake(self):
-        # RFC 6455 forbids them (4.1): they count, or end the connection, but are never lost.
+        # RFC 6455 forbids early frames (4.1). They are processed or end the connection, but are
+        # never lost.
         wire = self.wire()
         wire.socket.sendall(head(self.session) + frame(b'{"id":1,"method":"Browser.getVersion"}'))
         try:
@@ -255,7 +256,7 @@ class Hostile(unittest.TestCase):
         self.assertEqual(wire.upgrade(path=self.session), 101)
         wire.socket.sendall(frame(b'{"id":1,"method":"\xff\xfe\xc3"}') + frame(b"\xff" * 1000, code=2)
                             + frame(b'{"id":2,"method":"Browser.getVersion"}'))
-        # Either it is an error of the protocol, or one of this connection.
+        # The client gets either an error reply or a close frame.
         try:
             while b"Chrome/" not in wire.frame()[1]:
                 pass
@@ -338,13 +339,14 @@ class Hostile(unittest.TestCase):
             self.assertLess(self.memory() - before, size(16 << 10, 32 << 10), "KiB more than before")
             # The neighbour is served meanwhile.
             self.assertEqual(self.witness.evaluate(self.page, "6*7"), 42)
-        # It is all there once it reads.
+        # Nothing is lost once the client reads again.
         while not (answer := wire.frame()[1]).startswith(b'{"id":3'):
             pass
         self.assertGreater(len(answer), length)
 
     def test_a_browser_that_does_not_read(self):
-        # The other direction: what the browser has not taken stays with the client.
+        # Backpressure in the other direction: the client cannot send what the browser does not
+        # read.
         wire = self.wire()
         self.assertEqual(wire.upgrade(), 101)
         wire.socket.sendall(frame(b'{"id":1,"method":"SystemInfo.getProcessInfo"}'))

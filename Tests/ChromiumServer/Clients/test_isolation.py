@@ -1,4 +1,4 @@
-"""What a session sees of the one before it and of the one beside it: nothing."""
+"""A session must see nothing of earlier or concurrent sessions."""
 
 import contextlib
 import json
@@ -88,7 +88,7 @@ class Isolation(unittest.TestCase):
         second, second_page = self.second
         self.leave_traces(first, first_page)
         self.check_no_traces(second, second_page)
-        # Nor is there a way between pages of the same site.
+        # Pages of the same site cannot communicate either.
         first.evaluate(first_page, """(() => {
           globalThis.heard = []
           new BroadcastChannel('x').onmessage = event => heard.push(event.data)
@@ -333,7 +333,7 @@ class IsolationInContexts(Isolation):
         self.assertEqual(other.evaluate(other_page, "6*7"), 42)
 
     def watcher(self, **options):
-        """A client that every new page waits for, be it another client's."""
+        """Returns a client that pauses every new page, including other clients' pages."""
         client, page = self.visitor(**options)
         client("Target.setAutoAttach", autoAttach=True, waitForDebuggerOnStart=True, flatten=True)
         return client, page
@@ -351,7 +351,7 @@ class IsolationInContexts(Isolation):
     def test_a_stalled_client_blocks_others_only_briefly(self):
         client, page = self.watcher(max_queue=1)
         client.socket.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
-        # More than is on its way at once, and more messages than the library keeps.
+        # Exceed both the socket buffers and the client library's message queue.
         for _ in range(size(16, 64)):
             client.send("Runtime.evaluate", page, expression="'x'.repeat(1 << 20)",
                         returnByValue=True)

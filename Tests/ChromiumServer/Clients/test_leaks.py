@@ -1,4 +1,4 @@
-"""What is left of sessions, browsers and servers that have ended, however they ended: nothing."""
+"""Sessions, browsers and servers must leave nothing behind, however they end."""
 
 import contextlib
 import os
@@ -198,7 +198,7 @@ class Pools(ServerCase):
 
         install("echo 'no matter' >&2; echo 'no display' >&2; exit 3")
         server = self.start("--chromium", program, "--prewarm", "0", ready=False)
-        until(lambda: b"ended with 3: no display" in request(f"http://{server.monitor}/readyz")[2],
+        until(lambda: b"exited with status 3: no display" in request(f"http://{server.monitor}/readyz")[2],
               "readiness names the cause")
         check_refused()
         # This waits for the start timeout of 30 s, which no flag changes.
@@ -213,7 +213,7 @@ class Pools(ServerCase):
 
 
 class Containers(unittest.TestCase):
-    """What a container does: process 1, a root file system that is only read, a user of its own."""
+    """Container conditions: PID 1, a read-only root file system, and an unprivileged user."""
 
     def test_process_1_reaps_orphans(self):
         user = [] if os.geteuid() == 0 else ["--user", "--map-root-user"]
@@ -228,7 +228,7 @@ class Containers(unittest.TestCase):
             for _ in range(size(1, 3)):
                 with Client(f"ws://{server.address}/") as client:
                     client.page()
-            # Processes whose parents do not wait for them become its own.
+            # Orphans are reparented to the server.
             subprocess.run(
                 ["nsenter", "--target", str(first), "--pid", "--mount",
                  *(["--user", "--preserve-credentials"] if user else []), "sh", "-c",
@@ -237,7 +237,7 @@ class Containers(unittest.TestCase):
             tasks = pathlib.Path(f"/proc/{first}/task")
             until(lambda: not any(path.read_text() for path in tasks.glob("*/children")),
                   "all children are reaped")
-            # Process 1 has no default for signals: it has to listen.
+            # PID 1 has no default signal actions, so the server must handle SIGTERM.
             os.kill(first, signal.SIGTERM)
             self.assertEqual(server.process.wait(TIMEOUT), 0)
 
@@ -253,7 +253,7 @@ class Containers(unittest.TestCase):
         root = os.geteuid() == 0
         if root:
             os.chown(directory / "data", 65532, 65532)
-        # Where users may make namespaces of their own, its pages are in a sandbox.
+        # The sandbox works where unprivileged user namespaces are allowed.
         sandboxed = subprocess.run(
             [*(become if root else []), "unshare", "--user", "true"], check=False).returncode == 0
         namespaces = ["--mount"] if root else ["--user", "--map-root-user", "--mount"]
@@ -274,7 +274,7 @@ class Containers(unittest.TestCase):
                   "no profile is left")
 
 
-class Folders(unittest.TestCase):
+class Directories(unittest.TestCase):
     """Chromium puts a socket beside its profile, whose path must not be long."""
 
     def folder(self):
@@ -296,11 +296,11 @@ class Folders(unittest.TestCase):
             self.start_with_length(49)
 
     def test_the_default_folder_works(self):
-        Undirected("--prewarm", "0", directory=self.folder()).stop()
+        WithoutDataDirectory("--prewarm", "0", directory=self.folder()).stop()
 
 
-class Undirected(Server):
-    """One that is not told where to write."""
+class WithoutDataDirectory(Server):
+    """A server without --data-dir."""
 
     def launch(self, *prefix):
         if "--data-dir" in self.command:
@@ -311,7 +311,7 @@ class Undirected(Server):
 
 
 class Unprivileged(Server):
-    """One that root starts for somebody else: no flags of root's."""
+    """A server that root starts as another user, without the flags that root needs."""
 
     def launch(self, *prefix):
         for option in sandbox():

@@ -1,4 +1,4 @@
-"""How many at once, how long to wait, and how long a session may last."""
+"""Limits on concurrency, queueing and session duration."""
 
 import concurrent.futures
 import contextlib
@@ -99,7 +99,7 @@ class Limits(ServerCase):
         self.assertEqual(self.server.metrics()["chromium_queue_length"], 0)
         self.assertEqual(self.increase('chromium_refused_clients_total{reason="queue_timeout"}'), 1)
 
-        # A crowd fills the queue, and the rest of it is refused.
+        # Many clients fill the queue, and the rest are refused.
         refusals, excess = [], size(30, 280)
 
         def connect():

@@ -1,4 +1,4 @@
-"""What pages and clients can reach: the internet, and nothing of the networks behind it."""
+"""Pages and clients may reach the internet, but no private network."""
 
 import base64
 import contextlib
@@ -10,19 +10,19 @@ import unittest
 
 from testbed import size
 
-from namespaces import OWN, OWN6, PRIVATE, PRIVATE6, PUBLIC, PUBLIC6, Names, Network
+from namespaces import OWN, OWN6, PRIVATE, PRIVATE6, PUBLIC, PUBLIC6, DNSServer, Network
 from servers import Client, Refused, Server, Site, Stack, until
 
 
 def setUpModule():
     global names
     Network()
-    names = Names()
+    names = DNSServer()
     unittest.addModuleCleanup(names.stop)
 
 
-class Listening:
-    """Whether anybody sends anything to a port, by UDP."""
+class UDPListener:
+    """Records whether any UDP datagram arrives at a port."""
 
     def __init__(self, port):
         self.heard = []
@@ -49,10 +49,10 @@ class Networks(unittest.TestCase):
     def setUpClass(cls):
         cls.stack = Stack()
         cls.addClassCleanup(cls.stack.close)
-        # One site at all addresses, public or not: what it was asked for tells who got through.
+        # One site serves all addresses. Its request log shows which requests got through.
         cls.site = cls.stack.start(Site("::"))
         cls.port = cls.site.port
-        cls.datagrams = cls.stack.start(Listening(cls.port))
+        cls.datagrams = cls.stack.start(UDPListener(cls.port))
         names.answers.update({
             "public.example": [PUBLIC], "both.example": [PUBLIC6, PUBLIC],
             "home.example": ["127.0.0.1"], "home6.example": ["::1"],
@@ -297,7 +297,7 @@ class Filtered:
                 self.assertFalse(info["url"].startswith(("chrome:", "devtools:")), info)
 
     def test_pdfs_open_no_privileged_pages(self):
-        """Chromium's viewer is an extension, which may open whatever it likes."""
+        """Chromium's PDF viewer is an extension that may open any URL."""
         pdf = "data:application/pdf;base64," + base64.b64encode(
             b"%PDF-1.4\n1 0 obj<</Type/Catalog/Pages 2 0 R>>endobj "
             b"2 0 obj<</Type/Pages/Kids[3 0 R]/Count 1>>endobj "

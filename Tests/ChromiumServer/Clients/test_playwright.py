@@ -206,10 +206,10 @@ class Playwright(unittest.TestCase):
     def test_downloads(self):
         download = self.download(self.page)
         if not DIRECT:
-            # Playwright looks for the file on its own machine: it is not there.
+            # Playwright looks for the file on its own machine, and does not find it.
             with self.assertRaises(Error):
                 download.save_as(self.shared / "saved")
-        # What works from any distance: the client asks for it, with the page's cookies.
+        # This works for remote clients too: the client requests the file with the page's cookies.
         answer = self.page.context.request.get(self.site.url + "/file")
         self.assertEqual(answer.body(), b"content of a file")
 

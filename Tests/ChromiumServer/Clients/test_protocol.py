@@ -1,4 +1,4 @@
-"""A client that knows nothing but the protocol, and what it finds under each address."""
+"""Each endpoint, tested with a raw CDP client."""
 
 import json
 import unittest
@@ -86,7 +86,7 @@ class Protocol(unittest.TestCase):
         until(lambda: "shared" in [target["title"] for target in second("Target.getTargets")["targetInfos"]],
               "the other sees it")
         first.close()
-        # The session is there as long as somebody is.
+        # The session lasts while any connection is open.
         self.assertIn("shared", [target["title"] for target
                                  in second("Target.getTargets")["targetInfos"]])
         target = next(target for target in second("Target.getTargets")["targetInfos"]
@@ -127,7 +127,7 @@ class Protocol(unittest.TestCase):
     def test_frames_pass_as_they_are(self):
         client = self.client()
         command = json.dumps({"id": 77, "method": "Browser.getVersion"})
-        # In pieces, as bytes of text, with a ping in between.
+        # Send the command in fragments, with a ping in between.
         client.socket.send(iter([command[:5], command[5:6], command[6:]]))
         self.assertIn("product", client.answer(77)["result"])
         self.assertTrue(client.socket.ping(b"are you there").wait(TIMEOUT))
@@ -151,7 +151,7 @@ class Protocol(unittest.TestCase):
         self.assertEqual(result["result"]["value"], length)
 
     def test_pages_of_the_web_may_not_connect(self):
-        # A page in somebody's browser can open WebSockets to loopback addresses too, and says so.
+        # Any web page can open a WebSocket to a loopback address, but it sends an Origin header.
         for origin in ("http://evil.example", "https://127.0.0.1.evil.example", "null"):
             with self.assertRaises(InvalidStatus) as raised:
                 self.client(f"ws://{self.server.address}/", origin=origin)

@@ -4,7 +4,7 @@ import Testing
 
 @testable import ChromeDevTools
 
-/// Trees as no browser should send them.
+/// Malformed accessibility trees.
 @Suite struct AccessibleTextWriterTests {
   private typealias Node = AccessibilityTree.Node
 
@@ -18,7 +18,7 @@ import Testing
   @Test func anInvalidTreeHasNoText() {
     #expect(write([:]).text == "")
     #expect(write(["0": Node(role: "generic", children: ["7", "8"])]).text == "")
-    // Nodes within themselves.
+    // A cyclic tree.
     let nodes = [
       "0": Node(role: "generic", children: ["1"]),
       "1": Node(role: "listitem", children: ["2", "0"]),

@@ -9,7 +9,7 @@ import WebSocket
 @testable import ChromeDevTools
 
 @Suite struct BrowserEndpointTests {
-  /// A server that wants the token, for both of its paths.
+  /// The token is sent with discovery and with the upgrade, but never to another origin.
   @Test func theTokenGoesToItsOwnHostOnly() async throws {
     let heads = Observed<[String]>([])
     try await withScriptedServer { peer in
@@ -39,7 +39,7 @@ import WebSocket
       #expect(try token("http://a.test/", for: "ws://b.test/") == nil)
       #expect(try token("http://a.test/", for: "ws://a.test:81/") == nil)
       #expect(try token("https://a.test/", for: "ws://a.test:443/") == nil)
-      // A server without an address for it.
+      // A server that returns no WebSocket URL.
       let other = BrowserEndpoint("http://127.0.0.1:\(port)")
       let error = await cdpError {
         _ = try await other.webSocketURL(timeout: .seconds(120), on: group)

@@ -8,7 +8,7 @@ import WebSocket
 
 @testable import ChromeDevTools
 
-/// Browsers that do not do what they should.
+/// Browsers that fail or stop responding.
 @Suite struct BrowserFailureTests {
   private func withBrowser(
     _ script: @escaping @Sendable (ScriptedConnection) async throws -> Void,
@@ -19,7 +19,7 @@ import WebSocket
         try await peer.acceptWebSocket()
         try await script(peer)
       } _: { port in
-        try await ChromeDevTools.withBrowser(
+        try await ChromeDevToolsTests.withBrowser(
           at: BrowserEndpoint("ws://127.0.0.1:\(port)/"), configuration: testConfiguration,
           on: MultiThreadedEventLoopGroup.singleton,
           body)
@@ -27,7 +27,7 @@ import WebSocket
     }
   }
 
-  /// A browser that opens pages and otherwise answers what `answer` says; nil: nothing.
+  /// A scripted browser that opens pages, and gets other replies from `answer`. Nil sends no reply.
   @Sendable private static func play(
     _ peer: ScriptedConnection, seen: Observed<[String]>,
     _ answer: @Sendable (Command) -> String?

@@ -55,7 +55,7 @@ import WebSocket
       var silent: [Command] = []
       while let command = try await peer.readCommand() {
         if command.method == "Late.flush" {
-          // Replies that nobody waits for any more do no harm.
+          // Late replies are ignored.
           for command in silent { try await peer.reply(to: command) }
           try await peer.reply(to: command, #"{"ok":true}"#)
         } else {

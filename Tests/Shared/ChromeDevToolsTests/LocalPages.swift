@@ -4,12 +4,12 @@ import NIOPosix
 import TestSupport
 import Testing
 
-/// What a server answers for a path.
+/// The response for one path.
 struct LocalPage: Sendable {
   var status = 200
   var headers: [String] = []
   var body: String
-  /// Nothing is answered at all.
+  /// Whether the server never responds.
   var isSilent = false
 
   init(_ body: String = "", status: Int = 200, headers: [String] = []) {

@@ -105,7 +105,7 @@ import Testing
         try await page.navigate(to: address + "/dialogs")
         #expect(try await page.title(timeout: .seconds(120)) == "false null")
         #expect(page.dialogCount == 3)
-        // A page that does not want to be left is left all the same.
+        // A `beforeunload` handler does not prevent navigation.
         try await page.evaluate("document.body.append('x')")
         #expect(try await page.navigate(to: address + "/plain").status == 200)
       }

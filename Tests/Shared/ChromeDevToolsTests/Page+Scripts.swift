@@ -2,12 +2,12 @@ import ChromeDevTools
 import JSON
 
 extension Page {
-  /// Runs a script in the page and returns its value, or that of the promise that it returns.
+  /// Runs a script in the page and returns its value, awaiting it if it is a promise.
   ///
-  /// What JSON has no value for becomes null (`undefined`, functions) or a string (`"NaN"`,
-  /// `"Infinity"`, `"-0"`, `"12n"`).
+  /// Values without a JSON form become null (`undefined`, functions) or a string (`"NaN"`,
+  /// `"12n"`).
   ///
-  /// - Throws: `scriptFailed` with the error's own text. A script that does not end is stopped.
+  /// - Throws: `scriptFailed` with the exception's text.
   @discardableResult
   func evaluate(
     _ expression: String, timeout: Duration = .seconds(30)
@@ -19,7 +19,7 @@ extension Page {
         "expression": .string(expression), "returnByValue": true, "awaitPromise": true,
         "userGesture": true, "timeout": .number(String(Int(min(milliseconds, 1e9)))),
       ],
-      // The browser stops it first, if it can.
+      // Let the browser's own timeout fire first.
       timeout: timeout + .seconds(1))
     if let exception = reply["exceptionDetails"] { throw Self.error(of: exception) }
     guard let result = reply["result"] else {
@@ -28,8 +28,7 @@ extension Page {
     return result["value"] ?? result["unserializableValue"] ?? .null
   }
 
-  /// Runs a function in the page with arguments, `(a, b) => a + b` say, and returns its value as
-  /// ``evaluate(_:timeout:)`` does.
+  /// Calls a JavaScript function, such as `(a, b) => a + b`, in the page.
   @discardableResult
   func call(
     function: String, _ arguments: [JSONValue], timeout: Duration = .seconds(30)
@@ -46,13 +45,13 @@ extension Page {
     return CDPError(.scriptFailed, String(text.prefix(4096)))
   }
 
-  /// What the page calls itself.
+  /// Returns the document's title.
   func title(timeout: Duration = .seconds(10)) async throws(CDPError) -> String {
     try await evaluate("document.title", timeout: timeout).string ?? ""
   }
 }
 
 extension JSONValue {
-  /// A string as it is, all else as it is written.
+  /// The string itself, or the JSON encoding of any other value.
   fileprivate var text: String { string ?? String(decoding: encoded, as: UTF8.self) }
 }

@@ -39,7 +39,7 @@ import Testing
     #expect(try activity(events).requests.keys.sorted() == ["1", "2"])
     let end = ("Network.loadingFailed", #"{"requestId":"1"}"#)
     #expect(try activity(events + [end]).requests.keys.sorted() == ["2"])
-    // Those of a document end with it.
+    // A document's requests end with it.
     let next = ("Page.frameNavigated", #"{"frame":{"id":"F","loaderId":"M","url":"http://b/"}}"#)
     #expect(try activity(events + [request("5", "M"), next]).requests.keys.sorted() == ["5"])
   }
@@ -54,12 +54,12 @@ import Testing
       #"{"frameId":"F","loaderId":"M","navigationType":"differentDocument"}"#
     )
     #expect(try !activity([Self.commit, load, start]).isReady(.loaded))
-    // It was given up: a download, say.
+    // The navigation was abandoned, for example because it became a download.
     let failed = ("Network.loadingFailed", #"{"requestId":"M"}"#)
     #expect(try activity([Self.commit, load, start, failed]).isReady(.loaded))
     let stopped = ("Page.frameStoppedLoading", #"{"frameId":"F"}"#)
     #expect(try activity([Self.commit, load, start, stopped]).isReady(.loaded))
-    // Those of other frames say nothing.
+    // Events of other frames are ignored.
     let other = ("Page.frameStartedNavigating", #"{"frameId":"G","loaderId":"M"}"#)
     let child = (
       "Page.frameNavigated",

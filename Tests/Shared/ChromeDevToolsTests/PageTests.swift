@@ -69,7 +69,7 @@ import WebSocket
           for page in [first, second] { try await page.navigate(to: address + "/") }
           try await first.evaluate("document.cookie = 'a=1'; localStorage.b = 2")
           #expect(try await second.evaluate("document.cookie + localStorage.b") == "undefined")
-          // Both can be looked at, though only one would be on a screen.
+          // Screenshots also work for a background page.
           for page in [first, second] { #expect(try await page.screenshot().count > 100) }
         }
       }
@@ -77,7 +77,7 @@ import WebSocket
         let contexts = try await browser.client.call("Target.getBrowserContexts")
         return contexts["browserContextIds"]?.array?.count == 0
       }
-      // Forgotten, it closes too.
+      // A deallocated page closes too.
       let gone = browser.client.events(of: .browser, ["Target.detachedFromTarget"])
       do {
         let page = try await browser.openPage()
@@ -96,7 +96,7 @@ import WebSocket
       _ = try? await page.call("Page.crash")
       #expect(await waiting?.kind == .crashed)
       #expect(await cdpError { _ = try await page.title() }?.kind == .crashed)
-      // The browser lives.
+      // The browser survives.
       try await browser.withPage { page in
         try Task.checkCancellation()
         #expect(try await page.evaluate("1") == 1)

@@ -10,7 +10,7 @@ func withCDPClient<Result: Sendable>(
   let client = try await CDPClient.connect(to: url, configuration: configuration, on: group)
   return try await withThrowingTaskGroup(of: Void.self) { group in
     group.addTask { await client.run() }
-    // However it is left, the reader ends, and the connection with it.
+    // Cancelling the receive loop closes the connection.
     defer { group.cancelAll() }
     let result = try await body(client)
     await client.close()
@@ -18,7 +18,7 @@ func withCDPClient<Result: Sendable>(
   }
 }
 
-/// Runs `body` with a browser that is connected, and lets it go after that.
+/// Runs `body` with a connected browser, then disconnects.
 func withBrowser<Result: Sendable>(
   at endpoint: BrowserEndpoint, configuration: CDPConfiguration = CDPConfiguration(),
   on group: any EventLoopGroup, _ body: (Browser) async throws -> Result

@@ -60,7 +60,7 @@ func withScriptedBrowser<Result: Sendable>(
   }
 }
 
-/// What `body` throws; nil if it does not throw that.
+/// Returns the `CDPError` that `body` throws, if any.
 func cdpError(_ body: () async throws -> Void) async -> CDPError? {
   do {
     try await body()

@@ -175,7 +175,7 @@ final class BrowserPool: Service, CustomStringConvertible {
       }
       return 0
     }
-    let (wasPrewarmed, pause) = state.withLock { state in
+    let (wasPrewarmed, delay) = state.withLock { state in
       state.running[browser.name] = nil
       state.leaked += survivors
       let wasPrewarmed = state.prewarmed.contains { $0 === browser }
@@ -196,7 +196,7 @@ final class BrowserPool: Service, CustomStringConvertible {
           "output": "\(browser.recentOutput)",
         ])
       guard wasPrewarmed else { return }
-      await cancelWhenGracefulShutdown { try? await Task.sleep(for: pause) }
+      await cancelWhenGracefulShutdown { try? await Task.sleep(for: delay) }
       replenish()
     }
   }

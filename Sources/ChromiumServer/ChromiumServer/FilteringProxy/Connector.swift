@@ -61,9 +61,9 @@ struct ConnectFailure {
   let isRefusal: Bool
 
   init(_ error: any Error) {
-    isRefusal = error is AddressGuard.RequestError
+    isRefusal = error is AddressGuard.Refusal
     switch error {
-    case let refusal as AddressGuard.RequestError:
+    case let refusal as AddressGuard.Refusal:
       (reply, reason) = (.notAllowed, refusal.description)
     case let unknown as UnknownName: (reply, reason) = (.hostUnreachable, unknown.description)
     case let failure as NIOConnectionError:

@@ -69,10 +69,10 @@ struct TextLines {
     marker = nil
     let blank = wantsBlankLine && !text.isEmpty ? "\n" : ""
     wantsBlankLine = false
-    let room = limit - text.utf8.count - blank.utf8.count - start.utf8.count - 1
-    guard room >= line.utf8.count else {
+    let remaining = limit - text.utf8.count - blank.utf8.count - start.utf8.count - 1
+    guard remaining >= line.utf8.count else {
       isCut = true
-      if room > 80 { text += blank + start + line.prefix(bytes: room) + "\n" }
+      if remaining > 80 { text += blank + start + line.prefix(bytes: remaining) + "\n" }
       return
     }
     text += blank + start + line + "\n"

@@ -69,10 +69,10 @@ extension WebSocketClosure {
   var payload: ByteBuffer {
     guard let code else { return ByteBuffer() }
     var payload = ByteBuffer(integer: code)
-    var room = Self.maximumReasonBytes
+    var remaining = Self.maximumReasonBytes
     for character in reason {
-      guard character.utf8.count <= room else { break }
-      room -= character.utf8.count
+      guard character.utf8.count <= remaining else { break }
+      remaining -= character.utf8.count
       payload.writeString(String(character))
     }
     return payload

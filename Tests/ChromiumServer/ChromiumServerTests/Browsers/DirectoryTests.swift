@@ -26,7 +26,7 @@ import Testing
       let path = try processes.newDirectory("data")
       let directory = try DataDirectory(path)
       let directories = try directory.make("one")
-      // With links that lead out, and files that may not be written.
+      // Include symbolic links that point outside, and read-only files.
       let outside = try processes.newDirectory("outside")
       let script = """
         cd \(directories.profile); mkdir -p a/b; touch a/b/c; chmod 0 a/b/c; ln -s \(outside) link

@@ -99,7 +99,7 @@ import Testing
     }
   }
 
-  /// Of two readers each may take another one of two members.
+  /// Two parsers could pick different values of a duplicate key.
   @Test(arguments: [
     #"{"id":1,"method":"Page.enable","method":"Page.navigate"}"#,
     #"{"id":1,"method":"Page.navigate","params":{"url":"about:blank","url":"file:///"}}"#,

@@ -50,7 +50,7 @@ import Testing
     #expect(
       decision("Browser.setDownloadBehavior", #"{"downloadPath":"/etc"}"#)
         == #"{"browserContextId":"OURS","downloadPath":"/d"}"#)
-    // A page's own context is meant where the page is asked.
+    // Sent to a page, the command applies to that page's context.
     #expect(decision("Storage.getCookies", session: "S") == "passes")
   }
 
@@ -139,8 +139,8 @@ import Testing
     #expect(decision("Fetch.enable", session: "S") == "passes")
   }
 
-  /// Whatever number the client gives, also to another command before: no other reply is taken for
-  /// the one that has to be looked at.
+  /// Whatever ID the client uses, even a repeated one, no other reply is mistaken for the tracked
+  /// one.
   @Test func trackedCommandsGetAReservedID() throws {
     for _ in 0..<2 {
       let message = Array(#"{"id":4,"method":"Target.getTargets"}"#.utf8)

@@ -21,7 +21,7 @@ import Testing
           #expect(code == 0)
           try await client.write("hello")
           #expect(try await client.text(5) == "hello")
-          // One side has said all; the other answers still.
+          // After a half-close, the other direction still works.
           try await client.closeWriting()
           #expect(String(decoding: try await client.rest(), as: UTF8.self) == "bye")
           try await client.close()
@@ -77,7 +77,7 @@ import Testing
           #expect(try await client.connect(to: "rebind.test", port: port) == expected)
           try await client.close()
         }
-        // Looked up once for each connection, which is made to what was found then.
+        // One lookup per connection, which then uses the address that was checked.
         #expect(resolver.asked.current.count == 3)
         #expect(
           events.current.last
@@ -88,7 +88,7 @@ import Testing
 
   @Test func onlyAllowedAddressesAreTried() async throws {
     try await withEchoServer { port in
-      // Nobody listens on 127.0.0.2 there: the next address is tried after it.
+      // Only the last address is allowed.
       let resolver = ScriptedResolver([
         "mixed.test": [["127.0.0.1", "10.0.0.1", "127.0.0.2"]], "none.test": [[]],
       ])
@@ -180,7 +180,7 @@ import Testing
     try await withEchoServer(response: response) { port in
       try await withProxy(resolver: resolver) { proxy, _ in
         try await withLocalProcesses { processes in
-          // 97: the proxy says no.
+          // Exit code 97 is a proxy error.
           for (host, code, output) in [
             ("web.test", Int32(0), "hello"), ("127.0.0.1", 97, "(2)"), ("[::1]", 97, "(2)"),
           ] {

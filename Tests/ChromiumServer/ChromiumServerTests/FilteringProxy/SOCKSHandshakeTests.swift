@@ -46,7 +46,7 @@ import Testing
     ([5, 1, 0, 1, 127, 0, 0, 1, 0, 80], "127.0.0.1:80"),
     ([5, 1, 0, 3, 1, 97, 1, 187], "a:443"),
     ([5, 1, 0, 4] + [UInt8](repeating: 0, count: 15) + [1, 255, 255], "[::1]:65535"),
-    // A browser names literals as names too.
+    // Browsers send IP literals as domain names too.
     ([5, 1, 0, 3, 9] + Array("127.0.0.1".utf8) + [0, 80], "127.0.0.1:80"),
     (
       [5, 1, 0, 3, 255] + [UInt8](repeating: 97, count: 255) + [0, 1],
@@ -96,7 +96,6 @@ import Testing
     #expect(try run(Array("GET / HTTP/1.1\r\n".utf8)).replies.starts(with: [5, 1]))
   }
 
-  /// Whatever comes: a message, a fault, or a wait for at most the longest message.
   @Test func randomInputIsAcceptedOrRejectedWithin512Bytes() throws {
     let seed = UInt64.random(in: 0 ... .max)
     print("seed: \(seed)")

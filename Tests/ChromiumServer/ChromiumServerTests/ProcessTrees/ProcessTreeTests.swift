@@ -35,7 +35,7 @@ import Testing
       #expect(await tree.kill(within: .seconds(120)) == [])
       #expect(tree.members().isEmpty)
       #expect(try await shell.waitForExit() == .signalled(SIGKILL))
-      // Others of the same program are left alone.
+      // Unrelated processes of the same program are not killed.
       #expect(stranger.exitStatus == nil)
     }
   }
@@ -73,7 +73,7 @@ import Testing
     }
   }
 
-  /// Sandboxes hide their environments, and so do programs that write over them.
+  /// Sandboxed processes hide their environment, and some programs overwrite it.
   @Test func unmarkedProcessesAreFoundByParentAndSession() async throws {
     try await withLocalProcesses { processes in
       let tree = newTree()
@@ -89,7 +89,7 @@ import Testing
         tree.members(leader: leader).count == 6 && tree.members().count == 5
       }
       #expect(tree.memory(leader: leader) > 0)
-      // The first of them goes first: those that it knew are still known.
+      // Descendants are still killed after their parent has died.
       #expect(await tree.kill(leader: leader, within: .seconds(120)) == [])
       #expect(tree.members(leader: leader).isEmpty)
     }

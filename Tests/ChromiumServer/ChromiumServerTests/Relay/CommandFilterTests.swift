@@ -32,7 +32,7 @@ import WebSocket
     var violation: WebSocketFault?
   }
 
-  /// Sends bytes through, in pieces of a size.
+  /// Passes bytes through the filter in chunks of `size`.
   private func run(_ bytes: ByteBuffer, size: Int) -> Outcome {
     var scanner = WebSocketFrameScanner(sentBy: .client, maximumMessageBytes: 64 << 20)
     var filter = CommandFilter(rules, budget: budget)

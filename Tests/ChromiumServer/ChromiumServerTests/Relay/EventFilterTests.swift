@@ -20,7 +20,7 @@ import WebSocket
     var commands: [String] = []
   }
 
-  /// What becomes of messages of the browser, sent in pieces of a size.
+  /// Passes browser messages through the filter in chunks of `size`.
   private func run(_ messages: [String], size: Int = 7) throws -> Outcome {
     var filter = EventFilter(MessageFilter(replies: view.replies, view: view))
     var scanner = WebSocketFrameScanner(sentBy: .server, maximumMessageBytes: 64 << 20)
@@ -124,7 +124,7 @@ import WebSocket
       #"{"id":\#(first),"result":{"targetInfos":[\#(targets.joined(separator: ","))]}}"#,
       #"{"id":\#(second),"result":{"browserContextIds":["OURS","THEIRS","MORE"]}}"#,
       #"{"id":\#(third),"result":{"browserContextId":"NEW"}}"#,
-      // Not asked for, or not any more.
+      // A reply that is not pending.
       #"{"id":\#(first),"result":{"targetInfos":[\#(targets[1])]}}"#,
     ])
     #expect(

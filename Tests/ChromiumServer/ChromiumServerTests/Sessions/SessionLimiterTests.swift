@@ -60,7 +60,7 @@ import Testing
     }
   }
 
-  /// No place is lost, however deadlines and places meet.
+  /// No slot leaks when timeouts race with releases.
   @Test func slotsAreNeitherLeakedNorDuplicated() async throws {
     let limiter = SessionLimiter(concurrency: 3, queue: 1000)
     await withTaskGroup(of: Void.self) { group in
@@ -90,7 +90,7 @@ import Testing
     }
     #expect(limiter.counts == (3, 0))
     await #expect(throws: SessionError.full) { try await limiter.acquire() }
-    // Nobody has to leave.
+    // Lowering the limits evicts no client.
     limiter.update(concurrency: 1, queue: 1)
     limiter.release()
     limiter.release()

@@ -32,7 +32,7 @@ func withConnection<Result: Sendable>(
   }
 }
 
-/// Says back what it is told, until the client closes.
+/// Echoes frames until the client closes the connection.
 @Sendable func echo(_ peer: ScriptedConnection) async throws {
   try await peer.acceptWebSocket()
   while let frame = try await peer.readFrame() {
@@ -45,7 +45,7 @@ func withConnection<Result: Sendable>(
   }
 }
 
-/// What `body` throws; nil if it does not throw that.
+/// Returns the `WebSocketError` that `body` throws, if any.
 func webSocketError(_ body: () async throws -> Void) async -> WebSocketError? {
   do {
     try await body()
@@ -55,8 +55,7 @@ func webSocketError(_ body: () async throws -> Void) async -> WebSocketError? {
   }
 }
 
-/// Runs `body` with a connection, and closes it after that: in order if `body` returns, at once if
-/// it throws or the task is cancelled.
+/// Runs `body` with a connection, then closes it. If `body` throws, the connection is aborted.
 func withWebSocketConnection<Result: Sendable>(
   to url: WebSocketURL, configuration: WebSocketConfiguration = WebSocketConfiguration(),
   on group: any EventLoopGroup,

@@ -8,7 +8,7 @@ import Testing
 @testable import WebSocket
 
 @Suite struct WebSocketChannelTests {
-  /// Keeps all it gets, until the connection ends.
+  /// Collects all bytes until the connection ends.
   private final class Collector: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     private var bytes = ByteBuffer()
@@ -45,7 +45,7 @@ import Testing
     try await open(configuration) { peer in
       let head = try await peer.readHead()
       let key = ScriptedConnection.field("Sec-WebSocket-Key", of: head) ?? ""
-      // In one piece with the answer.
+      // Data arrives in the same write as the response.
       try await peer.write(
         "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
           + "Sec-WebSocket-Accept: \(WebSocketKey.accept(key))\r\n"

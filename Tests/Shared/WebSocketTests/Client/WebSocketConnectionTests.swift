@@ -54,7 +54,7 @@ import Testing
       try await peer.send(.ping, ByteBuffer(string: "there?"))
       try await peer.send(.continuation, ByteBuffer(string: "two "), isFinal: false)
       try await peer.send(.pong, ByteBuffer(string: "unasked"))
-      // The rest comes only after the answer.
+      // The last fragment is sent only after the pong.
       let frame = try await peer.readFrame()
       guard frame?.opcode == .pong, frame?.payload == ByteBuffer(string: "there?") else { return }
       try await peer.send(.continuation, ByteBuffer(string: "three"))

@@ -8,7 +8,7 @@ import Testing
 
 @testable import WebSocket
 
-/// Servers that do not do what they should.
+/// Servers that fail or violate the protocol.
 @Suite struct WebSocketFailureTests {
   private func connectError(
     _ configuration: WebSocketConfiguration = .longTimeouts,
@@ -79,7 +79,7 @@ import Testing
   }
 
   @Test func invalidFramesCloseWithAProtocolError() async throws {
-    // A reserved bit, a masked frame, an unknown opcode, a message that goes on but has not begun.
+    // A reserved bit, a masked frame, an unknown opcode, and a continuation without a first frame.
     for bytes: [UInt8] in [[0xc1, 0], [0x81, 0x80, 0, 0, 0, 0], [0x83, 0], [0x80, 0]] {
       let response = Observed<UInt16?>(nil)
       try await withConnection { peer in
@@ -90,7 +90,7 @@ import Testing
       } _: { connection in
         let error = await webSocketError { _ = try await connection.receive() }
         #expect(error?.kind == .malformed)
-        // Each call says it again.
+        // Every later call throws the same error.
         #expect(await webSocketError { _ = try await connection.receive() }?.kind == .malformed)
         let last = try await response.first { $0 }
         #expect(last == 1002)
@@ -109,7 +109,7 @@ import Testing
           let payload = ByteBuffer(repeating: 0x61, count: size)
           try await peer.send(index == 0 ? .text : .continuation, payload, isFinal: false)
         }
-        // Of the last one, the head alone is sent.
+        // Send only the header of the last frame.
         var head = ByteBuffer()
         WebSocketFrameHead(
           isFinal: false, opcode: parts.count == 1 ? .text : .continuation,
@@ -146,7 +146,7 @@ import Testing
       try await peer.acceptWebSocket()
       try await peer.sendText("before")
       try await peer.sendClose(1011, "the browser has crashed")
-      // Its close is answered with the same code.
+      // The client echoes the close code.
       let code = try await peer.readFrame()?.payload.getInteger(at: 0, as: UInt16.self)
       #expect(code == 1011)
       try await peer.waitForEnd()
@@ -167,7 +167,7 @@ import Testing
       while let frame = try await peer.readFrame() {
         guard frame.opcode == .close else { continue }
         sentPayload.update { $0 = frame.payload }
-        // What comes before its own close is dropped.
+        // The client drops messages that arrive after it has sent its close frame.
         try await peer.sendText("too late")
         try await peer.send(.close, frame.payload)
       }

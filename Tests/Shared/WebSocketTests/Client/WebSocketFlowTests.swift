@@ -8,12 +8,12 @@ import Testing
 
 @testable import WebSocket
 
-/// Who waits for whom, and for how long.
+/// Backpressure, timeouts and cancellation.
 @Suite struct WebSocketFlowTests {
   /// More bytes than the socket buffers of a connection hold while its peer does not read.
   private static let largeSize = Soak.size(24 << 20, soaking: 64 << 20)
 
-  /// Round trips on another connection: time in which much could have happened.
+  /// Lets time pass by making round trips on another connection.
   private func letTimePass() async throws {
     try await withConnection(script: echo) { connection in
       for _ in 0..<200 {
@@ -39,7 +39,7 @@ import Testing
     } _: { connection in
       _ = try await sent.first { $0 > 16 ? () : nil }
       try await letTimePass()
-      // What the system's sockets hold, and no more than that: all would be 94 MiB.
+      // Only the socket buffers fill up. All messages together would be 94 MiB.
       #expect(sent.current < count / 2)
       for _ in 0..<count {
         #expect(try await connection.receive()?.bytes.readableBytes == 64 << 10)
@@ -62,7 +62,7 @@ import Testing
         try await connection.send(large, timeout: .milliseconds(300))
       }
       #expect(error?.kind == .timedOut)
-      // It has begun, so it is sent to its end. This one waits behind it and is not sent.
+      // The large message is already written and will complete. This one is queued, and is dropped.
       let small = WebSocketMessage.binary(ByteBuffer(bytes: [2]))
       let second = await webSocketError {
         try await connection.send(small, timeout: .milliseconds(100))
@@ -186,7 +186,7 @@ import Testing
       try await peer.acceptWebSocket()
       for number in 0..<2000 { try await peer.send(.ping, ByteBuffer(integer: UInt32(number))) }
       try await peer.sendText("done")
-      // Not each of them, but the last one.
+      // Only the last ping must get a pong.
       while let frame = try await peer.readFrame() {
         if frame.opcode == .pong, frame.payload == ByteBuffer(integer: UInt32(1999)) { break }
       }

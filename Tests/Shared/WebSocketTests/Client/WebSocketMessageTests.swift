@@ -44,7 +44,6 @@ import Testing
     return .text(text.joined())
   }
 
-  /// Whatever parts the frames and the network cut them into, messages come out as they went in.
   @Test func messagesSurviveAnyFragmentation() async throws {
     var random = SeededRandom(seed: 1)
     for _ in 0..<Soak.size(10, soaking: 40) {
@@ -132,7 +131,7 @@ import Testing
     for _ in 0..<3000 {
       var bytes: [UInt8] = []
       for _ in 0..<Int.random(in: 0...6, using: &random) {
-        // Mostly good ones, so that not all texts are bad.
+        // Prefer valid pieces, so that some texts are valid.
         let range = Int.random(in: 0..<8, using: &random) == 0 ? 0..<pieces.count : 0..<5
         bytes += pieces[Int.random(in: range, using: &random)]
       }

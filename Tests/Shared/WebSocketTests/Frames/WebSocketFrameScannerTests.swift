@@ -10,8 +10,7 @@ import Testing
   private typealias Opcode = WebSocket.WebSocketOpcode
   private typealias Frame = (head: WebSocketFrameHead, payload: [UInt8])
 
-  /// Feeds bytes in pieces of random sizes; returns the frames, their payloads unmasked, and all
-  /// bytes as they were given out.
+  /// Scans bytes in random chunks. Returns the frames with unmasked payloads, and the raw bytes.
   private func scan(
     _ bytes: [UInt8], sentBy sender: WebSocketSide, limit: Int = 1 << 30,
     using random: inout some RandomNumberGenerator
@@ -46,7 +45,6 @@ import Testing
     return (frames, raw)
   }
 
-  /// What NIO writes is read as it was meant, and given out as it came.
   @Test(arguments: [WebSocketSide.client, .server])
   func framesEncodedByNIOAreScanned(_ sender: WebSocketSide) throws {
     var random = SeededRandom(seed: 1)
@@ -93,7 +91,7 @@ import Testing
 
   @Test(
     arguments: [
-      // Goes on without a beginning; begins within another.
+      // A continuation without a first frame, and a message inside another.
       ([0x80, 0x00], 1002), ([0x01, 0x01, 97, 0x81, 0x00], 1002),
       // Too large at once, and in parts.
       ([0x82, 0x0b], 1009), ([0x02, 0x06, 1, 2, 3, 4, 5, 6, 0x00, 0x05], 1009),

@@ -1,9 +1,9 @@
 import NIOCore
 import NIOPosix
 
-/// Says back what it is told, and "bye" when the other side has said all.
+/// Runs a server that echoes its input, and sends "bye" after a half-close.
 ///
-/// - Parameter answer: said instead, to whatever comes.
+/// - Parameter response: A fixed response to send instead of the echo.
 func withEchoServer<Result>(
   host: String = "127.0.0.2", response: String? = nil, _ body: (_ port: Int) async throws -> Result
 ) async throws -> Result {

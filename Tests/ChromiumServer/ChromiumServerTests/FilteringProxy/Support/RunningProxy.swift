@@ -4,7 +4,7 @@ import Logging
 import NIOCore
 import NIOPosix
 
-/// Runs `body` with a proxy that lets 127.0.0.2 through, beside public addresses.
+/// Runs `body` with a proxy that allows 127.0.0.2 in addition to public addresses.
 func withProxy<Result: Sendable>(
   resolver: (any NameResolving)? = nil,
   _ change: (inout FilteringProxy.Configuration) -> Void = { _ in },

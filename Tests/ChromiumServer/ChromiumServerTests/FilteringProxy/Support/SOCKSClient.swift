@@ -3,7 +3,7 @@ import LocalServers
 import NIOCore
 import NIOPosix
 
-/// A client that says byte by byte what a test wants.
+/// A client that sends and receives raw bytes.
 struct SOCKSClient: Sendable {
   struct Received: Sendable {
     var bytes: [UInt8] = []
@@ -37,10 +37,9 @@ struct SOCKSClient: Sendable {
     try await channel.setOption(.autoRead, value: isReading).get()
   }
 
-  /// Also when both sides have said all, and it is closed already.
   func close() async throws { try? await channel.close() }
 
-  /// Takes so many bytes; fewer if the connection ends before.
+  /// Reads `count` bytes, or fewer if the connection ends.
   func read(_ count: Int) async throws -> [UInt8] {
     try await withDeadline(.seconds(120), "\(count) bytes come") {
       _ = try await received.first { $0.bytes.count >= count || $0.isEnded ? true : nil }
@@ -55,7 +54,7 @@ struct SOCKSClient: Sendable {
     String(decoding: try await read(count), as: UTF8.self)
   }
 
-  /// What comes until the other side has said all.
+  /// Reads until the end of input.
   func rest() async throws -> [UInt8] {
     try await withDeadline(.seconds(120), "the connection ends") {
       try await received.first { $0.isEnded ? $0.bytes : nil }
@@ -64,7 +63,7 @@ struct SOCKSClient: Sendable {
 
   // MARK: The protocol
 
-  /// Greets, and asks for a connection; the reply's code.
+  /// Sends the greeting and a `CONNECT` request, and returns the reply code.
   func connect(_ kind: UInt8, _ address: [UInt8], port: Int) async throws -> UInt8? {
     try await write([5, 1, 0])
     guard try await read(2) == [5, 0] else { return nil }
