@@ -9,18 +9,18 @@ import WebSocket
 @testable import ChromeDevTools
 
 @Suite struct BrowserEndpointTests {
-  /// A server that wants the token, for both of its paths.
+  /// The token is sent with discovery and with the upgrade, but never to another origin.
   @Test func theTokenGoesToItsOwnHostOnly() async throws {
     let heads = Observed<[String]>([])
     try await withScriptedServer { peer in
       let head = try await peer.readHead()
       heads.update { $0.append(head) }
       let host = ScriptedConnection.field("Host", of: head) ?? ""
-      let answer =
+      let response =
         head.hasPrefix("GET /prefix/json/version?x=1 ")
         ? #"{"webSocketDebuggerUrl":"ws://\#(host)/prefix/devtools/browser/1"}"# : "{}"
       try await peer.write(
-        "HTTP/1.1 200 OK\r\nContent-Length: \(answer.utf8.count)\r\n\r\n\(answer)")
+        "HTTP/1.1 200 OK\r\nContent-Length: \(response.utf8.count)\r\n\r\n\(response)")
       try await peer.waitForEnd()
     } _: { port in
       let endpoint = BrowserEndpoint("http://127.0.0.1:\(port)/prefix?x=1", token: "secret")
@@ -39,7 +39,7 @@ import WebSocket
       #expect(try token("http://a.test/", for: "ws://b.test/") == nil)
       #expect(try token("http://a.test/", for: "ws://a.test:81/") == nil)
       #expect(try token("https://a.test/", for: "ws://a.test:443/") == nil)
-      // A server without an address for it.
+      // A server that returns no WebSocket URL.
       let other = BrowserEndpoint("http://127.0.0.1:\(port)")
       let error = await cdpError {
         _ = try await other.webSocketURL(timeout: .seconds(120), on: group)
@@ -55,12 +55,12 @@ import WebSocket
       ("HTTP/1.1 200 X\r\nContent-Length: 4\r\n\r\nnone", .malformed),
       ("SSH-2.0\r\n\r\n", .notConnected), ("", .notConnected),
     ])
-  func aServerThatHasNoBrowserSaysWhy(_ answer: String, _ kind: CDPError.Kind) async throws {
+  func discoveryFailuresAreClassified(_ response: String, _ kind: CDPError.Kind) async throws {
     let error = await cdpError {
       try await withScriptedServer { peer in
         _ = try await peer.readHead()
-        try await peer.write(answer)
-        if !answer.isEmpty { try await peer.waitForEnd() }
+        try await peer.write(response)
+        if !response.isEmpty { try await peer.waitForEnd() }
       } _: { port in
         _ = try await Browser.connect(
           to: BrowserEndpoint("http://127.0.0.1:\(port)"), on: MultiThreadedEventLoopGroup.singleton
@@ -70,7 +70,7 @@ import WebSocket
     #expect(error?.kind == kind)
   }
 
-  @Test func whatIsNoAddressIsAFaultOfTheConfiguration() async throws {
+  @Test func invalidEndpointsAreConfigurationErrors() async throws {
     for endpoint in [
       BrowserEndpoint("nowhere"), BrowserEndpoint("ws://a.test", authorityFile: "/no/such/file"),
     ] {

@@ -10,7 +10,7 @@ import WebSocket
 @testable import ChromeDevTools
 
 @Suite struct CDPClientTests {
-  @Test func repliesFindTheirCommandsInWhateverOrderTheyCome() async throws {
+  @Test func repliesAreMatchedInAnyOrder() async throws {
     try await withScriptedBrowser { peer in
       var commands: [Command] = []
       while commands.count < 20, let command = try await peer.readCommand() {
@@ -36,7 +36,7 @@ import WebSocket
     }
   }
 
-  @Test func aRefusalIsAnErrorWithItsCodeAndText() async throws {
+  @Test func anErrorReplyKeepsItsCodeAndMessage() async throws {
     try await withScriptedBrowser { peer in
       while let command = try await peer.readCommand() {
         try await peer.sendText(
@@ -49,13 +49,13 @@ import WebSocket
     }
   }
 
-  @Test func aCommandThatIsNotAnsweredEndsInTimeAndByCancellation() async throws {
+  @Test func aPendingCommandEndsOnTimeoutOrCancellation() async throws {
     let arrived = Observed(0)
     try await withScriptedBrowser { peer in
       var silent: [Command] = []
       while let command = try await peer.readCommand() {
         if command.method == "Late.flush" {
-          // Replies that nobody waits for any more do no harm.
+          // Late replies are ignored.
           for command in silent { try await peer.reply(to: command) }
           try await peer.reply(to: command, #"{"ok":true}"#)
         } else {
@@ -83,7 +83,7 @@ import WebSocket
     }
   }
 
-  @Test func moreCommandsThanMayWaitAreRefused() async throws {
+  @Test func pendingCommandsAreLimited() async throws {
     var configuration = testConfiguration
     configuration.maximumPendingCalls = 3
     let arrived = Observed(0)
@@ -105,7 +105,7 @@ import WebSocket
     }
   }
 
-  @Test func allThatWaitAreToldWhyTheConnectionHasEnded() async throws {
+  @Test func pendingCallsFailWithTheCloseReason() async throws {
     try await withScriptedBrowser { peer in
       for _ in 0..<3 { _ = try await peer.readCommand() }
       try await peer.sendClose(1011, "the browser has crashed")
@@ -127,7 +127,7 @@ import WebSocket
   }
 
   @Test(arguments: ["nonsense", #"{"id":1}"#, "[1]"])
-  func aBrowserThatSpeaksNonsenseIsGivenUp(_ text: String) async throws {
+  func aMalformedMessageEndsTheConnection(_ text: String) async throws {
     try await withScriptedBrowser { peer in
       _ = try await peer.readCommand()
       try await peer.sendText(text)
@@ -137,7 +137,7 @@ import WebSocket
     }
   }
 
-  @Test func eventsGoToThoseWhoWantThem() async throws {
+  @Test func eventsAreRoutedByScope() async throws {
     try await withScriptedBrowser { peer in
       guard let command = try await peer.readCommand() else { return }
       try await peer.reply(to: command)
@@ -153,34 +153,17 @@ import WebSocket
       let session = client.events(of: .session("S"), ["A.y"])
       _ = try await client.call("Start.it")
       for (method, number) in [("A.x", 1), ("A.y", 1), ("A.x", 2), ("A.y", 2)] {
-        let event = try await browser.next(timeout: .seconds(120))
+        let event = try await browser.next()
         #expect(event.method == method)
         #expect(event.session == nil)
         #expect(event["n"]?.integer == number)
       }
-      let second = try await session.first(timeout: .seconds(120)) { $0["n"]?.integer == 2 }
+      #expect(try await session.next()["n"]?.integer == 1)
+      let second = try await session.next()
       #expect(second.method == "A.y")
       #expect(second.session == "S")
-      #expect(await cdpError { _ = try await session.next(timeout: .zero) }?.kind == .timedOut)
-    }
-  }
-
-  @Test func aSubscriberThatIsTooSlowIsToldAndStopsNobodyElse() async throws {
-    try await withScriptedBrowser { peer in
-      while let command = try await peer.readCommand() {
-        for number in 0..<20 { try await peer.event("A.x", #"{"n":\#(number)}"#) }
-        try await peer.reply(to: command)
-      }
-    } _: { client in
-      let slow = client.events(of: .browser, capacity: .init(events: 5))
-      let narrow = client.events(of: .browser, capacity: .init(bytes: 1))
-      let wide = client.events(of: .browser)
-      _ = try await client.call("Start.it")
-      for number in 0..<5 { #expect(try await slow.next()["n"]?.integer == number) }
-      #expect(await cdpError { _ = try await slow.next() }?.kind == .fellBehind)
-      #expect(try await narrow.next()["n"]?.integer == 0)
-      #expect(await cdpError { _ = try await narrow.next() }?.kind == .fellBehind)
-      for number in 0..<20 { #expect(try await wide.next()["n"]?.integer == number) }
+      #expect(second["n"]?.integer == 2)
+      #expect(session.isEmpty)
     }
   }
 
@@ -204,7 +187,7 @@ import WebSocket
     }
   }
 
-  @Test func aServerWithoutRoomIsBusy() async throws {
+  @Test func status429MeansBusy() async throws {
     let error = await cdpError {
       try await withScriptedServer { peer in
         _ = try await peer.readHead()

@@ -1,100 +1,289 @@
 import Core
 import Glibc
+import NIOCore
+import NIOPosix
+import ServiceKit
+import Subprocess
+import SystemPackage
 
-/// One browser: its processes, its profile, and where it speaks.
+/// One Chromium instance: its processes, its profile and its DevTools endpoint.
 ///
-/// It belongs to the ``BrowserPool`` that runs it, from ``Stage/starting`` to `Stage.gone`.
+/// A ``BrowserPool`` owns it from launch to cleanup.
 final class Browser: Sendable {
   enum Stage: Sendable, Hashable {
     case starting
     case ready(BrowserDetails)
-    /// Its processes and files are gone.
-    case gone(End)
+    /// The browser's processes and files have been removed.
+    case cleanedUp(End)
   }
 
   enum End: Sendable, Hashable {
-    /// Somebody wanted it.
-    case asked
-    /// It ended by itself, or did not come up. In words.
+    /// The server stopped the browser.
+    case stopped
+    /// The browser crashed or failed to start, for the given reason.
     case failed(String)
   }
 
-  struct State: Sendable {
+  private struct State: Sendable {
     var stage = Stage.starting
-    /// Its first process, with which its session of processes began.
+    /// The PID of the main process, which is the leader of its process session.
     var leader: Int32?
     var address: DevToolsAddress?
-    /// The last lines of what it said.
+    /// The last lines of standard error.
     var lines: [String] = []
-    /// Nothing more will come.
-    var isSilent = false
-    /// How this process tells it something itself, while it can be used.
+    var isStderrClosed = false
     var control: BrowserControl?
-    /// Somebody wants it to end, or it has.
+    /// Whether the browser has been asked to stop or has ended.
     var isEnding = false
-    /// Its first process has ended, or there was none.
+    /// Set when the main process has exited or could not be spawned.
     var end: End?
   }
 
   let name: String
-  let tree: ProcessTree
-  let state = Observed(State())
-  let began = ContinuousClock.now
+  private let tree: ProcessTree
+  private let state = Observed(State())
+  let startTime = ContinuousClock.now
 
   init(name: String, tree: ProcessTree) {
     self.name = name
     self.tree = tree
   }
 
-  /// Ends it, soon.
+  /// Requests termination without waiting for it.
   func stop() { state.update { $0.isEnding = true } }
 
-  /// Returns when nothing is left of it.
-  func waitUntilGone() async throws -> End {
+  /// Waits until the browser's processes and files are removed.
+  func waitUntilCleanedUp() async throws -> End {
     try await state.first { state in
-      if case .gone(let end) = state.stage { end } else { nil }
+      if case .cleanedUp(let end) = state.stage { end } else { nil }
     }
   }
 
-  /// Returns when it cannot be used any more.
-  func waitUntilOver() async throws -> End { try await state.first { $0.end } }
+  /// Waits until the browser has failed or its main process has exited.
+  func waitUntilEnded() async throws -> End { try await state.first { $0.end } }
 
-  /// Returns when it can be used.
+  /// Waits until the browser responds to commands. Throws ``BrowserError`` if it fails to start.
   func waitUntilReady() async throws -> BrowserDetails {
-    let outcome: Result<BrowserDetails, BrowserFailure> = try await state.first { state in
+    let outcome: Result<BrowserDetails, BrowserError> = try await state.first { state in
       switch state.stage {
       case .starting: nil
       case .ready(let details): .success(details)
-      case .gone(.asked): .failure(BrowserFailure("the server is about to end"))
-      case .gone(.failed(let reason)): .failure(BrowserFailure(reason))
+      case .cleanedUp(.stopped): .failure(BrowserError("the server is shutting down"))
+      case .cleanedUp(.failed(let reason)): .failure(BrowserError(reason))
       }
     }
     return try outcome.get()
   }
 
-  /// Nil unless it can be used now.
+  /// Nil unless the browser is ready.
   var details: BrowserDetails? {
     if case .ready(let details) = state.current.stage { details } else { nil }
   }
 
-  var isGone: Bool { if case .gone = state.current.stage { true } else { false } }
+  var stage: Stage { state.current.stage }
 
-  func note(line: String) {
+  /// The server's own connection to the browser. Nil until the browser is ready.
+  var control: BrowserControl? { state.current.control }
+
+  /// Why the browser ended, or nil while it is running.
+  var end: End? { state.current.end }
+
+  /// Whether the browser has neither ended nor been asked to stop.
+  var isUsable: Bool { !state.current.isEnding && end == nil }
+
+  /// The last lines that the browser wrote to standard error.
+  var recentOutput: String { state.current.lines.joined(separator: "\n") }
+
+  private func note(line: String) {
     state.update { state in
       state.lines.append(line)
       if state.lines.count > 20 { state.lines.removeFirst() }
     }
   }
+
+  /// Returns the memory of all its processes, in bytes. Blocks for a few milliseconds.
+  func memory() -> Int { tree.memory(leader: state.current.leader) }
+
+  // MARK: Running
+
+  /// The settings and services that are needed to launch a browser.
+  struct LaunchConfiguration: Sendable {
+    let command: ChromiumCommand
+    let directory: DataDirectory
+    let reaper: OrphanReaper
+    let eventLoopGroup: any EventLoopGroup
+    /// The time limit from spawning the process to its first response.
+    var startTimeout = Duration.seconds(30)
+    /// The time limit for killing the remaining processes.
+    var cleanupTimeout = Duration.seconds(5)
+  }
+
+  /// Runs the browser, then kills its processes and removes its files.
+  ///
+  /// - Returns: The number of processes that could not be killed.
+  func run(on launch: LaunchConfiguration) async -> Int {
+    let end = await supervise(on: launch)
+    let leader = state.update { state in
+      state.isEnding = true
+      return state.leader
+    }
+    // An unstructured task, so that cleanup completes even if this task is cancelled.
+    let survivors = await Task { [tree, name] in
+      let survivors = await tree.kill(leader: leader, within: launch.cleanupTimeout)
+      await launch.directory.remove(name)
+      launch.reaper.reap()
+      return survivors.count
+    }.value
+    state.update { $0.stage = .cleanedUp(end) }
+    return survivors
+  }
+
+  /// Starts the main process and monitors it until it exits.
+  private func supervise(on launch: LaunchConfiguration) async -> End {
+    let directories: ChromiumCommand.Directories
+    let output: (descriptor: Int32, channel: any Channel)
+    do {
+      directories = try launch.directory.make(name)
+      output = try await BrowserStderrHandler.open(
+        on: launch.eventLoopGroup.next(),
+        .init(
+          address: { [self] address in state.update { $0.address = address } },
+          line: { [self] in note(line: $0) },
+          end: { [self] in state.update { $0.isStderrClosed = true } }))
+    } catch {
+      let end = End.failed("the browser could not be started:  \(error)")
+      state.update { $0.end = end }
+      return end
+    }
+    defer { output.channel.close(promise: nil) }
+    return await withTaskGroup(of: Void.self) { group in
+      group.addTask { [self] in await killOnStop() }
+      group.addTask { [self] in
+        guard let reason = await control(launch) else { return }
+        // Record the reason before the kill, whose exit status would hide it.
+        state.update { state in
+          if state.end == nil { state.end = .failed(reason) }
+          state.isEnding = true
+        }
+      }
+      let end = await runProcess(directories, output.descriptor, launch)
+      group.cancelAll()
+      return state.update { state in
+        let first = state.end ?? end
+        state.end = first
+        return first
+      }
+    }
+  }
+
+  /// Spawns the main process and waits for it to exit.
+  private func runProcess(
+    _ directories: ChromiumCommand.Directories, _ descriptor: Int32, _ launch: LaunchConfiguration
+  ) async -> End {
+    do {
+      let status = try await launch.reaper.withChild { didSpawn in
+        try await Subprocess.run(
+          configuration(directories, launch), input: .none, output: .discarded,
+          error: .fileDescriptor(
+            FileDescriptor(rawValue: descriptor), closeAfterSpawningProcess: true)
+        ) { [self] execution in
+          let child = execution.processIdentifier.value
+          didSpawn(child)
+          state.update { $0.leader = child }
+        }.terminationStatus
+      }
+      if state.current.isEnding { return .stopped }
+      if state.current.address == nil {
+        // The reason for the failed start may still be in the stderr pipe.
+        _ = try? await withDeadline(.now + .milliseconds(500)) { [self] in
+          try await state.first { $0.isStderrClosed ? true : nil }
+        }
+      }
+      return .failed(describe(for: status))
+    } catch let error as SubprocessError where error.code == .executableNotFound {
+      return .failed("executable not found: \(launch.command.executable)")
+    } catch {
+      return .failed("the browser could not be started:  \(error)")
+    }
+  }
+
+  private func describe(for status: TerminationStatus) -> String {
+    let last = state.current.lines.last.map { ": \($0)" } ?? ""
+    return switch status {
+    case .exited(let code): "the browser exited with status \(code)\(last)"
+    case .signaled(let signal): "the browser was killed by signal \(signal)\(last)"
+    }
+  }
+
+  private func configuration(
+    _ directories: ChromiumCommand.Directories, _ launch: LaunchConfiguration
+  ) -> Subprocess.Configuration {
+    let command = launch.command
+    var variables: [Environment.Key: String] = [:]
+    for (name, value) in command.environment(
+      directories, tree, inherited: ProcessEnvironment.current)
+    {
+      variables[Environment.Key(stringLiteral: name)] = value
+    }
+    var options = PlatformOptions()
+    // The session ID is one of the ways to identify the browser's processes.
+    options.createSession = true
+    return Subprocess.Configuration(
+      executable: command.executable.contains("/")
+        ? .path(FilePath(command.executable)) : .name(command.executable),
+      arguments: Arguments(
+        command.arguments(directories, hasSharedMemory: SharedMemory.isSufficient())),
+      environment: .custom(variables), workingDirectory: FilePath(directories.home),
+      platformOptions: options)
+  }
+
+  private func killOnStop() async {
+    // If the process does not exist yet, this waits for its PID.
+    guard let leader = try? await state.first(where: { $0.isEnding ? $0.leader : nil }) else {
+      return
+    }
+    // Survivors are killed again after the main process has exited.
+    _ = await tree.kill(leader: leader, within: .seconds(5))
+  }
+
+  /// Opens the control connection and runs it until it ends.
+  ///
+  /// - Returns: Why the browser is unusable, or nil if it is already ending.
+  private func control(_ launch: LaunchConfiguration) async -> String? {
+    let start = ContinuousClock.now + launch.startTimeout
+    do {
+      let address = try await withDeadline(start) { [self] in
+        try await state.first { $0.address }
+      }
+      try await BrowserControl.run(
+        address, deadline: start, on: launch.eventLoopGroup
+      ) { [self] control, version in
+        state.update { state in
+          guard case .starting = state.stage else { return }
+          state.control = control
+          state.stage = .ready(BrowserDetails(address: address, version: version))
+        }
+      }
+      return nil
+    } catch is CancellationError {
+      return nil
+    } catch is DeadlinePassed {
+      return "the browser did not respond within \(launch.startTimeout.text)"
+    } catch {
+      // If the process has exited, its exit status is the better reason, and cancels this wait.
+      guard (try? await Task.sleep(for: .seconds(1))) != nil else { return nil }
+      return "the browser is not responding: \(error)"
+    }
+  }
 }
 
-/// What a browser says of itself.
+/// The endpoint and version of a running browser.
 struct BrowserDetails: Sendable, Hashable {
   let address: DevToolsAddress
-  /// As `Browser.getVersion` answers.
   var version: BrowserVersion
 }
 
-/// https://chromedevtools.github.io/devtools-protocol/tot/Browser/#method-getVersion
+/// The result of `Browser.getVersion`.
 struct BrowserVersion: Sendable, Hashable {
   var product = ""
   var protocolVersion = ""
@@ -103,7 +292,9 @@ struct BrowserVersion: Sendable, Hashable {
   var jsVersion = ""
 }
 
-extension Browser {
-  /// Of all its processes, in bytes. Blocks for some milliseconds.
-  func memory() -> Int { tree.memory(leader: state.current.leader) }
+/// Why a browser is unavailable, as a message for clients and logs.
+struct BrowserError: Error, Hashable, CustomStringConvertible {
+  let description: String
+
+  init(_ description: String) { self.description = description }
 }

@@ -2,30 +2,30 @@ import JSON
 package import NIOCore
 import WebSocket
 
-/// What a new page is like.
+/// The settings of a new page.
 package struct PageOptions: Sendable {
-  /// Whether it has cookies and storage of its own, which end with it.
+  /// Whether the page gets its own browser context, so that its cookies and storage end with it.
   package var isIsolated = true
   /// In pixels.
   package var viewport: (width: Int, height: Int)? = (1280, 800)
   package var userAgent: String?
-  /// Added to its requests: not those of one page alone, but of all that it loads.
+  /// Headers added to every request of the page, including those for subresources.
   package var headers: [String: String] = [:]
-  /// For all that is needed to open it.
+  /// The time limit for opening the page.
   package var timeout = Duration.seconds(30)
 
   package init() {}
 }
 
-/// A browser: opens pages. Its connection is not made again; with it all pages end.
+/// A connection to a browser that opens pages. It does not reconnect, and its pages end with it.
 package final class Browser: Sendable {
-  /// For commands to the browser itself.
+  /// The client for commands to the browser target.
   package let client: CDPClient
-  private let chores = BrowserChores()
+  private let backgroundCommands = BackgroundCommands()
 
   private init(_ client: CDPClient) { self.client = client }
 
-  /// Connects. Nothing happens before ``run()`` is called.
+  /// Connects to a browser. Commands complete only while ``run()`` is running.
   package static func connect(
     to endpoint: BrowserEndpoint, configuration: CDPConfiguration = CDPConfiguration(),
     on group: any EventLoopGroup
@@ -38,15 +38,15 @@ package final class Browser: Sendable {
         to: url, configuration: endpoint.authorized(configuration, for: url), on: group))
   }
 
-  /// Works until the connection ends or the task is cancelled: that ends it. Call it once.
+  /// Runs the connection until it ends. Cancellation closes it. Call this once.
   ///
-  /// - Returns: why it has ended.
+  /// - Returns: Why the connection ended.
   @discardableResult
   package func run() async -> CDPError {
     await withTaskGroup(of: CDPError?.self) { group in
       group.addTask { await self.client.run() }
       group.addTask {
-        await self.chores.run(with: self.client)
+        await self.backgroundCommands.run(with: self.client)
         return nil
       }
       defer { group.cancelAll() }
@@ -55,10 +55,10 @@ package final class Browser: Sendable {
     }
   }
 
-  /// Says goodbye to the browser; what this connection has made there ends with it.
+  /// Closes the connection. The browser disposes of the contexts that it created.
   package func close() async { await client.close() }
 
-  /// `Chrome/156.0.8078.79`.
+  /// Returns the product name and version, such as `Chrome/156.0.8078.79`.
   package func version() async throws(CDPError) -> String {
     try await client.call("Browser.getVersion")["product"]?.string ?? ""
   }
@@ -69,7 +69,7 @@ package final class Browser: Sendable {
     var context: String?
     if options.isIsolated {
       let params: JSONValue = ["disposeOnDetach": true]
-      context = try await answer(
+      context = try await callForField(
         "Target.createBrowserContext", params, "browserContextId", deadline)
     }
     let page: Page
@@ -77,14 +77,14 @@ package final class Browser: Sendable {
       page = try await openPage(in: context, deadline)
     } catch {
       if let context {
-        chores.add(
+        backgroundCommands.add(
           "Target.disposeBrowserContext", ["browserContextId": .string(context)], session: nil)
       }
       throw error
     }
-    // Forgotten, it closes: if something of this fails, say.
+    // If a command fails, the page is deallocated, which closes it.
     for (method, params) in options.commands {
-      _ = try await page.call(method, params, timeout: deadline.rest)
+      _ = try await page.call(method, params, timeout: deadline.remaining)
     }
     return page
   }
@@ -94,56 +94,42 @@ package final class Browser: Sendable {
   ) async throws(CDPError) -> Page {
     var params: JSONValue = ["url": "about:blank"]
     if let context { params["browserContextId"] = .string(context) }
-    let target = try await answer("Target.createTarget", params, "targetId", deadline)
+    let target = try await callForField("Target.createTarget", params, "targetId", deadline)
     do throws(CDPError) {
-      let session = try await answer(
+      let session = try await callForField(
         "Target.attachToTarget", ["targetId": .string(target), "flatten": true], "sessionId",
         deadline)
       return Page(
-        target: target, session: session, context: context, client: client, chores: chores)
+        target: target, session: session, context: context, client: client,
+        backgroundCommands: backgroundCommands)
     } catch {
-      chores.add("Target.closeTarget", ["targetId": .string(target)], session: nil)
+      backgroundCommands.add("Target.closeTarget", ["targetId": .string(target)], session: nil)
       throw error
     }
   }
 
-  private func answer(
+  private func callForField(
     _ method: String, _ params: JSONValue, _ field: String, _ deadline: NIODeadline
   ) async throws(CDPError) -> String {
-    let reply = try await client.call(method, params, timeout: deadline.rest)
+    let reply = try await client.call(method, params, timeout: deadline.remaining)
     guard let value = reply[field]?.string else {
       throw CDPError(.malformed, "\(method): the result has no \(field)")
     }
     return value
   }
-
-  /// Runs `body` with a new page, and closes it after that.
-  package func withPage<Result: Sendable>(
-    _ options: PageOptions = PageOptions(), _ body: (Page) async throws -> Result
-  ) async throws -> Result {
-    let page = try await openPage(options)
-    do {
-      let result = try await body(page)
-      await page.close()
-      return result
-    } catch {
-      await page.close()
-      throw error
-    }
-  }
 }
 
 extension PageOptions {
-  /// Which make a new page so.
+  /// The commands that apply these options to a new page.
   fileprivate var commands: [(String, JSONValue?)] {
     var commands: [(String, JSONValue?)] = [
       ("Page.enable", nil), ("Network.enable", nil), ("Inspector.enable", nil),
       ("Page.setLifecycleEventsEnabled", ["enabled": true]),
-      // Files are told of, and not kept.
+      // Report downloads, but do not save them.
       ("Page.setDownloadBehavior", ["behavior": "deny"]),
-      // Nobody could use them, and pictures are as wide as they should be.
+      // Scroll bars would take up part of a screenshot's width.
       ("Emulation.setScrollbarsHidden", ["hidden": true]),
-      // Pages that wait until they are looked at go on.
+      // Some pages wait until they have focus.
       ("Emulation.setFocusEmulationEnabled", ["enabled": true]),
     ]
     if let viewport {
@@ -169,21 +155,6 @@ extension PageOptions {
 }
 
 extension NIODeadline {
-  /// What is left of the time.
-  fileprivate var rest: Duration { max(.zero, Duration(self - .now())) }
-}
-
-/// Runs `body` with a browser that is connected, and lets it go after that.
-package func withBrowser<Result: Sendable>(
-  at endpoint: BrowserEndpoint, configuration: CDPConfiguration = CDPConfiguration(),
-  on group: any EventLoopGroup, _ body: (Browser) async throws -> Result
-) async throws -> Result {
-  let browser = try await Browser.connect(to: endpoint, configuration: configuration, on: group)
-  return try await withThrowingTaskGroup(of: Void.self) { group in
-    group.addTask { await browser.run() }
-    defer { group.cancelAll() }
-    let result = try await body(browser)
-    await browser.close()
-    return result
-  }
+  /// The time until the deadline, or zero if it has passed.
+  fileprivate var remaining: Duration { max(.zero, Duration(self - .now())) }
 }

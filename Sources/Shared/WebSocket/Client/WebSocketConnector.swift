@@ -3,22 +3,21 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// Opens TCP, TLS and WebSocket, all within one time limit.
+/// Opens the TCP connection and performs the TLS and WebSocket handshakes, within one time limit.
 enum WebSocketConnector {
-  /// Cancellation ends the attempt.
+  /// Connects to a server. Cancellation ends the attempt.
   ///
   /// - Parameters:
-  ///   - waterMarks: between which the channel's writability changes.
-  ///   - handler: begins the handshake when its channel is active, and keeps the promise, on the
-  ///     event loop.
+  ///   - waterMarks: The write buffer sizes at which the channel's writability changes.
+  ///   - onUpgrade: Called on the event loop after the handshake, before any frame is delivered.
   static func connect<Opened: Sendable>(
     to url: WebSocketURL, _ configuration: WebSocketConfiguration, on eventLoop: any EventLoop,
     waterMarks: ChannelOptions.Types.WriteBufferWaterMark,
-    handler: @escaping @Sendable (EventLoopPromise<Opened>) -> any ChannelHandler
+    onUpgrade: @escaping @Sendable (WebSocketChannel) throws -> Opened
   ) async throws(WebSocketError) -> Opened {
     let address = url.description
-    if let fault = configuration.fault {
-      throw WebSocketError(.configuration, address: address, fault)
+    if let violation = configuration.violation {
+      throw WebSocketError(.configuration, address: address, violation)
     }
     let tls = url.usesTLS ? try context(configuration, address) : nil
     let proxy = tls == nil ? nil : configuration.proxy
@@ -41,7 +40,11 @@ enum WebSocketConnector {
             try pipeline.addHandler(
               NIOSSLClientHandler(context: tls, serverHostname: isAddress ? nil : url.host))
           }
-          try pipeline.addHandler(handler(ready))
+          let handshake = WebSocketHandshakeHandler(url: url, configuration: configuration) {
+            result in
+            ready.completeWith(Result { try onUpgrade(result.get()) })
+          }
+          try handshake.install(in: pipeline)
         }
       }
     let (host, port) = proxy.map { ($0.host, $0.port) } ?? (url.host, url.port)
@@ -56,7 +59,7 @@ enum WebSocketConnector {
       ready.fail(
         WebSocketError(
           .timedOut, address: address,
-          "no answer to the handshake within \(configuration.connectTimeout)"))
+          "no handshake response within \(configuration.connectTimeout)"))
     }
     defer { deadline.cancel() }
     do {
@@ -68,7 +71,7 @@ enum WebSocketConnector {
       }
     } catch {
       connecting.whenSuccess { $0.close(promise: nil) }
-      throw ConnectFailure.describe(error, isOpening: true, address: address)
+      throw WebSocketError(error, kind: .notConnected, url: url)
     }
   }
 
@@ -80,7 +83,7 @@ enum WebSocketConnector {
       return try NIOSSLContext(configuration: .makeClientConfiguration())
     } catch {
       throw WebSocketError(
-        .configuration, address: address, "TLS cannot be set up", cause: error)
+        .configuration, address: address, "cannot set up TLS", cause: error)
     }
   }
 }

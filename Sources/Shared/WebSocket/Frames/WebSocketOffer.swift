@@ -1,39 +1,40 @@
 package import NIOHTTP1
 
-/// What a client says in the request that begins a WebSocket, as its server reads it (RFC 6455,
-/// section 4.2.1).
+/// A client's validated request to upgrade to WebSocket (RFC 6455, section 4.2.1).
 package struct WebSocketOffer: Hashable, Sendable {
-  /// Why a request begins none.
+  /// Why an upgrade request is invalid.
   package struct Fault: Error, Hashable, Sendable {
-    /// Of HTTP.
+    /// The HTTP status to respond with.
     package let status: Int
     package let description: String
   }
 
-  /// What is answered with ``WebSocketKey/accept(_:)`` of it.
+  /// The value of `Sec-WebSocket-Key`.
   package let key: String
-  /// Of which the server may choose one, in the client's order.
+  /// The offered subprotocols, in the client's order of preference.
   package let subprotocols: [String]
 
   package init(_ request: HTTPRequestHead) throws(Fault) {
     let headers = request.headers
     guard request.method == .GET, request.version == .http1_1 else {
-      throw Fault(status: 400, description: "WebSocket begins with GET and HTTP/1.1")
+      throw Fault(status: 400, description: "a WebSocket upgrade requires GET and HTTP/1.1")
     }
-    guard headers[canonicalForm: "connection"].contains(where: { $0.lowercased() == "upgrade" })
-    else { throw Fault(status: 400, description: "WebSocket needs Connection: Upgrade") }
+    guard headers.lists("upgrade", in: "connection")
+    else {
+      throw Fault(status: 400, description: "a WebSocket upgrade requires Connection: Upgrade")
+    }
     guard headers["sec-websocket-version"] == ["13"] else {
-      throw Fault(status: 426, description: "only version 13 of WebSocket is spoken")
+      throw Fault(status: 426, description: "only WebSocket version 13 is supported")
     }
     let keys = headers["sec-websocket-key"]
     guard keys.count == 1, let key = keys.first, WebSocketKey.isValid(key) else {
       throw Fault(
-        status: 400, description: "Sec-WebSocket-Key has to be 16 bytes in Base64, once")
+        status: 400, description: "Sec-WebSocket-Key must appear once and be 16 bytes in Base64")
     }
     self.key = key
     subprotocols = Self.subprotocols(headers)
     guard subprotocols.allSatisfy(\.isHTTPToken) else {
-      throw Fault(status: 400, description: "the name of a subprotocol is none")
+      throw Fault(status: 400, description: "a subprotocol name is invalid")
     }
   }
 
@@ -41,14 +42,21 @@ package struct WebSocketOffer: Hashable, Sendable {
     headers[canonicalForm: "sec-websocket-protocol"].map(String.init).filter { !$0.isEmpty }
   }
 
-  /// Whether a request asks for a WebSocket, rightly or not.
+  /// Whether the headers request a WebSocket upgrade, valid or not.
   package static func isAsked(_ headers: HTTPHeaders) -> Bool {
-    headers[canonicalForm: "upgrade"].contains { $0.lowercased() == "websocket" }
+    headers.lists("websocket", in: "upgrade")
+  }
+}
+
+extension HTTPHeaders {
+  /// Whether a comma-separated header contains a lowercase token, ignoring case.
+  func lists(_ token: String, in name: String) -> Bool {
+    self[canonicalForm: name].contains { $0.lowercased() == token }
   }
 }
 
 extension String {
-  /// Whether it can be the name of a field or of a subprotocol (RFC 9110, section 5.6.2).
+  /// Whether the string is a valid header or subprotocol name (RFC 9110, section 5.6.2).
   package var isHTTPToken: Bool {
     !isEmpty
       && utf8.allSatisfy { byte in
