@@ -22,11 +22,11 @@ let shared: [Target] = [
   library(
     "Shared/ServiceKit",
     [
-      "Core", "CLinux", "JSON", "Prometheus", .arguments, .lifecycle, .logging, .metrics,
+      "CLinux", "HTTPServer", "JSON", "Prometheus", .arguments, .lifecycle, .logging, .metrics,
       .nioHTTP1, .unixSignals,
     ]),
   library("Shared/TLS", ["ServiceKit", .certificateReloading, .nioSSL]),
-  library("Shared/OTLP", ["ServiceKit", .asyncHTTPClient, .tracing]),
+  library("Shared/OTLP", ["HTTPClient", "ServiceKit", .tracing]),
   library("Shared/HTTPServer", ["Core", .lifecycle, .logging, .nioHTTP1]),
   library("Shared/HTTPClient", ["Core", .nioHTTP1, .nioSSL]),
   library("Shared/WebSocket", ["HTTPClient", .crypto]),
@@ -109,7 +109,7 @@ let redisProxy: [Target] = [
 ]
 
 let exporterMerger: [Target] = [
-  library("ExporterMerger/ExporterMerger", ["Gzip", "HTTPServer", "ServiceKit", .asyncHTTPClient]),
+  library("ExporterMerger/ExporterMerger", ["Gzip", "HTTPClient", "HTTPServer", "ServiceKit"]),
   executable("ExporterMerger/exporter-merger", ["ExporterMerger"]),
 
   tests("ExporterMerger/ExporterMerger"),

@@ -13,12 +13,24 @@ struct HTTPConnector: Sendable {
     tls = configuration.origin.usesTLS ? try Self.makeContext(configuration) : nil
   }
 
-  private static func makeContext(
-    _ configuration: HTTPUpstreamConfiguration
-  ) throws(HTTPUpstreamError) -> NIOSSLContext {
+  private static var defaultTLS: TLSConfiguration {
     var tls = TLSConfiguration.makeClientConfiguration()
     tls.minimumTLSVersion = .tlsv12
     tls.applicationProtocols = ["http/1.1"]
+    return tls
+  }
+
+  /// Shared between clients, because loading the system's CA certificates is slow.
+  private static let defaultContext = try? NIOSSLContext(configuration: defaultTLS)
+
+  private static func makeContext(
+    _ configuration: HTTPUpstreamConfiguration
+  ) throws(HTTPUpstreamError) -> NIOSSLContext {
+    let usesDefaults =
+      configuration.authorityFile == nil && configuration.authorities == nil
+      && configuration.identity == nil
+    if usesDefaults, let defaultContext { return defaultContext }
+    var tls = defaultTLS
     let origin = configuration.origin
     do {
       if let file = configuration.authorityFile {
@@ -62,7 +74,6 @@ struct HTTPConnector: Sendable {
     let bootstrap = ClientBootstrap(group: lane.eventLoop)
       .connectTimeout(TimeAmount(configuration.connectTimeout))
       .channelOption(.socketOption(.so_keepalive), value: 1)
-      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
       // Off with TLS only when its handshake is done: that reads what it needs.
       .channelOption(.autoRead, value: tls != nil)
@@ -108,7 +119,9 @@ struct HTTPConnector: Sendable {
       proxy.map { ($0.host, $0.port) }
       ?? (configuration.address ?? configuration.origin.host, configuration.origin.port)
     let connecting =
-      if let address = try? SocketAddress(ipAddress: host, port: port) {
+      if let path = configuration.unixSocketPath {
+        bootstrap.connect(unixDomainSocketPath: path)
+      } else if let address = try? SocketAddress(ipAddress: host, port: port) {
         bootstrap.connect(to: address)
       } else {
         bootstrap.connect(host: host, port: port)

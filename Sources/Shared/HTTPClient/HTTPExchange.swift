@@ -7,7 +7,7 @@ import Synchronization
 /// The task may run anywhere; the connection lives on its event loop. What both touch is under a
 /// short lock, and whoever waits is woken after it.
 final class HTTPExchange: Sendable {
-  struct State {
+  private struct State {
     /// The connection that carries it; nil while it waits for one, and when it is over.
     var connection: NIOLoopBound<HTTPConnection>?
     /// Whether a connection had it, so that the server may have seen it.
@@ -38,6 +38,27 @@ final class HTTPExchange: Sendable {
       outgoing = []
       kept = []
     }
+
+  /// The next of the body, and whether the connection has to be told to read on.
+  mutating func take(limit: Int) -> (Taken, Bool) {
+    // What came before a failure is still good, but not what came before the caller gave up.
+    if let failure, failure.kind == .cancelled { return (.failure(failure), false) }
+    if let part = parts.popFirst() {
+      bufferedBytes -= part.readableBytes
+      let resumes = isPaused && bufferedBytes <= limit / 2
+      if resumes { isPaused = false }
+      return (.part(part), resumes)
+    }
+    if let failure { return (.failure(failure), false) }
+    return (isEnded ? .end : .nothingYet, false)
+  }
+  }
+
+  private enum Taken {
+    case part(ByteBuffer)
+    case end
+    case failure(HTTPUpstreamError)
+    case nothingYet
   }
 
   /// Without its body, which is let go as soon as it was sent for good: answers may take hours.
@@ -45,8 +66,8 @@ final class HTTPExchange: Sendable {
   let head: HTTPRequestHead
   private let lane: HTTPLane
   /// Bytes of a body that wait on this side before the other is stopped, each way.
-  let limit: Int
-  let state: Mutex<State>
+  private let limit: Int
+  private let state: Mutex<State>
 
   init(_ request: HTTPUpstreamRequest, lane: HTTPLane, limit: Int) {
     head = request.head(for: lane.configuration.origin)
@@ -76,7 +97,176 @@ final class HTTPExchange: Sendable {
       mayHaveRun: state.withLock { $0.wasSent }, cause: cause)
   }
 
-  // MARK: The end, from any side
+  // MARK: Sending: the task
+
+  /// Hands on what the source gives, as fast as the connection takes it, until it ends or the answer
+  /// comes.
+  func send(from source: (any HTTPUpstreamSource)?) async throws(HTTPUpstreamError) {
+    var missing: Int? = if case .stream(let length) = request.body { length } else { 0 }
+    while await isWanted() {
+      let part: ByteBuffer?
+      do {
+        part = try await source?.next()
+      } catch {
+        throw brokenOff("cannot be sent: its body broke off", cause: error)
+      }
+      if let known = missing {
+        missing = known - (part?.readableBytes ?? 0)
+        if known < part?.readableBytes ?? 0 || (part == nil && known > 0) {
+          throw brokenOff("cannot be sent: its body has another length than it should")
+        }
+      }
+      guard let part else { return offerOutgoing(nil) }
+      if part.readableBytes > 0 { offerOutgoing(part) }
+    }
+    // Without this a failure would look like an answer.
+    if let failure = state.withLock({ $0.failure }) { throw failure }
+  }
+
+  private func brokenOff(_ message: String, cause: (any Error)? = nil) -> HTTPUpstreamError {
+    // The connection closes before the body is whole, which no server takes for a request.
+    cancel()
+    return HTTPUpstreamError(
+      .sourceFailed, lane.configuration.origin, "\(request.method) \(message)",
+      mayHaveRun: false, cause: cause)
+  }
+
+  /// Waits for room. False once nothing more is wanted.
+  private func isWanted() async -> Bool {
+    private let limit = limit
+    await wait(with: \.writer) { state in
+      state.isOver || state.head != nil
+        || state.outgoing.reduce(0) { $0 + $1.readableBytes } < limit
+    }
+    return state.withLock { !$0.isOver && $0.head == nil }
+  }
+
+  private func offerOutgoing(_ part: ByteBuffer?) {
+    state.withLock { state in
+      if let part { state.outgoing.append(part) } else { state.isOutgoingWhole = true }
+    }
+    withConnection { $0.sendMore() }
+  }
+
+  // MARK: Sending: the connection
+
+  enum Outgoing {
+    case part(ByteBuffer)
+    case nothingYet
+    case end
+  }
+
+  /// Lets a connection carry it. False if it is over.
+  ///
+  /// - Parameter isNew: whether it is the connection's first: it is sent for good then.
+  func attach(to connection: NIOLoopBound<HTTPConnection>, isNew: Bool) -> Bool {
+    state.withLock { state in
+      guard !state.isOver else { return false }
+      state.connection = connection
+      state.wasSent = true
+      if isNew { state.kept = [] }
+      return true
+    }
+  }
+
+  /// Takes it off a connection that ended before any answer, to be sent once more.
+  ///
+  /// - Parameters:
+  ///   - wasUnread: the server cannot have had all of it.
+  ///   - wasStale: the connection may have been closing already.
+  /// - Returns: false if it must not be sent again, or is over.
+  func detach(wasUnread: Bool, wasStale: Bool) -> Bool {
+    state.withLock { state in
+      state.connection = nil
+      guard !state.wasRestarted, !state.isOver, state.head == nil else { return false }
+      if wasUnread { state.wasSent = false }
+      if case .stream = request.body { return false }
+      guard wasStale, wasUnread || request.isRepeatable else { return false }
+      state.wasRestarted = true
+      state.outgoing = CircularBuffer(state.kept)
+      state.kept = []
+      return true
+    }
+  }
+
+  func takeOutgoing(upTo count: Int) -> Outgoing {
+    let (outgoing, writer) = state.withLock {
+      state -> (Outgoing, CheckedContinuation<Void, Never>?) in
+      guard var part = state.outgoing.popFirst() else {
+        return (state.isOutgoingWhole && state.failure == nil ? .end : .nothingYet, nil)
+      }
+      if part.readableBytes > count, let piece = part.readSlice(length: count) {
+        state.outgoing.prepend(part)
+        part = piece
+      }
+      defer { state.writer = nil }
+      return (.part(part), state.writer)
+    }
+    writer?.resume()
+    return outgoing
+  }
+
+  // MARK: Receiving: the task
+
+  func answer() async throws(HTTPUpstreamError) -> HTTPResponseHead {
+    while true {
+      let known = state.withLock { ($0.head, $0.failure) }
+      // An answer that broke off has begun all the same: its body says how far it came.
+      if let failure = known.1, known.0 == nil || failure.kind == .cancelled { throw failure }
+      if let head = known.0 { return head }
+      await wait(with: \.reader) { $0.head != nil || $0.failure != nil }
+    }
+  }
+
+  func next() async throws(HTTPUpstreamError) -> ByteBuffer? {
+    while true {
+      let (outcome, resumes) = state.withLock { $0.take(limit: limit) }
+      if resumes { withConnection { $0.goOnReading(for: self) } }
+      switch outcome {
+      case .part(let part): return part
+      case .end: return nil
+      case .failure(let error): throw error
+      case .nothingYet: break
+      }
+      await wait(with: \.reader) { !$0.parts.isEmpty || $0.isOver }
+    }
+  }
+
+  // MARK: Receiving: the connection
+
+  func receive(_ head: HTTPResponseHead) {
+    state.withLock { state in
+      state.head = head
+      state.dropRequest()
+      defer { (state.reader, state.writer) = (nil, nil) }
+      return [state.reader, state.writer]
+    }.forEach { $0?.resume() }
+  }
+
+  /// - Returns: whether there is room for more: if not, the connection is told when there is.
+  func receive(_ part: ByteBuffer) -> Bool {
+    let (reader, hasRoom) = state.withLock { state in
+      guard !state.isOver else { return (nil as CheckedContinuation<Void, Never>?, true) }
+      state.parts.append(part)
+      state.bufferedBytes += part.readableBytes
+      state.isPaused = state.bufferedBytes >= limit
+      defer { state.reader = nil }
+      return (state.reader, !state.isPaused)
+    }
+    reader?.resume()
+    return hasRoom
+  }
+
+  func receiveEnd() {
+    state.withLock { state in
+      state.connection = nil
+      if state.failure == nil { state.isEnded = true }
+      defer { (state.reader, state.writer) = (nil, nil) }
+      return [state.reader, state.writer]
+    }.forEach { $0?.resume() }
+  }
+
+  // MARK: Ending, from either side
 
   /// Ends it, unless that has happened already.
   func fail(_ error: HTTPUpstreamError) {
@@ -91,7 +281,7 @@ final class HTTPExchange: Sendable {
   }
 
   /// The task was cancelled: the connection closes, since nobody waits for its answer.
-  func cancel() {
+  private func cancel() {
     fail(error(.cancelled, "was given up"))
     letGo(.unwanted)
   }
@@ -108,7 +298,7 @@ final class HTTPExchange: Sendable {
   }
 
   /// Does something on the connection's event loop if there is a connection: at once if this is it.
-  func withConnection(_ work: @escaping @Sendable (HTTPConnection) -> Void) {
+  private func withConnection(_ work: @escaping @Sendable (HTTPConnection) -> Void) {
     guard let connection = state.withLock({ $0.connection }) else { return }
     let eventLoop = lane.eventLoop
     if eventLoop.inEventLoop {
@@ -119,7 +309,7 @@ final class HTTPExchange: Sendable {
   }
 
   /// Waits until `isReady`, which looks at the state under the lock. Cancellation makes it fail.
-  func wait(
+  private func wait(
     with place: sending WritableKeyPath<State, CheckedContinuation<Void, Never>?>,
     until isReady: @Sendable (State) -> Bool
   ) async {

@@ -4,6 +4,8 @@ package struct HTTPUpstreamConfiguration: Sendable {
   /// Where to connect in place of the host: an IP address that somebody has found already. Certificates
   /// and `Host` are the host's all the same.
   package var address: String?
+  /// A Unix socket to connect to instead of the origin's host and port.
+  package var unixSocketPath: String?
   /// PEM: who may sign the server's certificate; nil for the system's authorities.
   package var authorityFile: String?
   /// The same, in place of a file.

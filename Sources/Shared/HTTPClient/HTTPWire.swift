@@ -1,6 +1,5 @@
-import Glibc
+import Core
 import NIOCore
-import NIOPosix
 
 /// Next to the socket: knows at the end of a connection how much the server has got of what was sent.
 ///
@@ -52,17 +51,7 @@ final class HTTPWire: ChannelDuplexHandler {
 
   /// The server has ended its side just now. Only the first call counts.
   func noteEnd() {
-    guard received == nil, let context,
-      let waiting = try? context.channel.syncOptions?.getOption(.bufferedWritableBytes)
-    else { return }
-    var unacknowledged: Int32 = 0
-    let result = try? context.channel.pipeline.syncOperations.withUnsafeTransportIfAvailable(
-      of: NIOBSDSocket.Handle.self
-    ) { descriptor in
-      // SIOCOUTQ of Linux.
-      ioctl(descriptor, UInt(TIOCOUTQ), &unacknowledged)
-    }
-    guard result == 0 else { return }
-    received = written - waiting - Int(unacknowledged)
+    guard received == nil, let unacknowledged = context?.channel.unacknowledgedBytes else { return }
+    received = written - unacknowledged
   }
 }

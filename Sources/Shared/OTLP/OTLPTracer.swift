@@ -67,9 +67,7 @@ package struct OTLPTracer: Tracer {
       if let id = SpanID(random()) { return id }
     }
   }
-}
 
-extension OTLPTracer {
   package func extract<Carrier, Extract: Extractor>(
     _ carrier: Carrier, into context: inout InstrumentationContext, using extractor: Extract
   ) where Extract.Carrier == Carrier {

@@ -36,7 +36,7 @@ import Testing
     } respond: { exchange in
       let handler = try exchange.channel.pipeline.syncOperations.handler(
         type: HTTPConnectionHandler.self)
-      while !handler.isRequestHere { try await Task.sleep(for: .milliseconds(5)) }
+      while !handler.state.isRequestComplete { try await Task.sleep(for: .milliseconds(5)) }
       while let bytes = try await exchange.nextBytes() {
         parts.update { $0 = ($0.count + 1, $0.bytes + bytes.readableBytes) }
       }

@@ -127,7 +127,7 @@ import Testing
       _ = try await stage.first { $0 == 1 ? true : nil }
       let handler = try exchange.channel.pipeline.syncOperations.handler(
         type: HTTPConnectionHandler.self)
-      while case .open = handler.inbound { await Task.yield() }
+      while handler.state.isInputOpen { await Task.yield() }
       #expect(throws: HTTPFault.closed) {
         try exchange.upgrade(HTTPAnswerHead(.switchingProtocols), to: [Echo()])
       }

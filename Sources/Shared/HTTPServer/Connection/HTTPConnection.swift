@@ -2,22 +2,22 @@ import Logging
 import NIOCore
 import NIOHTTP1
 
-/// A connection and its task.
+/// An accepted connection, which one task serves from start to end.
 struct HTTPConnection: Sendable {
   let channel: any Channel
   private let handler: NIOLoopBound<HTTPConnectionHandler>
 
-  /// On the channel's event loop.
+  /// Call this on the channel's event loop.
   init(channel: any Channel, handler: HTTPConnectionHandler) {
     self.channel = channel
     self.handler = NIOLoopBound(handler, eventLoop: channel.eventLoop)
   }
 
-  /// Answers all requests of the connection, to its end; on its event loop.
+  /// Responds to requests until the connection closes. The task must run on the event loop.
   func run(_ respond: HTTPServer.Responder, _ logger: Logger) async {
     await withTaskCancellationHandler {
       let handler = handler.value
-      // Used on the event loop only, by the handler, while this task lives.
+      // Safe: the handler uses the task only on the event loop, and only within this scope.
       await withUnsafeCurrentTask { task in
         handler.task = task
         await serve(handler, respond, logger)
@@ -31,37 +31,22 @@ struct HTTPConnection: Sendable {
   private func serve(
     _ handler: HTTPConnectionHandler, _ respond: HTTPServer.Responder, _ logger: Logger
   ) async {
-    while let head = await handler.nextHead() {
-      guard handler.isSound else {
-        handler.refuse(.badRequest, to: head.method)
-        break
-      }
+    while let head = await handler.nextRequest() {
       do {
         try await respond(HTTPExchange(request: head, connection: handler))
-        guard handler.isAnswered else { throw HTTPFault.wrongLength }
+        if handler.state.isResponding { throw HTTPFault.wrongLength }
       } catch {
-        // A part of an answer is worse than none: the client must see that it is not whole.
-        let isLost = handler.isClosed
+        let wasClosed = handler.state.isClosed
+        // Closing lets the client see that the response is incomplete.
         handler.close()
         switch error {
         case HTTPFault.closed, HTTPFault.brokenOff, HTTPFault.malformed, HTTPFault.timedOut:
           logger.debug("connection ended early", error: error)
-        default: logger.log(level: isLost ? .debug : .error, "answer broken off", error: error)
+        default: logger.log(level: wasClosed ? .debug : .error, "response aborted", error: error)
         }
       }
     }
-    handler.closeWhenSent()
-    // The server has not ended while an answer is on its way.
+    // The server keeps running until the last response has been flushed.
     try? await channel.closeFuture.get()
-  }
-}
-
-extension HTTPConnectionHandler {
-  /// Whether the current request has its whole answer.
-  fileprivate var isAnswered: Bool {
-    switch outbound {
-    case .idle, .closing: true
-    case .awaited, .streaming: false
-    }
   }
 }

@@ -1,169 +1,400 @@
+import Core
 import NIOCore
 import NIOHTTP1
 
-/// One connection, between the parser of requests and the task that answers them.
+/// Connects the request parser to the task that responds to a connection's requests.
 ///
-/// All of it happens on the connection's event loop. The task asks for the next head, the next bytes
-/// of a body, or room to write; what is there is given at once, for the rest one waiter each is
-/// kept. See the extensions for reading, writing, and the limits in time.
+/// `HTTPConnectionStateMachine` and `ConnectionTimeouts` decide; this handler performs the I/O and
+/// suspends and resumes the task. Everything, including the task, runs on the channel's event loop.
 final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler {
   typealias InboundIn = HTTPServerRequestPart
   typealias OutboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
 
-  /// What the client's side of the connection has come to.
-  enum Inbound {
-    case open
-    /// The client sends no more.
-    case ended
-    /// What it sent last is not HTTP, or too much.
-    case failed(HTTPParserError)
-  }
-
-  /// What the answer to the current request has come to.
-  enum Outbound {
-    /// No answer is under way.
-    case idle
-    /// The request is there, its answer has not begun.
-    case awaited
-    /// The head, which waits for bytes to go with, and how many bytes of content follow.
-    case streaming(head: ByteBuffer?, remaining: Remaining)
-    /// The last answer of this connection is on its way.
-    case closing
-  }
-
-  enum Remaining {
-    case bytes(Int)
-    /// As many as come, in chunks.
-    case chunked
-    /// As many as come, to the end of the connection (HTTP/1.0).
-    case untilClose
-    /// None are sent, whatever is written: the answer to a HEAD.
-    case none
+  /// Filler that is written when a streaming response has been silent for `interval`.
+  private struct Heartbeat {
+    let bytes: ByteBuffer
+    let interval: TimeAmount
+    var lastWrite = NIODeadline.now()
+    var timer: Scheduled<Void>?
   }
 
   let channel: any Channel
-  let limits: HTTPServerLimits
-  let entry: HTTPConnections.Entry
-  let meter: HTTPHeadMeter
-  /// Told of answers that the service knows nothing of.
-  let onRefusal: @Sendable (HTTPResponseStatus) -> Void
-  var context: ChannelHandlerContext?
-
-  // Reading.
-  var inbound = Inbound.open
-  var inbox = CircularBuffer<HTTPServerRequestPart>(initialCapacity: 4)
-  /// Bytes of bodies, heads and ends in the inbox.
-  var inboxBytes = 0
-  var inboxHeads = 0
-  var inboxEnds = 0
-  var isReadHeld = false
-  /// The request that is being answered.
-  var request: HTTPRequestHead?
-  /// Whether the task has seen the end of its body.
-  var isRequestRead = true
-  var needsContinue = false
-  /// Whether the request wants another protocol: what follows it is none of HTTP.
-  var isUpgrade = false
-  /// Whether the request may be answered with anything but a refusal.
-  var isSound = true
-  var headWaiter: CheckedContinuation<HTTPRequestHead?, Never>?
-  var bodyWaiter: CheckedContinuation<ByteBuffer?, any Error>?
-
-  // Writing.
-  var outbound = Outbound.idle
-  /// This is the connection's last request.
-  var isLast = false
-  var isStopping = false
-  var isClosed = false
-  /// The client has ended its side.
-  var isInputClosed = false
-  /// The client has not taken all of the last answer; somebody looks out for the end of it.
-  var isDraining = false
-  /// The connection's task while it runs.
+  /// The connection's task while it runs. It is cancelled if the client disconnects mid-response.
   var task: UnsafeCurrentTask?
-  var writeWaiter: CheckedContinuation<Void, any Error>?
-  var date: (second: Int64, text: String) = (.min, "")
-  var keepAlive: HTTPKeepAlive?
-  var keepAliveTimer: Scheduled<Void>?
-  /// When content was last written; kept up only with a ``keepAlive``.
-  var lastContent = NIODeadline.now()
+  private(set) var state: HTTPConnectionStateMachine
 
-  // Limits in time.
-  var timer: Scheduled<Void>?
-  let opened = NIODeadline.now()
-  var lastRead = NIODeadline.now()
-  var lastWrite = NIODeadline.now()
-  /// How much was unsent when the client last had no time left to take it.
-  var lastUnsent: Int?
-  /// When the connection began to linger for a client that still sends.
-  var lingerStart: NIODeadline?
+  private let entry: ConnectionRegistry.Entry
+  private let meter: HTTPHeadMeter
+  private let onRefusal: @Sendable (HTTPResponseStatus) -> Void
+  private var context: ChannelHandlerContext?
+  private var timeouts: ConnectionTimeouts
+  private var timer: Scheduled<Void>?
+  private var heartbeat: Heartbeat?
+  /// Whether a `read` was held back for backpressure.
+  private var hasPendingRead = false
+  /// Whether the previous response is still being flushed while the task waits for a request.
+  private var isDraining = false
+  private var requestWaiter: CheckedContinuation<HTTPRequestHead?, Never>?
+  private var bodyWaiter: CheckedContinuation<ByteBuffer?, any Error>?
+  private var writeWaiter: CheckedContinuation<Void, any Error>?
 
   init(
-    _ channel: any Channel, limits: HTTPServerLimits, entry: HTTPConnections.Entry,
+    _ channel: any Channel, limits: HTTPServerLimits, entry: ConnectionRegistry.Entry,
     meter: HTTPHeadMeter, onRefusal: @escaping @Sendable (HTTPResponseStatus) -> Void
   ) {
     self.channel = channel
-    self.limits = limits
     self.entry = entry
     self.meter = meter
     self.onRefusal = onRefusal
+    state = HTTPConnectionStateMachine(limits: limits)
+    timeouts = ConnectionTimeouts(limits, now: .now())
   }
+
+  // MARK: Channel events
 
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
-    setTimer(at: .now() + min(limits.headTimeout, limits.idleTimeout))
+    scheduleTimeoutCheck(at: .now() + timeouts.checkInterval)
   }
 
   func handlerRemoved(context: ChannelHandlerContext) {
-    end()
+    tearDown()
     self.context = nil
   }
 
   func channelInactive(context: ChannelHandlerContext) {
-    end()
+    tearDown()
     context.fireChannelInactive()
   }
 
-  /// The connection is gone: whoever waits learns of it.
-  private func end() {
-    isClosed = true
-    timer?.cancel()
-    timer = nil
-    endKeepAlive()
-    inbox.removeAll()
-    // Nobody is there to be answered: what the service waits for is in vain.
-    switch outbound {
-    case .awaited, .streaming: task?.cancel()
-    case .idle, .closing: break
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    timeouts.recordRead(at: .now())
+    let part = unwrapInboundIn(data)
+    guard state.receive(part) else { return }
+    switch part {
+    case .head: meter.endHead()
+    case .body: break
+    case .end: meter.expectHead()
     }
-    headWaiter.take()?.resume(returning: nil)
-    bodyWaiter.take()?.resume(throwing: HTTPFault.closed)
-    writeWaiter.take()?.resume(throwing: HTTPFault.closed)
+    resumeReader()
   }
 
-  /// Ends the connection at once: what was not sent yet never is.
-  func close() { context?.close(promise: nil) }
+  func read(context: ChannelHandlerContext) {
+    if state.wantsInput { context.read() } else { hasPendingRead = true }
+  }
+
+  func channelWritabilityChanged(context: ChannelHandlerContext) {
+    timeouts.recordWrite(at: .now())
+    if context.channel.isWritable { writeWaiter.take()?.resume() }
+    context.fireChannelWritabilityChanged()
+  }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     switch event {
     case ChannelEvent.inputClosed:
-      inboundEnded(.ended)
+      switch state.inputClosed() {
+      case .close: close()
+      case .resumeReader: resumeReader()
+      }
     case is ChannelShouldQuiesceEvent:
-      isStopping = true
-      // Unless a request is on its way.
-      if headWaiter != nil, meter.start == nil { closeWhenSent() }
-    case let eviction as HTTPConnections.Eviction:
-      if mayBeEvicted { close() } else { eviction.spare() }
+      state.quiesce()
+      resumeReader()
+    case let eviction as ConnectionRegistry.Eviction:
+      if entry.isEvictable(headStart: meter.start) { close() } else { eviction.decline() }
     default: context.fireUserInboundEventTriggered(event)
     }
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
     if let error = error as? HTTPParserError {
-      inboundEnded(.failed(error))
-    } else if !(error is ByteToMessageDecoderError) || !meter.isOver {
+      if state.isInputOpen { meter.stop() }
+      state.parserFailed(error)
+      resumeReader()
+    } else if !(error is ByteToMessageDecoderError) || !meter.isStopped {
       close()
     }
+  }
+
+  private func tearDown() {
+    state.channelClosed()
+    timer.take()?.cancel()
+    stopHeartbeat()
+    if state.isResponding { task?.cancel() }
+    requestWaiter.take()?.resume(returning: nil)
+    bodyWaiter.take()?.resume(throwing: HTTPFault.closed)
+    writeWaiter.take()?.resume(throwing: HTTPFault.closed)
+  }
+
+  // MARK: Reading requests
+
+  /// Returns the next request, or `nil` if the connection is closed or closing.
+  func nextRequest() async -> HTTPRequestHead? {
+    let action = state.nextRequest(isReceivingHead: meter.start != nil)
+    guard case .wait = action else { return perform(action) }
+    resumeInput()
+    return await withCheckedContinuation {
+      requestWaiter = $0
+      markIdleOnceFlushed()
+    }
+  }
+
+  /// Returns the next chunk of the current request's body, or `nil` at its end.
+  func nextBodyChunk() async throws -> ByteBuffer? {
+    if state.shouldSendContinue() {
+      writeAndFlush(ByteBuffer(staticString: "HTTP/1.1 100 Continue\r\n\r\n"))
+    }
+    switch state.nextBodyChunk() {
+    case .deliver(let chunk):
+      resumeInput()
+      return chunk
+    case .fail(let error): throw error
+    case .wait:
+      let now = NIODeadline.now()
+      timeouts.recordRead(at: now)
+      entry.markStalled(since: now)
+      defer { entry.clearStalled() }
+      return try await withCheckedThrowingContinuation { bodyWaiter = $0 }
+    }
+  }
+
+  /// Resumes the task if it is waiting for input and the state machine now has a result for it.
+  private func resumeReader() {
+    if bodyWaiter != nil {
+      switch state.nextBodyChunk() {
+      case .deliver(let chunk): bodyWaiter.take()?.resume(returning: chunk)
+      case .fail(let error): bodyWaiter.take()?.resume(throwing: error)
+      case .wait: break
+      }
+    } else if requestWaiter != nil {
+      let action = state.nextRequest(isReceivingHead: meter.start != nil)
+      if case .wait = action { return }
+      requestWaiter.take()?.resume(returning: perform(action))
+    }
+  }
+
+  /// Returns the request to handle, if the action has one.
+  private func perform(_ action: HTTPConnectionStateMachine.RequestAction) -> HTTPRequestHead? {
+    switch action {
+    case .handle(let head):
+      entry.markBusy()
+      resumeInput()
+      return head
+    case .reject(let status, let includesBody): reject(status, includesBody: includesBody)
+    case .closeAfterFlush: closeAfterFlush()
+    case .close: close()
+    case .wait: break
+    }
+    return nil
+  }
+
+  private func resumeInput() {
+    guard hasPendingRead, state.wantsInput else { return }
+    hasPendingRead = false
+    context?.read()
+  }
+
+  /// An idle connection can be evicted, so it is idle only once the previous response is flushed.
+  private func markIdleOnceFlushed() {
+    guard requestWaiter != nil, !state.isClosed else { return }
+    if channel.bufferedBytes == 0 { return entry.markIdle(since: timeouts.lastActivity) }
+    entry.markStalled(since: timeouts.writeStalledSince)
+    if isDraining { return }
+    isDraining = true
+    writeAndFlush(nil) { [self] in
+      isDraining = false
+      timeouts.recordWrite(at: .now())
+      markIdleOnceFlushed()
+    }
+  }
+
+  // MARK: Writing responses
+
+  func beginResponse(_ head: HTTPAnswerHead, length: Int?) throws {
+    try state.beginResponse(head, length: length)
+  }
+
+  func discardUnsentResponse() -> Bool {
+    guard state.discardUnsentResponse() else { return false }
+    stopHeartbeat()
+    return true
+  }
+
+  func disableKeepAlive() { state.disableKeepAlive() }
+
+  /// Writes a chunk of the body and waits until the channel is writable.
+  func write(_ chunk: ByteBuffer) async throws {
+    heartbeat?.lastWrite = .now()
+    try writeWithoutWaiting(chunk)
+    try await waitUntilWritable()
+  }
+
+  func finishResponse() async throws {
+    stopHeartbeat()
+    switch try closingOnLengthMismatch({ try state.finishResponse() }) {
+    case .write(let bytes): if let bytes { writeAndFlush(bytes) }
+    case .writeAndClose(let bytes): writeAndFlush(bytes) { [self] in close() }
+    case .writeAndLinger(let bytes): writeAndFlush(bytes) { [self] in linger() }
+    }
+    timeouts.recordWrite(at: .now())
+    try await waitUntilWritable()
+  }
+
+  /// Responds with 101 and replaces the HTTP handlers with `handlers`.
+  func upgrade(_ head: HTTPAnswerHead, to handlers: [any ChannelHandler]) throws {
+    guard let context else { throw HTTPFault.closed }
+    writeAndFlush(try state.upgrade(head))
+    timer.take()?.cancel()
+    let pipeline = context.pipeline.syncOperations
+    let decoder = try pipeline.context(handlerType: ByteToMessageHandler<HTTPRequestDecoder>.self)
+    let meter = try pipeline.context(handlerType: HTTPHeadMeterHandler.self)
+    try pipeline.addHandlers(handlers)
+    pipeline.removeHandler(context: meter, promise: nil)
+    pipeline.removeHandler(context: context, promise: nil)
+    // The decoder is removed last, and asynchronously: it forwards the bytes after the request.
+    let channel = channel
+    pipeline.removeHandler(context: decoder).whenComplete { _ in
+      channel.pipeline.fireChannelReadComplete()
+    }
+    if hasPendingRead { channel.read() }
+  }
+
+  private func writeWithoutWaiting(_ chunk: ByteBuffer) throws {
+    switch try closingOnLengthMismatch({ try state.write(chunk) }) {
+    case .none: break
+    case .one(let bytes): writeAndFlush(bytes)
+    case .two(let first, let second):
+      context?.write(wrapOutboundOut(first), promise: nil)
+      writeAndFlush(second)
+    }
+  }
+
+  private func closingOnLengthMismatch<Action>(_ body: () throws -> Action) throws -> Action {
+    do {
+      return try body()
+    } catch HTTPFault.wrongLength {
+      close()
+      throw HTTPFault.wrongLength
+    }
+  }
+
+  private func waitUntilWritable() async throws {
+    if channel.isWritable || state.isClosed { return }
+    markWriteStalled()
+    defer { entry.clearStalled() }
+    try await withCheckedThrowingContinuation { writeWaiter = $0 }
+  }
+
+  private func markWriteStalled() {
+    let now = NIODeadline.now()
+    timeouts.recordWrite(at: now)
+    entry.markStalled(since: now)
+  }
+
+  private func writeAndFlush(_ bytes: ByteBuffer) {
+    context?.writeAndFlush(wrapOutboundOut(bytes), promise: nil)
+  }
+
+  /// Calls `completion` when `bytes` and all earlier writes have been flushed or have failed.
+  private func writeAndFlush(_ bytes: ByteBuffer?, completion: @escaping () -> Void) {
+    guard let context else { return }
+    let promise = context.eventLoop.makePromise(of: Void.self)
+    promise.futureResult.assumeIsolated().whenComplete { _ in completion() }
+    context.writeAndFlush(wrapOutboundOut(bytes ?? ByteBuffer()), promise: promise)
+  }
+
+  // MARK: Heartbeats
+
+  func startHeartbeat(_ bytes: ByteBuffer, every interval: TimeAmount) {
+    guard state.isStreaming else { return }
+    stopHeartbeat()
+    heartbeat = Heartbeat(bytes: bytes, interval: interval)
+    heartbeatTimerFired()
+  }
+
+  private func stopHeartbeat() { heartbeat.take()?.timer?.cancel() }
+
+  /// Writes do not reschedule the timer: it checks `lastWrite` when it fires.
+  private func heartbeatTimerFired() {
+    guard var current = heartbeat else { return }
+    let now = NIODeadline.now()
+    let isDue = current.lastWrite + current.interval <= now
+    if isDue { current.lastWrite = now }
+    current.timer = channel.eventLoop.assumeIsolated().scheduleTask(
+      deadline: current.lastWrite + current.interval
+    ) { [self] in heartbeatTimerFired() }
+    heartbeat = current
+    // A client that is not reading needs no filler.
+    if isDue, channel.isWritable { try? writeWithoutWaiting(current.bytes) }
+  }
+
+  // MARK: Closing
+
+  /// Closes the connection and drops unsent bytes.
+  func close() {
+    // With TLS the channel stays open until the peer's `close_notify`.
+    state.disableKeepAlive()
+    context?.close(promise: nil)
+  }
+
+  private func closeAfterFlush() {
+    if state.isClosing || state.isClosed { return }
+    // Nothing has been written, and a flush would wait for an unfinished TLS handshake.
+    guard state.hasSeenRequest else { return close() }
+    state.beginClosing()
+    markWriteStalled()
+    writeAndFlush(nil) { [self] in close() }
+  }
+
+  private func reject(_ status: HTTPResponseStatus, includesBody: Bool) {
+    if state.isClosed { return }
+    onRefusal(status)
+    markWriteStalled()
+    writeAndFlush(state.reject(status, includesBody: includesBody)) { [self] in linger() }
+  }
+
+  /// Closes the output and keeps reading for a while. A full close while the client is still
+  /// sending would reset the connection and could lose the response (RFC 9112, section 9.6).
+  private func linger() {
+    let now = NIODeadline.now()
+    guard state.beginLingering(now: now) else { return close() }
+    meter.stop()
+    scheduleTimeoutCheck(at: now + HTTPServerLimits.lingerTimeout)
+    context?.close(mode: .output, promise: nil)
+    resumeInput()
+  }
+
+  // MARK: Timeouts
+
+  private var currentWait: ConnectionTimeouts.Wait? {
+    if let start = state.lingerStart { return .linger(since: start) }
+    if writeWaiter != nil { return .write }
+    if bodyWaiter != nil { return .body }
+    guard requestWaiter != nil else { return state.isClosing ? .write : nil }
+    if let start = meter.start { return .head(since: start, isFirst: !state.hasSeenRequest) }
+    return isDraining ? .write : .request(isFirst: !state.hasSeenRequest)
+  }
+
+  private func scheduleTimeoutCheck(at deadline: NIODeadline) {
+    timer?.cancel()
+    timer = channel.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) { [self] in
+      checkTimeouts()
+    }
+  }
+
+  private func checkTimeouts() {
+    timer = nil
+    if state.isClosed { return }
+    let wait = currentWait
+    let action = timeouts.check(wait, now: .now()) { [channel] in channel.unacknowledgedBytes ?? 0 }
+    switch action {
+    case .checkAgain(let deadline): scheduleTimeoutCheck(at: deadline)
+    case .rejectRequest:
+      reject(.requestTimeout, includesBody: true)
+      resumeReader()
+    case .failBodyRead: bodyWaiter.take()?.resume(throwing: HTTPFault.timedOut)
+    case .close: close()
+    }
+    if timer == nil, !state.isClosed { scheduleTimeoutCheck(at: .now() + timeouts.checkInterval) }
   }
 }

@@ -1,7 +1,7 @@
 package import NIOCore
 package import NIOHTTP1
 
-/// One request and its answer; used in the task that got it, until that has answered.
+/// One request and its response. Use it only in the responder's task, until the response ends.
 package struct HTTPExchange {
   package let request: HTTPRequestHead
   private let connection: HTTPConnectionHandler
@@ -13,56 +13,60 @@ package struct HTTPExchange {
 
   package var channel: any Channel { connection.channel }
 
-  /// The next bytes of the body, never none; nil at its end. The first call answers
-  /// `Expect: 100-continue`, so whoever refuses a body refuses it before.
+  /// Returns the next non-empty chunk of the request body, or `nil` at its end.
   ///
-  /// - Throws: ``HTTPFault`` if the rest does not come.
-  package func nextBytes() async throws -> ByteBuffer? { try await connection.nextBytes() }
+  /// The first call sends `100 Continue` if the client expects it, so reject a body before that.
+  ///
+  /// - Throws: `HTTPServerError` if the rest of the body does not arrive.
+  package func nextBytes() async throws -> ByteBuffer? { try await connection.nextBodyChunk() }
 
-  /// Answers with content that is here.
-  package func answer(_ head: HTTPAnswerHead, _ content: ByteBuffer? = nil) async throws {
-    try connection.begin(head, length: content?.readableBytes ?? 0)
-    if let content { try await connection.write(content) }
-    try await connection.finish()
+  /// Sends a complete response.
+  package func answer(_ head: HTTPAnswerHead, _ body: ByteBuffer? = nil) async throws {
+    try connection.beginResponse(head, length: body?.readableBytes ?? 0)
+    if let body { try await connection.write(body) }
+    try await connection.finishResponse()
   }
 
-  /// Begins an answer whose content is written piece by piece, and ended with ``finish()``. To a
-  /// HEAD, what is written is not sent.
+  /// Begins a streamed response, which ``finish()`` ends. For a HEAD request the body is discarded.
   ///
-  /// - Parameter length: of the content; nil if it is not known.
+  /// - Parameters:
+  ///   - head: The status and headers. They are sent with the first chunk.
+  ///   - length: The length of the body in bytes, or `nil` if it is unknown.
   package func begin(_ head: HTTPAnswerHead, length: Int?) throws {
-    try connection.begin(head, length: length)
+    try connection.beginResponse(head, length: length)
   }
 
-  /// Writes content; returns when there is room for more.
-  package func write(_ content: ByteBuffer) async throws { try await connection.write(content) }
+  /// Writes a chunk of the body, and suspends while the client is not keeping up.
+  package func write(_ chunk: ByteBuffer) async throws { try await connection.write(chunk) }
 
-  package func finish() async throws { try await connection.finish() }
+  package func finish() async throws { try await connection.finishResponse() }
 
-  /// Writes `bytes` whenever nothing else of the answer was written for a while, its head before
-  /// them if that waits for content: so that nobody on the way takes a slow answer for a dead one.
-  /// Only between two calls of ``write(_:)``, to the end of the answer.
+  /// Writes `bytes` whenever the response has been silent for `interval`, so that proxies do not
+  /// time it out. The bytes go between two chunks, and are preceded by the head if that is unsent.
   package func keepAlive(with bytes: ByteBuffer, every interval: TimeAmount) {
-    connection.keepAlive(with: bytes, every: interval)
+    connection.startHeartbeat(bytes, every: interval)
   }
 
-  /// Answers with 101 and ends HTTP on this connection, which belongs to `handlers` from then on
-  /// (RFC 9110, section 7.8); the exchange is over. They get the bytes that follow the request, as
-  /// `ByteBuffer`. The server still counts the connection, and ends no earlier than it.
+  /// Makes this the connection's last response. Call it before the response begins.
+  package func closeAfterResponse() { connection.disableKeepAlive() }
+
+  /// Responds with 101 and hands the connection to `handlers` (RFC 9110, section 7.8).
   ///
-  /// - Parameter head: with its `upgrade` field.
-  /// - Throws: ``HTTPFault`` if the request asks for no upgrade, or the connection is gone.
-  package func upgrade(
-    _ head: HTTPAnswerHead, to handlers: [any ChannelHandler]
-  ) throws {
+  /// This ends the exchange. The server still counts the connection and waits for it on shutdown.
+  ///
+  /// - Parameters:
+  ///   - head: The response, with its `upgrade` header.
+  ///   - handlers: Receive the bytes that follow the request, as `ByteBuffer`.
+  /// - Throws: `HTTPServerError` if the request is not an upgrade or the connection is closed.
+  package func upgrade(_ head: HTTPAnswerHead, to handlers: [any ChannelHandler]) throws {
     try connection.upgrade(head, to: handlers)
   }
 
-  /// Whether nothing of an answer was sent.
-  package var isUnsent: Bool { connection.isUnsent }
+  /// Whether no byte of the response has been sent.
+  package var isUnsent: Bool { connection.state.isResponseUnsent }
 
-  /// Forgets an answer of which nothing was sent, so that another can take its place.
+  /// Discards the response so that another can replace it.
   ///
-  /// - Returns: false if something was sent.
-  package func takeBack() -> Bool { connection.takeBack() }
+  /// - Returns: `false` if part of it has been sent.
+  package func takeBack() -> Bool { connection.discardUnsentResponse() }
 }

@@ -12,7 +12,7 @@ final class HTTPHeadMeter {
   /// When the first byte of the head came that is not whole yet.
   private(set) var start: NIODeadline?
   /// Whether nobody looks at what comes any more.
-  private(set) var isOver = false
+  private(set) var isStopped = false
 
   /// - Parameter limit: with what a read may bring behind the head.
   init(limit: Int) { self.limit = limit }
@@ -31,7 +31,7 @@ final class HTTPHeadMeter {
 
   /// Drops whatever comes from now on: a parser that has failed takes no more.
   func stop() {
-    isOver = true
+    isStopped = true
     start = nil
   }
 
@@ -62,7 +62,7 @@ final class HTTPHeadMeterHandler: ChannelInboundHandler, RemovableChannelHandler
     guard uppercasesMethods else { return forward(data, context) }
     var bytes = unwrapInboundIn(data)
     // Heads are passed on line by line, so that the parser reports where the next one starts.
-    while meter.isMeasuring, !meter.isOver, bytes.readableBytes > 0 {
+    while meter.isMeasuring, !meter.isStopped, bytes.readableBytes > 0 {
       let end = bytes.readableBytesView.firstIndex(of: UInt8(ascii: "\n")) ?? bytes.writerIndex - 1
       if meter.start == nil { isInMethod = true }
       uppercaseMethod(in: &bytes, through: end)
@@ -84,7 +84,7 @@ final class HTTPHeadMeterHandler: ChannelInboundHandler, RemovableChannelHandler
   }
 
   private func forward(_ data: NIOAny, _ context: ChannelHandlerContext) {
-    if meter.isOver { return }
+    if meter.isStopped { return }
     if meter.add(unwrapInboundIn(data).readableBytes) {
       context.fireChannelRead(data)
     } else {

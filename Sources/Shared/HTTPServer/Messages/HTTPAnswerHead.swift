@@ -59,12 +59,7 @@ package struct HTTPAnswerHead: Sendable {
   package mutating func add(_ name: StaticString, _ value: Int) {
     bytes.writeStaticString(name)
     bytes.writeStaticString(": ")
-    bytes.writeDecimal(value)
+    bytes.writeString(String(value))
     bytes.writeStaticString("\r\n")
   }
-}
-
-extension ByteBuffer {
-  /// Writes the digits of a number that is not negative.
-  mutating func writeDecimal(_ value: Int) { writeString(String(value)) }
 }

@@ -8,9 +8,9 @@ struct HTTPRequestTraits {
   private(set) var isUpgrade: Bool
   /// Whether the head is one that everybody on the way reads alike (RFC 9112, sections 3.2, 6.1 and
   /// 6.3); the parser has refused what is wrong in itself.
-  private(set) var isSound = true
+  private(set) var isValid = true
 
-  init(_ head: HTTPRequestHead) {
+  init(_ head: HTTPRequestHead, requiresHost: Bool) {
     isUpgrade = head.method == .CONNECT
     var hosts = 0
     var codings = 0
@@ -18,19 +18,19 @@ struct HTTPRequestTraits {
       switch name.utf8.count {
       case 4 where name.lowercased() == "host":
         hosts += 1
-        if !value.utf8.allSatisfy(Self.isHostByte) { isSound = false }
+        if !value.utf8.allSatisfy(Self.isHostByte) { isValid = false }
       case 6 where name.lowercased() == "expect":
         expectsContinue = head.version == .http1_1 && value.lowercased() == "100-continue"
       case 7 where name.lowercased() == "upgrade": isUpgrade = true
       case 17 where name.lowercased() == "transfer-encoding":
         codings += 1
         // Other codings would have to be undone, and older proxies do not know any.
-        if head.version != .http1_1 || value.lowercased() != "chunked" { isSound = false }
-        if head.headers.contains(name: "content-length") { isSound = false }
+        if head.version != .http1_1 || value.lowercased() != "chunked" { isValid = false }
+        if head.headers.contains(name: "content-length") { isValid = false }
       default: break
       }
     }
-    if hosts > 1 || (hosts == 0 && head.version == .http1_1) || codings > 1 { isSound = false }
+    if hosts > 1 || (hosts == 0 && requiresHost && head.version == .http1_1) || codings > 1 { isValid = false }
   }
 
   /// Of a host and its port (RFC 3986, section 3.2): nothing that a reader could take for the end of

@@ -20,11 +20,15 @@ package struct HTTPServer: Service {
   /// Answers one request. It need not read the body; it ends the connection by throwing.
   package typealias Responder = @Sendable (HTTPExchange) async throws -> Void
 
+  /// Makes the TLS handler of one connection.
+  package typealias TLSHandlerFactory = @Sendable () -> any ChannelHandler
+
   private let descriptor: Int32
   private let limits: HTTPServerLimits
+  private let tls: TLSHandlerFactory?
   private let group: any EventLoopGroup
   private let executors: EventLoopTaskExecutors
-  private let connections: HTTPConnections
+  private let connections: ConnectionRegistry
   private let logger: Logger
   private let onConnections: @Sendable (Int) -> Void
   private let onRefusal: @Sendable (HTTPResponseStatus) -> Void
@@ -36,7 +40,7 @@ package struct HTTPServer: Service {
   ///   - onConnections: told by how many the number of open connections changed.
   ///   - onRefusal: told of each answer that was given without `respond`: to what is no request.
   package init(
-    descriptor: Int32, limits: HTTPServerLimits = HTTPServerLimits(),
+    descriptor: Int32, limits: HTTPServerLimits = HTTPServerLimits(), tls: TLSHandlerFactory? = nil,
     eventLoopGroup: any EventLoopGroup, logger: Logger,
     onConnections: @escaping @Sendable (Int) -> Void = { _ in },
     onRefusal: @escaping @Sendable (HTTPResponseStatus) -> Void = { _ in },
@@ -44,9 +48,10 @@ package struct HTTPServer: Service {
   ) {
     self.descriptor = descriptor
     self.limits = limits
+    self.tls = tls
     group = eventLoopGroup
     executors = EventLoopTaskExecutors(eventLoopGroup)
-    connections = HTTPConnections(
+    connections = ConnectionRegistry(
       limit: limits.connections, evictionTime: limits.evictionTime)
     self.logger = logger
     self.onConnections = onConnections
@@ -68,7 +73,7 @@ package struct HTTPServer: Service {
       .childChannelOption(
         .recvAllocator,
         value: AdaptiveRecvByteBufferAllocator(
-          minimum: 1024, initial: 2048, maximum: limits.readBytes)
+          minimum: 1024, initial: 2048, maximum: HTTPServerLimits.readBytes)
       )
       .childChannelOption(
         .writeBufferWaterMark,
@@ -101,10 +106,11 @@ package struct HTTPServer: Service {
     var decoding = NIOHTTPDecoderLimitConfiguration()
     decoding.maxHeaderFieldSize = limits.headBytes
     decoding.maxHeaderListSize = limits.headBytes
-    let meter = HTTPHeadMeter(limit: limits.headBytes + limits.readBytes)
+    let meter = HTTPHeadMeter(limit: limits.headBytes + HTTPServerLimits.readBytes)
     let handler = HTTPConnectionHandler(
       channel, limits: limits, entry: entry, meter: meter, onRefusal: onRefusal)
     let pipeline = channel.pipeline.syncOperations
+    if let tls { try pipeline.addHandler(tls()) }
     try pipeline.addHandlers(
       HTTPHeadMeterHandler(meter, uppercasesMethods: limits.acceptsLowercaseMethods),
       ByteToMessageHandler(

@@ -1,41 +1,40 @@
 package import NIOCore
 
-/// What clients of an ``HTTPServer`` may use up.
+/// The limits and protocol options of an `HTTPServer`.
 package struct HTTPServerLimits: Sendable {
-  /// Connections at one time. Further ones take the place of those that have been idle for the
-  /// longest time, or whose clients have kept an answer or a body waiting for the longest time, 10 s
-  /// at least; if there are none, they are closed at once.
+  /// The maximum number of open connections. A further one evicts the longest-idle connection, or
+  /// else one that has stalled for ``evictionTime``. If there is neither, it is closed at once.
   package var connections = 16_384
-  /// Request line and fields.
+  /// How long a client may stall a request or response before its connection can be evicted.
+  package var evictionTime: TimeAmount = .seconds(10)
+  /// The maximum size of the request line and headers.
   package var headBytes = 64 * 1024
-  /// From the start of a connection, or the first byte of a later request, to the end of a head. A
-  /// new connection that says nothing is closed when this or the idle timeout is over.
+  /// The time to complete a head, from the start of the connection or from the first byte of a
+  /// later request. A new, silent connection is closed after this or ``idleTimeout``.
   package var headTimeout: TimeAmount = .seconds(30)
-  /// Between two requests, and for a body or an answer that does not move on at all: a slow client
-  /// costs what is buffered for it.
+  /// The time between two requests, and the time that a body or response may make no progress. A
+  /// slow client that does make progress is not disconnected.
   package var idleTimeout: TimeAmount = .seconds(120)
-  /// False: one request for each connection.
+  /// Whether a connection may carry more than one request.
   package var keepsAlive = true
-  /// Whether a client that has sent its request and ends its side still gets the answer (RFC 9112,
-  /// section 9.6). False: it counts as gone, and what the service does for it is cancelled. Few
-  /// clients end only one side, and those that leave cannot be told from them.
+  /// Whether a client that closes its side after the request still gets the response (RFC 9112,
+  /// section 9.6). If `false`, the responder is cancelled: a half-close is rare, and looks the same
+  /// as a client that has left.
   package var answersHalfClosed = true
-  /// Bytes of a body that wait for the service, and of an answer that wait for the client; more
-  /// than a chunk beyond it never does.
+  /// The bytes buffered in each direction before backpressure applies; one chunk may exceed it.
   package var bufferedBytes = 256 * 1024
-
-  /// `Allow` of the answer to a method that HTTP does not know; nil: it is no request.
+  /// The `Allow` header of the 405 response to an unknown method. If `nil`, the response is 400.
   package var allowedMethods: String?
   /// Whether a method such as `get` is read as `GET`. HTTP methods are case-sensitive, but some
   /// servers accept any case and their clients rely on it.
   package var acceptsLowercaseMethods = false
+  /// Whether an HTTP/1.1 request without a `Host` header gets 400 (RFC 9112, section 3.2).
+  package var requiresHostHeader = true
 
   package init() {}
 
-  /// The most bytes that are read at once.
-  var readBytes: Int { 64 * 1024 }
-  /// How long the client of a busy connection may keep it waiting when others find no place.
-  var evictionTime: TimeAmount = .seconds(10)
-  /// How long a connection whose request was not read to the end is kept for the answer to arrive.
-  var lingerTimeout: TimeAmount { .seconds(5) }
+  /// The maximum size of one socket read.
+  static let readBytes = 64 * 1024
+  /// How long a connection with an unread request stays open so that the response arrives.
+  static let lingerTimeout: TimeAmount = .seconds(5)
 }

@@ -1,39 +1,35 @@
+import HTTPServer
 package import Logging
 package import NIOCore
 import NIOHTTP1
 import NIOPosix
 import ServiceLifecycle
 
-/// A small HTTP/1.1 server for probes, metrics and other short answers.
+/// Serves probes, metrics and other short responses through an `HTTPServer`, with tight limits.
 ///
-/// It answers GET and HEAD; everything a client sends is bounded in size and time. It has bound its
-/// address when it has been made, so that a port in use shows before anything runs and the port
-/// chosen for `:0` is known; it answers while ``run()`` runs. After a graceful shutdown began it
-/// answers what it has received, closes idle connections and ends.
+/// The initializer binds the address, so a port conflict is reported before anything runs. On
+/// graceful shutdown the server finishes the requests in flight and closes idle connections.
 package final class MonitorServer: Service, CustomStringConvertible {
-  /// Answers a request, soon: after ``Limits/responseTimeout`` the connection is closed.
+  /// Returns the response to a request. It runs on the global executor, and is cancelled when the
+  /// connection closes.
   package typealias Responder = @Sendable (MonitorRequest) async -> MonitorResponse
 
-  /// What a client may use up.
+  /// The resources that clients may use.
   package struct Limits: Sendable {
-    /// Connections at one time. A further one takes the place of the one that has been idle for
-    /// the longest time, so that nobody shuts probes out by connecting and saying nothing; if none
-    /// is idle, the new one is closed at once.
+    /// The maximum number of open connections. A further one evicts an idle or stalled connection,
+    /// so that silent clients cannot lock out probes. If all are busy, it is closed at once.
     package var connections = 64
-    /// From the start of a connection, TLS included, to the end of the first request's head.
+    /// The time to complete a request head; for the first, this includes the TLS handshake.
     package var headTimeout: TimeAmount = .seconds(10)
-    /// From one response to the end of the next request's head.
+    /// The time from one response to the next request.
     package var idleTimeout: TimeAmount = .seconds(60)
     package var bodyTimeout: TimeAmount = .seconds(10)
-    /// From the end of a request until its response is sent.
+    /// The time from the end of a request until its response is written.
     package var responseTimeout: TimeAmount = .seconds(30)
     package var headerBytes = 16 * 1024
     package var bodyBytes = 4 * 1024
 
     package init() {}
-
-    /// All of a request, as it is received.
-    var requestBytes: Int { headerBytes + bodyBytes + 64 * 1024 }
   }
 
   /// Makes the TLS handler of one connection. The `TLS` module provides one.
@@ -49,7 +45,6 @@ package final class MonitorServer: Service, CustomStringConvertible {
   private let group: any EventLoopGroup
   private let logger: Logger
   private let respond: Responder
-  private let connections = MonitorConnections()
 
   /// Binds the address.
   ///
@@ -77,83 +72,71 @@ package final class MonitorServer: Service, CustomStringConvertible {
   /// Serves until graceful shutdown or cancellation; once only.
   package func run() async throws {
     guard let descriptor = socket.take() else {
-      throw FatalError("the \(name) server runs already", code: .serviceFailed)
+      throw FatalError("the \(name) server is already running", code: .serviceFailed)
     }
     defer { socket.removeFile() }
-    // Whatever ends the accepting: no connection is left without somebody who closes it.
-    defer { connections.quiesce() }
-    let server = try await ServerBootstrap(group: group)
-      .childChannelOption(.autoRead, value: false)
-      .bind(descriptor) { channel in
-        channel.eventLoop.makeCompletedFuture { try self.configure(channel) }
-      }
+    var serverLimits = HTTPServerLimits()
+    serverLimits.connections = limits.connections
+    serverLimits.evictionTime = .zero
+    serverLimits.headBytes = limits.headerBytes
+    serverLimits.headTimeout = limits.headTimeout
+    serverLimits.idleTimeout = limits.idleTimeout
+    // Hand-written probes often omit the header.
+    serverLimits.requiresHostHeader = false
+    let server = HTTPServer(
+      descriptor: descriptor, limits: serverLimits, tls: tls, eventLoopGroup: group, logger: logger,
+      respond: handle)
     logger.info(
       "Listening", metadata: ["server": "\(name)", "address": "\(address)", "tls": "\(tls != nil)"])
-    try await withTaskCancellationOrGracefulShutdownHandler {
-      try await server.executeThenClose { inbound in try await accept(inbound) }
-    } onCancelOrGracefulShutdown: { [connections] in
-      server.channel.close(promise: nil)
-      connections.quiesce()
-    }
+    try await server.run()
   }
 
-  private typealias Connection = NIOAsyncChannel<MonitorRequest, MonitorResponse>
-
-  /// Prepares a connection, which starts to read when a task has taken it over.
-  ///
-  /// It leaves as a plain channel and is noted first: NIO drops what it has accepted but not handed
-  /// out when the server closes, and traps if that is an async channel
-  /// (https://github.com/apple/swift-nio/issues/2813).
-  private func configure(_ channel: any Channel) throws -> any Channel {
-    guard connections.add(channel, limit: limits.connections) else {
-      channel.close(promise: nil)
-      throw ChannelError.ioOnClosedChannel
-    }
-    channel.closeFuture.whenComplete { [connections] _ in connections.remove(channel) }
-    let pipeline = channel.pipeline.syncOperations
-    let budget = ByteBudget(limits.requestBytes)
-    if let tls { try pipeline.addHandler(tls()) }
-    try pipeline.addHandler(ByteBudgetHandler(budget))
-    var decoding = NIOHTTPDecoderLimitConfiguration()
-    decoding.maxHeaderFieldSize = limits.headerBytes
-    decoding.maxHeaderListSize = limits.headerBytes
-    // NIO's own error handling writes an answer also to a connection that has just ended, and stops
-    // a debug build for it.
-    try pipeline.configureHTTPServerPipeline(
-      withErrorHandling: false, withEncoderConfiguration: .init(),
-      withDecoderLimitConfiguration: decoding)
-    try pipeline.addHandler(
-      MonitorChannelHandler(limits: limits, budget: budget, connections: connections))
-    return channel
-  }
-
-  private func accept(_ inbound: NIOAsyncChannelInboundStream<any Channel>) async throws {
-    try await withThrowingDiscardingTaskGroup { group in
-      for try await channel in inbound { group.addTask { await self.serve(channel) } }
-    }
-  }
-
-  /// Answers the requests of one connection, one after the other.
-  private func serve(_ channel: any Channel) async {
-    do {
-      let connection = try await channel.eventLoop.submit { try Self.open(channel) }.get()
-      try await connection.executeThenClose { inbound, outbound in
-        for try await request in inbound {
-          try await outbound.write(await respond(request))
-        }
+  private func handle(_ exchange: HTTPExchange) async throws {
+    let channel = exchange.channel
+    var timer = channel.close(after: limits.bodyTimeout)
+    defer { timer.cancel() }
+    var bodyBytes = 0
+    while let chunk = try await exchange.nextBytes() {
+      bodyBytes += chunk.readableBytes
+      guard bodyBytes <= limits.bodyBytes else {
+        exchange.closeAfterResponse()
+        return try await send(.text("the body is too large", status: .payloadTooLarge), exchange)
       }
-    } catch {
-      logger.debug(
-        "Connection failed", metadata: ["server": "\(name)", "error": "\(error)"])
     }
+    timer.cancel()
+    timer = channel.close(after: limits.responseTimeout)
+    let head = exchange.request
+    let request = MonitorRequest(
+      method: head.method, uri: head.uri, headers: head.headers,
+      isLocal: channel.remoteAddress?.isLocal == true)
+    // Encoding metrics must not hold up the other connections of the event loop.
+    let response = await withTaskGroup(of: MonitorResponse.self) { [respond] group in
+      group.addTask(executorPreference: globalConcurrentExecutor) { await respond(request) }
+      return await group.next()
+    }
+    if let response { try await send(response, exchange) }
   }
 
-  /// Starts to read from a connection; on its event loop, so that it cannot close meanwhile.
-  private static func open(_ channel: any Channel) throws -> Connection {
-    guard channel.isActive else { throw ChannelError.ioOnClosedChannel }
-    let connection = try Connection(wrappingChannelSynchronously: channel)
-    // Throwing here would lose the wrapped channel; one that does not read runs into its deadline.
-    try? channel.syncOptions?.setOption(.autoRead, value: true)
-    return connection
+  private func send(_ response: MonitorResponse, _ exchange: HTTPExchange) async throws {
+    var head = HTTPAnswerHead(response.status)
+    for (name, value) in response.headers { head.add(name: name, value) }
+    try await exchange.answer(head, ByteBuffer(bytes: response.body))
+  }
+}
+
+extension Channel {
+  fileprivate func close(after delay: TimeAmount) -> Scheduled<Void> {
+    eventLoop.scheduleTask(in: delay) { self.close(promise: nil) }
+  }
+}
+
+extension SocketAddress {
+  /// Not all of 127.0.0.0/8 counts: a service mesh forwards remote traffic from other addresses in
+  /// that range (Istio uses 127.0.0.6).
+  fileprivate var isLocal: Bool {
+    switch self {
+    case .unixDomainSocket: true
+    default: ["127.0.0.1", "::1", "::ffff:127.0.0.1"].contains(ipAddress)
+    }
   }
 }

@@ -10,6 +10,15 @@ import Glibc
 /// | ``ExitWithCode`` | its code | – |
 /// | ``FatalError`` or any other error | 1 | `error: …`, one line |
 package enum CommandLineProgram {
+  /// What runs, for `--version` and the metric `hippocampus_build_info`: the tag that the image was
+  /// made with, and elsewhere the number of the sources.
+  package static let version = version(environment: ProcessEnvironment.current)
+
+  static func version(environment: [String: String]) -> String {
+    guard let tag = environment["HIPPOCAMPUS_VERSION"], !tag.isEmpty else { return "0.1.0" }
+    return tag
+  }
+
   /// Runs the command that the arguments name, then exits.
   package static func main(_ root: any ParsableCommand.Type) async -> Never {
     let code = await run(root, arguments: Array(CommandLine.arguments.dropFirst()))
@@ -74,12 +83,23 @@ package enum CommandLineProgram {
   }
 }
 
-/// Writes to a file descriptor without a buffer.
+/// Unbuffered output of commands. Unlike logging, it waits for a slow reader.
 package enum StandardStream {
-  /// - Returns: false if nobody reads it any more.
+  /// Writes all of `text`. Returns `false` on an error, such as a closed pipe.
   @discardableResult
   package static func write(_ text: String, to descriptor: Int32) -> Bool {
-    var text = text
-    return text.withUTF8 { Descriptor.writeAll(UnsafeRawBufferPointer($0), to: descriptor) }
+    var rest = Array(text.utf8)[...]
+    while !rest.isEmpty {
+      let written = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+      if written > 0 {
+        rest.removeFirst(written)
+      } else if written < 0, errno == EAGAIN {
+        var state = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+        poll(&state, 1, 1000)
+      } else if written < 0, errno != EINTR {
+        return false
+      }
+    }
+    return true
   }
 }

@@ -1,3 +1,5 @@
+import Glibc
+
 /// Where a server listens.
 package enum ListenAddress: Hashable, Sendable, CustomStringConvertible {
   /// A TCP port; an empty host means all interfaces, port 0 any free port.
@@ -54,4 +56,21 @@ package enum ListenAddress: Hashable, Sendable, CustomStringConvertible {
 
   /// The TCP port; `nil` for Unix sockets.
   package var port: Int? { if case .tcp(_, let port) = self { port } else { nil } }
+
+  /// Whether only this machine can connect.
+  package var isLoopback: Bool {
+    switch self {
+    case .unix, .abstract: true
+    case .tcp(let host, _): host == "localhost" || Self.isLoopback(host)
+    }
+  }
+
+  /// A name is not what it looks like: only numbers count.
+  private static func isLoopback(_ host: String) -> Bool {
+    var four = in_addr()
+    if inet_pton(AF_INET, host, &four) == 1 { return UInt32(bigEndian: four.s_addr) >> 24 == 127 }
+    var six = in6_addr()
+    guard inet_pton(AF_INET6, host, &six) == 1 else { return false }
+    return withUnsafeBytes(of: six) { $0.dropLast().allSatisfy { $0 == 0 } && $0.last == 1 }
+  }
 }

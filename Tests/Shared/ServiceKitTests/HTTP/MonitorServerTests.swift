@@ -34,8 +34,10 @@ import Testing
       try await exchange(server, "GET /a?b=c HTTP/1.1\r\nConnection: close\r\n\r\n")
     }
     #expect(
-      answer == "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\n"
-        + "Content-Length: 7\r\nConnection: close\r\n\r\nGET /a\n")
+      answer.hasPrefix(
+        "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\n"
+          + "content-length: 7\r\nconnection: close\r\ndate: "))
+    #expect(answer.hasSuffix(" GMT\r\n\r\nGET /a\n"))
   }
 
   @Test func keepsConnectionsAliveAndAnswersPipelinedRequestsInOrder() async throws {
@@ -64,7 +66,7 @@ import Testing
     let answer = try await withServices(server) {
       try await exchange(server, "HEAD / HTTP/1.1\r\nConnection: close\r\n\r\n")
     }
-    #expect(answer.contains("Content-Length: 7\r\n") && answer.hasSuffix("\r\n\r\n"))
+    #expect(answer.contains("content-length: 7\r\n") && answer.hasSuffix("\r\n\r\n"))
   }
 
   @Test func routesByPathThenPrefixElseNotFound() async throws {
@@ -163,7 +165,7 @@ import Testing
     let answer = try await withServices(server) {
       try await exchange(server, "GET / HTTP/1.1\r\nHost: a")
     }
-    #expect(answer == "")
+    #expect(answer.hasPrefix("HTTP/1.1 408 "))
   }
 
   @Test func endsIdleConnections() async throws {
@@ -192,10 +194,10 @@ import Testing
       let body = try await exchange(
         server,
         "POST / HTTP/1.1\r\nContent-Length: 5000\r\n\r\n" + String(repeating: "x", count: 5000))
-      #expect(body.hasPrefix("HTTP/1.1 413 ") && body.contains("Connection: close"))
+      #expect(body.hasPrefix("HTTP/1.1 413 ") && body.contains("connection: close"))
       let header = try await exchange(
         server, "GET / HTTP/1.1\r\nX: " + String(repeating: "x", count: 20_000) + "\r\n\r\n")
-      #expect(header.hasPrefix("HTTP/1.1 400 ") || header == "")
+      #expect(header.hasPrefix("HTTP/1.1 431 ") || header == "")
       let line = try await exchange(
         server, "GET /" + String(repeating: "x", count: 200_000) + " HTTP/1.1\r\n\r\n")
       #expect(!line.contains("200 OK"))

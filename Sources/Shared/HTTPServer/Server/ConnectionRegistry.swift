@@ -1,21 +1,54 @@
 import NIOCore
 import Synchronization
 
-/// The open connections of a server.
-final class HTTPConnections: Sendable {
+/// Tracks a server's open connections, enforces their limit and shuts them down.
+final class ConnectionRegistry: Sendable {
+  /// One connection's activity. Its event loop writes it, and any thread may read it.
   final class Entry: Sendable {
     let channel: any Channel
-    /// When it became idle, by its event loop's clock; 0 while a request is under way.
-    let idleSince = Atomic<UInt64>(NIODeadline.now().uptimeNanoseconds)
-    /// Since when a request or its answer waits for the client; 0 while it does not.
-    let waitSince = Atomic<UInt64>(0)
+    private let evictionTime: TimeAmount
+    /// When the connection became idle, in uptime nanoseconds; 0 during a request.
+    fileprivate let idleSince = Atomic<UInt64>(NIODeadline.now().uptimeNanoseconds)
+    /// Since when a body or response has been waiting for the client; 0 if it is not.
+    fileprivate let stalledSince = Atomic<UInt64>(0)
 
-    init(_ channel: any Channel) { self.channel = channel }
+    init(_ channel: any Channel, evictionTime: TimeAmount) {
+      self.channel = channel
+      self.evictionTime = evictionTime
+    }
+
+    func markIdle(since time: NIODeadline) {
+      clearStalled()
+      idleSince.store(time.uptimeNanoseconds, ordering: .relaxed)
+    }
+
+    func markBusy() {
+      idleSince.store(0, ordering: .relaxed)
+      clearStalled()
+    }
+
+    func markStalled(since time: NIODeadline) {
+      stalledSince.store(time.uptimeNanoseconds, ordering: .relaxed)
+    }
+
+    func clearStalled() { stalledSince.store(0, ordering: .relaxed) }
+
+    /// Whether the connection is idle, or its client has stalled for the eviction time.
+    ///
+    /// - Parameter headStart: When the first byte of an incomplete head arrived.
+    func isEvictable(headStart: NIODeadline?) -> Bool {
+      let cutoff = NIODeadline.now() - evictionTime
+      if let headStart { return headStart <= cutoff }
+      if idleSince.load(ordering: .relaxed) != 0 { return true }
+      let since = stalledSince.load(ordering: .relaxed)
+      return since != 0 && since <= cutoff.uptimeNanoseconds
+    }
   }
 
-  /// Asks a connection to make room. Only its event loop knows whether a request begins just now.
+  /// Asks a connection to close. It may decline: only its event loop knows whether a request has
+  /// just begun.
   struct Eviction: Sendable {
-    let spare: @Sendable () -> Void
+    let decline: @Sendable () -> Void
   }
 
   private struct State {
@@ -32,18 +65,16 @@ final class HTTPConnections: Sendable {
     self.evictionTime = evictionTime
   }
 
-  var count: Int { state.withLock { $0.entries.count } }
-
   /// Notes a new connection; nil if the server is about to end, or is full of busy ones. There can
   /// be more than the limit for a moment, by those that are spared or have yet to close.
   func add(_ channel: any Channel) -> Entry? {
-    let entry = Entry(channel)
+    let entry = Entry(channel, evictionTime: evictionTime)
     let (isAdded, evicted) = state.withLock { state -> (Bool, [Entry]) in
       if state.isStopping { return (false, []) }
       var evicted: [Entry] = []
       let excess = state.entries.count + 1 - limit
       if excess > 0 {
-        evicted = longestWaiting(state.entries.values, atMost: max(excess, limit / 32))
+        evicted = evictionCandidates(state.entries.values, atMost: max(excess, limit / 32))
         if evicted.isEmpty { return (false, []) }
         for entry in evicted { state.entries[ObjectIdentifier(entry.channel)] = nil }
       }
@@ -51,14 +82,14 @@ final class HTTPConnections: Sendable {
       return (true, evicted)
     }
     for entry in evicted {
-      let eviction = Eviction { [self] in keep(entry) }
+      let eviction = Eviction { [self] in restore(entry) }
       entry.channel.pipeline.fireUserInboundEventTriggered(eviction)
     }
     return isAdded ? entry : nil
   }
 
   /// Takes one back that was to make room; on its event loop.
-  private func keep(_ entry: Entry) {
+  private func restore(_ entry: Entry) {
     let isStopping = state.withLock { state in
       state.entries[ObjectIdentifier(entry.channel)] = entry
       return state.isStopping
@@ -73,10 +104,10 @@ final class HTTPConnections: Sendable {
   }
 
   /// Several at once, so that a crowd of newcomers does not look through all of them each time.
-  private func longestWaiting(
+  private func evictionCandidates(
     _ entries: some Sequence<Entry>, atMost count: Int
   ) -> [Entry] {
-    let longAgo = (NIODeadline.now() - evictionTime).uptimeNanoseconds
+    let cutoff = (NIODeadline.now() - evictionTime).uptimeNanoseconds
     var idle: [(since: UInt64, entry: Entry)] = []
     var stalled: [(since: UInt64, entry: Entry)] = []
     for entry in entries {
@@ -85,8 +116,8 @@ final class HTTPConnections: Sendable {
         idle.append((since, entry))
         continue
       }
-      let waiting = entry.waitSince.load(ordering: .relaxed)
-      if waiting != 0, waiting <= longAgo { stalled.append((waiting, entry)) }
+      let waiting = entry.stalledSince.load(ordering: .relaxed)
+      if waiting != 0, waiting <= cutoff { stalled.append((waiting, entry)) }
     }
     let chosen = idle.isEmpty ? stalled : idle
     return chosen.sorted { $0.since < $1.since }.prefix(count).map(\.entry)

@@ -1,0 +1,83 @@
+import NIOCore
+
+/// Decides when a client has taken too long.
+///
+/// A connection has one periodic timer, and I/O only records timestamps. A request therefore never
+/// schedules or cancels a timer.
+struct ConnectionTimeouts {
+  /// What the connection is waiting for the client to do.
+  enum Wait {
+    /// Send the first byte of a request.
+    case request(isFirst: Bool)
+    /// Complete a head. The first head is timed from the start of the connection.
+    case head(since: NIODeadline, isFirst: Bool)
+    case body
+    /// Read the response.
+    case write
+    /// Close its side after the last response.
+    case linger(since: NIODeadline)
+  }
+
+  enum Action {
+    case checkAgain(at: NIODeadline)
+    /// Respond with 408 and close.
+    case rejectRequest
+    /// Fail the body read, so that the responder can still send an error response.
+    case failBodyRead
+    case close
+  }
+
+  private let headTimeout: TimeAmount
+  private let idleTimeout: TimeAmount
+  private let opened: NIODeadline
+  private var lastRead: NIODeadline
+  private var lastWrite: NIODeadline
+  /// The number of unsent bytes when the write timeout last expired.
+  private var lastUnsentBytes: Int?
+
+  init(_ limits: HTTPServerLimits, now: NIODeadline) {
+    headTimeout = limits.headTimeout
+    idleTimeout = limits.idleTimeout
+    (opened, lastRead, lastWrite) = (now, now, now)
+  }
+
+  /// The longest time between two checks. It is the shortest timeout, so none is noticed late.
+  var checkInterval: TimeAmount { min(headTimeout, idleTimeout) }
+
+  var lastActivity: NIODeadline { max(lastRead, lastWrite) }
+  var writeStalledSince: NIODeadline { lastWrite }
+
+  mutating func recordRead(at now: NIODeadline) { lastRead = now }
+  mutating func recordWrite(at now: NIODeadline) { lastWrite = now }
+
+  /// - Parameters:
+  ///   - wait: `nil` while the responder is working, which has timeouts of its own.
+  ///   - unsentBytes: The bytes that the client has not acknowledged, including those in the kernel.
+  mutating func check(_ wait: Wait?, now: NIODeadline, unsentBytes: () -> Int) -> Action {
+    let nextCheck = now + checkInterval
+    guard let wait else { return .checkAgain(at: nextCheck) }
+    let deadline = deadline(for: wait)
+    guard deadline <= now else { return .checkAgain(at: min(deadline, nextCheck)) }
+    switch wait {
+    case .head: return .rejectRequest
+    case .body: return .failBodyRead
+    case .request, .linger: return .close
+    case .write:
+      // A slow client's progress shows in the kernel's queue long before the channel is writable.
+      let unsent = unsentBytes()
+      if unsent == lastUnsentBytes { return .close }
+      (lastUnsentBytes, lastWrite) = (unsent, now)
+      return .checkAgain(at: nextCheck)
+    }
+  }
+
+  private func deadline(for wait: Wait) -> NIODeadline {
+    switch wait {
+    case .request(let isFirst): isFirst ? opened + checkInterval : lastActivity + idleTimeout
+    case .head(let start, let isFirst): (isFirst ? opened : start) + headTimeout
+    case .body: lastRead + idleTimeout
+    case .write: lastWrite + idleTimeout
+    case .linger(let start): start + HTTPServerLimits.lingerTimeout
+    }
+  }
+}
