@@ -45,7 +45,7 @@ struct HTTPConnector: Sendable {
         mayHaveRun: false, cause: error)
     }
     do {
-      if let identity = configuration.identity { try show(identity, in: &tls) }
+      if let identity = configuration.identity { try applyIdentity(identity, in: &tls) }
       return try NIOSSLContext(configuration: tls)
     } catch {
       let source =
@@ -57,7 +57,7 @@ struct HTTPConnector: Sendable {
     }
   }
 
-  private static func show(
+  private static func applyIdentity(
     _ identity: HTTPClientIdentity, in tls: inout TLSConfiguration
   ) throws {
     tls.certificateChain = try NIOSSLCertificate.fromPEMBytes(identity.certificates)
@@ -65,13 +65,13 @@ struct HTTPConnector: Sendable {
     tls.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: identity.key, format: .pem))
   }
 
-  /// Opens a connection; it tells `lane` when it is ready for requests, or that it never will be.
-  func open(for lane: HTTPLane) {
+  /// Opens a connection; it tells `pool` when it is ready for requests, or that it never will be.
+  func open(for pool: ConnectionPool) {
     let configuration = configuration
     let tls = tls
     let proxy = tls == nil ? nil : configuration.proxy
-    let deadline = lane.eventLoop.now + TimeAmount(configuration.connectTimeout)
-    let bootstrap = ClientBootstrap(group: lane.eventLoop)
+    let deadline = pool.eventLoop.now + TimeAmount(configuration.connectTimeout)
+    let bootstrap = ClientBootstrap(group: pool.eventLoop)
       .connectTimeout(TimeAmount(configuration.connectTimeout))
       .channelOption(.socketOption(.so_keepalive), value: 1)
       .channelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
@@ -82,8 +82,8 @@ struct HTTPConnector: Sendable {
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           let pipeline = channel.pipeline.syncOperations
-          let wire = HTTPWire(isBelowTLS: tls != nil)
-          try pipeline.addHandler(wire)
+          let socket = SocketProgressHandler(isBelowTLS: tls != nil)
+          try pipeline.addHandler(socket)
           let origin = configuration.origin
           if let proxy {
             try pipeline.addHandler(
@@ -96,7 +96,7 @@ struct HTTPConnector: Sendable {
               NIOSSLClientHandler(
                 context: tls, serverHostname: origin.isAddress ? nil : origin.host))
           }
-          let input = HTTPInput(wire)
+          let input = InputObserver(socket)
           try pipeline.addHandler(input)
           var limits = NIOHTTPDecoderLimitConfiguration()
           limits.maxHeaderFieldSize = configuration.maximumHeadBytes
@@ -110,8 +110,8 @@ struct HTTPConnector: Sendable {
                 leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop,
                 limitConfiguration: limits)))
           try pipeline.addHandler(
-            HTTPConnection(
-              lane: lane, configuration: configuration, wire: wire, input: input,
+            ClientConnection(
+              pool: pool, configuration: configuration, socket: socket, input: input,
               waitsForTLS: tls != nil))
         }
       }
@@ -126,6 +126,6 @@ struct HTTPConnector: Sendable {
       } else {
         bootstrap.connect(host: host, port: port)
       }
-    connecting.whenFailure { lane.couldNotConnect($0) }
+    connecting.whenFailure { pool.connectFailed($0) }
   }
 }

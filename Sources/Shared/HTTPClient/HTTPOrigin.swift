@@ -1,4 +1,4 @@
-import Core
+package import Core
 import NIOCore
 
 /// A server: scheme, host and port, as the authority of an address names it.
@@ -14,35 +14,28 @@ package struct HTTPOrigin: Sendable, Hashable, CustomStringConvertible {
     self.port = port ?? (usesTLS ? 443 : 80)
   }
 
-  /// Reads `http://host:port/path` or `https://…`.
+  /// Returns `nil` unless the scheme is `http` or `https`.
+  package init?(_ url: ServerURL) {
+    guard url.scheme == "http" || url.scheme == "https" else { return nil }
+    self.init(usesTLS: url.scheme == "https", host: url.host, port: url.port)
+  }
+
+  /// Parses a base URL such as `https://host:port/path`.
   ///
-  /// - Returns: nil unless it is one, without user, query and fragment; else the origin and the
-  ///   path without a slash at its end, empty if there is none.
+  /// - Returns: The origin and the path without trailing slashes, or `nil` if the URL is invalid or
+  ///   has user info, a query or a fragment.
   package static func parse(_ text: String) -> (origin: HTTPOrigin, path: String)? {
-    var rest = Substring(text)
-    let usesTLS: Bool
-    if rest.lowercased().hasPrefix("https://") {
-      usesTLS = true
-      rest = rest.dropFirst(8)
-    } else if rest.lowercased().hasPrefix("http://") {
-      usesTLS = false
-      rest = rest.dropFirst(7)
-    } else {
-      return nil
-    }
-    guard rest.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }),
-      !rest.contains(where: { "?#@".contains($0) })
+    guard !text.contains(where: { "?#@".contains($0) }), let url = try? ServerURL(text),
+      let origin = HTTPOrigin(url)
     else { return nil }
-    let authority = rest.prefix { $0 != "/" }
-    var path = rest[authority.endIndex...]
-    while path.last == "/" { path = path.dropLast() }
-    guard let (host, port) = HostAndPort.split(authority) else { return nil }
-    return (HTTPOrigin(usesTLS: usesTLS, host: host, port: port), String(path))
+    var path = url.path
+    while path.last == "/" { path.removeLast() }
+    return (origin, path)
   }
 
   /// Host and port as the `Host` field has them: without the port where it is the scheme's.
   package var authority: String {
-    HostAndPort.text(host, port, unless: usesTLS ? 443 : 80)
+    ServerURL.authority(host: host, port: port, defaultPort: usesTLS ? 443 : 80)
   }
 
   package var description: String { "\(usesTLS ? "https" : "http")://\(authority)" }

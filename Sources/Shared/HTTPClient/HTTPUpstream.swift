@@ -12,7 +12,7 @@ package final class HTTPUpstream: Sendable {
   package let configuration: HTTPUpstreamConfiguration
   /// Whom the connections trust, for others to the same server; nil without TLS.
   package let tls: NIOSSLContext?
-  private let lanes: EventLoopLanes<HTTPLane>
+  private let pools: EventLoopLanes<ConnectionPool>
 
   /// - Throws: ``HTTPUpstreamError`` (`configuration`) if the authorities cannot be read.
   package init(
@@ -21,9 +21,9 @@ package final class HTTPUpstream: Sendable {
     self.configuration = configuration
     let connector = try HTTPConnector(configuration)
     tls = connector.tls
-    lanes = EventLoopLanes(
+    pools = EventLoopLanes(
       eventLoopGroup.makeIterator().map { eventLoop in
-        (eventLoop, HTTPLane(connector, on: eventLoop))
+        (eventLoop, ConnectionPool(connector, on: eventLoop))
       })
   }
 
@@ -34,12 +34,12 @@ package final class HTTPUpstream: Sendable {
   package func send(
     _ request: HTTPUpstreamRequest, from source: (any HTTPUpstreamSource)? = nil
   ) async throws(HTTPUpstreamError) -> HTTPUpstreamResponse {
-    let lane = lanes[lanes.current]
-    let exchange = HTTPExchange(request, lane: lane, limit: configuration.bufferBytes)
-    lane.submit(exchange)
+    let pool = pools[pools.current]
+    let exchange = ClientExchange(request, pool: pool, limit: configuration.bufferBytes)
+    pool.submit(exchange)
     do throws(HTTPUpstreamError) {
       if case .stream = request.body { try await exchange.send(from: source) }
-      return HTTPUpstreamResponse(try await exchange.answer(), exchange)
+      return HTTPUpstreamResponse(try await exchange.responseHead(), exchange)
     } catch {
       exchange.abandon()
       throw error
@@ -49,19 +49,19 @@ package final class HTTPUpstream: Sendable {
   /// Closes connections that have nothing to do; those in use close when they have done it. Requests
   /// that come later fail.
   package func shutDown() {
-    for lane in lanes.all { lane.shutDown() }
+    for pool in pools.all { pool.shutDown() }
   }
 
   /// Like ``shutDown()``, and ends what is under way: requests fail with `shutDown`, also in the
   /// middle of their answers.
   package func abort() {
-    for lane in lanes.all { lane.abort() }
+    for pool in pools.all { pool.abort() }
   }
 
   /// Connections of all event loops, for tests and gauges.
   package func connectionCount() async -> Int {
     var count = 0
-    for lane in lanes.all { count += await lane.connectionCount() }
+    for pool in pools.all { count += await pool.connectionCount() }
     return count
   }
 }

@@ -9,9 +9,9 @@ package import NIOHTTP1
 package final class HTTPUpstreamResponse: Sendable {
   package let status: Int
   package let headers: HTTPHeaders
-  private let exchange: HTTPExchange
+  private let exchange: ClientExchange
 
-  init(_ head: HTTPResponseHead, _ exchange: HTTPExchange) {
+  init(_ head: HTTPResponseHead, _ exchange: ClientExchange) {
     status = Int(head.status.code)
     headers = head.headers
     self.exchange = exchange
@@ -44,7 +44,7 @@ package final class HTTPUpstreamResponse: Sendable {
 
   /// Says that all was read that the body means, and only its end is due, as after the last event of
   /// a stream. The connection is kept if that comes within a second.
-  package func finish() { exchange.abandon(.awaited) }
+  package func finish() { exchange.abandon(.drainUntilEnd) }
 
   /// The first value of a field.
   package func header(_ name: String) -> String? { headers.first(name: name) }

@@ -1,7 +1,9 @@
-import AsyncHTTPClient
+import Core
+import HTTPClient
 import Logging
 import NIOCore
 import NIOHTTP1
+import NIOPosix
 import ServiceKit
 import ServiceLifecycle
 import Synchronization
@@ -15,52 +17,75 @@ final class OTLPDelivery: Sendable {
     case unreachable
   }
 
-  private enum Answer {
+  private enum Outcome {
     case final(Result, reason: String)
     /// Worth another try, after a pause if the collector named one.
     case retry(after: Duration?, reason: String)
   }
 
   private let configuration: OTLPConfiguration
-  private let client: HTTPClient
+  /// `nil` if the endpoint or a header is invalid.
+  private let collector: (client: HTTPUpstream, request: HTTPUpstreamRequest)?
   private let logger: Logger
   private let isFailing = Mutex(false)
 
-  /// The largest answer that is read, in bytes.
-  private static let largestAnswer = 64 * 1024
+  private static let maximumResponseBytes = 64 * 1024
 
   init(_ configuration: OTLPConfiguration, logger: Logger) {
     self.configuration = configuration
     self.logger = logger
-    var settings = HTTPClient.Configuration(redirectConfiguration: .disallow)
-    settings.timeout.connect = .init(configuration.timeout)
-    // Retries are this type's decision, with a bound.
-    settings.connectionPool.retryConnectionEstablishment = false
-    // A client that traces its own exports never ends.
-    settings.tracing.tracer = nil
-    client = HTTPClient(eventLoopGroup: HTTPClient.defaultEventLoopGroup, configuration: settings)
+    guard let url = try? ServerURL(configuration.endpoint), let origin = HTTPOrigin(url),
+      let headers = Self.headers(configuration)
+    else {
+      collector = nil
+      return
+    }
+    var settings = HTTPUpstreamConfiguration(origin: origin)
+    settings.connectTimeout = configuration.timeout
+    settings.waitTimeout = configuration.timeout
+    settings.answerTimeout = configuration.timeout
+    settings.bodyIdleTimeout = configuration.timeout
+    settings.takesBodiesOfUnknownLength = true
+    let client = try? HTTPUpstream(
+      configuration: settings, eventLoopGroup: MultiThreadedEventLoopGroup.singleton.next())
+    collector = client.map { ($0, HTTPUpstreamRequest(.POST, url.target, headers: headers)) }
   }
 
-  func shutdown() async { try? await client.shutdown() }
+  /// Returns `nil` if a configured header could break the framing of the request (RFC 9110,
+  /// section 5). The client sends headers unchecked.
+  private static func headers(_ configuration: OTLPConfiguration) -> HTTPHeaders? {
+    var headers: HTTPHeaders = ["Content-Type": "application/json"]
+    for (name, value) in configuration.headers {
+      guard name.utf8.allSatisfy(\.isHTTPTokenByte),
+        value.reveal.utf8.allSatisfy({ $0 == 0x09 || ($0 >= 0x20 && $0 != 0x7f) })
+      else { return nil }
+      headers.replaceOrAdd(name: name, value: value.reveal)
+    }
+    headers.remove(name: "Content-Length")
+    headers.remove(name: "Transfer-Encoding")
+    return headers
+  }
 
-  /// - Parameter end: if set, there is one attempt, which ends by then.
+  func shutdown() { collector?.client.abort() }
+
+  /// - Parameter end: If set, only one attempt is made, and it ends by then.
   func send(_ body: [UInt8], until end: ContinuousClock.Instant?) async -> Result {
-    var pause = configuration.retryDelay
+    var backoff = Backoff(
+      initial: configuration.retryDelay, maximum: configuration.longestRetryDelay)
     var attempt = 0
     while true {
       let left = end.map { max(.zero, $0 - .now) } ?? configuration.timeout
       switch await post(body, timeout: min(left, configuration.timeout)) {
       case .final(let result, let reason):
-        note(result == .accepted ? nil : reason)
+        logTransition(result == .accepted ? nil : reason)
         return result
       case .retry(let after, let reason):
-        note(reason)
+        logTransition(reason)
         attempt += 1
         guard end == nil, attempt <= configuration.retries, !Task.isShuttingDownGracefully else {
           return .unreachable
         }
-        let wait = min(max(pause, after ?? .zero), configuration.longestRetryDelay)
-        pause = pause * 2
+        let wait = min(max(backoff.next(), after ?? .zero), configuration.longestRetryDelay)
         // A shutdown does not wait for the pause.
         try? await cancelWhenGracefulShutdown { try await Task.sleep(for: wait) }
         if Task.isCancelled { return .unreachable }
@@ -68,38 +93,41 @@ final class OTLPDelivery: Sendable {
     }
   }
 
-  private func post(_ body: [UInt8], timeout: Duration) async -> Answer {
-    var request = HTTPClientRequest(url: configuration.endpoint)
-    request.method = .POST
-    request.headers.add(name: "Content-Type", value: "application/json")
-    for header in configuration.headers {
-      request.headers.replaceOrAdd(name: header.name, value: header.value.reveal)
+  private func post(_ body: [UInt8], timeout: Duration) async -> Outcome {
+    guard let (client, template) = collector else {
+      return .retry(after: nil, reason: "the endpoint or a header is invalid")
     }
-    request.body = .bytes(body)
+    var request = template
+    request.body = .bytes([ByteBuffer(bytes: body)])
+    let deadline = ContinuousClock.now + timeout
     do {
-      let response = try await client.execute(request, timeout: TimeAmount(timeout))
-      // Read, so that the connection can be used again.
-      _ = try? await response.body.collect(upTo: Self.largestAnswer)
-      return Self.answer(to: response)
+      let response = try await withDeadline(deadline) { [request] in
+        try await client.send(request)
+      }
+      // Reading the body lets the connection be reused.
+      _ = try? await withDeadline(deadline) {
+        try await response.collect(upTo: Self.maximumResponseBytes)
+      }
+      return Self.outcome(of: response)
     } catch {
       return .retry(after: nil, reason: "\(error)")
     }
   }
 
   /// https://opentelemetry.io/docs/specs/otlp/#failures-1: 429, 502, 503 and 504 are retryable.
-  private static func answer(to response: HTTPClientResponse) -> Answer {
-    switch response.status.code {
+  private static func outcome(of response: HTTPUpstreamResponse) -> Outcome {
+    switch response.status {
     case 200..<300: return .final(.accepted, reason: "")
     case 429, 502, 503, 504:
       let seconds = response.headers.first(name: "Retry-After").flatMap { UInt16($0) }
       return .retry(
-        after: seconds.map { .seconds(Int($0)) }, reason: "status \(response.status.code)")
-    default: return .final(.rejected, reason: "status \(response.status.code)")
+        after: seconds.map { .seconds(Int($0)) }, reason: "status \(response.status)")
+    default: return .final(.rejected, reason: "status \(response.status)")
     }
   }
 
   /// Logs when exporting starts to fail, and when it works again, not every failure.
-  private func note(_ failure: String?) {
+  private func logTransition(_ failure: String?) {
     let changed = isFailing.withLock { isFailing in
       defer { isFailing = failure != nil }
       return isFailing != (failure != nil)

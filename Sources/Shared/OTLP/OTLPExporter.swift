@@ -77,7 +77,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
       if !spans.isEmpty { await export(spans, delivery) }
     }
     if !Task.isCancelled { await flush(delivery) }
-    await delivery.shutdown()
+    delivery.shutdown()
   }
 
   /// Waits until there is a whole batch, or the first span has waited long enough.

@@ -1,3 +1,4 @@
+import Core
 import ExporterMerger
 import Logging
 import Prometheus
@@ -6,30 +7,30 @@ import Testing
 
 @Suite struct MergerTests {
   /// Sources in memory.
-  private struct Memory: SourceReading {
+  private struct Memory: SourceReader {
     var answers: [String: Result<(String, ExpositionFormat), ScrapeFailure>]
 
     func read(
       _ source: Source, _ request: SourceRequest
-    ) async throws(ScrapeFailure) -> SourceAnswer {
+    ) async throws(ScrapeFailure) -> SourceResponse {
       guard let answer = answers[source.label] else {
         // A source that hangs, until it is given up.
         try? await Task.sleep(for: .seconds(3600))
         throw ScrapeFailure(.connection, "gone")
       }
       let (text, format) = try answer.get()
-      try request.share.take(text.utf8.count)
-      return SourceAnswer(bytes: Array(text.utf8), format: format)
+      try request.reserve(text.utf8.count)
+      return SourceResponse(bytes: Array(text.utf8), format: format)
     }
   }
 
   private func merger(
     _ answers: [String: Result<(String, ExpositionFormat), ScrapeFailure>], label: String = "src",
-    budget: ByteBudget = ByteBudget(1 << 28)
+    budget: ByteBudget = ByteBudget(limit: 1 << 28)
   ) -> Merger {
     let sources = Source.all(["file:/a", "file:/b", "file:/c"].compactMap { SourceAddress($0) })
     return Merger(
-      sources, reading: Memory(answers: answers), maximumBytes: 1 << 28, budget: budget,
+      sources, reader: Memory(answers: answers), maximumBytes: 1 << 28, budget: budget,
       sourceLabel: label,
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
   }
@@ -145,7 +146,7 @@ import Testing
         "file:/a": .success(("a{b=\"\(text)\"} 1\n", .text)),
         "file:/b": .failure(ScrapeFailure(.status, "it answered 500")),
         "file:/c": .failure(ScrapeFailure(.status, "it answered 500")),
-      ], budget: ByteBudget(100))
+      ], budget: ByteBudget(limit: 100))
     let up = "exporter_merger_source_up{src=\"file:/a\"} "
     var first: MergePlan? = try await merger.merge(
       for: NegotiatedFormat(.text), timeout: .seconds(60))

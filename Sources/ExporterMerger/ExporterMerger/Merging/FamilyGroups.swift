@@ -96,8 +96,8 @@ struct FamilyGroups {
   /// - Parameter users: How many families use each name.
   private static func isShared(_ group: FamilyGroup, _ users: [ExactText: Int]) -> Bool {
     group.reservedNames.contains { name in
-      let own = group.names.contains(name) ? 1 : 0
-      return users[name, default: 0] > own
+      let ownMetrics = group.names.contains(name) ? 1 : 0
+      return users[name, default: 0] > ownMetrics
     }
   }
 

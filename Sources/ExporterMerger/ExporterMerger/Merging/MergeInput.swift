@@ -1,3 +1,4 @@
+package import Core
 package import Prometheus
 
 /// The metrics of one source, on their way into an answer.
@@ -6,12 +7,12 @@ package struct MergeInput: Sendable {
   /// What each sample gets; nil for the merger's own.
   package let label: SeriesLabel?
   /// Of the exposition's bytes.
-  let share: ByteShare?
+  let reservation: ByteBudget.Reservation?
 
-  package init(_ exposition: Exposition, label: SeriesLabel?, share: ByteShare? = nil) {
+  package init(_ exposition: Exposition, label: SeriesLabel?, reservation: ByteBudget.Reservation? = nil) {
     self.exposition = exposition
     self.label = label
-    self.share = share
+    self.reservation = reservation
   }
 }
 

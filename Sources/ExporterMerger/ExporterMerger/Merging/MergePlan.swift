@@ -1,3 +1,4 @@
+import Core
 package import Prometheus
 
 /// Which families an answer has, in order, and whose samples are in them.
@@ -12,11 +13,11 @@ package struct MergePlan: Sendable {
   package private(set) var conflicts: [Int]
 
   /// Of the bytes that the selections refer to: they are held as long as the plan.
-  private let shares: [ByteShare]
+  private let reservations: [ByteBudget.Reservation]
 
   package init(_ inputs: [MergeInput], for output: NegotiatedFormat) {
     conflicts = inputs.map { _ in 0 }
-    shares = inputs.compactMap(\.share)
+    reservations = inputs.compactMap(\.reservation)
     var groups = FamilyGroups(output)
     for (number, input) in inputs.enumerated() {
       for part in input.exposition.parts {

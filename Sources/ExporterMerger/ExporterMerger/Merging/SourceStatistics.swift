@@ -20,7 +20,7 @@ package final class SourceStatistics: Sendable {
   }
 
   /// Counts what was found when a source was read.
-  package func note(_ scrape: Scrape) {
+  package func record(_ scrape: Scrape) {
     totals.withLock { totals in
       switch scrape.result {
       case .success(let exposition):
@@ -32,7 +32,7 @@ package final class SourceStatistics: Sendable {
   }
 
   /// Counts what did not fit together.
-  package func note(conflicts: Int, duplicates: Int, of source: Source) {
+  package func record(conflicts: Int, duplicates: Int, of source: Source) {
     totals.withLock { totals in
       totals[source.label]?.conflicts += conflicts
       totals[source.label]?.duplicates += duplicates
@@ -42,16 +42,16 @@ package final class SourceStatistics: Sendable {
   /// The metrics about the sources of an answer.
   package func families(_ scrapes: [Scrape]) -> [MetricFamily] {
     let totals = totals.withLock { $0 }
-    var up = Family("up", .gauge, "1 if the source's metrics are in this answer.", labelName)
-    var duration = Family(
+    var up = FamilyBuilder("up", .gauge, "1 if the source's metrics are in this answer.", labelName)
+    var duration = FamilyBuilder(
       "scrape_duration_seconds", .gauge, "Time until the source was read.", labelName)
-    var samples = Family(
+    var samples = FamilyBuilder(
       "scrape_samples", .gauge, "Samples that the source gave, duplicates not counted.", labelName)
-    var errors = Family(
+    var errors = FamilyBuilder(
       "scrape_errors_total", .counter, "Answers without the source, by reason.", labelName)
-    var duplicates = Family(
+    var duplicates = FamilyBuilder(
       "duplicate_samples_total", .counter, "Samples whose series was there already.", labelName)
-    var conflicts = Family(
+    var conflicts = FamilyBuilder(
       "conflicting_samples_total", .counter,
       "Samples that were served untyped because their type or name conflicts with another family.",
       labelName)
@@ -74,7 +74,7 @@ package final class SourceStatistics: Sendable {
   }
 }
 
-private struct Family {
+private struct FamilyBuilder {
   var family: MetricFamily
   private let name: MetricName
   private let labelName: String

@@ -80,14 +80,8 @@ package struct MergerOptions: ParsableArguments {
       lameDuck: reader.duration(
         "lameduck", flag: lameduck, default: .seconds(1), in: .zero...(.seconds(300))),
       keepsAlive: reader.value(
-        "http-keepalive", flag: httpKeepalive, default: true, allowed: "true or false"
-      ) { text in
-        switch text.lowercased() {
-        case "true", "1", "yes", "on": true
-        case "false", "0", "no", "off": false
-        default: nil
-        }
-      })
+        "http-keepalive", flag: httpKeepalive, default: true, allowed: "true or false",
+        parse: OptionReader.parseBool))
   }
 
   private func port(_ reader: inout OptionReader, _ environment: [String: String]) -> Int {
@@ -108,14 +102,14 @@ package struct MergerOptions: ParsableArguments {
     _ reader: inout OptionReader, _ environment: [String: String]
   ) -> [Source] {
     let isFlag = !url.isEmpty
-    let texts = isFlag ? url : [environment["MERGER_URLS"] ?? ""]
-    let words = texts.flatMap { $0.split(whereSeparator: \.isWhitespace).map(String.init) }
-    if words.isEmpty {
+    let values = isFlag ? url : [environment["MERGER_URLS"] ?? ""]
+    let urls = values.flatMap { $0.split(whereSeparator: \.isWhitespace).map(String.init) }
+    if urls.isEmpty {
       reader.reject("url", value: nil, allowed: "at least one source, also in MERGER_URLS")
     }
     var addresses: [SourceAddress] = []
-    for word in words {
-      if let address = SourceAddress(word) {
+    for text in urls {
+      if let address = SourceAddress(text) {
         addresses.append(address)
       } else {
         // Not the value: there may be a password in it.

@@ -26,9 +26,9 @@ package struct HTTPProxy: Sendable, Hashable, CustomStringConvertible {
       authority = authority[authority.index(after: at)...]
     }
     guard !authority.contains(where: { "/?#".contains($0) }),
-      let (host, port) = HostAndPort.split(authority), let port
+      let url = try? ServerURL(authority), let port = url.port
     else { return nil }
-    self.host = host
+    host = url.host
     self.port = port
     guard let user else {
       authorization = nil
@@ -51,5 +51,5 @@ package struct HTTPProxy: Sendable, Hashable, CustomStringConvertible {
   package var hasCredentials: Bool { authorization != nil }
 
   /// Without user and password.
-  package var description: String { "http://\(HostAndPort.text(host, port))" }
+  package var description: String { "http://\(ServerURL.authority(host: host, port: port))" }
 }

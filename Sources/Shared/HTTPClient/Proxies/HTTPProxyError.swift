@@ -19,7 +19,7 @@ package struct HTTPProxyError: Error, Sendable, Hashable, CustomStringConvertibl
   package let target: String
 
   package var description: String {
-    let fault =
+    let reason =
       switch kind {
       case .refused(let status): "answered with status \(status)"
       case .unauthorized:
@@ -28,6 +28,6 @@ package struct HTTPProxyError: Error, Sendable, Hashable, CustomStringConvertibl
       case .closed: "ended the connection"
       case .timedOut: "did not answer in time"
       }
-    return "the proxy \(proxy) was asked for a tunnel to \(target), and \(fault)"
+    return "the proxy \(proxy) was asked for a tunnel to \(target), and \(reason)"
   }
 }

@@ -40,7 +40,7 @@ package final class HTTPProxyTunnel: ChannelInboundHandler, RemovableChannelHand
   ///   - deadline: when the tunnel has to be there at the latest.
   package init(_ proxy: HTTPProxy, toHost host: String, port: Int, until deadline: NIODeadline) {
     self.proxy = proxy
-    target = HostAndPort.text(host, port)
+    target = ServerURL.authority(host: host, port: port)
     self.deadline = deadline
   }
 

@@ -53,12 +53,12 @@ package struct ProxyRules: Sendable {
   private static func exception(_ entry: Substring) -> Exception? {
     if entry == "*" { return Exception(hosts: .all) }
     if let range = range(entry) { return Exception(hosts: .range(range)) }
-    guard let (host, port) = HostAndPort.split(entry) else { return nil }
-    if let range = range(host[...]) { return Exception(hosts: .range(range), port: port) }
-    var domain = name(host[...])[...]
-    if domain.hasPrefix("*.") { domain = domain.dropFirst() }
-    if domain.first == "." { domain = domain.dropFirst() }
-    return domain.isEmpty ? nil : Exception(hosts: .domain(String(domain)), port: port)
+    let hostAndPort = entry.hasPrefix("*.") ? entry.dropFirst() : entry
+    guard !entry.contains(where: { "/?#@".contains($0) }), let url = try? ServerURL(hostAndPort)
+    else { return nil }
+    if let range = range(url.host[...]) { return Exception(hosts: .range(range), port: url.port) }
+    let domain = name(url.host.trimmingPrefix("."))
+    return domain.isEmpty ? nil : Exception(hosts: .domain(domain), port: url.port)
   }
 
   private static func range(_ text: Substring) -> AddressRange? {

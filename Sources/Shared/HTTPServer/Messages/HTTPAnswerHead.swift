@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 package import NIOHTTP1
 
@@ -30,7 +31,7 @@ package struct HTTPAnswerHead: Sendable {
 
   /// Adds a field whose name another server chose; one that is no token of HTTP is left out.
   package mutating func add(name: String, _ value: String) {
-    guard !name.isEmpty, name.utf8.allSatisfy(Self.isTokenByte) else { return }
+    guard !name.isEmpty, name.utf8.allSatisfy(\.isHTTPTokenByte) else { return }
     bytes.writeString(name)
     add(value: value)
   }
@@ -43,16 +44,6 @@ package struct HTTPAnswerHead: Sendable {
       bytes.writeBytes(value.utf8.map { $0 >= 0x20 && $0 != 0x7f ? $0 : 0x20 })
     }
     bytes.writeStaticString("\r\n")
-  }
-
-  /// Of a token (RFC 9110, section 5.6.2).
-  private static func isTokenByte(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "z"),
-      UInt8(ascii: "A")...UInt8(ascii: "Z"):
-      true
-    default: "!#$%&'*+-.^_`|~".utf8.contains(byte)
-    }
   }
 
   /// Adds a field with a number.

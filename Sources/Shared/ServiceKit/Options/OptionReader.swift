@@ -128,12 +128,15 @@ package struct OptionReader: Sendable {
 
   /// Reads a switch that decides something else when nobody has said it.
   package mutating func bool(_ name: String, flag: Bool?) -> Bool? {
-    value(name, flag: flag.map { $0 ? "true" : "false" }, allowed: "true or false") { text in
-      switch text.lowercased() {
-      case "true", "1", "yes", "on": true
-      case "false", "0", "no", "off": false
-      default: nil
-      }
+    value(name, flag: flag?.description, allowed: "true or false", parse: Self.parseBool)
+  }
+
+  /// Parses `true`, `false`, `1`, `0`, `yes`, `no`, `on` or `off`, in any case.
+  package static func parseBool(_ text: String) -> Bool? {
+    switch text.lowercased() {
+    case "true", "1", "yes", "on": true
+    case "false", "0", "no", "off": false
+    default: nil
     }
   }
 

@@ -3,7 +3,7 @@ import NIOCore
 import Prometheus
 
 /// An answer that is written piece by piece, as the scraper takes it.
-actor MergedAnswer {
+actor MergedResponse {
   private let plan: MergePlan
   private var writer: FamilyWriter
   private let gzip: GzipWriter?

@@ -4,35 +4,35 @@ import NIOTLS
 
 /// One connection: carries one exchange at a time, and is free in between.
 ///
-/// Lives on the event loop of its channel, as its ``HTTPLane`` does.
-final class HTTPConnection: ChannelInboundHandler {
+/// Lives on the event loop of its channel, as its ``ConnectionPool`` does.
+final class ClientConnection: ChannelInboundHandler {
   typealias InboundIn = HTTPClientResponsePart
   typealias OutboundOut = HTTPClientRequestPart
 
   private enum Phase {
     case opening
     case idle
-    case busy(HTTPExchange)
+    case busy(ClientExchange)
     /// Reads the rest of an answer that nobody wants, so many bytes of it at most.
     case draining(Int)
     case closed
   }
 
   /// What becomes of the rest of an answer whose reader has gone, and with it of the connection.
-  enum Rest {
-    case unwanted
+  enum DrainPolicy {
+    case close
     /// Read if it is known to be short. One of unknown length may have no end, and be costly to make.
-    case readIfShort
+    case drainIfShort
     /// Its end is due: read, if it comes soon and is short.
-    case awaited
+    case drainUntilEnd
   }
 
-  private static let pieceBytes = 128 << 10
+  private static let maximumChunkBytes = 128 << 10
 
-  private let lane: HTTPLane
+  private let pool: ConnectionPool
   private let configuration: HTTPUpstreamConfiguration
-  private let wire: HTTPWire
-  private let input: HTTPInput
+  private let socket: SocketProgressHandler
+  private let input: InputObserver
   private let waitsForTLS: Bool
   private var context: ChannelHandlerContext?
   private var phase = Phase.opening
@@ -55,25 +55,25 @@ final class HTTPConnection: ChannelInboundHandler {
   /// Whether the end of the answer can be told from the end of the connection.
   private var hasKnownEnd = true
   /// How much of the answer's body is still to come; nil: nobody knows.
-  private var rest: Int?
+  private var remainingBodyBytes: Int?
   private var keepsAlive = false
   /// Why it closes, if not in good order.
   private var reason: (any Error)?
 
   init(
-    lane: HTTPLane, configuration: HTTPUpstreamConfiguration, wire: HTTPWire, input: HTTPInput,
+    pool: ConnectionPool, configuration: HTTPUpstreamConfiguration, socket: SocketProgressHandler, input: InputObserver,
     waitsForTLS: Bool
   ) {
-    self.lane = lane
+    self.pool = pool
     self.configuration = configuration
-    self.wire = wire
+    self.socket = socket
     self.input = input
     self.waitsForTLS = waitsForTLS
   }
 
   private func expect(_ what: String, within timeout: Duration) {
     awaited = what
-    deadline = lane.eventLoop.now + TimeAmount(timeout)
+    deadline = pool.eventLoop.now + TimeAmount(timeout)
   }
 
   // MARK: Opening
@@ -82,7 +82,7 @@ final class HTTPConnection: ChannelInboundHandler {
   func handlerRemoved(context: ChannelHandlerContext) { self.context = nil }
 
   func channelActive(context: ChannelHandlerContext) {
-    lane.add(self)
+    pool.add(self)
     if waitsForTLS {
       expect("TLS", within: configuration.connectTimeout)
     } else {
@@ -104,7 +104,7 @@ final class HTTPConnection: ChannelInboundHandler {
     guard case .opening = phase else { return }
     becomeIdle()
     context.read()
-    lane.opened(self)
+    pool.opened(self)
   }
 
   private func becomeIdle() {
@@ -116,15 +116,15 @@ final class HTTPConnection: ChannelInboundHandler {
   // MARK: Sending
 
   /// Whether it can carry an exchange.
-  var isFree: Bool {
+  var isAvailable: Bool {
     if case .idle = phase { context?.channel.isActive == true } else { false }
   }
 
   /// False if the exchange is over, or the connection is.
-  func start(_ exchange: HTTPExchange) -> Bool {
+  func start(_ exchange: ClientExchange) -> Bool {
     guard case .idle = phase, let context, context.channel.isActive,
       exchange.attach(
-        to: NIOLoopBound(self, eventLoop: lane.eventLoop), isNew: !isUsed)
+        to: NIOLoopBound(self, eventLoop: pool.eventLoop), isNew: !isUsed)
     else { return false }
     phase = .busy(exchange)
     (isRequestSent, hasHead, keepsAlive, wantsRead) = (false, false, false, true)
@@ -147,10 +147,10 @@ final class HTTPConnection: ChannelInboundHandler {
       guard context.channel.isWritable else {
         return expect("it takes the request", within: configuration.bodyIdleTimeout)
       }
-      switch exchange.takeOutgoing(upTo: Self.pieceBytes) {
+      switch exchange.takeOutgoing(upTo: Self.maximumChunkBytes) {
       case .part(let part):
         context.writeAndFlush(wrapOutboundOut(.body(.byteBuffer(part))), promise: nil)
-      case .nothingYet:
+      case .pending:
         deadline = nil
         return context.flush()
       case .end:
@@ -159,7 +159,7 @@ final class HTTPConnection: ChannelInboundHandler {
           "an answer", within: exchange.request.answerTimeout ?? configuration.answerTimeout)
         if let last = exchange.request.deadline { deadline = min(deadline ?? last, last) }
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
-        requestEnd = wire.written
+        requestEnd = socket.written
       }
     }
   }
@@ -175,32 +175,32 @@ final class HTTPConnection: ChannelInboundHandler {
     switch (unwrapInboundIn(data), phase) {
     case (.head(let head), .busy(let exchange)) where !hasHead: receive(head, exchange)
     case (.body(let part), .busy(let exchange)) where hasHead:
-      rest? -= part.readableBytes
+      remainingBodyBytes? -= part.readableBytes
       expect("more of an answer", within: configuration.bodyIdleTimeout)
       wantsRead = exchange.receive(part)
       if !wantsRead {
         deadline = nil
-        pausedSince = pausedSince ?? lane.eventLoop.now
+        pausedSince = pausedSince ?? pool.eventLoop.now
       }
     case (.end, .busy(let exchange)) where hasHead:
       // Who resets a connection, or cuts TLS off, has not said that this is all.
       guard hasKnownEnd || (input.hasEnded && reason == nil) else {
         phase = .closed
-        return lose(exchange)
+        return handleConnectionLoss(exchange)
       }
       finish { exchange.receiveEnd() }
-    case (.body(let part), .draining(let room)):
-      if part.readableBytes > room { close() } else { phase = .draining(room - part.readableBytes) }
+    case (.body(let part), .draining(let remaining)):
+      if part.readableBytes > remaining { close() } else { phase = .draining(remaining - part.readableBytes) }
     case (.end, .draining): finish {}
     case (_, .closed): break
     default: close(for: HTTPParserError.unknown)
     }
   }
 
-  private func receive(_ head: HTTPResponseHead, _ exchange: HTTPExchange) {
+  private func receive(_ head: HTTPResponseHead, _ exchange: ClientExchange) {
     hasHead = true
     hasKnownEnd = head.hasKnownEnd(after: exchange.request.method)
-    rest = head.headers.first(name: "content-length").flatMap { Int($0) }
+    remainingBodyBytes = head.headers.first(name: "content-length").flatMap { Int($0) }
     guard hasKnownEnd || configuration.takesBodiesOfUnknownLength else {
       return end(
         exchange, .malformed,
@@ -212,15 +212,15 @@ final class HTTPConnection: ChannelInboundHandler {
   }
 
   /// The answer is whole.
-  private func finish(_ tell: () -> Void) {
+  private func finish(_ notify: () -> Void) {
     isUsed = true
     if keepsAlive, context?.channel.isActive == true {
       becomeIdle()
-      tell()
-      lane.release(self)
+      notify()
+      pool.release(self)
     } else {
       phase = .closed
-      tell()
+      notify()
       close()
     }
   }
@@ -231,7 +231,7 @@ final class HTTPConnection: ChannelInboundHandler {
     context.fireChannelReadComplete()
   }
 
-  func goOnReading(for exchange: HTTPExchange) {
+  func resumeReading(for exchange: ClientExchange) {
     guard case .busy(let current) = phase, current === exchange, !wantsRead else { return }
     wantsRead = true
     pausedSince = nil
@@ -248,7 +248,7 @@ final class HTTPConnection: ChannelInboundHandler {
   }
 
   /// Closes for the sake of others that wait.
-  func giveWay() {
+  func evict() {
     guard case .busy(let exchange) = phase else { return }
     end(exchange, .gaveWay, "was not read on while others waited for its connection")
   }
@@ -256,17 +256,17 @@ final class HTTPConnection: ChannelInboundHandler {
   // MARK: Closing
 
   /// The task of an exchange has gone.
-  func letGo(_ exchange: HTTPExchange, _ fate: Rest) {
+  func detachReader(_ exchange: ClientExchange, _ policy: DrainPolicy) {
     guard case .busy(let current) = phase, current === exchange else { return }
-    let most = configuration.drainBytes
+    let maximumBytes = configuration.drainBytes
     let isShort =
-      switch fate {
-      case .unwanted: false
-      case .readIfShort: rest.map { $0 <= most } ?? false
-      case .awaited: rest.map { $0 <= most } ?? true
+      switch policy {
+      case .close: false
+      case .drainIfShort: remainingBodyBytes.map { $0 <= maximumBytes } ?? false
+      case .drainUntilEnd: remainingBodyBytes.map { $0 <= maximumBytes } ?? true
       }
     guard isShort, hasHead, keepsAlive else { return close() }
-    phase = .draining(most)
+    phase = .draining(maximumBytes)
     wantsRead = true
     expect("the rest of an answer", within: configuration.drainTimeout)
     context?.read()
@@ -284,13 +284,13 @@ final class HTTPConnection: ChannelInboundHandler {
     }
   }
 
-  static let ended = "was ended: this client was closed"
+  static let shutDownMessage = "was ended: this client was closed"
 
   func abort() {
-    if case .busy(let exchange) = phase { end(exchange, .shutDown, Self.ended) } else { close() }
+    if case .busy(let exchange) = phase { end(exchange, .shutDown, Self.shutDownMessage) } else { close() }
   }
 
-  private func end(_ exchange: HTTPExchange, _ kind: HTTPUpstreamError.Kind, _ message: String) {
+  private func end(_ exchange: ClientExchange, _ kind: HTTPUpstreamError.Kind, _ message: String) {
     exchange.fail(exchange.error(kind, message))
     close()
   }
@@ -301,7 +301,7 @@ final class HTTPConnection: ChannelInboundHandler {
     // TLS says goodbye (RFC 8446, section 6.1). Closed as a whole, it would read on until the server
     // does so, too, for seconds.
     if configuration.origin.usesTLS { context?.close(mode: .output, promise: nil) }
-    wire.close()
+    socket.close()
   }
 
   func closeIfIdle() {
@@ -313,10 +313,10 @@ final class HTTPConnection: ChannelInboundHandler {
   func channelInactive(context: ChannelHandlerContext) {
     let previous = phase
     phase = .closed
-    lane.remove(self)
+    pool.remove(self)
     switch previous {
-    case .opening: lane.couldNotConnect(reason ?? ChannelError.eof)
-    case .busy(let exchange): lose(exchange)
+    case .opening: pool.connectFailed(reason ?? ChannelError.eof)
+    case .busy(let exchange): handleConnectionLoss(exchange)
     case .idle, .draining, .closed: break
     }
     context.fireChannelInactive()
@@ -337,13 +337,13 @@ final class HTTPConnection: ChannelInboundHandler {
   /// - A request that does no more when it comes twice (``HTTPUpstreamRequest/isRepeatable``) is
   ///   repeated otherwise.
   /// - Any other is repeated only if the server cannot have had all of it: its head was never sent, or
-  ///   the server ended its side before it had received the last byte (see ``HTTPWire``). A server that
+  ///   the server ended its side before it had received the last byte (see ``SocketProgressHandler``). A server that
   ///   worked on it and died does not get it again, nor one that sent a reset.
   /// - Once, and on a new connection.
-  private func lose(_ exchange: HTTPExchange) {
-    let hasAnswer = hasHead || input.hasReceived || reason is HTTPParserError
-    if !hasAnswer, exchange.detach(wasUnread: isUnread, wasStale: isUsed) {
-      return lane.restart(exchange)
+  private func handleConnectionLoss(_ exchange: ClientExchange) {
+    let hasResponse = hasHead || input.hasReceived || reason is HTTPParserError
+    if !hasResponse, exchange.detach(wasUnread: isUnread, wasStale: isUsed) {
+      return pool.restart(exchange)
     }
     if reason is HTTPParserError, !hasHead {
       exchange.fail(exchange.error(.malformed, "got no HTTP for an answer", cause: reason))
@@ -357,7 +357,7 @@ final class HTTPConnection: ChannelInboundHandler {
   /// Whether the server cannot have had all of the request.
   private var isUnread: Bool {
     if !isHeadSent { return true }
-    guard let received = wire.received else { return false }
+    guard let received = socket.received else { return false }
     return received < requestEnd ?? .max
   }
 }

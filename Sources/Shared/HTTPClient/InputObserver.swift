@@ -5,16 +5,16 @@ import NIOCore
 ///
 /// Without TLS that is the end of TCP's stream (FIN), with it an alert (RFC 8446, section 6.1).
 /// Neither comes from a connection that is reset, or that somebody on the way cuts.
-final class HTTPInput: ChannelInboundHandler {
+final class InputObserver: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
 
-  private let wire: HTTPWire
+  private let socket: SocketProgressHandler
   /// Whether something came since this was last set to false.
   var hasReceived = false
   private(set) var hasEnded = false
 
-  init(_ wire: HTTPWire) { self.wire = wire }
+  init(_ socket: SocketProgressHandler) { self.socket = socket }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     hasReceived = true
@@ -26,7 +26,7 @@ final class HTTPInput: ChannelInboundHandler {
       return context.fireUserInboundEventTriggered(event)
     }
     hasEnded = true
-    wire.noteEnd()
+    socket.recordPeerClose()
     // Nobody sends to a server that has gone.
     context.close(promise: nil)
   }

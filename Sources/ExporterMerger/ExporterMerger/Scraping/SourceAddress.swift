@@ -54,11 +54,13 @@ package enum SourceAddress: Hashable, Sendable {
       authorization = "Basic " + Data(user).base64EncodedString()
       authority = authority[authority.index(after: at)...]
     }
-    guard Self.isHostAndPort(authority), rest[end...].utf8.allSatisfy({ $0 < 0x80 }) else {
+    let target = rest[end...].hasPrefix("/") ? rest[end...] : "/" + rest[end...]
+    // The URL keeps its original spelling, because the label is derived from it.
+    let url = "\(scheme)://\(authority)\(target)"
+    guard !authority.contains("%"), (try? ServerURL(url)) != nil else {
       return nil
     }
-    let target = rest[end...].hasPrefix("/") ? rest[end...] : "/" + rest[end...]
-    self = .http(url: "\(scheme)://\(authority)\(target)", authorization: authorization)
+    self = .http(url: url, authorization: authorization)
   }
 
   /// What stands for the source in labels and logs: no user info and no query.
@@ -90,32 +92,5 @@ package enum SourceAddress: Hashable, Sendable {
   /// `///path` and `/path` are the same file.
   private static func path(_ text: Substring) -> Substring {
     text.hasPrefix("///") ? text.dropFirst(2) : text
-  }
-
-  private static func isHostAndPort(_ authority: Substring) -> Bool {
-    var host = authority
-    let bracket = authority.lastIndex(of: "]") ?? authority.startIndex
-    if let colon = authority[bracket...].lastIndex(of: ":") {
-      guard let port = Int(authority[authority.index(after: colon)...]),
-        (1...65535).contains(port)
-      else { return false }
-      host = authority[..<colon]
-    }
-    if host.hasPrefix("[") {
-      return host.hasSuffix("]")
-        && host.dropFirst().dropLast().allSatisfy {
-          $0.isHexDigit || $0 == ":" || $0 == "."
-        }
-    }
-    return !host.isEmpty
-      && host.utf8.allSatisfy {
-        switch $0 {
-        case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
-          UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "-"), UInt8(ascii: "."),
-          UInt8(ascii: "_"):
-          true
-        default: false
-        }
-      }
   }
 }

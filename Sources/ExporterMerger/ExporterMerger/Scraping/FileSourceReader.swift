@@ -2,10 +2,10 @@ import Glibc
 import Prometheus
 
 /// Reads sources that are files.
-enum FileReading {
+enum FileSourceReader {
   static func read(
     _ path: String, _ request: SourceRequest
-  ) throws(ScrapeFailure) -> SourceAnswer {
+  ) throws(ScrapeFailure) -> SourceResponse {
     // Without waiting: whoever puts a pipe there must not stop the merger.
     let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
     guard descriptor >= 0 else { throw failure("cannot be opened", errno) }
@@ -29,10 +29,10 @@ enum FileReading {
       guard bytes.count + count <= maximumBytes else {
         throw tooLarge(maximumBytes)
       }
-      try request.share.take(count)
+      try request.reserve(count)
       bytes.append(contentsOf: chunk[..<count])
     }
-    return SourceAnswer(bytes: bytes, format: ExpositionFormat(sniffing: bytes))
+    return SourceResponse(bytes: bytes, format: ExpositionFormat(sniffing: bytes))
   }
 
   private static func tooLarge(_ limit: Int) -> ScrapeFailure {

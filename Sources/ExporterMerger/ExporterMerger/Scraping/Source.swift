@@ -12,11 +12,11 @@ package struct Source: Hashable, Sendable {
   /// number: `/probe`, `/probe#2`.
   package static func all(_ addresses: [SourceAddress]) -> [Source] {
     var counts: [String: Int] = [:]
-    var taken: Set<String> = []
+    var used: Set<String> = []
     return addresses.map { address in
       var label = address.label
       // An address may itself look like a numbered one.
-      while !taken.insert(label).inserted {
+      while !used.insert(label).inserted {
         counts[address.label, default: 1] += 1
         label = "\(address.label)#\(counts[address.label] ?? 2)"
       }

@@ -11,7 +11,7 @@ import NIOCore
 /// reached who is behind it.
 ///
 /// A reset says nothing of the kind: the kernel does not take its acknowledgement.
-final class HTTPWire: ChannelDuplexHandler {
+final class SocketProgressHandler: ChannelDuplexHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -37,7 +37,7 @@ final class HTTPWire: ChannelDuplexHandler {
     guard case ChannelEvent.inputClosed = event else {
       return context.fireUserInboundEventTriggered(event)
     }
-    noteEnd()
+    recordPeerClose()
     // TLS has an end of its own; this one comes before it, and is none.
     if isBelowTLS {
       context.close(promise: nil)
@@ -50,7 +50,7 @@ final class HTTPWire: ChannelDuplexHandler {
   func close() { context?.close(promise: nil) }
 
   /// The server has ended its side just now. Only the first call counts.
-  func noteEnd() {
+  func recordPeerClose() {
     guard received == nil, let unacknowledged = context?.channel.unacknowledgedBytes else { return }
     received = written - unacknowledged
   }

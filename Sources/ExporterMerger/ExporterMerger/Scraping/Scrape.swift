@@ -1,3 +1,4 @@
+import Core
 package import Prometheus
 
 /// What became of one source in one answer.
@@ -7,5 +8,5 @@ package struct Scrape: Sendable {
   package let duration: Double
   package let result: Result<Exposition, ScrapeFailure>
   /// Of the exposition's bytes.
-  let share: ByteShare
+  let reservation: ByteBudget.Reservation
 }

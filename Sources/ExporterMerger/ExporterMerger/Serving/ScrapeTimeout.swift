@@ -11,10 +11,10 @@ package struct ScrapeTimeout: Sendable {
   /// Less than the scraper waits, so that what is there still gets to it.
   ///
   /// - Parameter header: the value of ``header``, if the scraper sent it.
-  package func timeout(header: String?) -> Duration {
-    let asked = Self.seconds(header).map { Duration.nanoseconds(Int64($0 * 0.9e9)) }
-    return switch (configured, asked) {
-    case (let configured?, let asked?): min(configured, asked)
+  package func sourceTimeout(header: String?) -> Duration {
+    let requested = Self.seconds(header).map { Duration.nanoseconds(Int64($0 * 0.9e9)) }
+    return switch (configured, requested) {
+    case (let configured?, let requested?): min(configured, requested)
     case (let timeout?, nil), (nil, let timeout?): timeout
     case (nil, nil): .seconds(10)
     }
@@ -22,9 +22,9 @@ package struct ScrapeTimeout: Sendable {
 
   /// How long an answer may take, from the request to its last byte: by then whoever asked has given
   /// up, even if he still reads a byte now and then.
-  package func answer(header: String?) -> Duration {
-    if let asked = Self.seconds(header) { return .nanoseconds(Int64(asked * 1e9)) + .seconds(5) }
-    return timeout(header: nil) + .seconds(60)
+  package func responseTimeout(header: String?) -> Duration {
+    if let requested = Self.seconds(header) { return .nanoseconds(Int64(requested * 1e9)) + .seconds(5) }
+    return sourceTimeout(header: nil) + .seconds(60)
   }
 
   private static func seconds(_ header: String?) -> Double? {

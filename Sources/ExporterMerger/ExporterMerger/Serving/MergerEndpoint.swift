@@ -9,12 +9,12 @@ import Synchronization
 /// Answers `GET /metrics` and `GET /healthz`.
 package final class MergerEndpoint: Sendable {
   /// How many answers are made at one time; each holds what all sources sent.
-  static let concurrentAnswers = 4
+  static let maximumConcurrentScrapes = 4
 
   private let merger: Merger
   private let timeout: ScrapeTimeout
   private let logger: Logger
-  private let answers = Atomic<Int>(0)
+  private let activeScrapes = Atomic<Int>(0)
 
   package init(_ merger: Merger, timeout: ScrapeTimeout, logger: Logger) {
     self.merger = merger
@@ -44,45 +44,45 @@ package final class MergerEndpoint: Sendable {
   }
 
   private func metrics(_ exchange: HTTPExchange) async throws {
-    defer { answers.subtract(1, ordering: .relaxed) }
-    guard answers.add(1, ordering: .relaxed).newValue <= Self.concurrentAnswers else {
+    defer { activeScrapes.subtract(1, ordering: .relaxed) }
+    guard activeScrapes.add(1, ordering: .relaxed).newValue <= Self.maximumConcurrentScrapes else {
       logger.warning("Too many scrapes at one time, one was refused")
       return try await text("too many scrapes at one time\n", .serviceUnavailable, exchange)
     }
     let headers = exchange.request.headers
     let output = NegotiatedFormat(
       accept: Self.all("accept", headers), userAgent: headers.first(name: "user-agent"))
-    let isPacked = Self.acceptsGzip(Self.all("accept-encoding", headers))
+    let usesGzip = Self.acceptsGzip(Self.all("accept-encoding", headers))
     var head = HTTPAnswerHead(.ok)
     head.add("content-type", output.contentType)
     head.add("vary", "accept, accept-encoding")
-    if isPacked { head.add("content-encoding", "gzip") }
+    if usesGzip { head.add("content-encoding", "gzip") }
     if exchange.request.method == .HEAD {
       try exchange.begin(head, length: nil)
       return try await exchange.finish()
     }
-    let asked = headers.first(name: ScrapeTimeout.header)
-    let end = ContinuousClock.now + timeout.answer(header: asked)
-    let answer = try await answer(
-      output, isPacked: isPacked, timeout: timeout.timeout(header: asked))
+    let requested = headers.first(name: ScrapeTimeout.header)
+    let end = ContinuousClock.now + timeout.responseTimeout(header: requested)
+    let response = try await makeResponse(
+      output, usesGzip: usesGzip, timeout: timeout.sourceTimeout(header: requested))
     try exchange.begin(head, length: nil)
-    try await write(answer, exchange, until: end)
+    try await write(response, exchange, until: end)
   }
 
   /// Work for no event loop.
-  private func answer(
-    _ output: NegotiatedFormat, isPacked: Bool, timeout: Duration
-  ) async throws -> MergedAnswer {
+  private func makeResponse(
+    _ output: NegotiatedFormat, usesGzip: Bool, timeout: Duration
+  ) async throws -> MergedResponse {
     try await withTaskExecutorPreference(globalConcurrentExecutor) {
       let plan = try await merger.merge(for: output, timeout: timeout)
-      return MergedAnswer(plan, output, gzip: isPacked ? try GzipWriter() : nil)
+      return MergedResponse(plan, output, gzip: usesGzip ? try GzipWriter() : nil)
     }
   }
 
   /// Writes one piece while the next is being made; at the end of the time the connection is closed,
   /// so that slow readers do not keep others out.
   private func write(
-    _ answer: MergedAnswer, _ exchange: HTTPExchange, until end: ContinuousClock.Instant
+    _ response: MergedResponse, _ exchange: HTTPExchange, until end: ContinuousClock.Instant
   ) async throws {
     let channel = exchange.channel
     try await withThrowingTaskGroup(of: ByteBuffer?.self) { group in
@@ -92,10 +92,10 @@ package final class MergerEndpoint: Sendable {
         channel.close(promise: nil)
         return nil
       }
-      group.addTask(executorPreference: globalConcurrentExecutor) { await answer.next() }
-      while let piece = try await group.next() ?? nil {
-        group.addTask(executorPreference: globalConcurrentExecutor) { await answer.next() }
-        try await exchange.write(piece)
+      group.addTask(executorPreference: globalConcurrentExecutor) { await response.next() }
+      while let chunk = try await group.next() ?? nil {
+        group.addTask(executorPreference: globalConcurrentExecutor) { await response.next() }
+        try await exchange.write(chunk)
       }
       try await exchange.finish()
       group.cancelAll()

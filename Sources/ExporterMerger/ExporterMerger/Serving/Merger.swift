@@ -1,3 +1,4 @@
+package import Core
 package import Logging
 package import Prometheus
 import ServiceKit
@@ -12,11 +13,11 @@ package struct Merger: Sendable {
   /// - Parameter sourceLabel: the name of the label that tells sources apart; empty: samples get
   ///   none, and a series that several sources have comes from the first.
   package init(
-    _ sources: [Source], reading: any SourceReading, maximumBytes: Int, budget: ByteBudget,
+    _ sources: [Source], reader: any SourceReader, maximumBytes: Int, budget: ByteBudget,
     sourceLabel: String, logger: Logger
   ) {
     scraper = Scraper(
-      sources, reading: reading, maximumBytes: maximumBytes, budget: budget,
+      sources, reader: reader, maximumBytes: maximumBytes, budget: budget,
       sourceLabel: sourceLabel)
     statistics = SourceStatistics(
       sources, labelName: sourceLabel.isEmpty ? MergerConfiguration.sourceLabel : sourceLabel)
@@ -34,33 +35,33 @@ package struct Merger: Sendable {
   ) async throws(CancellationError) -> MergePlan {
     let scrapes = await scraper.scrape(accept: output.sourceAccept, timeout: timeout)
     if Task.isCancelled { throw CancellationError() }
-    scrapes.forEach(note)
+    scrapes.forEach(record)
     // The merger's own come first, so that no source decides what they are.
-    var inputs = own(scrapes).map { [MergeInput($0, label: nil)] } ?? []
+    var inputs = ownMetrics(scrapes).map { [MergeInput($0, label: nil)] } ?? []
     let first = inputs.count
     var sources: [Source] = []
     for scrape in scrapes {
       guard case .success(let exposition) = scrape.result else { continue }
       sources.append(scrape.source)
       let label = sourceLabel.isEmpty ? nil : SeriesLabel(sourceLabel, scrape.source.label)
-      inputs.append(MergeInput(exposition, label: label, share: scrape.share))
+      inputs.append(MergeInput(exposition, label: label, reservation: scrape.reservation))
     }
     let duplicates = markDuplicates(&inputs, from: first)
     let plan = MergePlan(inputs, for: output)
-    var isNews = false
+    var hasNewCounts = false
     for (number, source) in sources.enumerated() {
       let conflicts = plan.conflicts[first + number]
       if conflicts == 0, duplicates[number] == 0 { continue }
-      statistics.note(conflicts: conflicts, duplicates: duplicates[number], of: source)
-      isNews = true
+      statistics.record(conflicts: conflicts, duplicates: duplicates[number], of: source)
+      hasNewCounts = true
     }
-    guard isNews, first > 0, let own = own(scrapes) else { return plan }
-    inputs[0].exposition = own
+    guard hasNewCounts, first > 0, let ownMetrics = ownMetrics(scrapes) else { return plan }
+    inputs[0].exposition = ownMetrics
     return MergePlan(inputs, for: output)
   }
 
-  private func note(_ scrape: Scrape) {
-    statistics.note(scrape)
+  private func record(_ scrape: Scrape) {
+    statistics.record(scrape)
     guard case .failure(let failure) = scrape.result else { return }
     logger.warning(
       "Source left out",
@@ -76,10 +77,10 @@ package struct Merger: Sendable {
   private func markDuplicates(_ inputs: inout [MergeInput], from first: Int) -> [Int] {
     var counts = inputs[first...].map { _ in 0 }
     if first > 0 {
-      let own = inputs[0].exposition
+      let ownMetrics = inputs[0].exposition
       for index in counts.indices {
         let label = inputs[first + index].label
-        counts[index] = inputs[first + index].exposition.markSeries(of: own, label: label)
+        counts[index] = inputs[first + index].exposition.markSeries(of: ownMetrics, label: label)
       }
     }
     guard sourceLabel.isEmpty else { return counts }
@@ -97,7 +98,7 @@ package struct Merger: Sendable {
   ///
   /// Those of its process have names of their own: `process_open_fds` and the like would be in one
   /// family with those of the sources, and sums over it would count this process, too.
-  private func own(_ scrapes: [Scrape]) -> Exposition? {
+  private func ownMetrics(_ scrapes: [Scrape]) -> Exposition? {
     let process = ProcessMetrics.families(prefix: "exporter_merger_")
     let bytes = ExpositionEncoder.encode(
       statistics.families(scrapes) + process + [BuildInfo.family(component: "exporter-merger")])

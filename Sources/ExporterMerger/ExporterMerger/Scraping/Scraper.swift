@@ -1,22 +1,23 @@
-import NIOCore
+import Core
 import Prometheus
+import ServiceKit
 
 /// Asks all sources at once.
-package struct Scraper: Sendable {
-  package let sources: [Source]
-  private let reading: any SourceReading
+struct Scraper: Sendable {
+  let sources: [Source]
+  private let reader: any SourceReader
   private let maximumBytes: Int
   private let budget: ByteBudget
   private let sourceLabel: String
 
   /// - Parameters:
   ///   - sourceLabel: the name of the label that samples will get; empty: none.
-  package init(
-    _ sources: [Source], reading: any SourceReading, maximumBytes: Int, budget: ByteBudget,
+  init(
+    _ sources: [Source], reader: any SourceReader, maximumBytes: Int, budget: ByteBudget,
     sourceLabel: String
   ) {
     self.sources = sources
-    self.reading = reading
+    self.reader = reader
     self.maximumBytes = maximumBytes
     self.budget = budget
     self.sourceLabel = sourceLabel
@@ -26,7 +27,7 @@ package struct Scraper: Sendable {
   /// been read to the end are left out. A source that is read as a file is not interrupted.
   ///
   /// If the task is cancelled, the scrapes say nothing about the sources.
-  package func scrape(accept: String, timeout: Duration) async -> [Scrape] {
+  func scrape(accept: String, timeout: Duration) async -> [Scrape] {
     await withTaskGroup(of: (Int, Scrape).self) { group in
       for (number, source) in sources.enumerated() {
         // Reading bytes is work, which no connection's event loop should wait for.
@@ -46,15 +47,15 @@ package struct Scraper: Sendable {
     limits.deadline = start + timeout
     // Each sample costs as much again as these bytes, half of it while the source is read.
     limits.samples = min(limits.samples, max(100_000, maximumBytes / 32))
-    let share = budget.share()
+    let reservation = budget.makeReservation()
     let result: Result<Exposition, ScrapeFailure>
     do throws(ScrapeFailure) {
-      let answer = try await read(
-        source, accept: accept, timeout: timeout, share: share)
+      let response = try await read(
+        source, accept: accept, timeout: timeout, reservation: reservation)
       do throws(ExpositionError) {
         result = .success(
           try Exposition(
-            parsing: answer.bytes, format: answer.format, reservedLabel: sourceLabel,
+            parsing: response.bytes, format: response.format, reservedLabel: sourceLabel,
             limits: limits))
       } catch {
         throw ScrapeFailure(error == .late ? .timeout : .syntax, "\(error)")
@@ -63,45 +64,21 @@ package struct Scraper: Sendable {
       result = .failure(error)
     }
     return Scrape(
-      source: source, duration: (ContinuousClock.now - start).inSeconds, result: result,
-      share: share)
+      source: source, duration: (ContinuousClock.now - start).seconds, result: result,
+      reservation: reservation)
   }
 
   /// Reads a source, or gives up when the time is over, whatever the source does.
   private func read(
-    _ source: Source, accept: String, timeout: Duration, share: ByteShare
-  ) async throws(ScrapeFailure) -> SourceAnswer {
+    _ source: Source, accept: String, timeout: Duration, reservation: ByteBudget.Reservation
+  ) async throws(ScrapeFailure) -> SourceResponse {
     let request = SourceRequest(
-      accept: accept, maximumBytes: maximumBytes, share: share,
-      deadline: .now() + .nanoseconds(Int64(timeout.inSeconds * 1e9)),
-      timeout: timeout.inSeconds)
-    let result = await withTaskGroup(of: Result<SourceAnswer, ScrapeFailure>?.self) { group in
-      group.addTask {
-        do throws(ScrapeFailure) {
-          return .success(try await reading.read(source, request))
-        } catch {
-          return .failure(error)
-        }
-      }
-      group.addTask {
-        try? await Task.sleep(for: timeout)
-        return nil
-      }
-      let first = await group.next()
-      group.cancelAll()
-      return first ?? nil
+      accept: accept, maximumBytes: maximumBytes, reservation: reservation, timeout: timeout)
+    do {
+      return try await withDeadline(.now + timeout) { try await reader.read(source, request) }
+    } catch {
+      throw error as? ScrapeFailure
+        ?? ScrapeFailure(.timeout, "the response was not complete after \(timeout.seconds) s")
     }
-    guard let result else {
-      throw ScrapeFailure(
-        .timeout, "the answer was not whole after \(timeout.inSeconds) s")
-    }
-    return try result.get()
-  }
-}
-
-extension Duration {
-  var inSeconds: Double {
-    let (seconds, attoseconds) = components
-    return Double(seconds) + Double(attoseconds) / 1e18
   }
 }

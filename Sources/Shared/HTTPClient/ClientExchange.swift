@@ -6,20 +6,20 @@ import Synchronization
 ///
 /// The task may run anywhere; the connection lives on its event loop. What both touch is under a
 /// short lock, and whoever waits is woken after it.
-final class HTTPExchange: Sendable {
+final class ClientExchange: Sendable {
   private struct State {
     /// The connection that carries it; nil while it waits for one, and when it is over.
-    var connection: NIOLoopBound<HTTPConnection>?
+    var connection: NIOLoopBound<ClientConnection>?
     /// Whether a connection had it, so that the server may have seen it.
     var wasSent = false
     /// Whether it met a connection that was closing, and was sent again.
     var wasRestarted = false
     /// The body, as long as it may have to be sent again.
-    var kept: [ByteBuffer] = []
+    var retainedBody: [ByteBuffer] = []
 
     var outgoing = CircularBuffer<ByteBuffer>()
     /// Whether `outgoing` holds all the rest of the request.
-    var isOutgoingWhole = true
+    var isOutgoingComplete = true
     var writer: CheckedContinuation<Void, Never>?
 
     var head: HTTPResponseHead?
@@ -31,16 +31,16 @@ final class HTTPExchange: Sendable {
     var failure: HTTPUpstreamError?
     var reader: CheckedContinuation<Void, Never>?
 
-    var isOver: Bool { isEnded || failure != nil }
+    var isFinished: Bool { isEnded || failure != nil }
 
     /// Nothing of it is sent any more.
     mutating func dropRequest() {
       outgoing = []
-      kept = []
+      retainedBody = []
     }
 
   /// The next of the body, and whether the connection has to be told to read on.
-  mutating func take(limit: Int) -> (Taken, Bool) {
+  mutating func take(limit: Int) -> (ReadResult, Bool) {
     // What came before a failure is still good, but not what came before the caller gave up.
     if let failure, failure.kind == .cancelled { return (.failure(failure), false) }
     if let part = parts.popFirst() {
@@ -50,50 +50,50 @@ final class HTTPExchange: Sendable {
       return (.part(part), resumes)
     }
     if let failure { return (.failure(failure), false) }
-    return (isEnded ? .end : .nothingYet, false)
+    return (isEnded ? .end : .pending, false)
   }
   }
 
-  private enum Taken {
+  private enum ReadResult {
     case part(ByteBuffer)
     case end
     case failure(HTTPUpstreamError)
-    case nothingYet
+    case pending
   }
 
   /// Without its body, which is let go as soon as it was sent for good: answers may take hours.
   let request: HTTPUpstreamRequest
   let head: HTTPRequestHead
-  private let lane: HTTPLane
+  private let pool: ConnectionPool
   /// Bytes of a body that wait on this side before the other is stopped, each way.
   private let limit: Int
   private let state: Mutex<State>
 
-  init(_ request: HTTPUpstreamRequest, lane: HTTPLane, limit: Int) {
-    head = request.head(for: lane.configuration.origin)
+  init(_ request: HTTPUpstreamRequest, pool: ConnectionPool, limit: Int) {
+    head = request.head(for: pool.configuration.origin)
     var request = request
     var state = State()
     switch request.body {
     case .none: break
     case .bytes(let buffers):
       state.outgoing = CircularBuffer(buffers)
-      state.kept = buffers
+      state.retainedBody = buffers
       request.body = .none
-    case .stream: state.isOutgoingWhole = false
+    case .stream: state.isOutgoingComplete = false
     }
     self.request = request
-    self.lane = lane
+    self.pool = pool
     self.limit = limit
     self.state = Mutex(state)
   }
 
-  var isOver: Bool { state.withLock { $0.isOver } }
+  var isFinished: Bool { state.withLock { $0.isFinished } }
 
   func error(
     _ kind: HTTPUpstreamError.Kind, _ message: String, cause: (any Error)? = nil
   ) -> HTTPUpstreamError {
     HTTPUpstreamError(
-      kind, lane.configuration.origin, "\(request.method) \(message)",
+      kind, pool.configuration.origin, "\(request.method) \(message)",
       mayHaveRun: state.withLock { $0.wasSent }, cause: cause)
   }
 
@@ -103,17 +103,17 @@ final class HTTPExchange: Sendable {
   /// comes.
   func send(from source: (any HTTPUpstreamSource)?) async throws(HTTPUpstreamError) {
     var missing: Int? = if case .stream(let length) = request.body { length } else { 0 }
-    while await isWanted() {
+    while await waitForCapacity() {
       let part: ByteBuffer?
       do {
         part = try await source?.next()
       } catch {
-        throw brokenOff("cannot be sent: its body broke off", cause: error)
+        throw bodyFailure("cannot be sent: its body broke off", cause: error)
       }
       if let known = missing {
         missing = known - (part?.readableBytes ?? 0)
         if known < part?.readableBytes ?? 0 || (part == nil && known > 0) {
-          throw brokenOff("cannot be sent: its body has another length than it should")
+          throw bodyFailure("cannot be sent: its body has another length than it should")
         }
       }
       guard let part else { return offerOutgoing(nil) }
@@ -123,27 +123,27 @@ final class HTTPExchange: Sendable {
     if let failure = state.withLock({ $0.failure }) { throw failure }
   }
 
-  private func brokenOff(_ message: String, cause: (any Error)? = nil) -> HTTPUpstreamError {
+  private func bodyFailure(_ message: String, cause: (any Error)? = nil) -> HTTPUpstreamError {
     // The connection closes before the body is whole, which no server takes for a request.
     cancel()
     return HTTPUpstreamError(
-      .sourceFailed, lane.configuration.origin, "\(request.method) \(message)",
+      .sourceFailed, pool.configuration.origin, "\(request.method) \(message)",
       mayHaveRun: false, cause: cause)
   }
 
   /// Waits for room. False once nothing more is wanted.
-  private func isWanted() async -> Bool {
+  private func waitForCapacity() async -> Bool {
     private let limit = limit
     await wait(with: \.writer) { state in
-      state.isOver || state.head != nil
+      state.isFinished || state.head != nil
         || state.outgoing.reduce(0) { $0 + $1.readableBytes } < limit
     }
-    return state.withLock { !$0.isOver && $0.head == nil }
+    return state.withLock { !$0.isFinished && $0.head == nil }
   }
 
   private func offerOutgoing(_ part: ByteBuffer?) {
     state.withLock { state in
-      if let part { state.outgoing.append(part) } else { state.isOutgoingWhole = true }
+      if let part { state.outgoing.append(part) } else { state.isOutgoingComplete = true }
     }
     withConnection { $0.sendMore() }
   }
@@ -152,19 +152,19 @@ final class HTTPExchange: Sendable {
 
   enum Outgoing {
     case part(ByteBuffer)
-    case nothingYet
+    case pending
     case end
   }
 
   /// Lets a connection carry it. False if it is over.
   ///
   /// - Parameter isNew: whether it is the connection's first: it is sent for good then.
-  func attach(to connection: NIOLoopBound<HTTPConnection>, isNew: Bool) -> Bool {
+  func attach(to connection: NIOLoopBound<ClientConnection>, isNew: Bool) -> Bool {
     state.withLock { state in
-      guard !state.isOver else { return false }
+      guard !state.isFinished else { return false }
       state.connection = connection
       state.wasSent = true
-      if isNew { state.kept = [] }
+      if isNew { state.retainedBody = [] }
       return true
     }
   }
@@ -178,13 +178,13 @@ final class HTTPExchange: Sendable {
   func detach(wasUnread: Bool, wasStale: Bool) -> Bool {
     state.withLock { state in
       state.connection = nil
-      guard !state.wasRestarted, !state.isOver, state.head == nil else { return false }
+      guard !state.wasRestarted, !state.isFinished, state.head == nil else { return false }
       if wasUnread { state.wasSent = false }
       if case .stream = request.body { return false }
       guard wasStale, wasUnread || request.isRepeatable else { return false }
       state.wasRestarted = true
-      state.outgoing = CircularBuffer(state.kept)
-      state.kept = []
+      state.outgoing = CircularBuffer(state.retainedBody)
+      state.retainedBody = []
       return true
     }
   }
@@ -193,7 +193,7 @@ final class HTTPExchange: Sendable {
     let (outgoing, writer) = state.withLock {
       state -> (Outgoing, CheckedContinuation<Void, Never>?) in
       guard var part = state.outgoing.popFirst() else {
-        return (state.isOutgoingWhole && state.failure == nil ? .end : .nothingYet, nil)
+        return (state.isOutgoingComplete && state.failure == nil ? .end : .pending, nil)
       }
       if part.readableBytes > count, let piece = part.readSlice(length: count) {
         state.outgoing.prepend(part)
@@ -208,7 +208,7 @@ final class HTTPExchange: Sendable {
 
   // MARK: Receiving: the task
 
-  func answer() async throws(HTTPUpstreamError) -> HTTPResponseHead {
+  func responseHead() async throws(HTTPUpstreamError) -> HTTPResponseHead {
     while true {
       let known = state.withLock { ($0.head, $0.failure) }
       // An answer that broke off has begun all the same: its body says how far it came.
@@ -221,14 +221,14 @@ final class HTTPExchange: Sendable {
   func next() async throws(HTTPUpstreamError) -> ByteBuffer? {
     while true {
       let (outcome, resumes) = state.withLock { $0.take(limit: limit) }
-      if resumes { withConnection { $0.goOnReading(for: self) } }
+      if resumes { withConnection { $0.resumeReading(for: self) } }
       switch outcome {
       case .part(let part): return part
       case .end: return nil
       case .failure(let error): throw error
-      case .nothingYet: break
+      case .pending: break
       }
-      await wait(with: \.reader) { !$0.parts.isEmpty || $0.isOver }
+      await wait(with: \.reader) { !$0.parts.isEmpty || $0.isFinished }
     }
   }
 
@@ -245,8 +245,8 @@ final class HTTPExchange: Sendable {
 
   /// - Returns: whether there is room for more: if not, the connection is told when there is.
   func receive(_ part: ByteBuffer) -> Bool {
-    let (reader, hasRoom) = state.withLock { state in
-      guard !state.isOver else { return (nil as CheckedContinuation<Void, Never>?, true) }
+    let (reader, hasCapacity) = state.withLock { state in
+      guard !state.isFinished else { return (nil as CheckedContinuation<Void, Never>?, true) }
       state.parts.append(part)
       state.bufferedBytes += part.readableBytes
       state.isPaused = state.bufferedBytes >= limit
@@ -254,7 +254,7 @@ final class HTTPExchange: Sendable {
       return (state.reader, !state.isPaused)
     }
     reader?.resume()
-    return hasRoom
+    return hasCapacity
   }
 
   func receiveEnd() {
@@ -271,7 +271,7 @@ final class HTTPExchange: Sendable {
   /// Ends it, unless that has happened already.
   func fail(_ error: HTTPUpstreamError) {
     let waiting = state.withLock { state -> [CheckedContinuation<Void, Never>?] in
-      guard !state.isOver else { return [] }
+      guard !state.isFinished else { return [] }
       state.failure = error
       state.dropRequest()
       defer { (state.reader, state.writer) = (nil, nil) }
@@ -283,24 +283,24 @@ final class HTTPExchange: Sendable {
   /// The task was cancelled: the connection closes, since nobody waits for its answer.
   private func cancel() {
     fail(error(.cancelled, "was given up"))
-    letGo(.unwanted)
+    detachReader(.close)
   }
 
   /// Nobody reads any further.
-  func abandon(_ rest: HTTPConnection.Rest = .readIfShort) {
+  func abandon(_ policy: ClientConnection.DrainPolicy = .drainIfShort) {
     fail(error(.cancelled, "was given up"))
     state.withLock { $0.parts.removeAll() }
-    letGo(rest)
+    detachReader(policy)
   }
 
-  private func letGo(_ rest: HTTPConnection.Rest) {
-    withConnection { $0.letGo(self, rest) }
+  private func detachReader(_ policy: ClientConnection.DrainPolicy) {
+    withConnection { $0.detachReader(self, policy) }
   }
 
   /// Does something on the connection's event loop if there is a connection: at once if this is it.
-  private func withConnection(_ work: @escaping @Sendable (HTTPConnection) -> Void) {
+  private func withConnection(_ work: @escaping @Sendable (ClientConnection) -> Void) {
     guard let connection = state.withLock({ $0.connection }) else { return }
-    let eventLoop = lane.eventLoop
+    let eventLoop = pool.eventLoop
     if eventLoop.inEventLoop {
       work(connection.value)
     } else {

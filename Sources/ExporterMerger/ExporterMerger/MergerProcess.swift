@@ -1,3 +1,4 @@
+import Core
 import HTTPServer
 package import Logging
 import NIOPosix
@@ -23,14 +24,12 @@ package struct MergerProcess: Sendable {
   /// Serves until SIGTERM.
   package func run() async throws {
     guard let descriptor = socket.take() else {
-      throw FatalError("the merger runs already", code: .serviceFailed)
+      throw FatalError("the merger is already running", code: .serviceFailed)
     }
-    let reading = NetworkReading(
-      scrapes: configuration.sources.count * MergerEndpoint.concurrentAnswers)
     let merger = Merger(
-      configuration.sources, reading: reading,
+      configuration.sources, reader: DefaultSourceReader(),
       maximumBytes: configuration.maximumBodyBytes,
-      budget: ByteBudget(configuration.maximumTotalBytes), sourceLabel: configuration.sourceLabel,
+      budget: ByteBudget(limit: configuration.maximumTotalBytes), sourceLabel: configuration.sourceLabel,
       logger: logger)
     let endpoint = MergerEndpoint(
       merger, timeout: ScrapeTimeout(configured: configuration.timeout), logger: logger)
@@ -48,12 +47,6 @@ package struct MergerProcess: Sendable {
     let runner = ServiceRunner(
       [.init(server, name: "server")], lameDuck: configuration.lameDuck,
       grace: configuration.terminationGracePeriod, logger: logger)
-    do {
-      try await runner.run()
-    } catch {
-      try? await reading.shutDown()
-      throw error
-    }
-    try await reading.shutDown()
+    try await runner.run()
   }
 }

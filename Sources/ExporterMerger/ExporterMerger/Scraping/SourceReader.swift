@@ -1,0 +1,41 @@
+import Core
+package import Prometheus
+
+/// The parameters for reading one source once.
+package struct SourceRequest: Sendable {
+  /// The `Accept` header.
+  package let accept: String
+  /// The maximum size of the body, after decompression.
+  package let maximumBytes: Int
+  let reservation: ByteBudget.Reservation
+  let timeout: Duration
+
+  /// Charges bytes to the budget that all scrapes share. Call it before buffering them.
+  package func reserve(_ bytes: Int) throws(ScrapeFailure) {
+    guard reservation.add(bytes) else {
+      throw ScrapeFailure(
+        .tooLarge,
+        "all scrapes together would hold more than \(reservation.budget.limit) bytes "
+          + "(--max-total-bytes)")
+    }
+  }
+}
+
+/// What a source answered.
+package struct SourceResponse: Sendable {
+  package var bytes: [UInt8]
+  package var format: ExpositionFormat
+
+  package init(bytes: [UInt8], format: ExpositionFormat) {
+    self.bytes = bytes
+    self.format = format
+  }
+}
+
+/// Gets the metrics of sources, from the network or in a test from memory.
+package protocol SourceReader: Sendable {
+  /// Ends early when the task is cancelled.
+  func read(
+    _ source: Source, _ request: SourceRequest
+  ) async throws(ScrapeFailure) -> SourceResponse
+}
