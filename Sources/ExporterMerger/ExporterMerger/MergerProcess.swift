@@ -5,20 +5,20 @@ import NIOPosix
 package import ServiceKit
 import ServiceLifecycle
 
-/// The merger, assembled.
+/// Wires the merger to its HTTP server and runs it.
 package struct MergerProcess: Sendable {
   private let socket: ListenSocket
   private let configuration: MergerConfiguration
   private let logger: Logger
 
-  /// Binds the port: what cannot work is said here.
+  /// Binds the port, so that a conflict is reported before anything runs.
   package init(_ configuration: MergerConfiguration, logger: Logger) throws(FatalError) {
     self.configuration = configuration
     self.logger = logger
     socket = try ListenSocket(.tcp(host: "", port: configuration.port), option: "port")
   }
 
-  /// Where it listens; port 0 has become the port that the kernel chose.
+  /// The bound address, with port 0 replaced by the port that the kernel chose.
   package var address: ListenAddress { socket.address }
 
   /// Serves until SIGTERM.
@@ -29,7 +29,8 @@ package struct MergerProcess: Sendable {
     let merger = Merger(
       configuration.sources, reader: DefaultSourceReader(),
       maximumBytes: configuration.maximumBodyBytes,
-      budget: ByteBudget(limit: configuration.maximumTotalBytes), sourceLabel: configuration.sourceLabel,
+      budget: ByteBudget(limit: configuration.maximumTotalBytes),
+      sourceLabel: configuration.sourceLabel,
       logger: logger)
     let endpoint = MergerEndpoint(
       merger, timeout: ScrapeTimeout(configured: configuration.timeout), logger: logger)

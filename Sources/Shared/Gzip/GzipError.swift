@@ -1,19 +1,19 @@
-/// Why bytes are not unpacked.
+/// A compression or decompression failure.
 package enum GzipError: Error, Hashable, CustomStringConvertible {
-  /// They are no gzip, or damaged.
+  /// The input is not gzip, or is corrupt.
   case malformed
-  /// The end is missing.
+  /// The input is truncated.
   case incomplete
-  /// They are more than allowed when unpacked.
+  /// The decompressed data exceeds the limit.
   case tooLarge(limit: Int)
   case outOfMemory
 
   package var description: String {
     switch self {
-    case .malformed: "the bytes are no gzip, or damaged"
-    case .incomplete: "the end of the gzip is missing"
-    case .tooLarge(let limit): "the gzip holds more than \(limit) bytes"
-    case .outOfMemory: "there is no memory to pack or unpack"
+    case .malformed: "the data is not gzip, or is corrupt"
+    case .incomplete: "the gzip data is truncated"
+    case .tooLarge(let limit): "the gzip data expands to more than \(limit) bytes"
+    case .outOfMemory: "zlib is out of memory"
     }
   }
 }

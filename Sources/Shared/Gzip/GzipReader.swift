@@ -1,17 +1,17 @@
 internal import CZlib
 
-/// Unpacks gzip (RFC 1952), several members behind each other included, as it comes.
+/// Decompresses gzip (RFC 1952) incrementally, including concatenated members.
 ///
-/// For one task at a time. What comes out is bounded, however little goes in.
+/// The output is limited, which stops decompression bombs. It is not thread-safe.
 package final class GzipReader {
   private var stream: UnsafeMutablePointer<z_stream>
   private let limit: Int
   private let scratch = UnsafeMutableBufferPointer<UInt8>.allocate(capacity: 64 << 10)
   private var isBetweenMembers = false
-  /// What has been unpacked.
+  /// The output so far.
   package private(set) var bytes: [UInt8] = []
 
-  /// - Parameter limit: the most bytes that may come out.
+  /// - Parameter limit: The maximum size of the output, in bytes.
   package init(limit: Int) throws(GzipError) {
     self.limit = limit
     stream = .allocate(capacity: 1)
@@ -29,12 +29,12 @@ package final class GzipReader {
     scratch.deallocate()
   }
 
-  /// Unpacks the next bytes.
-  package func append(_ packed: UnsafeRawBufferPointer) throws(GzipError) {
-    guard let start = packed.bindMemory(to: UInt8.self).baseAddress else { return }
-    // zlib does not write to it.
+  /// Decompresses the next chunk into ``bytes``.
+  package func append(_ compressed: UnsafeRawBufferPointer) throws(GzipError) {
+    guard let start = compressed.bindMemory(to: UInt8.self).baseAddress else { return }
+    // zlib does not modify its input.
     stream.pointee.next_in = UnsafeMutablePointer(mutating: start)
-    stream.pointee.avail_in = UInt32(packed.count)
+    stream.pointee.avail_in = UInt32(compressed.count)
     defer { stream.pointee.next_in = nil }
     var isFull = false
     while stream.pointee.avail_in > 0 || isFull {
@@ -60,9 +60,7 @@ package final class GzipReader {
     }
   }
 
-  /// Ends the reading.
-  ///
-  /// - Returns: all that was unpacked.
+  /// Returns the whole output, or throws if the input is truncated.
   package func finish() throws(GzipError) -> [UInt8] {
     guard isBetweenMembers else { throw .incomplete }
     return bytes

@@ -1,10 +1,10 @@
 internal import CZlib
 
-/// Packs bytes as gzip (RFC 1952), piece by piece. For one task at a time.
+/// Compresses to gzip (RFC 1952) incrementally. It is not thread-safe.
 package final class GzipWriter {
   private var stream: UnsafeMutablePointer<z_stream>
 
-  /// - Parameter level: from 1, fast, to 9, small.
+  /// - Parameter level: From 1 (fastest) to 9 (smallest).
   package init(level: Int32 = 1) throws(GzipError) {
     stream = .allocate(capacity: 1)
     stream.initialize(to: z_stream())
@@ -19,29 +19,27 @@ package final class GzipWriter {
     stream.deallocate()
   }
 
-  /// Packs the next bytes.
-  ///
-  /// - Parameter isLast: no more follow.
-  /// - Returns: what is ready; perhaps nothing, unless it is the last.
+  /// Compresses the next chunk and returns the output that is ready, which may be empty unless
+  /// `isLast`.
   package func pack(_ bytes: UnsafeRawBufferPointer, isLast: Bool) -> [UInt8] {
-    // zlib does not write to it.
+    // zlib does not modify its input.
     stream.pointee.next_in = UnsafeMutablePointer(
       mutating: bytes.bindMemory(to: UInt8.self).baseAddress)
     stream.pointee.avail_in = UInt32(bytes.count)
     defer { stream.pointee.next_in = nil }
-    var packed: [UInt8] = []
-    let piece = 64 << 10
+    var output: [UInt8] = []
+    let chunkSize = 64 << 10
     var isFull = true
     while isFull {
-      let next = [UInt8](unsafeUninitializedCapacity: piece) { buffer, count in
+      let next = [UInt8](unsafeUninitializedCapacity: chunkSize) { buffer, count in
         stream.pointee.next_out = buffer.baseAddress
-        stream.pointee.avail_out = UInt32(piece)
+        stream.pointee.avail_out = UInt32(chunkSize)
         _ = deflate(stream, isLast ? Z_FINISH : Z_NO_FLUSH)
-        count = piece - Int(stream.pointee.avail_out)
+        count = chunkSize - Int(stream.pointee.avail_out)
       }
-      isFull = next.count == piece
-      packed = packed.isEmpty ? next : packed + next
+      isFull = next.count == chunkSize
+      output = output.isEmpty ? next : output + next
     }
-    return packed
+    return output
   }
 }

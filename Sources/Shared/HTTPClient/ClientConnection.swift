@@ -2,9 +2,8 @@ import NIOCore
 import NIOHTTP1
 import NIOTLS
 
-/// One connection: carries one exchange at a time, and is free in between.
-///
-/// Lives on the event loop of its channel, as its ``ConnectionPool`` does.
+/// A client connection, which carries one exchange at a time. It is confined to the event loop of
+/// its `ConnectionPool`.
 final class ClientConnection: ChannelInboundHandler {
   typealias InboundIn = HTTPClientResponsePart
   typealias OutboundOut = HTTPClientRequestPart
@@ -13,17 +12,18 @@ final class ClientConnection: ChannelInboundHandler {
     case opening
     case idle
     case busy(ClientExchange)
-    /// Reads the rest of an answer that nobody wants, so many bytes of it at most.
+    /// Discarding the rest of an abandoned response, up to this many bytes.
     case draining(Int)
     case closed
   }
 
-  /// What becomes of the rest of an answer whose reader has gone, and with it of the connection.
+  /// What to do with the rest of a response that its reader has abandoned.
   enum DrainPolicy {
     case close
-    /// Read if it is known to be short. One of unknown length may have no end, and be costly to make.
+    /// Drain it if it is known to be short. A body of unknown length may be endless and costly to
+    /// generate.
     case drainIfShort
-    /// Its end is due: read, if it comes soon and is short.
+    /// Only the end of the body is expected: drain it if it is short and arrives soon.
     case drainUntilEnd
   }
 
@@ -36,32 +36,33 @@ final class ClientConnection: ChannelInboundHandler {
   private let waitsForTLS: Bool
   private var context: ChannelHandlerContext?
   private var phase = Phase.opening
-  /// When the connection closes unless something happens.
+  /// When the current wait times out.
   private(set) var deadline: NIODeadline?
-  /// What is waited for until then.
+  /// A description of the current wait, for the timeout error.
   private var awaited = "TLS"
-  /// Whether it has been free or has carried an exchange: then the server may be closing it.
+  /// Whether the connection has been idle or used before. If so, the server may be closing it.
   var isUsed = false
   private var wantsRead = true
-  /// Since when the task that reads an answer has not kept up.
+  /// When reading was paused for backpressure.
   private var pausedSince: NIODeadline?
   private var isSending = false
   private var isRequestSent = false
-  /// Whether the kernel has taken the head of the request.
+  /// Whether the request head has been written to the socket.
   private var isHeadSent = false
-  /// Where on the wire the request ends, once it was sent.
+  /// The socket offset at which the request ends, once it is sent.
   private var requestEnd: Int?
   private var hasHead = false
-  /// Whether the end of the answer can be told from the end of the connection.
+  /// Whether the response has framing of its own, and does not end with the connection.
   private var hasKnownEnd = true
-  /// How much of the answer's body is still to come; nil: nobody knows.
+  /// `nil` if the length is unknown.
   private var remainingBodyBytes: Int?
   private var keepsAlive = false
-  /// Why it closes, if not in good order.
+  /// The error that is closing the connection, if any.
   private var reason: (any Error)?
 
   init(
-    pool: ConnectionPool, configuration: HTTPUpstreamConfiguration, socket: SocketProgressHandler, input: InputObserver,
+    pool: ConnectionPool, configuration: HTTPUpstreamConfiguration, socket: SocketProgressHandler,
+    input: InputObserver,
     waitsForTLS: Bool
   ) {
     self.pool = pool
@@ -93,7 +94,7 @@ final class ClientConnection: ChannelInboundHandler {
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
     if case .handshakeCompleted? = event as? TLSUserEvent {
-      // Cannot fail on a channel that is open.
+      // This cannot fail on an open channel.
       try? context.channel.syncOptions?.setOption(.autoRead, value: false)
       becomeReady(context)
     }
@@ -115,12 +116,11 @@ final class ClientConnection: ChannelInboundHandler {
 
   // MARK: Sending
 
-  /// Whether it can carry an exchange.
   var isAvailable: Bool {
     if case .idle = phase { context?.channel.isActive == true } else { false }
   }
 
-  /// False if the exchange is over, or the connection is.
+  /// Starts an exchange. Returns `false` if it is already finished or the connection is closed.
   func start(_ exchange: ClientExchange) -> Bool {
     guard case .idle = phase, let context, context.channel.isActive,
       exchange.attach(
@@ -137,15 +137,15 @@ final class ClientConnection: ChannelInboundHandler {
     return true
   }
 
-  /// Sends what there is of the request for as long as the socket takes it.
+  /// Writes the available part of the request while the channel is writable.
   func sendMore() {
     guard !isSending, !isRequestSent, !hasHead else { return }
     isSending = true
     defer { isSending = false }
-    // A write may end in this handler again before it returns.
+    // A write can re-enter this handler.
     while case .busy(let exchange) = phase, let context, !isRequestSent {
       guard context.channel.isWritable else {
-        return expect("it takes the request", within: configuration.bodyIdleTimeout)
+        return expect("the server to read the request", within: configuration.bodyIdleTimeout)
       }
       switch exchange.takeOutgoing(upTo: Self.maximumChunkBytes) {
       case .part(let part):
@@ -156,7 +156,7 @@ final class ClientConnection: ChannelInboundHandler {
       case .end:
         isRequestSent = true
         expect(
-          "an answer", within: exchange.request.answerTimeout ?? configuration.answerTimeout)
+          "a response", within: exchange.request.answerTimeout ?? configuration.answerTimeout)
         if let last = exchange.request.deadline { deadline = min(deadline ?? last, last) }
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         requestEnd = socket.written
@@ -176,21 +176,26 @@ final class ClientConnection: ChannelInboundHandler {
     case (.head(let head), .busy(let exchange)) where !hasHead: receive(head, exchange)
     case (.body(let part), .busy(let exchange)) where hasHead:
       remainingBodyBytes? -= part.readableBytes
-      expect("more of an answer", within: configuration.bodyIdleTimeout)
+      expect("more of the response", within: configuration.bodyIdleTimeout)
       wantsRead = exchange.receive(part)
       if !wantsRead {
         deadline = nil
         pausedSince = pausedSince ?? pool.eventLoop.now
       }
     case (.end, .busy(let exchange)) where hasHead:
-      // Who resets a connection, or cuts TLS off, has not said that this is all.
+      // A close-delimited body is complete only after a clean close, not after a reset or TLS
+      // truncation.
       guard hasKnownEnd || (input.hasEnded && reason == nil) else {
         phase = .closed
         return handleConnectionLoss(exchange)
       }
       finish { exchange.receiveEnd() }
     case (.body(let part), .draining(let remaining)):
-      if part.readableBytes > remaining { close() } else { phase = .draining(remaining - part.readableBytes) }
+      if part.readableBytes > remaining {
+        close()
+      } else {
+        phase = .draining(remaining - part.readableBytes)
+      }
     case (.end, .draining): finish {}
     case (_, .closed): break
     default: close(for: HTTPParserError.unknown)
@@ -204,14 +209,14 @@ final class ClientConnection: ChannelInboundHandler {
     guard hasKnownEnd || configuration.takesBodiesOfUnknownLength else {
       return end(
         exchange, .malformed,
-        "was answered with a body of unknown length, which could end early unnoticed")
+        "got a body of unknown length, whose truncation could not be detected")
     }
     keepsAlive = head.isKeepAlive && isRequestSent && hasKnownEnd
-    expect("more of an answer", within: configuration.bodyIdleTimeout)
+    expect("more of the response", within: configuration.bodyIdleTimeout)
     exchange.receive(head)
   }
 
-  /// The answer is whole.
+  /// Completes the response, then returns the connection to the pool or closes it.
   private func finish(_ notify: () -> Void) {
     isUsed = true
     if keepsAlive, context?.channel.isActive == true {
@@ -226,7 +231,7 @@ final class ClientConnection: ChannelInboundHandler {
   }
 
   func channelReadComplete(context: ChannelHandlerContext) {
-    // Asked before the event loop turns to the next socket, this costs no system call.
+    // Requesting the read before the event loop moves on saves a system call.
     if wantsRead { context.read() }
     context.fireChannelReadComplete()
   }
@@ -235,11 +240,11 @@ final class ClientConnection: ChannelInboundHandler {
     guard case .busy(let current) = phase, current === exchange, !wantsRead else { return }
     wantsRead = true
     pausedSince = nil
-    expect("more of an answer", within: configuration.bodyIdleTimeout)
+    expect("more of the response", within: configuration.bodyIdleTimeout)
     context?.read()
   }
 
-  /// Whether its reader has stopped for so long that it can give way to others.
+  /// Whether reading has been paused for so long that the connection may be evicted.
   func isPaused(at now: NIODeadline) -> Bool {
     guard case .busy = phase, let pausedSince, let limit = configuration.pauseLimit else {
       return false
@@ -247,15 +252,15 @@ final class ClientConnection: ChannelInboundHandler {
     return pausedSince + TimeAmount(limit) <= now
   }
 
-  /// Closes for the sake of others that wait.
+  /// Closes the connection to free its place for waiting requests.
   func evict() {
     guard case .busy(let exchange) = phase else { return }
-    end(exchange, .gaveWay, "was not read on while others waited for its connection")
+    end(exchange, .gaveWay, "was evicted: its reader stalled while other requests waited")
   }
 
   // MARK: Closing
 
-  /// The task of an exchange has gone.
+  /// Called when the task has abandoned the exchange.
   func detachReader(_ exchange: ClientExchange, _ policy: DrainPolicy) {
     guard case .busy(let current) = phase, current === exchange else { return }
     let maximumBytes = configuration.drainBytes
@@ -268,7 +273,7 @@ final class ClientConnection: ChannelInboundHandler {
     guard isShort, hasHead, keepsAlive else { return close() }
     phase = .draining(maximumBytes)
     wantsRead = true
-    expect("the rest of an answer", within: configuration.drainTimeout)
+    expect("the rest of the response", within: configuration.drainTimeout)
     context?.read()
   }
 
@@ -279,15 +284,19 @@ final class ClientConnection: ChannelInboundHandler {
     case .opening:
       close(for: ChannelError.connectTimeout(TimeAmount(configuration.connectTimeout)))
     case .busy(let exchange):
-      end(exchange, .timedOut, "waited too long: expected that \(awaited) comes")
+      end(exchange, .timedOut, "timed out waiting for \(awaited)")
     case .idle, .draining, .closed: close()
     }
   }
 
-  static let shutDownMessage = "was ended: this client was closed"
+  static let shutDownMessage = "was aborted: the client was shut down"
 
   func abort() {
-    if case .busy(let exchange) = phase { end(exchange, .shutDown, Self.shutDownMessage) } else { close() }
+    if case .busy(let exchange) = phase {
+      end(exchange, .shutDown, Self.shutDownMessage)
+    } else {
+      close()
+    }
   }
 
   private func end(_ exchange: ClientExchange, _ kind: HTTPUpstreamError.Kind, _ message: String) {
@@ -295,11 +304,11 @@ final class ClientConnection: ChannelInboundHandler {
     close()
   }
 
-  /// Ends the connection before it returns: nothing more is read, and no request gets it.
+  /// Closes synchronously: nothing more is read, and no request can get this connection.
   private func close(for error: (any Error)? = nil) {
     reason = reason ?? error
-    // TLS says goodbye (RFC 8446, section 6.1). Closed as a whole, it would read on until the server
-    // does so, too, for seconds.
+    // Send `close_notify` only (RFC 8446, section 6.1). A full TLS close would wait seconds for the
+    // server's.
     if configuration.origin.usesTLS { context?.close(mode: .output, promise: nil) }
     socket.close()
   }
@@ -322,39 +331,36 @@ final class ClientConnection: ChannelInboundHandler {
     context.fireChannelInactive()
   }
 
-  /// Sends the request once more, or says that it has failed.
+  /// Retries the request or fails it, after its connection has closed.
   ///
-  /// "A client SHOULD NOT automatically retry a request with a non-idempotent method unless it has
-  /// some means to know that the request semantics are actually idempotent, regardless of the method,
-  /// or some means to detect that the original request was never applied" (RFC 9110, section 9.2.2).
-  /// What others make of it: Go's `net/http` repeats a POST only if no byte of it was written
-  /// (`persistConn.shouldRetryRequest`), nginx none that was sent (`proxy_next_upstream` without
-  /// `non_idempotent`), Envoy what was lost before its head was sent (`reset-before-request`). Here:
+  /// A client must not retry a non-idempotent request unless it knows that the request was never
+  /// applied (RFC 9110, section 9.2.2). Go's `net/http` (`persistConn.shouldRetryRequest`), nginx
+  /// (`proxy_next_upstream`) and Envoy (`reset-before-request`) have similar rules. Ours are:
   ///
-  /// - Only a connection that has been used or free before can have been closing when the request
-  ///   came. One that is new has no reason to end.
-  /// - After the first byte of an answer, whatever it is, nothing is repeated.
-  /// - A request that does no more when it comes twice (``HTTPUpstreamRequest/isRepeatable``) is
-  ///   repeated otherwise.
-  /// - Any other is repeated only if the server cannot have had all of it: its head was never sent, or
-  ///   the server ended its side before it had received the last byte (see ``SocketProgressHandler``). A server that
-  ///   worked on it and died does not get it again, nor one that sent a reset.
-  /// - Once, and on a new connection.
+  /// - Retry only on a reused or previously idle connection, which the server may have been
+  ///   closing.
+  /// - Never retry after the first byte of a response.
+  /// - Retry an idempotent request.
+  /// - Retry any other request only if the server cannot have received all of it: the head was
+  ///   never sent, or the server closed before the last byte arrived (see `SocketProgressHandler`).
+  ///   A server that crashed while processing it, or sent a reset, does not get it again.
+  /// - Retry once, on a new connection.
   private func handleConnectionLoss(_ exchange: ClientExchange) {
     let hasResponse = hasHead || input.hasReceived || reason is HTTPParserError
     if !hasResponse, exchange.detach(wasUnread: isUnread, wasStale: isUsed) {
       return pool.restart(exchange)
     }
     if reason is HTTPParserError, !hasHead {
-      exchange.fail(exchange.error(.malformed, "got no HTTP for an answer", cause: reason))
+      exchange.fail(
+        exchange.error(.malformed, "got a response that is not valid HTTP", cause: reason))
     } else {
-      let place = hasHead ? "in the middle of the answer" : "before an answer"
+      let place = hasHead ? "during the response" : "before a response"
       exchange.fail(
         exchange.error(.closed, "lost its connection \(place)", cause: reason))
     }
   }
 
-  /// Whether the server cannot have had all of the request.
+  /// Whether the server cannot have received the whole request.
   private var isUnread: Bool {
     if !isHeadSent { return true }
     guard let received = socket.received else { return false }
@@ -363,7 +369,7 @@ final class ClientConnection: ChannelInboundHandler {
 }
 
 extension HTTPResponseHead {
-  /// Whether the end of the body can be told from the end of the connection.
+  /// Whether the body's length is known without waiting for the connection to close.
   fileprivate func hasKnownEnd(after method: HTTPMethod) -> Bool {
     if method == .HEAD || [204, 304].contains(status.code) { return true }
     return headers.contains(name: "content-length") || headers.contains(name: "transfer-encoding")

@@ -2,30 +2,30 @@ import NIOCore
 import NIOHTTP1
 import Synchronization
 
-/// One request and its answer, between the task that asks and the connection that carries it.
+/// One request and its response, shared between the calling task and the connection.
 ///
-/// The task may run anywhere; the connection lives on its event loop. What both touch is under a
-/// short lock, and whoever waits is woken after it.
+/// The task may run on any thread, and the connection on its event loop. Shared state is behind a
+/// lock, and continuations are resumed outside it.
 final class ClientExchange: Sendable {
   private struct State {
-    /// The connection that carries it; nil while it waits for one, and when it is over.
+    /// `nil` while the exchange waits for a connection, and after it has finished.
     var connection: NIOLoopBound<ClientConnection>?
-    /// Whether a connection had it, so that the server may have seen it.
+    /// Whether a connection has started it, so that the server may have seen it.
     var wasSent = false
-    /// Whether it met a connection that was closing, and was sent again.
+    /// Whether it has been retried after a stale connection.
     var wasRestarted = false
-    /// The body, as long as it may have to be sent again.
+    /// The request body, for as long as a retry is possible.
     var retainedBody: [ByteBuffer] = []
 
     var outgoing = CircularBuffer<ByteBuffer>()
-    /// Whether `outgoing` holds all the rest of the request.
+    /// Whether `outgoing` holds the entire rest of the request.
     var isOutgoingComplete = true
     var writer: CheckedContinuation<Void, Never>?
 
     var head: HTTPResponseHead?
     var parts = CircularBuffer<ByteBuffer>()
     var bufferedBytes = 0
-    /// Whether the connection has stopped reading until there is room.
+    /// Whether the connection has stopped reading for backpressure.
     var isPaused = false
     var isEnded = false
     var failure: HTTPUpstreamError?
@@ -33,25 +33,24 @@ final class ClientExchange: Sendable {
 
     var isFinished: Bool { isEnded || failure != nil }
 
-    /// Nothing of it is sent any more.
     mutating func dropRequest() {
       outgoing = []
       retainedBody = []
     }
 
-  /// The next of the body, and whether the connection has to be told to read on.
-  mutating func take(limit: Int) -> (ReadResult, Bool) {
-    // What came before a failure is still good, but not what came before the caller gave up.
-    if let failure, failure.kind == .cancelled { return (.failure(failure), false) }
-    if let part = parts.popFirst() {
-      bufferedBytes -= part.readableBytes
-      let resumes = isPaused && bufferedBytes <= limit / 2
-      if resumes { isPaused = false }
-      return (.part(part), resumes)
+    /// Returns the next part of the response body, and whether the connection must resume reading.
+    mutating func take(limit: Int) -> (ReadResult, Bool) {
+      // Data received before a failure is still delivered, unless the caller cancelled.
+      if let failure, failure.kind == .cancelled { return (.failure(failure), false) }
+      if let part = parts.popFirst() {
+        bufferedBytes -= part.readableBytes
+        let resumes = isPaused && bufferedBytes <= limit / 2
+        if resumes { isPaused = false }
+        return (.part(part), resumes)
+      }
+      if let failure { return (.failure(failure), false) }
+      return (isEnded ? .end : .pending, false)
     }
-    if let failure { return (.failure(failure), false) }
-    return (isEnded ? .end : .pending, false)
-  }
   }
 
   private enum ReadResult {
@@ -61,11 +60,11 @@ final class ClientExchange: Sendable {
     case pending
   }
 
-  /// Without its body, which is let go as soon as it was sent for good: answers may take hours.
+  /// The request without its body, which is released early because a response may stream for hours.
   let request: HTTPUpstreamRequest
   let head: HTTPRequestHead
   private let pool: ConnectionPool
-  /// Bytes of a body that wait on this side before the other is stopped, each way.
+  /// The bytes buffered in each direction before backpressure applies.
   private let limit: Int
   private let state: Mutex<State>
 
@@ -99,8 +98,7 @@ final class ClientExchange: Sendable {
 
   // MARK: Sending: the task
 
-  /// Hands on what the source gives, as fast as the connection takes it, until it ends or the answer
-  /// comes.
+  /// Streams the request body with backpressure, until it ends or the response begins.
   func send(from source: (any HTTPUpstreamSource)?) async throws(HTTPUpstreamError) {
     var missing: Int? = if case .stream(let length) = request.body { length } else { 0 }
     while await waitForCapacity() {
@@ -108,32 +106,32 @@ final class ClientExchange: Sendable {
       do {
         part = try await source?.next()
       } catch {
-        throw bodyFailure("cannot be sent: its body broke off", cause: error)
+        throw bodyFailure("cannot be sent: its body source failed", cause: error)
       }
       if let known = missing {
         missing = known - (part?.readableBytes ?? 0)
         if known < part?.readableBytes ?? 0 || (part == nil && known > 0) {
-          throw bodyFailure("cannot be sent: its body has another length than it should")
+          throw bodyFailure("cannot be sent: its body does not have the declared length")
         }
       }
       guard let part else { return offerOutgoing(nil) }
       if part.readableBytes > 0 { offerOutgoing(part) }
     }
-    // Without this a failure would look like an answer.
+    // The loop also ends on failure, which must not be mistaken for an early response.
     if let failure = state.withLock({ $0.failure }) { throw failure }
   }
 
   private func bodyFailure(_ message: String, cause: (any Error)? = nil) -> HTTPUpstreamError {
-    // The connection closes before the body is whole, which no server takes for a request.
+    // Closing in the middle of the body keeps the server from accepting a partial request.
     cancel()
     return HTTPUpstreamError(
       .sourceFailed, pool.configuration.origin, "\(request.method) \(message)",
       mayHaveRun: false, cause: cause)
   }
 
-  /// Waits for room. False once nothing more is wanted.
+  /// Waits for buffer space. Returns `false` if no more of the body is needed.
   private func waitForCapacity() async -> Bool {
-    private let limit = limit
+    let limit = limit
     await wait(with: \.writer) { state in
       state.isFinished || state.head != nil
         || state.outgoing.reduce(0) { $0 + $1.readableBytes } < limit
@@ -156,9 +154,9 @@ final class ClientExchange: Sendable {
     case end
   }
 
-  /// Lets a connection carry it. False if it is over.
+  /// Assigns a connection. Returns `false` if the exchange is already finished.
   ///
-  /// - Parameter isNew: whether it is the connection's first: it is sent for good then.
+  /// - Parameter isNew: Whether the connection is new, in which case there will be no retry.
   func attach(to connection: NIOLoopBound<ClientConnection>, isNew: Bool) -> Bool {
     state.withLock { state in
       guard !state.isFinished else { return false }
@@ -169,12 +167,12 @@ final class ClientExchange: Sendable {
     }
   }
 
-  /// Takes it off a connection that ended before any answer, to be sent once more.
+  /// Detaches from a connection that closed before any response, and prepares a retry.
   ///
   /// - Parameters:
-  ///   - wasUnread: the server cannot have had all of it.
-  ///   - wasStale: the connection may have been closing already.
-  /// - Returns: false if it must not be sent again, or is over.
+  ///   - wasUnread: Whether the server cannot have received the whole request.
+  ///   - wasStale: Whether the server may already have been closing the connection.
+  /// - Returns: Whether the request should be retried.
   func detach(wasUnread: Bool, wasStale: Bool) -> Bool {
     state.withLock { state in
       state.connection = nil
@@ -211,7 +209,7 @@ final class ClientExchange: Sendable {
   func responseHead() async throws(HTTPUpstreamError) -> HTTPResponseHead {
     while true {
       let known = state.withLock { ($0.head, $0.failure) }
-      // An answer that broke off has begun all the same: its body says how far it came.
+      // A response that failed after its head is still returned; reading its body throws.
       if let failure = known.1, known.0 == nil || failure.kind == .cancelled { throw failure }
       if let head = known.0 { return head }
       await wait(with: \.reader) { $0.head != nil || $0.failure != nil }
@@ -243,7 +241,7 @@ final class ClientExchange: Sendable {
     }.forEach { $0?.resume() }
   }
 
-  /// - Returns: whether there is room for more: if not, the connection is told when there is.
+  /// - Returns: Whether the buffer has space left. If not, `resumeReading` is called when it has.
   func receive(_ part: ByteBuffer) -> Bool {
     let (reader, hasCapacity) = state.withLock { state in
       guard !state.isFinished else { return (nil as CheckedContinuation<Void, Never>?, true) }
@@ -268,7 +266,7 @@ final class ClientExchange: Sendable {
 
   // MARK: Ending, from either side
 
-  /// Ends it, unless that has happened already.
+  /// Fails the exchange, unless it is already finished.
   func fail(_ error: HTTPUpstreamError) {
     let waiting = state.withLock { state -> [CheckedContinuation<Void, Never>?] in
       guard !state.isFinished else { return [] }
@@ -280,15 +278,15 @@ final class ClientExchange: Sendable {
     for continuation in waiting { continuation?.resume() }
   }
 
-  /// The task was cancelled: the connection closes, since nobody waits for its answer.
+  /// Fails the exchange and closes its connection.
   private func cancel() {
-    fail(error(.cancelled, "was given up"))
+    fail(error(.cancelled, "was cancelled"))
     detachReader(.close)
   }
 
-  /// Nobody reads any further.
+  /// Discards the rest of the response.
   func abandon(_ policy: ClientConnection.DrainPolicy = .drainIfShort) {
-    fail(error(.cancelled, "was given up"))
+    fail(error(.cancelled, "was cancelled"))
     state.withLock { $0.parts.removeAll() }
     detachReader(policy)
   }
@@ -297,7 +295,8 @@ final class ClientExchange: Sendable {
     withConnection { $0.detachReader(self, policy) }
   }
 
-  /// Does something on the connection's event loop if there is a connection: at once if this is it.
+  /// Runs `work` on the connection's event loop, synchronously if possible. Does nothing without a
+  /// connection.
   private func withConnection(_ work: @escaping @Sendable (ClientConnection) -> Void) {
     guard let connection = state.withLock({ $0.connection }) else { return }
     let eventLoop = pool.eventLoop
@@ -308,7 +307,7 @@ final class ClientExchange: Sendable {
     }
   }
 
-  /// Waits until `isReady`, which looks at the state under the lock. Cancellation makes it fail.
+  /// Suspends unless `isReady`, which runs under the lock. Task cancellation fails the exchange.
   private func wait(
     with place: sending WritableKeyPath<State, CheckedContinuation<Void, Never>?>,
     until isReady: @Sendable (State) -> Bool

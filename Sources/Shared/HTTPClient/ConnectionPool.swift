@@ -1,13 +1,13 @@
 import NIOCore
 
-/// The connections of one event loop to the server, and the requests that wait for one.
+/// One event loop's connections to a server, and the requests that are waiting for one.
 ///
-/// The last one used is used next, so that those that a quiet time does not need grow old and close.
+/// Idle connections are reused last in, first out, so that surplus ones reach their idle timeout.
 final class ConnectionPool: Sendable {
   private struct Waiter {
     let exchange: ClientExchange
     let deadline: NIODeadline
-    /// It has met a connection that was closing: another one might, too.
+    /// Set for a retry after a stale connection, because other idle connections may be stale too.
     var needsNewConnection = false
   }
 
@@ -68,24 +68,25 @@ final class ConnectionPool: Sendable {
 
   private func begin(_ exchange: ClientExchange) {
     guard !state.value.isShutDown else {
-      return exchange.fail(exchange.error(.shutDown, "came after this client was closed"))
+      return exchange.fail(exchange.error(.shutDown, "was refused: the client was shut down"))
     }
     while !exchange.isFinished, let connection = state.value.idle.popLast() {
       if connection.start(exchange) { return sweepSoon() }
-      // The exchange may have been given up just now, which leaves the connection free.
+      // The exchange may have just been cancelled, which leaves the connection available.
       if connection.isAvailable { state.value.idle.append(connection) }
     }
     if exchange.isFinished { return }
     guard state.value.waiting.count < configuration.maximumWaiting else {
       return exchange.fail(
         exchange.error(
-          .busy, "was refused: \(configuration.maximumWaiting) others wait for a connection"))
+          .busy,
+          "was refused: \(configuration.maximumWaiting) requests are waiting for a connection"))
     }
     state.value.waiting.append(Waiter(exchange: exchange, deadline: waitDeadline(of: exchange)))
     openAsNeeded()
   }
 
-  /// Sends an exchange once more whose connection closed before an answer: on a new one.
+  /// Retries an exchange on a new connection.
   func restart(_ exchange: ClientExchange) {
     state.value.waiting.prepend(
       Waiter(exchange: exchange, deadline: waitDeadline(of: exchange), needsNewConnection: true))
@@ -104,7 +105,7 @@ final class ConnectionPool: Sendable {
       state.value.opening += 1
       connector.open(for: self)
     }
-    // What is free while somebody waits is not new enough: it makes room.
+    // Only retries wait while connections are idle. Close one to make room for a new one.
     if state.value.opening < state.value.waiting.count, !state.value.idle.isEmpty {
       state.value.idle.removeFirst().closeIfIdle()
     }
@@ -113,25 +114,26 @@ final class ConnectionPool: Sendable {
 
   // MARK: Connections
 
-  /// From here on the lane counts it, and looks at its deadline.
+  /// Starts to count a connection and to check its deadline.
   func add(_ connection: ClientConnection) {
     state.value.connections[ObjectIdentifier(connection)] = connection
   }
 
-  /// A connection is ready for its first request.
+  /// Called when a new connection is ready.
   func opened(_ connection: ClientConnection) {
     state.value.opening -= 1
     release(connection)
   }
 
-  /// A connection is ready for a request.
+  /// Gives a connection to the next waiting request, or marks it idle.
   func release(_ connection: ClientConnection) {
-    while let index = state.value.waiting.firstIndex(where: { !connection.isUsed || !$0.needsNewConnection })
-    {
+    while let index = state.value.waiting.firstIndex(where: {
+      !connection.isUsed || !$0.needsNewConnection
+    }) {
       let next = state.value.waiting.remove(at: index)
       if connection.start(next.exchange) { return }
       if !next.exchange.isFinished {
-        // It closes just now.
+        // The connection is closing.
         return state.value.waiting.prepend(next)
       }
     }
@@ -147,12 +149,12 @@ final class ConnectionPool: Sendable {
     if !state.value.waiting.isEmpty { openAsNeeded() }
   }
 
-  /// One attempt failed: so does the request that has waited longest, and the others try on.
+  /// Fails the longest-waiting request. The others keep waiting for further attempts.
   func connectFailed(_ error: any Error) {
     state.value.opening -= 1
     while let next = state.value.waiting.popFirst() {
       if next.exchange.isFinished { continue }
-      // It may have been on another connection before, which ended without an answer.
+      // The error's `mayHaveBeenProcessed` can be true, if this was a retry.
       next.exchange.fail(next.exchange.error(.notConnected, "cannot connect", cause: error))
       break
     }
@@ -183,7 +185,7 @@ final class ConnectionPool: Sendable {
       return true
     }
     for exchange in expired {
-      exchange.fail(exchange.error(.busy, "waited too long for a connection"))
+      exchange.fail(exchange.error(.busy, "timed out waiting for a connection"))
     }
     var needed = state.value.waiting.count - state.value.opening
     for connection in state.value.connections.values {

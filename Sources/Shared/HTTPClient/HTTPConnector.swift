@@ -39,7 +39,7 @@ struct HTTPConnector: Sendable {
         tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(authorities))
       }
     } catch {
-      let source = configuration.authorityFile ?? "the given authorities"
+      let source = configuration.authorityFile ?? "the given CA certificates"
       throw HTTPUpstreamError(
         .configuration, origin, "cannot read certificates from \(source) as PEM",
         mayHaveRun: false, cause: error)
@@ -50,7 +50,7 @@ struct HTTPConnector: Sendable {
     } catch {
       let source =
         configuration.identity == nil
-        ? configuration.authorityFile ?? "the system's authorities" : "the client's identity"
+        ? configuration.authorityFile ?? "the system's trust store" : "the client's identity"
       throw HTTPUpstreamError(
         .configuration, origin, "cannot use the certificates of \(source)", mayHaveRun: false,
         cause: error)
@@ -65,7 +65,7 @@ struct HTTPConnector: Sendable {
     tls.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: identity.key, format: .pem))
   }
 
-  /// Opens a connection; it tells `pool` when it is ready for requests, or that it never will be.
+  /// Opens a connection, which reports to `pool` when it is ready or has failed.
   func open(for pool: ConnectionPool) {
     let configuration = configuration
     let tls = tls
@@ -75,9 +75,9 @@ struct HTTPConnector: Sendable {
       .connectTimeout(TimeAmount(configuration.connectTimeout))
       .channelOption(.socketOption(.so_keepalive), value: 1)
       .channelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
-      // Off with TLS only when its handshake is done: that reads what it needs.
+      // The TLS handshake needs automatic reads; they are turned off when it completes.
       .channelOption(.autoRead, value: tls != nil)
-      // So that the end of the server's side can be looked at before all is over.
+      // Keeps the socket open after the server's FIN, so that its send queue can be inspected.
       .channelOption(.allowRemoteHalfClosure, value: true)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {

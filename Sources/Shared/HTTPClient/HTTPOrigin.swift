@@ -1,10 +1,10 @@
 package import Core
 import NIOCore
 
-/// A server: scheme, host and port, as the authority of an address names it.
+/// The scheme, host and port of a server.
 package struct HTTPOrigin: Sendable, Hashable, CustomStringConvertible {
   package let usesTLS: Bool
-  /// A DNS name or an IP address, IPv6 without brackets.
+  /// A DNS name or an IP address, without brackets.
   package let host: String
   package let port: Int
 
@@ -33,13 +33,13 @@ package struct HTTPOrigin: Sendable, Hashable, CustomStringConvertible {
     return (origin, path)
   }
 
-  /// Host and port as the `Host` field has them: without the port where it is the scheme's.
+  /// The value of the `Host` header. It omits the scheme's default port.
   package var authority: String {
     ServerURL.authority(host: host, port: port, defaultPort: usesTLS ? 443 : 80)
   }
 
   package var description: String { "\(usesTLS ? "https" : "http")://\(authority)" }
 
-  /// Whether the host is an address: those are verified without being sent as a server name.
+  /// Whether the host is an IP address, which must not be sent as a TLS server name (SNI).
   var isAddress: Bool { (try? SocketAddress(ipAddress: host, port: port)) != nil }
 }

@@ -3,18 +3,18 @@ package import NIOCore
 import NIOPosix
 package import NIOSSL
 
-/// A client for one server over HTTP/1.1, with connections that are kept and used again.
+/// An HTTP/1.1 client for one server, with connection pooling. It does not follow redirects.
 ///
-/// Each event loop has connections of its own. A task that runs on one of them (see
-/// `EventLoopTaskExecutor`) is served without a change of thread; tasks elsewhere use those of
-/// the first. Bodies stream both ways with back-pressure, and each wait has an end.
+/// Each event loop has its own pool. A task that runs on an event loop (see
+/// `EventLoopTaskExecutor`) uses that pool without a thread hop; other tasks use the first pool.
+/// Bodies stream in both directions with backpressure, and every wait has a timeout.
 package final class HTTPUpstream: Sendable {
   package let configuration: HTTPUpstreamConfiguration
-  /// Whom the connections trust, for others to the same server; nil without TLS.
+  /// The TLS context, for other connections to the same server; `nil` without TLS.
   package let tls: NIOSSLContext?
   private let pools: EventLoopLanes<ConnectionPool>
 
-  /// - Throws: ``HTTPUpstreamError`` (`configuration`) if the authorities cannot be read.
+  /// - Throws: An error of kind `configuration` if the certificates cannot be loaded.
   package init(
     configuration: HTTPUpstreamConfiguration, eventLoopGroup: any EventLoopGroup
   ) throws(HTTPUpstreamError) {
@@ -27,10 +27,12 @@ package final class HTTPUpstream: Sendable {
       })
   }
 
-  /// Sends a request; returns when the head of its answer is there.
+  /// Sends a request and returns when the response head has arrived.
   ///
-  /// - Parameter source: gives the body if that is a stream. Not asked any more once the answer has
-  ///   come: it may come before the whole body was sent.
+  /// - Parameters:
+  ///   - request: The request. Its headers are sent without validation.
+  ///   - source: Provides a streamed body. It is no longer read once the response has begun, which
+  ///     may be before the whole body is sent.
   package func send(
     _ request: HTTPUpstreamRequest, from source: (any HTTPUpstreamSource)? = nil
   ) async throws(HTTPUpstreamError) -> HTTPUpstreamResponse {
@@ -46,19 +48,17 @@ package final class HTTPUpstream: Sendable {
     }
   }
 
-  /// Closes connections that have nothing to do; those in use close when they have done it. Requests
-  /// that come later fail.
+  /// Closes idle connections now and the others after their response. Later requests fail.
   package func shutDown() {
     for pool in pools.all { pool.shutDown() }
   }
 
-  /// Like ``shutDown()``, and ends what is under way: requests fail with `shutDown`, also in the
-  /// middle of their answers.
+  /// Like ``shutDown()``, but also fails the requests and responses in flight.
   package func abort() {
     for pool in pools.all { pool.abort() }
   }
 
-  /// Connections of all event loops, for tests and gauges.
+  /// The number of open connections on all event loops.
   package func connectionCount() async -> Int {
     var count = 0
     for pool in pools.all { count += await pool.connectionCount() }

@@ -1,49 +1,49 @@
-/// Which server, over how many connections, and how long to wait for it.
+/// The server, pool limits and timeouts of an ``HTTPUpstream``.
 package struct HTTPUpstreamConfiguration: Sendable {
   package var origin: HTTPOrigin
-  /// Where to connect in place of the host: an IP address that somebody has found already. Certificates
-  /// and `Host` are the host's all the same.
+  /// An already resolved IP address to connect to. The origin's host is still used for certificate
+  /// verification and the `Host` header.
   package var address: String?
   /// A Unix socket to connect to instead of the origin's host and port.
   package var unixSocketPath: String?
-  /// PEM: who may sign the server's certificate; nil for the system's authorities.
+  /// A PEM file with the trusted CA certificates; `nil` uses the system's trust store.
   package var authorityFile: String?
-  /// The same, in place of a file.
+  /// The trusted CA certificates as PEM bytes, instead of a file.
   package var authorities: [UInt8]?
-  /// As whom this side shows itself to the server, if that asks.
+  /// The client certificate for mutual TLS.
   package var identity: HTTPClientIdentity?
-  /// Asked for a tunnel to a server on `https`, which is reached through it then; the others are not.
+  /// A proxy to tunnel through with `CONNECT`. It is used only for `https` origins.
   package var proxy: HTTPProxy?
-  /// The most connections of each event loop.
+  /// The maximum number of connections per event loop.
   package var maximumConnections = 64
-  /// The most requests of each event loop that wait for a connection; further ones fail at once.
+  /// The maximum number of requests per event loop that wait for a connection. Further ones fail.
   package var maximumWaiting = 1024
-  /// How long a request may wait for a free connection, or for its own to open.
+  /// How long a request may wait for a connection to become available or to open.
   package var waitTimeout = Duration.seconds(10)
-  /// For TCP, and the proxy's answer; and as long for TLS.
+  /// The timeout for the TCP connection and proxy tunnel, and again for the TLS handshake.
   package var connectTimeout = Duration.seconds(3)
-  /// From the end of a request until the head of its answer.
+  /// The time from the end of the request to the response head.
   package var answerTimeout = Duration.seconds(15)
-  /// How long a body, either way, may stand still while this side is ready for more.
+  /// How long the server may make no progress on a request or response body.
   package var bodyIdleTimeout = Duration.seconds(15)
-  /// How long a connection stays open with nothing to do. Below what servers and balancers allow,
-  /// so that seldom a request meets a connection that the server closes just then.
+  /// How long an idle connection is kept. It should be below the idle timeout of servers and load
+  /// balancers, so that requests rarely meet a stale connection.
   package var idleTimeout = Duration.seconds(20)
-  /// The largest head of an answer, and its largest field.
+  /// The maximum size of a response head.
   package var maximumHeadBytes = 64 << 10
-  /// Whether the end of the connection may be the end of a body, as with servers that speak
-  /// HTTP/1.0 (RFC 9112, section 6.3, rule 8): whoever allows it does not notice when a server breaks one
-  /// off in good order. A reset, or an end of TLS without a word, is an error all the same.
+  /// Whether to accept bodies that end with the connection, as in HTTP/1.0 (RFC 9112, section 6.3,
+  /// rule 8). Truncation by a clean close then goes unnoticed. A reset, or a TLS close without
+  /// `close_notify`, is still an error.
   package var takesBodiesOfUnknownLength = false
-  /// The reading of a body stops while so much of it waits to be taken.
+  /// The body bytes buffered in each direction before backpressure applies.
   package var bufferBytes = 128 << 10
-  /// How long the reader of a body may stop before its connection is taken from it, if all are in use
-  /// and requests wait for one; nil: as long as it likes.
+  /// How long a response's reader may stall before its connection is evicted for waiting requests;
+  /// `nil` never evicts.
   package var pauseLimit: Duration?
-  /// The longest rest of a body that nobody wants that is read to keep its connection. One of unknown
-  /// length costs the connection.
+  /// The largest remainder of an abandoned body that is drained to keep the connection. A remainder
+  /// of unknown length closes the connection.
   package var drainBytes = 64 << 10
-  /// How long to wait for the rest of such a body before the connection is closed.
+  /// How long draining may take before the connection is closed.
   package var drainTimeout = Duration.seconds(1)
 
   package init(origin: HTTPOrigin, authorityFile: String? = nil) {
@@ -52,11 +52,11 @@ package struct HTTPUpstreamConfiguration: Sendable {
   }
 }
 
-/// A certificate of this side, for servers that tell clients by it (RFC 8446, section 4.3.2).
+/// A client certificate and its key, for mutual TLS (RFC 8446, section 4.3.2).
 package struct HTTPClientIdentity: Sendable, Hashable {
-  /// PEM: the certificate, then those between it and its authority.
+  /// The certificate followed by its intermediates, as PEM.
   package let certificates: [UInt8]
-  /// PEM.
+  /// The private key, as PEM.
   package let key: [UInt8]
 
   package init(certificates: [UInt8], key: [UInt8]) {

@@ -1,32 +1,33 @@
-/// Why there is no answer, or not all of it.
+/// The reason why a request got no response, or an incomplete one.
 package struct HTTPUpstreamError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// The settings cannot work (a certificate file, say): trying again does not help.
+    /// The configuration is unusable, such as a certificate file. Retrying does not help.
     case configuration
-    /// No connection: nobody listens, no such host, no TLS.
+    /// The DNS lookup, TCP connection or TLS handshake failed.
     case notConnected
-    /// More requests than may wait for a connection, or one that waited too long.
+    /// The wait queue is full, or the request waited too long for a connection.
     case busy
-    /// The server took a connection, or the request, and then too long.
+    /// The server did not read the request or send the response in time.
     case timedOut
-    /// The connection ended before the answer, or in the middle of it.
+    /// The connection closed before or during the response.
     case closed
-    /// What the server sent is no HTTP, or more than is read.
+    /// The response is not valid HTTP, or exceeds a limit.
     case malformed
-    /// In the middle of an answer whose reader had stopped for a while: others needed the connection.
+    /// The response's reader stalled, and waiting requests needed the connection.
     case gaveWay
-    /// What was to be sent broke off: its source threw.
+    /// The source of the request body threw, or did not match the declared length.
     case sourceFailed
-    /// The caller gave up.
+    /// The caller was cancelled or closed the response.
     case cancelled
-    /// This client is closed.
+    /// The client was shut down.
     case shutDown
   }
 
   package let kind: Kind
   package let origin: HTTPOrigin
   package let message: String
-  /// Whether the server may have acted on the request: not if it cannot have had all of it.
+  /// Whether the server may have acted on the request. `false` if it cannot have received all of
+  /// it.
   package let mayHaveRun: Bool
   package let cause: (any Error)?
 

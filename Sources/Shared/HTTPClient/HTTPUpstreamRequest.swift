@@ -1,31 +1,32 @@
 package import NIOCore
 package import NIOHTTP1
 
-/// What is asked of a server.
+/// A request for ``HTTPUpstream``.
 package struct HTTPUpstreamRequest: Sendable {
   package enum Body: Sendable {
     case none
-    /// All there is.
+    /// A body that is completely in memory.
     case bytes([ByteBuffer])
-    /// What a source gives; of this length, or chunked.
+    /// A body read from a source. Without a length it is sent chunked.
     case stream(length: Int?)
   }
 
   package var method: HTTPMethod
-  /// Path and query, as they are sent.
+  /// The percent-encoded path and query.
   package var target: String
-  /// Without those that frame the body. `Host` is added where it is missing.
+  /// The headers, without `Content-Length` and `Transfer-Encoding`. `Host` is added if missing.
   package var headers: HTTPHeaders
   package var body: Body
-  /// Whether asking twice does no more than asking once; by default the method says (RFC 9110, section
-  /// 9.2.2). Such a request is sent once more when a connection that has served before ends without
-  /// an answer; any other one only if the server cannot have had all of it. Bodies from a source are
-  /// never sent twice.
+  /// Whether the request is idempotent; the default depends on the method (RFC 9110, section
+  /// 9.2.2).
+  ///
+  /// An idempotent request is retried once if a reused connection closes without a response. Any
+  /// other is retried only if the server cannot have received all of it. Streamed bodies are never
+  /// retried.
   package var isRepeatable: Bool
-  /// When the head of the answer has to be there at the latest, beside the limits that the client
-  /// has for all requests.
+  /// The deadline for the response head, in addition to the client's timeouts.
   package var deadline: NIODeadline?
-  /// In place of the one that the client has for all requests.
+  /// Overrides the client's response timeout.
   package var answerTimeout: Duration?
 
   package init(
@@ -60,8 +61,8 @@ package struct HTTPUpstreamRequest: Sendable {
   }
 }
 
-/// Where the body of a request comes from.
+/// Provides a streamed request body.
 package protocol HTTPUpstreamSource: AnyObject {
-  /// The next bytes; nil at the end.
+  /// Returns the next chunk, or `nil` at the end.
   func next() async throws -> ByteBuffer?
 }

@@ -1,11 +1,10 @@
 package import NIOCore
 package import NIOHTTP1
 
-/// An answer that has begun.
+/// A response whose head has arrived. Only one task at a time may read its body.
 ///
-/// Read by one task at a time. It holds a connection until its body was read, or until it is closed or
-/// forgotten: then a rest that is known to be short is read and dropped, and any other one costs the
-/// connection.
+/// It occupies a connection until the body is read or the response is closed or deallocated. An
+/// unread remainder is drained if it is known to be short; otherwise the connection is closed.
 package final class HTTPUpstreamResponse: Sendable {
   package let status: Int
   package let headers: HTTPHeaders
@@ -19,33 +18,33 @@ package final class HTTPUpstreamResponse: Sendable {
 
   deinit { exchange.abandon() }
 
-  /// The next bytes of the body; nil at the end of a body that is whole.
+  /// Returns the next chunk of the body, or `nil` at its end.
   ///
-  /// - Throws: when the rest does not come, comes too late, or breaks off.
+  /// - Throws: If the body is truncated or times out.
   package func next() async throws(HTTPUpstreamError) -> ByteBuffer? { try await exchange.next() }
 
-  /// The rest of the body.
+  /// Returns the rest of the body.
   ///
-  /// - Parameter limit: in bytes; more than that is an error (`malformed`).
+  /// - Throws: An error of kind `malformed` if it exceeds `limit` bytes.
   package func collect(upTo limit: Int) async throws(HTTPUpstreamError) -> ByteBuffer {
     var body = ByteBuffer()
     while var part = try await next() {
       guard body.readableBytes + part.readableBytes <= limit else {
         close()
-        throw exchange.error(.malformed, "an answer has more than \(limit) bytes")
+        throw exchange.error(.malformed, "got a response of more than \(limit) bytes")
       }
       if body.readableBytes == 0 { body = part } else { body.writeBuffer(&part) }
     }
     return body
   }
 
-  /// Says that no more of the body is wanted.
+  /// Discards the rest of the body.
   package func close() { exchange.abandon() }
 
-  /// Says that all was read that the body means, and only its end is due, as after the last event of
-  /// a stream. The connection is kept if that comes within a second.
+  /// Closes a response of which only the end marker remains, such as after the last event of a
+  /// stream. The connection is reused if the end arrives within the drain timeout.
   package func finish() { exchange.abandon(.drainUntilEnd) }
 
-  /// The first value of a field.
+  /// Returns the first value of a header.
   package func header(_ name: String) -> String? { headers.first(name: name) }
 }

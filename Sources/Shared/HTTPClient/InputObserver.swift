@@ -1,16 +1,16 @@
 import NIOCore
 
-/// Between the bytes of a connection and what they mean: whether there were any, and whether their end
-/// is one that the server wanted.
+/// Records whether any response bytes arrived, and whether the server closed the connection
+/// cleanly.
 ///
-/// Without TLS that is the end of TCP's stream (FIN), with it an alert (RFC 8446, section 6.1).
-/// Neither comes from a connection that is reset, or that somebody on the way cuts.
+/// A clean close is a TCP FIN, or with TLS a `close_notify` alert (RFC 8446, section 6.1). A
+/// connection that is reset or truncated on the way has neither.
 final class InputObserver: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
 
   private let socket: SocketProgressHandler
-  /// Whether something came since this was last set to false.
+  /// Whether bytes have arrived since this was last reset.
   var hasReceived = false
   private(set) var hasEnded = false
 
@@ -27,7 +27,7 @@ final class InputObserver: ChannelInboundHandler {
     }
     hasEnded = true
     socket.recordPeerClose()
-    // Nobody sends to a server that has gone.
+    // A half-closed connection is of no further use.
     context.close(promise: nil)
   }
 }

@@ -1,16 +1,15 @@
 import Core
 import NIOCore
 
-/// Next to the socket: knows at the end of a connection how much the server has got of what was sent.
+/// Determines how many of the sent bytes the server had received when it closed the connection.
 ///
-/// A server that closes an idle connection and a request that is just on its way miss each other. The
-/// client sees no more than the end of the connection, as from a server that died at work. But the
-/// segment of TCP that ends the server's side says also up to where it has received, as all do
-/// (RFC 9293, section 3.4): what the kernel still holds unacknowledged then, the server did not have
-/// when it said goodbye. Behind a proxy that is no less true: what has not reached the proxy has not
-/// reached who is behind it.
+/// A request can cross with the server's close of an idle connection. To the client this looks the
+/// same as a server that crashed while processing the request. However, the server's FIN segment
+/// carries an acknowledgement number (RFC 9293, section 3.4), so bytes that are still
+/// unacknowledged had not arrived when the server closed. This also holds behind a proxy: what did
+/// not reach the proxy did not reach the server.
 ///
-/// A reset says nothing of the kind: the kernel does not take its acknowledgement.
+/// A reset gives no such information, because the kernel ignores its acknowledgement number.
 final class SocketProgressHandler: ChannelDuplexHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundIn = ByteBuffer
@@ -18,9 +17,10 @@ final class SocketProgressHandler: ChannelDuplexHandler {
 
   private let isBelowTLS: Bool
   private var context: ChannelHandlerContext?
-  /// All that was sent so far, in bytes; with TLS as it is encrypted.
+  /// The bytes written so far, after encryption.
   private(set) var written = 0
-  /// How much of that the server had got when it ended its side; nil: it has not, or nobody knows.
+  /// The bytes that the server had received when it closed; `nil` if it has not, or that is
+  /// unknown.
   private(set) var received: Int?
 
   init(isBelowTLS: Bool) { self.isBelowTLS = isBelowTLS }
@@ -38,7 +38,7 @@ final class SocketProgressHandler: ChannelDuplexHandler {
       return context.fireUserInboundEventTriggered(event)
     }
     recordPeerClose()
-    // TLS has an end of its own; this one comes before it, and is none.
+    // With TLS, a FIN before `close_notify` is a truncation and not a clean close.
     if isBelowTLS {
       context.close(promise: nil)
     } else {
@@ -46,10 +46,10 @@ final class SocketProgressHandler: ChannelDuplexHandler {
     }
   }
 
-  /// Closes the socket at once, whatever the handlers above still wait for.
+  /// Closes the socket without waiting for the handlers above.
   func close() { context?.close(promise: nil) }
 
-  /// The server has ended its side just now. Only the first call counts.
+  /// Records that the server has just closed its side. Only the first call counts.
   func recordPeerClose() {
     guard received == nil, let unacknowledged = context?.channel.unacknowledgedBytes else { return }
     received = written - unacknowledged

@@ -1,18 +1,19 @@
 package import NIOHTTP1
 import Tracing
 
-/// Reads the trace of HTTP/1 headers.
+/// Extracts trace context from HTTP/1 headers.
 package struct HTTPHeadersExtractor: Extractor {
   package init() {}
 
   package func extract(key: String, from headers: HTTPHeaders) -> String? {
     let values = headers[key]
-    // Several `tracestate` headers are one list; two `traceparent` are none (not valid once joined).
+    // Repeated `tracestate` headers form one list. Repeated `traceparent` headers become invalid
+    // when joined, as they should.
     return values.count > 1 ? values.joined(separator: ",") : values.first
   }
 }
 
-/// Writes the trace into HTTP/1 headers.
+/// Injects trace context into HTTP/1 headers.
 package struct HTTPHeadersInjector: Injector {
   package init() {}
 

@@ -1,7 +1,6 @@
 package import Logging
 package import Tracing
 
-/// Where the trace context is kept in a task's context.
 private enum TraceContextKey: InstrumentationContextKey {
   typealias Value = TraceContext
   static let nameOverride: String? = "trace-context"

@@ -1,41 +1,41 @@
 package import ServiceKit
 
-/// Where traces go, from the environment variables of OpenTelemetry.
+/// The trace exporter's settings, read from the standard OpenTelemetry environment variables.
 ///
 /// | variable | meaning |
 /// | --- | --- |
-/// | `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` | where to POST, as it is |
-/// | `OTEL_EXPORTER_OTLP_ENDPOINT` | the same without `/v1/traces` |
+/// | `OTEL_EXPORTER_OTLP_TRACES_ENDPOINT` | the full URL to POST to |
+/// | `OTEL_EXPORTER_OTLP_ENDPOINT` | a base URL; `/v1/traces` is appended |
 /// | `OTEL_EXPORTER_OTLP_TRACES_HEADERS`, `OTEL_EXPORTER_OTLP_HEADERS` | `key=value,…`, percent-encoded; secret |
 /// | `OTEL_EXPORTER_OTLP_TRACES_TIMEOUT`, `OTEL_EXPORTER_OTLP_TIMEOUT` | milliseconds, 10000 |
-/// | `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES` | who sends: `key=value,…` |
+/// | `OTEL_SERVICE_NAME`, `OTEL_RESOURCE_ATTRIBUTES` | the service name; `key=value,…` |
 /// | `OTEL_TRACES_SAMPLER`, `OTEL_TRACES_SAMPLER_ARG` | see ``TraceSampler/Kind``; 0 to 1 |
-/// | `OTEL_SDK_DISABLED=true`, `OTEL_TRACES_EXPORTER=none` | no traces |
+/// | `OTEL_SDK_DISABLED=true`, `OTEL_TRACES_EXPORTER=none` | disables the export |
 ///
 /// See https://opentelemetry.io/docs/specs/otel/protocol/exporter/.
 package struct OTLPConfiguration: Sendable {
-  /// The whole URL, `http` or `https`.
+  /// The full `http` or `https` URL.
   package var endpoint: String
   package var headers: [(name: String, value: Secret)] = []
-  /// `service.name` among them.
+  /// The resource attributes, including `service.name`.
   package var resource: [(name: String, value: String)] = []
   package var sampler = TraceSampler(.parentAlwaysOn)
 
-  /// For one request, its answer included.
+  /// The timeout for one request and its response.
   package var timeout: Duration = .seconds(10)
-  /// The most spans that wait; further ones are dropped.
+  /// The maximum number of queued spans. Further ones are dropped.
   package var queueCapacity = 2048
-  /// The most spans of one request.
+  /// The maximum number of spans per request.
   package var batchSize = 512
-  /// How long a span waits for others.
+  /// How long to wait for a batch to fill.
   package var batchDelay: Duration = .seconds(1)
-  /// How often a request is tried again that may succeed later.
+  /// The number of retries after a retryable failure.
   package var retries = 3
-  /// Before the first retry, doubled for each further one; `Retry-After` may make it longer.
+  /// The first retry delay. It doubles with each retry, and `Retry-After` can extend it.
   package var retryDelay: Duration = .seconds(1)
-  /// The longest pause that `Retry-After` may ask for.
-  package var longestRetryDelay: Duration = .seconds(30)
-  /// For sending what is left at shutdown.
+  /// The maximum retry delay, which also caps `Retry-After`.
+  package var maximumRetryDelay: Duration = .seconds(30)
+  /// The time allowed for exporting the remaining spans at shutdown.
   package var flushTimeout: Duration = .seconds(3)
 
   package init(endpoint: String, serviceName: String) {
@@ -43,11 +43,11 @@ package struct OTLPConfiguration: Sendable {
     resource = [("service.name", serviceName)]
   }
 
-  /// Reads the environment; `nil` if no endpoint is set: then there are no traces.
+  /// Reads the environment. Returns `nil` if tracing is disabled or no endpoint is set.
   ///
   /// - Parameters:
-  ///   - reader: notes what cannot be used.
-  ///   - serviceName: the name if the environment has none.
+  ///   - reader: Collects invalid values.
+  ///   - serviceName: The default for `service.name`.
   package init?(reader: inout OptionReader, serviceName: String) {
     guard reader.variable("OTEL_SDK_DISABLED")?.lowercased() != "true",
       reader.variable("OTEL_TRACES_EXPORTER") != "none",
@@ -75,8 +75,8 @@ package struct OTLPConfiguration: Sendable {
   }
 
   private static func endpoint(_ reader: inout OptionReader) -> String? {
-    if let whole = reader.variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") {
-      return url(whole, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", &reader)
+    if let full = reader.variable("OTEL_EXPORTER_OTLP_TRACES_ENDPOINT") {
+      return url(full, "OTEL_EXPORTER_OTLP_TRACES_ENDPOINT", &reader)
     }
     guard let base = reader.variable("OTEL_EXPORTER_OTLP_ENDPOINT"),
       let valid = url(base, "OTEL_EXPORTER_OTLP_ENDPOINT", &reader)
@@ -97,7 +97,7 @@ package struct OTLPConfiguration: Sendable {
         return text
       }
     }
-    // Not the value: it may hold credentials.
+    // The value is omitted because it may contain credentials.
     reader.rejectVariable(
       variable, value: nil, allowed: "an http:// or https:// URL without user and password")
     return nil

@@ -8,18 +8,18 @@ import ServiceKit
 import ServiceLifecycle
 import Synchronization
 
-/// Brings requests to the collector, again if that may help.
+/// Posts encoded batches to the collector, with retries.
 final class OTLPDelivery: Sendable {
   enum Result: Sendable {
     case accepted
-    /// The collector does not want it: trying again is no use.
+    /// The collector rejected the batch permanently.
     case rejected
     case unreachable
   }
 
   private enum Outcome {
     case final(Result, reason: String)
-    /// Worth another try, after a pause if the collector named one.
+    /// A retryable failure, with the collector's `Retry-After` if it sent one.
     case retry(after: Duration?, reason: String)
   }
 
@@ -71,7 +71,7 @@ final class OTLPDelivery: Sendable {
   /// - Parameter end: If set, only one attempt is made, and it ends by then.
   func send(_ body: [UInt8], until end: ContinuousClock.Instant?) async -> Result {
     var backoff = Backoff(
-      initial: configuration.retryDelay, maximum: configuration.longestRetryDelay)
+      initial: configuration.retryDelay, maximum: configuration.maximumRetryDelay)
     var attempt = 0
     while true {
       let left = end.map { max(.zero, $0 - .now) } ?? configuration.timeout
@@ -85,8 +85,8 @@ final class OTLPDelivery: Sendable {
         guard end == nil, attempt <= configuration.retries, !Task.isShuttingDownGracefully else {
           return .unreachable
         }
-        let wait = min(max(backoff.next(), after ?? .zero), configuration.longestRetryDelay)
-        // A shutdown does not wait for the pause.
+        let wait = min(max(backoff.next(), after ?? .zero), configuration.maximumRetryDelay)
+        // A graceful shutdown cuts the delay short.
         try? await cancelWhenGracefulShutdown { try await Task.sleep(for: wait) }
         if Task.isCancelled { return .unreachable }
       }

@@ -6,8 +6,8 @@ import Tracing
 /// Ids are hexadecimal and 64-bit numbers are strings, see
 /// https://opentelemetry.io/docs/specs/otlp/#json-protobuf-encoding.
 struct OTLPEncoder {
-  /// The longest text of an attribute, in bytes; the rest is cut.
-  private static let longestText = 4096
+  /// Longer attribute values are truncated to this many bytes.
+  private static let maximumTextBytes = 4096
 
   private var writer = JSONWriter(reserving: 4096)
 
@@ -98,7 +98,7 @@ struct OTLPEncoder {
     writer.key("status")
     writer.beginObject()
     writer.field("code", status.code == .ok ? 1 : 2)
-    if let message = status.message { writer.field("message", Self.cut(message)) }
+    if let message = status.message { writer.field("message", Self.truncated(message)) }
     writer.endObject()
   }
 
@@ -108,9 +108,9 @@ struct OTLPEncoder {
     var pairs: [(String, SpanAttribute)] = []
     attributes.forEach { pairs.append(($0, $1)) }
     pairs.sort { $0.0 < $1.0 }
-    for (name, value) in pairs.prefix(SpanRecord.mostDetails) { pair(name, value) }
+    for (name, value) in pairs.prefix(SpanRecord.maximumItems) { pair(name, value) }
     writer.endArray()
-    let dropped = pairs.count - SpanRecord.mostDetails
+    let dropped = pairs.count - SpanRecord.maximumItems
     if dropped > 0 { writer.field("droppedAttributesCount", dropped) }
   }
 
@@ -129,14 +129,14 @@ struct OTLPEncoder {
     case .int64(let number): writer.field("intValue", number.description)
     case .double(let number): double(number)
     case .bool(let flag): writer.field("boolValue", flag)
-    case .string(let text): writer.field("stringValue", Self.cut(text))
-    case .stringConvertible(let thing): writer.field("stringValue", Self.cut(thing.description))
+    case .string(let text): writer.field("stringValue", Self.truncated(text))
+    case .stringConvertible(let item): writer.field("stringValue", Self.truncated(item.description))
     case .int32Array(let numbers): array(numbers.map { .int64(Int64($0)) })
     case .int64Array(let numbers): array(numbers.map { .int64($0) })
     case .doubleArray(let numbers): array(numbers.map { .double($0) })
     case .boolArray(let flags): array(flags.map { .bool($0) })
     case .stringArray(let texts): array(texts.map { .string($0) })
-    case .stringConvertibleArray(let things): array(things.map { .string($0.description) })
+    case .stringConvertibleArray(let items): array(items.map { .string($0.description) })
     default: break
     }
     writer.endObject()
@@ -146,7 +146,7 @@ struct OTLPEncoder {
     writer.key("arrayValue")
     writer.beginObject()
     beginArray("values")
-    for value in values.prefix(SpanRecord.mostDetails) { self.value(value) }
+    for value in values.prefix(SpanRecord.maximumItems) { self.value(value) }
     writer.endArray()
     writer.endObject()
   }
@@ -175,8 +175,8 @@ struct OTLPEncoder {
     }
   }
 
-  private static func cut(_ text: String) -> String {
-    text.utf8.count <= longestText
-      ? text : String(decoding: text.utf8.prefix(longestText), as: UTF8.self)
+  private static func truncated(_ text: String) -> String {
+    text.utf8.count <= maximumTextBytes
+      ? text : String(decoding: text.utf8.prefix(maximumTextBytes), as: UTF8.self)
   }
 }

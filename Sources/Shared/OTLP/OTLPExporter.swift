@@ -2,11 +2,11 @@ package import CoreMetrics
 package import Logging
 import ServiceLifecycle
 
-/// Sends spans to a collector by OTLP over HTTP with JSON.
+/// Exports spans to a collector using OTLP/HTTP with JSON encoding.
 ///
-/// It never holds the service up: spans wait in a bounded queue, what does not fit is dropped, and
-/// requests have a deadline. It sleeps while there are no spans, and makes its client with the first.
-/// Counts in `otlp_spans_exported_total` and `otlp_spans_dropped_total{reason}`.
+/// It never blocks the service: spans wait in a bounded queue and are dropped when that is full.
+/// The HTTP client is created with the first span. The metrics are `otlp_spans_exported_total` and
+/// `otlp_spans_dropped_total{reason}`.
 package final class OTLPExporter: Service, CustomStringConvertible {
   let configuration: OTLPConfiguration
   let queue: SpanQueue
@@ -41,7 +41,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await self.exportUntilShutdown() }
       group.addTask { [timeout = configuration.flushTimeout] in
-        // Cancelled: there is no time left at all.
+        // Cancellation skips the flush.
         guard (try? await gracefulShutdown()) != nil else { return }
         try? await Task.sleep(for: timeout)
       }
@@ -52,27 +52,27 @@ package final class OTLPExporter: Service, CustomStringConvertible {
   }
 
   private func exportUntilShutdown() async {
-    // A graceful shutdown ends the loop, but not a request that is on its way.
+    // A graceful shutdown ends the loop but not a request in flight.
     await withGracefulShutdownHandler {
       while !Task.isCancelled, !Task.isShuttingDownGracefully {
         await queue.arrived.wait()
-        if !queue.isEmpty { await exportWhileThereAreSpans() }
+        if !queue.isEmpty { await exportBatches() }
       }
-      // Spans that came while nothing ran yet, or between the loop's last look and its end.
-      if !queue.isEmpty { await exportWhileThereAreSpans() }
+      // Spans may have arrived before the loop started or after its last check.
+      if !queue.isEmpty { await exportBatches() }
     } onGracefulShutdown: { [queue] in
       queue.arrived.signal()
       queue.full.signal()
     }
   }
 
-  /// Lives from the first span until the end of the process.
-  private func exportWhileThereAreSpans() async {
+  /// Runs from the first span until shutdown.
+  private func exportBatches() async {
     let delivery = OTLPDelivery(configuration, logger: logger)
     while !Task.isCancelled, !Task.isShuttingDownGracefully {
       if queue.isEmpty { await queue.arrived.wait() }
       if queue.isEmpty { continue }
-      await gather()
+      await waitForBatch()
       let spans = queue.take()
       if !spans.isEmpty { await export(spans, delivery) }
     }
@@ -80,8 +80,8 @@ package final class OTLPExporter: Service, CustomStringConvertible {
     delivery.shutdown()
   }
 
-  /// Waits until there is a whole batch, or the first span has waited long enough.
-  private func gather() async {
+  /// Waits until a batch is full or the batch delay has passed.
+  private func waitForBatch() async {
     if Task.isShuttingDownGracefully { return }
     await withTaskGroup(of: Void.self) { group in
       group.addTask { [queue] in await queue.full.wait() }

@@ -1,11 +1,11 @@
 import Synchronization
 package import Tracing
 
-/// A span of ``OTLPTracer``: one that records, or one that only carries the trace on.
+/// A span of ``OTLPTracer``. If it is not sampled, it only propagates the trace context.
 package struct OTLPSpan: Tracing.Span {
   package let context: InstrumentationContext
 
-  /// `nil`: nothing is recorded.
+  /// `nil` if the span is not recorded.
   private let recording: Recording?
 
   init(context: InstrumentationContext, recording: Recording? = nil) {
@@ -29,7 +29,7 @@ package struct OTLPSpan: Tracing.Span {
 
   package func addEvent(_ event: SpanEvent) {
     recording?.change { span in
-      if span.events.count < SpanRecord.mostDetails {
+      if span.events.count < SpanRecord.maximumItems {
         span.events.append(event)
       } else {
         span.droppedEvents += 1
@@ -39,7 +39,7 @@ package struct OTLPSpan: Tracing.Span {
 
   package func addLink(_ link: SpanLink) {
     recording?.change { span in
-      if span.links.count < SpanRecord.mostDetails {
+      if span.links.count < SpanRecord.maximumItems {
         span.links.append(link)
       } else {
         span.droppedLinks += 1
@@ -47,7 +47,7 @@ package struct OTLPSpan: Tracing.Span {
     }
   }
 
-  /// Records the error as an event `exception` with its type and text.
+  /// Records an `exception` event with the error's type and message.
   package func recordError<Instant: TracerInstant>(
     _ error: any Error, attributes: SpanAttributes, at instant: @autoclosure () -> Instant
   ) {
@@ -64,7 +64,7 @@ package struct OTLPSpan: Tracing.Span {
 }
 
 extension OTLPSpan {
-  /// What a span collects until it ends.
+  /// The mutable data of a span, which is queued for export when the span ends.
   final class Recording: Sendable {
     /// `nil` once the span has ended.
     private let span: Mutex<SpanRecord?>

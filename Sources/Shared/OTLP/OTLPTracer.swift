@@ -1,9 +1,9 @@
 package import Tracing
 
-/// Traces by W3C trace context; spans go to an ``OTLPExporter`` if there is one.
+/// A tracer that propagates W3C Trace Context and sends its spans to an ``OTLPExporter``.
 ///
-/// Without an exporter nothing is recorded or allocated: the trace that came in is passed on
-/// unchanged, to logs and to what is called.
+/// Without an exporter it records and allocates nothing, and passes the incoming trace context
+/// unchanged to logs and outgoing requests.
 package struct OTLPTracer: Tracer {
   package typealias Span = OTLPSpan
 
@@ -12,8 +12,8 @@ package struct OTLPTracer: Tracer {
   private let random: @Sendable () -> UInt64
 
   /// - Parameters:
-  ///   - exporter: takes the spans, and must run for that; `nil`: none are recorded.
-  ///   - random: makes ids.
+  ///   - exporter: Receives the spans; the caller must run it. If `nil`, no spans are recorded.
+  ///   - random: Generates trace and span IDs.
   package init(
     exporter: OTLPExporter?,
     random: @escaping @Sendable () -> UInt64 = { .random(in: .min ... .max) }

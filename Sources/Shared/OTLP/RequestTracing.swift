@@ -2,10 +2,9 @@ package import NIOHTTP1
 import ServiceContextModule
 import Tracing
 
-/// Puts requests into spans if traces are exported, and into the trace of the caller if it sent one.
+/// Creates a server span for each request, and continues the caller's trace if it sent one.
 package struct RequestTracing: Sendable {
   private let tracer: OTLPTracer
-  /// Whether spans go anywhere.
   private let isExporting: Bool
 
   package init(tracer: OTLPTracer, isExporting: Bool) {
@@ -13,7 +12,8 @@ package struct RequestTracing: Sendable {
     self.isExporting = isExporting
   }
 
-  /// - Parameter body: answers the request, and returns the status; nil: there was no answer.
+  /// Runs `body` in the request's trace context. It returns the status code, or `nil` if it sent no
+  /// response.
   package func run(
     _ method: HTTPMethod, _ headers: HTTPHeaders, _ body: () async throws -> Int?
   ) async throws {
@@ -34,7 +34,7 @@ package struct RequestTracing: Sendable {
     }
   }
 
-  /// Says in a request to another server which trace it belongs to, if it does to one.
+  /// Adds the current trace context, if any, to the headers of an outgoing request.
   package func inject(into headers: inout HTTPHeaders) {
     guard let context = ServiceContext.current else { return }
     tracer.inject(context, into: &headers, using: HTTPHeadersInjector())

@@ -1,16 +1,16 @@
 import Synchronization
 
-/// The spans that wait for their export: bounded, what comes when it is full is lost and counted.
+/// A bounded queue of spans awaiting export. Spans that do not fit are dropped and counted.
 final class SpanQueue: Sendable {
   private let spans: Mutex<[SpanRecord]>
   private let capacity: Int
   private let batch: Int
   private let onDrop: @Sendable () -> Void
 
-  /// Signalled when a span comes into the empty queue.
-  let arrived = Wakeup()
-  /// Signalled when there is a whole batch.
-  let full = Wakeup()
+  /// Signalled when the queue becomes non-empty.
+  let arrived = WakeupSignal()
+  /// Signalled when the queue holds a full batch.
+  let full = WakeupSignal()
 
   init(capacity: Int, batch: Int, onDrop: @escaping @Sendable () -> Void) {
     self.capacity = capacity
@@ -35,7 +35,7 @@ final class SpanQueue: Sendable {
     if count == batch { full.signal() }
   }
 
-  /// The oldest spans, at most a batch.
+  /// Removes and returns up to one batch of the oldest spans.
   func take() -> [SpanRecord] {
     spans.withLock { spans in
       let taken = Array(spans.prefix(batch))
@@ -44,7 +44,7 @@ final class SpanQueue: Sendable {
     }
   }
 
-  /// Throws away what is there and says how much that was.
+  /// Drops all spans and returns their number.
   func drain() -> Int {
     spans.withLock { spans in
       defer { spans = [] }

@@ -1,15 +1,16 @@
 import Tracing
 
-/// A span that has ended: what is exported.
+/// The exported data of a span.
 struct SpanRecord: Sendable {
-  /// How much of each kind a span keeps, as the specification's default; the rest is counted.
-  static let mostDetails = 128
+  /// The limit on a span's attributes, events and links (the specification's default). The excess
+  /// is only counted.
+  static let maximumItems = 128
 
   var context: TraceContext
   var parent: SpanID?
   var kind: SpanKind
   var name: String
-  /// Nanoseconds since 1970, as the end.
+  /// In nanoseconds since 1970, like `end`.
   var start: UInt64
   var end: UInt64 = 0
   var attributes: SpanAttributes = [:]

@@ -3,7 +3,7 @@ package struct TraceID: Hashable, Sendable, CustomStringConvertible {
   package let high: UInt64
   package let low: UInt64
 
-  /// `nil` if both are zero, which is no trace.
+  /// Returns `nil` for the invalid all-zero ID.
   package init?(high: UInt64, low: UInt64) {
     guard high != 0 || low != 0 else { return nil }
     self.high = high
@@ -18,7 +18,7 @@ package struct TraceID: Hashable, Sendable, CustomStringConvertible {
 package struct SpanID: Hashable, Sendable, CustomStringConvertible {
   package let value: UInt64
 
-  /// `nil` for zero, which is no span.
+  /// Returns `nil` for the invalid all-zero ID.
   package init?(_ value: UInt64) {
     guard value != 0 else { return nil }
     self.value = value
@@ -28,13 +28,12 @@ package struct SpanID: Hashable, Sendable, CustomStringConvertible {
   package var description: String { Hexadecimal.text(value) }
 }
 
-/// Where in a trace the current work is: what `traceparent` and `tracestate` carry.
-///
-/// See https://www.w3.org/TR/trace-context/.
+/// The contents of the `traceparent` and `tracestate` headers
+/// (https://www.w3.org/TR/trace-context/).
 package struct TraceContext: Hashable, Sendable {
   package var traceID: TraceID
 
-  /// The span that work from here on is a child of.
+  /// The parent of the spans that are started in this context.
   package var spanID: SpanID
 
   /// Whether the caller may have recorded the trace.
@@ -51,9 +50,9 @@ package struct TraceContext: Hashable, Sendable {
     self.state = state
   }
 
-  /// Reads the two headers; `nil` if `traceparent` is not valid, and then a trace starts anew.
+  /// Parses the two headers. Returns `nil` if `traceparent` is invalid, which restarts the trace.
   ///
-  /// A `tracestate` that is not valid is dropped alone (section 3.3.1.5 of the specification).
+  /// An invalid `tracestate` is ignored (section 3.3.1.5).
   package init?(traceparent: String, tracestate: String? = nil) {
     var traceparent = traceparent
     let parsed = traceparent.withUTF8 { Self.parse($0) }
@@ -62,7 +61,7 @@ package struct TraceContext: Hashable, Sendable {
     if let tracestate { state = TraceState(header: tracestate) ?? TraceState() }
   }
 
-  /// The header for the next service, in version 00.
+  /// The `traceparent` header, in version 00.
   package var traceparent: String { "00-\(traceID)-\(spanID)-\(isSampled ? "01" : "00")" }
 
   /// Section 3.2.2: `version "-" trace-id "-" parent-id "-" trace-flags`, lower case only; later
@@ -81,9 +80,9 @@ package struct TraceContext: Hashable, Sendable {
   }
 }
 
-/// Numbers as lower-case hexadecimal digits.
+/// Converts between numbers and lowercase hexadecimal digits.
 enum Hexadecimal {
-  /// The number of up to 16 digits; `nil` if any is not `0`–`9` or `a`–`f`.
+  /// Parses up to 16 digits. Returns `nil` if any is not `0`–`9` or `a`–`f`.
   static func value(_ digits: some Sequence<UInt8>) -> UInt64? {
     var result: UInt64 = 0
     for digit in digits {
@@ -98,7 +97,7 @@ enum Hexadecimal {
     return result
   }
 
-  /// Always 16 digits.
+  /// Returns exactly 16 digits.
   static func text(_ value: UInt64) -> String {
     String(unsafeUninitializedCapacity: 16) { text in
       for index in 0..<16 {

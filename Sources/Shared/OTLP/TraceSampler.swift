@@ -3,7 +3,7 @@
 /// See `OTEL_TRACES_SAMPLER` of
 /// https://opentelemetry.io/docs/specs/otel/configuration/sdk-environment-variables/.
 package struct TraceSampler: Hashable, Sendable {
-  /// The names that the environment variable takes.
+  /// The values of `OTEL_TRACES_SAMPLER`.
   package enum Kind: String, CaseIterable, Sendable {
     case alwaysOn = "always_on"
     case alwaysOff = "always_off"
@@ -18,14 +18,15 @@ package struct TraceSampler: Hashable, Sendable {
   /// Trace ids whose lower 63 bits are below this are recorded.
   private let bound: UInt64
 
-  /// - Parameter ratio: of traces that are recorded, from 0 to 1; for the kinds that have one.
+  /// Creates a sampler. `ratio` is the sampled fraction, from 0 to 1, and applies only to the ratio
+  /// kinds.
   package init(_ kind: Kind, ratio: Double = 1) {
     self.kind = kind
     let limit = Double(1 << 62) * 2
     bound = UInt64(min(max(ratio, 0), 1) * limit)
   }
 
-  /// - Parameter parent: the trace that the caller is in, `nil` at the start of one.
+  /// - Parameter parent: The caller's context, or `nil` for a root span.
   func records(_ trace: TraceID, parent: TraceContext?) -> Bool {
     switch kind {
     case .alwaysOn: true

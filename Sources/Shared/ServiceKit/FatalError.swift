@@ -1,26 +1,25 @@
-/// Why a process cannot start or go on, in words for whoever runs it.
+/// An error that prevents a process from starting or continuing, with a message for its operator.
 ///
-/// ``CommandLineProgram`` prints the message as one line and exits with 1.
+/// ``CommandLineProgram`` prints the message on one line and exits with 1.
 package struct FatalError: Error, Sendable, CustomStringConvertible {
   package enum Code: Hashable, Sendable {
-    /// Another process listens where this one should.
+    /// Another process is listening on the address.
     case addressInUse
     /// The address cannot be bound: no such interface, no permission, an unknown name.
     case addressUnavailable
     /// A certificate, its key or a CA file is missing or unusable.
     case certificates
-    /// A part that the process cannot do without has ended.
+    /// A required service has ended.
     case serviceFailed
-    /// Whatever the executable says: prefer a code above if one fits.
     case other
   }
 
   package let code: Code
 
-  /// What happened and what to do about it: one sentence, no secrets.
+  /// One sentence that says what failed and how to fix it. It must not contain secrets.
   package let message: String
 
-  /// The error underneath, if there is one. It is not printed: the message says what matters.
+  /// The underlying error. It is not printed.
   package let cause: (any Error)?
 
   package init(_ message: String, code: Code = .other, cause: (any Error)? = nil) {
@@ -32,7 +31,7 @@ package struct FatalError: Error, Sendable, CustomStringConvertible {
   package var description: String { message }
 }
 
-/// Ends the process with an exit code of its own choice and prints nothing.
+/// An error that exits the process with a given code, without printing anything.
 package struct ExitWithCode: Error, Hashable, Sendable {
   package let code: Int32
 

@@ -8,10 +8,9 @@ struct CertificateFiles: Sendable {
   var certificate: String { directory + "/tls.crt" }
   var key: String { directory + "/tls.key" }
 
-  /// The largest file that is read, in bytes.
-  private static let largest = 1 << 20
+  private static let maximumBytes = 1 << 20
 
-  /// Tells one version of the files from the next; nil while one is missing.
+  /// Identifies the current version of the files; `nil` while one is missing.
   var fingerprint: [FileStamp]? {
     guard let first = FileStamp(certificate), let second = FileStamp(key) else { return nil }
     return [first, second]
@@ -19,7 +18,7 @@ struct CertificateFiles: Sendable {
 
   static func read(_ path: String) throws(FatalError) -> [UInt8] {
     do {
-      return try SmallFile.read(path, limit: largest)
+      return try SmallFile.read(path, limit: maximumBytes)
     } catch {
       throw FatalError(
         "cannot read \(path) (\(error.reason)): mount a Secret with tls.crt and tls.key there, "
@@ -28,11 +27,11 @@ struct CertificateFiles: Sendable {
     }
   }
 
-  /// The CA certificates of a file; at least one.
-  static func authorities(inFile path: String) throws(FatalError) -> [NIOSSLCertificate] {
+  /// Loads the CA certificates in a PEM file. Throws if there are none.
+  static func caCertificates(inFile path: String) throws(FatalError) -> [NIOSSLCertificate] {
     let bytes: [UInt8]
     do {
-      bytes = try SmallFile.read(path, limit: largest)
+      bytes = try SmallFile.read(path, limit: maximumBytes)
     } catch {
       throw FatalError(
         "cannot read the client CA file \(path) (\(error.reason))", code: .certificates,

@@ -8,15 +8,14 @@ package import ServiceKit
 import ServiceLifecycle
 import Synchronization
 
-/// The certificate of a server, from `tls.crt` and `tls.key` of a directory, always the newest.
+/// A server certificate that is reloaded when `tls.crt` and `tls.key` in a directory change.
 ///
-/// While ``run()`` runs it looks at the files every interval (two `stat(2)` calls; they are read only
-/// when they have changed, which includes Kubernetes' swap of `..data`). New connections use the new
-/// pair, open ones go on. A pair that cannot be used leaves the last good one in place, is logged at
-/// warning, and counts in `certificate_reload_failures_total`.
+/// ``run()`` polls the files with `stat(2)`, which also detects Kubernetes' swap of `..data`. New
+/// connections use the new pair, and open connections continue. If a new pair is unusable, the last
+/// good one stays in use, a warning is logged and `certificate_reload_failures_total` increases.
 package final class ServingCertificates: Service, CustomStringConvertible {
   private struct State {
-    /// The files that were tried last, good or bad.
+    /// The version of the files at the last attempt, successful or not.
     var seen: [FileStamp]?
     var isLastAttemptGood = true
     var lastFailure: String?
@@ -24,10 +23,10 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     var expiry = 0
   }
 
-  private static let helps = [
+  private static let metricHelp = [
     "certificate_expiry_timestamp_seconds":
       "When the certificate in use expires, in seconds since 1970.",
-    "certificate_reloads_total": "Certificates taken over from files that had changed.",
+    "certificate_reloads_total": "Certificates reloaded from changed files.",
     "certificate_reload_failures_total": "Changed files that could not be used.",
   ]
 
@@ -40,12 +39,13 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   private let failures: Counter
   private let logger: Logger
 
-  /// Loads the pair; throws what to do if it cannot be used.
+  /// Loads the certificate and key.
   ///
   /// - Parameters:
-  ///   - interval: how often the files are looked at.
-  ///   - metrics: gets `certificate_expiry_timestamp_seconds`, `certificate_reloads_total` and
-  ///     `certificate_reload_failures_total`.
+  ///   - directory: Contains `tls.crt` and `tls.key`.
+  ///   - interval: How often the files are checked.
+  ///   - metrics: Receives the `certificate_*` metrics.
+  ///   - logger: Receives reloads and failures.
   package init(
     directory: String, interval: Duration = .seconds(2),
     metrics: PrometheusRegistry, logger: Logger
@@ -54,7 +54,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     self.files = files
     self.interval = interval
     self.logger = logger
-    for (name, help) in Self.helps { metrics.describe(name, help: help) }
+    for (name, help) in Self.metricHelp { metrics.describe(name, help: help) }
     expiryGauge = Gauge(label: "certificate_expiry_timestamp_seconds", factory: metrics)
     reloads = Counter(label: "certificate_reloads_total", factory: metrics)
     failures = Counter(label: "certificate_reload_failures_total", factory: metrics)
@@ -83,11 +83,11 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     }
   }
 
-  /// A configuration for servers: TLS 1.2 or newer, each handshake with the newest pair.
+  /// Returns a server configuration for TLS 1.2 or later. Each handshake uses the newest pair.
   ///
   /// - Parameters:
-  ///   - clientCAFile: if set, clients must present a certificate that one of its CAs has signed.
-  ///   - applicationProtocols: for ALPN, in order of preference.
+  ///   - clientCAFile: If set, clients must present a certificate that one of its CAs has signed.
+  ///   - applicationProtocols: The ALPN protocols, in order of preference.
   package func serverConfiguration(
     clientCAFile: String? = nil, applicationProtocols: [String] = ["http/1.1"]
   ) throws(FatalError) -> TLSConfiguration {
@@ -101,7 +101,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     configuration.minimumTLSVersion = .tlsv12
     configuration.applicationProtocols = applicationProtocols
     if let clientCAFile {
-      let authorities = try CertificateFiles.authorities(inFile: clientCAFile)
+      let authorities = try CertificateFiles.caCertificates(inFile: clientCAFile)
       configuration.trustRoots = .certificates(authorities)
       configuration.certificateVerification = .noHostnameVerification
     }
@@ -165,7 +165,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
   }
 
   private func load() throws(FatalError) {
-    // Taken before reading: what changes meanwhile is seen next time.
+    // Taken before reading, so that a concurrent change is detected next time.
     let fingerprint = files.fingerprint
     state.withLock { state in
       state.seen = fingerprint
@@ -192,7 +192,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     if (error as? TimedCertificateReloader.Error) == .publicKeyMismatch {
       return FatalError(
         "the key in \(files.key) does not belong to the certificate in \(files.certificate): "
-          + "put the pair there that was issued together",
+          + "provide a matching pair",
         code: .certificates, cause: error)
     }
     return FatalError(

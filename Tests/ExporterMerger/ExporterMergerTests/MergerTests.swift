@@ -209,8 +209,8 @@ import Testing
 
   @Test func anAnswerEndsSoonAfterItsScraperHasGivenUp() {
     let timeout = ScrapeTimeout(configured: .seconds(3))
-    #expect(timeout.answer(header: "20") == .seconds(25))
-    #expect(timeout.answer(header: nil) == .seconds(63))
+    #expect(timeout.responseTimeout(header: "20") == .seconds(25))
+    #expect(timeout.responseTimeout(header: nil) == .seconds(63))
   }
 
   @Test(
@@ -222,6 +222,6 @@ import Testing
       (nil, "1e300", .seconds(10)),
     ] as [(Duration?, String?, Duration)])
   func waitsLessThanTheScraper(configured: Duration?, header: String?, timeout: Duration) {
-    #expect(ScrapeTimeout(configured: configured).timeout(header: header) == timeout)
+    #expect(ScrapeTimeout(configured: configured).sourceTimeout(header: header) == timeout)
   }
 }

@@ -98,7 +98,7 @@ struct ProxyTests {
           let message = error?.description ?? ""
           return message.contains("Connect timeout") ? nil : message
         }
-        #expect(message.contains("did not answer in time"))
+        #expect(message.contains("did not respond in time"))
       }
     }
     let nobody = try proxy(1)

@@ -43,7 +43,7 @@ struct FamilyGroups {
   private mutating func add(_ member: FamilyMember, name: String) {
     let key = Key(name: ExactText(name), variant: variant(of: member))
     let output = output
-    // In place: a source may have its samples in very many pieces.
+    // Mutate in place, because a source may split one family into very many parts.
     groups[key, default: FamilyGroup(name: name, kind: member.kind)].add(member, for: output)
   }
 

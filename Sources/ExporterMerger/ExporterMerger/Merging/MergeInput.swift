@@ -1,22 +1,24 @@
 package import Core
 package import Prometheus
 
-/// The metrics of one source, on their way into an answer.
+/// The metrics of one source, as input to a ``MergePlan``.
 package struct MergeInput: Sendable {
   package var exposition: Exposition
-  /// What each sample gets; nil for the merger's own.
+  /// The label added to each sample; `nil` for the merger's own metrics.
   package let label: SeriesLabel?
-  /// Of the exposition's bytes.
+  /// Keeps the exposition's bytes charged to the budget.
   let reservation: ByteBudget.Reservation?
 
-  package init(_ exposition: Exposition, label: SeriesLabel?, reservation: ByteBudget.Reservation? = nil) {
+  package init(
+    _ exposition: Exposition, label: SeriesLabel?, reservation: ByteBudget.Reservation? = nil
+  ) {
     self.exposition = exposition
     self.label = label
     self.reservation = reservation
   }
 }
 
-/// A family of an answer: its head, and where its samples come from.
+/// A metric family of the response: its metadata and the samples selected from each input.
 package struct MergedFamily: Sendable {
   package var head: FamilyHead
   package var selections: [SampleSelection]

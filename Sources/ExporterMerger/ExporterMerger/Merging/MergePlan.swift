@@ -1,18 +1,18 @@
 import Core
 package import Prometheus
 
-/// Which families an answer has, in order, and whose samples are in them.
+/// The metric families of a response, in order, and the input samples that each contains.
 ///
-/// - A family has the first help text and unit, in the order of sources.
-/// - Untyped samples join a counter or gauge of their name.
-/// - What one source calls an info or a state set and another a gauge is a gauge.
-/// - If types or sample names collide otherwise, all samples involved are kept as untyped.
+/// - A family uses the first help text and unit, in source order.
+/// - Untyped samples join a counter or gauge of the same name.
+/// - A family that is an info or state set in one source and a gauge in another becomes a gauge.
+/// - In any other conflict of types or sample names, all samples involved are kept as untyped.
 package struct MergePlan: Sendable {
   package private(set) var families: [MergedFamily] = []
   /// For each input, the number of samples that lost their type to a conflict.
   package private(set) var conflicts: [Int]
 
-  /// Of the bytes that the selections refer to: they are held as long as the plan.
+  /// Keeps the bytes that the selections refer to charged to the budget while the plan lives.
   private let reservations: [ByteBudget.Reservation]
 
   package init(_ inputs: [MergeInput], for output: NegotiatedFormat) {

@@ -1,7 +1,7 @@
 package import Prometheus
 import Synchronization
 
-/// What the merger says about its sources, in the same answer as their metrics.
+/// The `exporter_merger_source_*` metrics, which describe the scrapes of each source.
 package final class SourceStatistics: Sendable {
   private struct Totals {
     var errors: [ScrapeFailure.Reason: Int] = [:]
@@ -12,14 +12,14 @@ package final class SourceStatistics: Sendable {
   private let labelName: String
   private let totals: Mutex<[String: Totals]>
 
-  /// - Parameter labelName: of the label with the source's name.
+  /// Creates empty statistics. `labelName` names the label that identifies the source.
   package init(_ sources: [Source], labelName: String) {
     self.labelName = labelName
     totals = Mutex(
       Dictionary(uniqueKeysWithValues: sources.map { ($0.label, Totals()) }))
   }
 
-  /// Counts what was found when a source was read.
+  /// Counts a scrape's error or duplicate samples.
   package func record(_ scrape: Scrape) {
     totals.withLock { totals in
       switch scrape.result {
@@ -31,7 +31,7 @@ package final class SourceStatistics: Sendable {
     }
   }
 
-  /// Counts what did not fit together.
+  /// Counts the conflicts and duplicates found while merging.
   package func record(conflicts: Int, duplicates: Int, of source: Source) {
     totals.withLock { totals in
       totals[source.label]?.conflicts += conflicts
@@ -39,18 +39,19 @@ package final class SourceStatistics: Sendable {
     }
   }
 
-  /// The metrics about the sources of an answer.
+  /// Returns the metrics for the response that contains `scrapes`.
   package func families(_ scrapes: [Scrape]) -> [MetricFamily] {
     let totals = totals.withLock { $0 }
-    var up = FamilyBuilder("up", .gauge, "1 if the source's metrics are in this answer.", labelName)
+    var up = FamilyBuilder(
+      "up", .gauge, "1 if the source's metrics are in this response.", labelName)
     var duration = FamilyBuilder(
-      "scrape_duration_seconds", .gauge, "Time until the source was read.", labelName)
+      "scrape_duration_seconds", .gauge, "Time taken to read the source.", labelName)
     var samples = FamilyBuilder(
-      "scrape_samples", .gauge, "Samples that the source gave, duplicates not counted.", labelName)
+      "scrape_samples", .gauge, "Samples from the source, excluding duplicates.", labelName)
     var errors = FamilyBuilder(
-      "scrape_errors_total", .counter, "Answers without the source, by reason.", labelName)
+      "scrape_errors_total", .counter, "Failed scrapes of the source, by reason.", labelName)
     var duplicates = FamilyBuilder(
-      "duplicate_samples_total", .counter, "Samples whose series was there already.", labelName)
+      "duplicate_samples_total", .counter, "Samples that duplicated an existing series.", labelName)
     var conflicts = FamilyBuilder(
       "conflicting_samples_total", .counter,
       "Samples that were served untyped because their type or name conflicts with another family.",

@@ -1,19 +1,19 @@
-/// What the merger is told.
+/// The merger's validated options.
 package struct MergerConfiguration: Sendable {
   package var port: Int
   package var sources: [Source]
-  /// For each source; nil: what the scraper's header says.
+  /// The timeout for each source; `nil` derives it from the scraper's header.
   package var timeout: Duration?
-  /// Of one source's answer.
+  /// The maximum size of one source's response.
   package var maximumBodyBytes: Int
-  /// Of all sources in all answers that are under way.
+  /// The maximum bytes of source responses held by all concurrent scrapes.
   package var maximumTotalBytes: Int
-  /// Empty: none.
+  /// The label that identifies a sample's source; empty for none.
   package var sourceLabel: String
   package var terminationGracePeriod: Duration
   package var lameDuck: Duration
   package var keepsAlive: Bool
 
-  /// The usual name of the label.
+  /// The default source label.
   package static let sourceLabel = "merger_url"
 }

@@ -2,7 +2,7 @@ package import ArgumentParser
 import Prometheus
 package import ServiceKit
 
-/// The options of the merger, apart from the log's.
+/// The merger's command-line options, except those for logging.
 package struct MergerOptions: ParsableArguments {
   @Option(help: "The port to serve /metrics and /healthz on; also MERGER_PORT (default: 8080).")
   package var port: String?
@@ -22,33 +22,33 @@ package struct MergerOptions: ParsableArguments {
   package var bearerTokenFile: [String] = []
 
   @Option(
-    help: "How long a source may take (default: 90 % of what the scraper waits, else 10s).")
+    help: "The timeout for each source (default: 90 % of the scraper's timeout, else 10s).")
   package var timeout: String?
 
-  @Option(help: "The largest answer of a source, in bytes (default: 67108864).")
+  @Option(help: "The maximum size of a source's response, in bytes (default: 67108864).")
   package var maxBodyBytes: String?
 
   @Option(
-    help: "The most bytes of all sources in all answers under way (default: 268435456).")
+    help: "The maximum bytes held by all concurrent scrapes (default: 268435456).")
   package var maxTotalBytes: String?
 
   @Option(help: "The label that names a sample's source; empty: none (default: merger_url).")
   package var sourceLabel: String?
 
-  @Option(help: "How long answers may take to end after SIGTERM (default: 10s).")
+  @Option(help: "How long responses may take to finish after SIGTERM (default: 10s).")
   package var terminationGracePeriod: String?
 
-  @Option(help: "How long to serve on after SIGTERM (default: 1s).")
+  @Option(help: "How long to keep serving after SIGTERM (default: 1s).")
   package var lameduck: String?
 
   @Option(
     name: .customLong("http-keepalive"),
-    help: "Keep connections of scrapers: true or false (default: true).")
+    help: "Keep scrapers' connections alive: true or false (default: true).")
   package var httpKeepalive: String?
 
   package init() {}
 
-  /// - Parameter environment: where `MERGER_PORT` and `MERGER_URLS` are looked up.
+  /// Validates the options. `environment` supplies `MERGER_PORT` and `MERGER_URLS`.
   package func resolve(
     _ reader: inout OptionReader, environment: [String: String] = ProcessEnvironment.current
   ) -> MergerConfiguration {
@@ -112,7 +112,7 @@ package struct MergerOptions: ParsableArguments {
       if let address = SourceAddress(text) {
         addresses.append(address)
       } else {
-        // Not the value: there may be a password in it.
+        // The value is omitted because it may contain a password.
         let allowed = SourceAddress.syntax
         if isFlag {
           reader.reject("url", value: nil, allowed: allowed)

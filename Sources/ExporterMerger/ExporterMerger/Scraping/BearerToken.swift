@@ -18,7 +18,7 @@ enum BearerToken {
     }
     while let byte = token.first, byte <= 0x20 { token.removeFirst() }
     while let byte = token.last, byte <= 0x20 { token.removeLast() }
-    // The HTTP client would reject other bytes with an error that quotes the header.
+    // The HTTP client sends headers unchecked, so other bytes could inject a header.
     guard !token.isEmpty, token.allSatisfy({ $0 > 0x20 && $0 < 0x7F }) else {
       throw ScrapeFailure(
         .file, "the bearer token file \(path) must hold one token of visible ASCII characters")

@@ -65,7 +65,8 @@ struct DefaultSourceReader: SourceReader {
     } catch {
       throw failure(error)
     }
-    throw ScrapeFailure(.connection, "it redirects in a cycle or more than \(maximumRedirects) times")
+    throw ScrapeFailure(
+      .connection, "it redirects in a cycle or more than \(maximumRedirects) times")
   }
 
   /// An absolute `http` or `https` URL.

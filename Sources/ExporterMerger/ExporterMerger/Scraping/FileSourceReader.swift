@@ -1,12 +1,12 @@
 import Glibc
 import Prometheus
 
-/// Reads sources that are files.
+/// Reads `file:` sources.
 enum FileSourceReader {
   static func read(
     _ path: String, _ request: SourceRequest
   ) throws(ScrapeFailure) -> SourceResponse {
-    // Without waiting: whoever puts a pipe there must not stop the merger.
+    // Non-blocking, so that a FIFO at this path cannot hang the merger.
     let descriptor = open(path, O_RDONLY | O_CLOEXEC | O_NONBLOCK)
     guard descriptor >= 0 else { throw failure("cannot be opened", errno) }
     defer { close(descriptor) }

@@ -1,12 +1,12 @@
 import Core
 package import Prometheus
 
-/// What became of one source in one answer.
+/// The result of scraping one source once.
 package struct Scrape: Sendable {
   package let source: Source
-  /// In seconds, reading its bytes included.
+  /// In seconds, including parsing.
   package let duration: Double
   package let result: Result<Exposition, ScrapeFailure>
-  /// Of the exposition's bytes.
+  /// Keeps the exposition's bytes charged to the budget.
   let reservation: ByteBudget.Reservation
 }

@@ -1,25 +1,25 @@
-/// Why a source's metrics are missing from an answer.
+/// The reason why a source's metrics are missing from a response.
 package struct ScrapeFailure: Error, Hashable, Sendable {
-  /// A closed set: the values of the metric's label.
+  /// The values of the `reason` label.
   package enum Reason: String, Hashable, Sendable, CaseIterable {
-    /// No connection, or it broke before the answer was whole.
+    /// The connection failed, or closed before the response was complete.
     case connection
-    /// The answer was not whole, and read, in time.
+    /// The response was not received and parsed in time.
     case timeout
-    /// Another status than 200.
+    /// The status was not 200.
     case status
-    /// More bytes than allowed, packed or unpacked.
+    /// The body exceeded a size limit.
     case tooLarge = "too_large"
-    /// A packing that was not asked for, or that is damaged.
+    /// The content encoding is unsupported, or the data is corrupt.
     case encoding
-    /// Bytes that are no metrics.
+    /// The body is not a valid exposition.
     case syntax
-    /// A file with metrics or with a bearer token that cannot be read.
+    /// A metrics file or bearer token file cannot be read.
     case file
   }
 
   package let reason: Reason
-  /// One line for the log, without anything secret.
+  /// One line for the log. It must not contain secrets.
   package let detail: String
 
   package init(_ reason: Reason, _ detail: String) {

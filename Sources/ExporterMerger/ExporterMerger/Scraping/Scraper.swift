@@ -2,7 +2,7 @@ import Core
 import Prometheus
 import ServiceKit
 
-/// Asks all sources at once.
+/// Reads and parses all sources concurrently.
 struct Scraper: Sendable {
   let sources: [Source]
   private let reader: any SourceReader
@@ -10,8 +10,8 @@ struct Scraper: Sendable {
   private let budget: ByteBudget
   private let sourceLabel: String
 
-  /// - Parameters:
-  ///   - sourceLabel: the name of the label that samples will get; empty: none.
+  /// Creates a scraper. `sourceLabel` names the label that will be added to samples; empty for
+  /// none.
   init(
     _ sources: [Source], reader: any SourceReader, maximumBytes: Int, budget: ByteBudget,
     sourceLabel: String
@@ -23,14 +23,14 @@ struct Scraper: Sendable {
     self.sourceLabel = sourceLabel
   }
 
-  /// One scrape for each source, in their order: when the timeout is over, sources that have not
-  /// been read to the end are left out. A source that is read as a file is not interrupted.
+  /// Returns one scrape per source, in order. Sources that are incomplete after `timeout` fail, but
+  /// a file read is not interrupted.
   ///
-  /// If the task is cancelled, the scrapes say nothing about the sources.
+  /// If the task is cancelled, the results are meaningless.
   func scrape(accept: String, timeout: Duration) async -> [Scrape] {
     await withTaskGroup(of: (Int, Scrape).self) { group in
       for (number, source) in sources.enumerated() {
-        // Reading bytes is work, which no connection's event loop should wait for.
+        // Parsing is CPU-bound and must stay off the event loops.
         group.addTask(executorPreference: globalConcurrentExecutor) {
           (number, await scrape(source, accept: accept, timeout: timeout))
         }
@@ -45,7 +45,7 @@ struct Scraper: Sendable {
     let start = ContinuousClock.now
     var limits = ExpositionLimits()
     limits.deadline = start + timeout
-    // Each sample costs as much again as these bytes, half of it while the source is read.
+    // A parsed sample needs about 32 more bytes, half of them only during parsing.
     limits.samples = min(limits.samples, max(100_000, maximumBytes / 32))
     let reservation = budget.makeReservation()
     let result: Result<Exposition, ScrapeFailure>
@@ -68,7 +68,6 @@ struct Scraper: Sendable {
       reservation: reservation)
   }
 
-  /// Reads a source, or gives up when the time is over, whatever the source does.
   private func read(
     _ source: Source, accept: String, timeout: Duration, reservation: ByteBudget.Reservation
   ) async throws(ScrapeFailure) -> SourceResponse {

@@ -1,15 +1,15 @@
 /// An exporter whose metrics are merged.
 package struct Source: Hashable, Sendable {
   package let address: SourceAddress
-  /// Tells it from the other sources, in labels and logs.
+  /// Identifies the source uniquely in labels and logs.
   package let label: String
   /// The file with the bearer token for this source, which is read for each scrape.
   package internal(set) var bearerTokenFile: String?
 
-  /// The sources of some addresses, in their order.
+  /// Returns one source per address, in order.
   ///
-  /// Those that differ only in what a label must not show (`/probe?target=a` and `?target=b`) get a
-  /// number: `/probe`, `/probe#2`.
+  /// Addresses that differ only in parts that labels omit, such as `/probe?target=a` and
+  /// `/probe?target=b`, are numbered: `/probe` and `/probe#2`.
   package static func all(_ addresses: [SourceAddress]) -> [Source] {
     var counts: [String: Int] = [:]
     var used: Set<String> = []

@@ -1,22 +1,21 @@
 import Core
 import FoundationEssentials
 
-/// Where the metrics of one exporter are.
+/// The location of one exporter's metrics.
 package enum SourceAddress: Hashable, Sendable {
-  /// - Parameters:
-  ///   - url: without user info and fragment.
-  ///   - authorization: the value of the header, from the user info; a secret.
+  /// An HTTP URL without user info and fragment. `authorization` is the secret header value derived
+  /// from the user info.
   case http(url: String, authorization: String?)
   /// HTTP over a Unix socket; `target` is the path of the metrics, with its query.
   case unix(socket: String, target: String)
   /// A file in text format or OpenMetrics.
   case file(path: String)
 
-  /// What ``init(_:)`` accepts, for messages.
+  /// A description of the accepted formats, for error messages.
   package static let syntax =
     "http://host:port/path, https://…, unix:/socket, unix:/socket:/path or file:/path"
 
-  /// Reads ``syntax``; `nil` if the text is nothing of it.
+  /// Parses one of the formats in ``syntax``.
   package init?(_ text: String) {
     guard text.utf8.allSatisfy({ $0 > 0x20 && $0 != 0x7F }), text.utf8.count <= 4096,
       let colon = text.firstIndex(of: ":")
@@ -28,7 +27,7 @@ package enum SourceAddress: Hashable, Sendable {
       let path = Self.path(rest)
       let socket = path.prefix { $0 != ":" }
       let target = path[socket.endIndex...].dropFirst()
-      // The kernel takes no longer ones (`sun_path`).
+      // The path must fit `sun_path`.
       guard socket.hasPrefix("/"), (2...107).contains(socket.utf8.count),
         target.isEmpty || target.hasPrefix("/")
       else { return nil }
@@ -63,7 +62,7 @@ package enum SourceAddress: Hashable, Sendable {
     self = .http(url: url, authorization: authorization)
   }
 
-  /// What stands for the source in labels and logs: no user info and no query.
+  /// The source's name in labels and logs, without user info and query.
   package var label: String {
     switch self {
     case .http(let url, _): String(url.prefix { $0 != "?" })
@@ -82,7 +81,7 @@ package enum SourceAddress: Hashable, Sendable {
     }
   }
 
-  /// Whether it is on this machine, where packing costs more than it saves.
+  /// Whether the source is on this machine, where compression costs more than it saves.
   var isLocal: Bool {
     guard case .http(let url, _) = self else { return true }
     let authority = url.drop { $0 != "/" }.dropFirst(2)

@@ -21,7 +21,7 @@ package struct SourceRequest: Sendable {
   }
 }
 
-/// What a source answered.
+/// A source's decompressed body and its format.
 package struct SourceResponse: Sendable {
   package var bytes: [UInt8]
   package var format: ExpositionFormat
@@ -32,9 +32,9 @@ package struct SourceResponse: Sendable {
   }
 }
 
-/// Gets the metrics of sources, from the network or in a test from memory.
+/// Fetches the body of a source. Tests substitute an in-memory reader.
 package protocol SourceReader: Sendable {
-  /// Ends early when the task is cancelled.
+  /// Returns early if the task is cancelled.
   func read(
     _ source: Source, _ request: SourceRequest
   ) async throws(ScrapeFailure) -> SourceResponse

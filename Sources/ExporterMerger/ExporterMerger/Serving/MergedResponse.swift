@@ -2,7 +2,7 @@ import Gzip
 import NIOCore
 import Prometheus
 
-/// An answer that is written piece by piece, as the scraper takes it.
+/// A response body that is encoded chunk by chunk, as the scraper reads it.
 actor MergedResponse {
   private let plan: MergePlan
   private var writer: FamilyWriter
@@ -14,14 +14,14 @@ actor MergedResponse {
   private var hasBegun = false
   private var isFinished = false
 
-  /// - Parameter gzip: packs the answer.
+  /// - Parameter gzip: Compresses the body, if not `nil`.
   init(_ plan: MergePlan, _ output: NegotiatedFormat, gzip: sending GzipWriter?) {
     self.plan = plan
     self.gzip = gzip
     writer = FamilyWriter(output)
   }
 
-  /// The next bytes, never none; nil behind the last.
+  /// Returns the next non-empty chunk, or `nil` at the end.
   func next() -> ByteBuffer? {
     while !isFinished {
       fill()
@@ -35,7 +35,7 @@ actor MergedResponse {
     return nil
   }
 
-  /// Writes until there is enough for one piece, or all is written.
+  /// Encodes until one chunk is full or the body is complete.
   private func fill() {
     while family < plan.families.count {
       let current = plan.families[family]

@@ -3,15 +3,15 @@ package import Logging
 package import Prometheus
 import ServiceKit
 
-/// Makes one answer of the metrics of all sources.
+/// Scrapes all sources and merges their metrics.
 package struct Merger: Sendable {
   private let scraper: Scraper
   private let statistics: SourceStatistics
   private let sourceLabel: String
   private let logger: Logger
 
-  /// - Parameter sourceLabel: the name of the label that tells sources apart; empty: samples get
-  ///   none, and a series that several sources have comes from the first.
+  /// Creates a merger. `sourceLabel` names the label that identifies a sample's source. If it is
+  /// empty, no label is added, and the first source wins a duplicate series.
   package init(
     _ sources: [Source], reader: any SourceReader, maximumBytes: Int, budget: ByteBudget,
     sourceLabel: String, logger: Logger
@@ -25,18 +25,16 @@ package struct Merger: Sendable {
     self.logger = logger
   }
 
-  /// Scrapes all sources and puts their families together.
+  /// Scrapes all sources, each within `timeout`, and plans the response.
   ///
-  /// - Parameter timeout: for each source.
-  /// - Throws: if the task is cancelled: nobody waits for the answer, and what the sources would have
-  ///   said is not known.
+  /// - Throws: If the task is cancelled. The interrupted scrapes are not counted as failures.
   package func merge(
     for output: NegotiatedFormat, timeout: Duration
   ) async throws(CancellationError) -> MergePlan {
     let scrapes = await scraper.scrape(accept: output.sourceAccept, timeout: timeout)
     if Task.isCancelled { throw CancellationError() }
     scrapes.forEach(record)
-    // The merger's own come first, so that no source decides what they are.
+    // The merger's own metrics come first, so that no source can override them.
     var inputs = ownMetrics(scrapes).map { [MergeInput($0, label: nil)] } ?? []
     let first = inputs.count
     var sources: [Source] = []
@@ -71,9 +69,10 @@ package struct Merger: Sendable {
       ])
   }
 
-  /// Marks series of sources that the merger has itself, or that no label tells apart.
+  /// Marks source series that duplicate the merger's own or, without a source label, an earlier
+  /// source's.
   ///
-  /// - Returns: how many samples were marked of each source.
+  /// - Returns: The number of marked samples for each source.
   private func markDuplicates(_ inputs: inout [MergeInput], from first: Int) -> [Int] {
     var counts = inputs[first...].map { _ in 0 }
     if first > 0 {
@@ -85,7 +84,7 @@ package struct Merger: Sendable {
     }
     guard sourceLabel.isEmpty else { return counts }
     var expositions = inputs[first...].map(\.exposition)
-    // Only if nobody waits for the answer any more.
+    // This fails only on cancellation.
     guard let found = try? SeriesTable.markDuplicates(across: &expositions) else { return counts }
     for index in counts.indices {
       inputs[first + index].exposition = expositions[index]
@@ -94,10 +93,10 @@ package struct Merger: Sendable {
     return counts
   }
 
-  /// The merger's own metrics, as if they came from a source.
+  /// Returns the merger's own metrics in the same form as a source's.
   ///
-  /// Those of its process have names of their own: `process_open_fds` and the like would be in one
-  /// family with those of the sources, and sums over it would count this process, too.
+  /// Its process metrics have a prefix. Otherwise they would join the sources' families such as
+  /// `process_open_fds` and distort sums over them.
   private func ownMetrics(_ scrapes: [Scrape]) -> Exposition? {
     let process = ProcessMetrics.families(prefix: "exporter_merger_")
     let bytes = ExpositionEncoder.encode(

@@ -6,9 +6,9 @@ import NIOHTTP1
 import Prometheus
 import Synchronization
 
-/// Answers `GET /metrics` and `GET /healthz`.
+/// Serves `GET /metrics` and `GET /healthz`.
 package final class MergerEndpoint: Sendable {
-  /// How many answers are made at one time; each holds what all sources sent.
+  /// Each scrape holds the bodies of all sources in memory.
   static let maximumConcurrentScrapes = 4
 
   private let merger: Merger
@@ -46,7 +46,7 @@ package final class MergerEndpoint: Sendable {
   private func metrics(_ exchange: HTTPExchange) async throws {
     defer { activeScrapes.subtract(1, ordering: .relaxed) }
     guard activeScrapes.add(1, ordering: .relaxed).newValue <= Self.maximumConcurrentScrapes else {
-      logger.warning("Too many scrapes at one time, one was refused")
+      logger.warning("Too many concurrent scrapes, one was refused")
       return try await text("too many scrapes at one time\n", .serviceUnavailable, exchange)
     }
     let headers = exchange.request.headers
@@ -69,7 +69,7 @@ package final class MergerEndpoint: Sendable {
     try await write(response, exchange, until: end)
   }
 
-  /// Work for no event loop.
+  /// Merging is CPU-bound, so it runs off the event loop.
   private func makeResponse(
     _ output: NegotiatedFormat, usesGzip: Bool, timeout: Duration
   ) async throws -> MergedResponse {
@@ -79,8 +79,8 @@ package final class MergerEndpoint: Sendable {
     }
   }
 
-  /// Writes one piece while the next is being made; at the end of the time the connection is closed,
-  /// so that slow readers do not keep others out.
+  /// Writes each chunk while the next is encoded. The connection is closed at `end`, so that slow
+  /// readers cannot occupy all scrape slots.
   private func write(
     _ response: MergedResponse, _ exchange: HTTPExchange, until end: ContinuousClock.Instant
   ) async throws {
@@ -88,7 +88,7 @@ package final class MergerEndpoint: Sendable {
     try await withThrowingTaskGroup(of: ByteBuffer?.self) { group in
       group.addTask { [logger] in
         guard (try? await Task.sleep(until: end)) != nil else { return nil }
-        logger.warning("Scraper too slow, its answer was broken off")
+        logger.warning("Scraper too slow, its response was aborted")
         channel.close(promise: nil)
         return nil
       }

@@ -1,16 +1,17 @@
-/// How long a source may take.
+/// Derives timeouts from the configuration and from the scraper's own timeout.
 package struct ScrapeTimeout: Sendable {
-  /// What the scraper sends with each request.
+  /// The request header that carries the scraper's timeout.
   package static let header = "X-Prometheus-Scrape-Timeout-Seconds"
 
-  /// What the configuration says, if anything.
+  /// The value of `--timeout`, if set.
   package let configured: Duration?
 
   package init(configured: Duration?) { self.configured = configured }
 
-  /// Less than the scraper waits, so that what is there still gets to it.
+  /// Returns the timeout for each source. It is at most 90% of the scraper's, so that a partial
+  /// result still arrives in time.
   ///
-  /// - Parameter header: the value of ``header``, if the scraper sent it.
+  /// - Parameter header: The value of ``header``, if the scraper sent it.
   package func sourceTimeout(header: String?) -> Duration {
     let requested = Self.seconds(header).map { Duration.nanoseconds(Int64($0 * 0.9e9)) }
     return switch (configured, requested) {
@@ -20,10 +21,12 @@ package struct ScrapeTimeout: Sendable {
     }
   }
 
-  /// How long an answer may take, from the request to its last byte: by then whoever asked has given
-  /// up, even if he still reads a byte now and then.
+  /// Returns the time allowed from the request to the last byte of the response. By then a real
+  /// scraper has given up, even if the connection still makes slow progress.
   package func responseTimeout(header: String?) -> Duration {
-    if let requested = Self.seconds(header) { return .nanoseconds(Int64(requested * 1e9)) + .seconds(5) }
+    if let requested = Self.seconds(header) {
+      return .nanoseconds(Int64(requested * 1e9)) + .seconds(5)
+    }
     return sourceTimeout(header: nil) + .seconds(60)
   }
 

@@ -1,18 +1,17 @@
 import Core
 import FoundationEssentials
 
-/// An HTTP proxy that is asked for tunnels, and who it is asked as.
+/// The address and credentials of an HTTP proxy that supports `CONNECT`.
 package struct HTTPProxy: Sendable, Hashable, CustomStringConvertible {
-  /// A DNS name or an IP address, IPv6 without brackets.
+  /// A DNS name or an IP address, without brackets.
   package let host: String
   package let port: Int
-  /// The value of `Proxy-Authorization`; nil: nobody in particular asks. A secret.
+  /// The value of `Proxy-Authorization`, if any. It is a secret.
   let authorization: String?
 
-  /// Reads `http://[user:password@]host:port`. In user and password, what has a meaning in addresses
-  /// is escaped: `%40` for `@`.
+  /// Parses `http://[user:password@]host:port`, where user and password are percent-encoded.
   ///
-  /// - Returns: nil unless it is one. A proxy that is reached over TLS (`https://`) is none.
+  /// Returns `nil` for anything else, including `https://` proxies.
   package init?(_ text: String) {
     let scheme = "http://"
     guard text.prefix(scheme.count).lowercased() == scheme,
@@ -38,7 +37,7 @@ package struct HTTPProxy: Sendable, Hashable, CustomStringConvertible {
     authorization = "Basic " + Data(credentials).base64EncodedString()
   }
 
-  /// As the scheme Basic wants them (RFC 7617, section 2).
+  /// Returns `user:password` for Basic authentication (RFC 7617, section 2).
   private static func credentials(_ user: Substring) -> [UInt8]? {
     let parts = user.split(separator: ":", maxSplits: 1, omittingEmptySubsequences: false)
     let decoded = parts.compactMap { PercentEncoding.decode(Array($0.utf8)) }
@@ -50,6 +49,6 @@ package struct HTTPProxy: Sendable, Hashable, CustomStringConvertible {
 
   package var hasCredentials: Bool { authorization != nil }
 
-  /// Without user and password.
+  /// The URL without credentials.
   package var description: String { "http://\(ServerURL.authority(host: host, port: port))" }
 }

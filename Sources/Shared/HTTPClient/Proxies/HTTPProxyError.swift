@@ -1,13 +1,12 @@
-/// Why a proxy has opened no tunnel.
+/// The reason why a proxy did not open a tunnel.
 package struct HTTPProxyError: Error, Sendable, Hashable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// It answered with this status.
     case refused(status: Int)
-    /// It wants credentials, or others (407).
+    /// The credentials are missing or wrong (407).
     case unauthorized
-    /// What it answered is no HTTP, or too much of it.
+    /// The response is not valid HTTP, or is too large.
     case malformed
-    /// It ended the connection before its answer.
+    /// The proxy closed the connection without a response.
     case closed
     case timedOut
   }
@@ -21,13 +20,13 @@ package struct HTTPProxyError: Error, Sendable, Hashable, CustomStringConvertibl
   package var description: String {
     let reason =
       switch kind {
-      case .refused(let status): "answered with status \(status)"
+      case .refused(let status): "responded with status \(status)"
       case .unauthorized:
-        "wants a user and a password, or others than it got (407 Proxy Authentication Required)"
-      case .malformed: "answered with something that is no HTTP"
-      case .closed: "ended the connection"
-      case .timedOut: "did not answer in time"
+        "requires valid credentials (407 Proxy Authentication Required)"
+      case .malformed: "sent a response that is not valid HTTP"
+      case .closed: "closed the connection"
+      case .timedOut: "did not respond in time"
       }
-    return "the proxy \(proxy) was asked for a tunnel to \(target), and \(reason)"
+    return "the proxy \(proxy) opened no tunnel to \(target): it \(reason)"
   }
 }

@@ -1,15 +1,13 @@
 import Core
 package import NIOCore
 
-/// Asks a proxy for a tunnel to a server (RFC 9110, section 9.3.6) before anything else is said.
+/// Opens a `CONNECT` tunnel through a proxy (RFC 9110, section 9.3.6).
 ///
-/// First in the pipeline of a connection to the proxy. The handlers behind it, TLS to begin with, learn
-/// that the connection is active when the tunnel is there; then this one goes away. If there is none,
-/// it fires an ``HTTPProxyError`` and closes.
+/// Add it ahead of TLS in the pipeline. It delays `channelActive` until the tunnel is open and then
+/// removes itself. On failure it fires an ``HTTPProxyError`` and closes the channel.
 ///
-/// Why not `NIOHTTP1ProxyConnectHandler` of swift-nio-extras: it needs three handlers of HTTP in front
-/// of TLS that have to be taken out again, does not say what the proxy answered, and traps on parts
-/// of HTTP that come when it expects none.
+/// `NIOHTTP1ProxyConnectHandler` of swift-nio-extras does not fit: it needs three HTTP handlers in
+/// front of TLS that must be removed again, and it does not report the proxy's status.
 package final class HTTPProxyTunnel: ChannelInboundHandler, RemovableChannelHandler {
   package typealias InboundIn = ByteBuffer
   package typealias InboundOut = ByteBuffer
@@ -21,7 +19,7 @@ package final class HTTPProxyTunnel: ChannelInboundHandler, RemovableChannelHand
     case failed
   }
 
-  /// Of the answer's head, and of those before it that say nothing yet.
+  /// The maximum size of a response head, including informational ones.
   private static let maximumHeadBytes = 16 << 10
 
   private let proxy: HTTPProxy
@@ -30,14 +28,16 @@ package final class HTTPProxyTunnel: ChannelInboundHandler, RemovableChannelHand
   private let deadline: NIODeadline
   private var phase = Phase.waiting
   private var received = ByteBuffer()
-  /// How much of it was looked at, and whether that ends with an empty line so far.
+  /// The number of bytes of `received` that have been searched for the end of the head.
   private var scanned = 0
   private var isLineEmpty = true
   private var timer: Scheduled<Void>?
 
   /// - Parameters:
-  ///   - host: of the server: a DNS name, which the proxy looks up, or an IP address.
-  ///   - deadline: when the tunnel has to be there at the latest.
+  ///   - proxy: The proxy that the channel is connected to.
+  ///   - host: The server's IP address, or its DNS name, which the proxy resolves.
+  ///   - port: The server's port.
+  ///   - deadline: When the tunnel must be open.
   package init(_ proxy: HTTPProxy, toHost host: String, port: Int, until deadline: NIODeadline) {
     self.proxy = proxy
     target = ServerURL.authority(host: host, port: port)
@@ -76,7 +76,7 @@ package final class HTTPProxyTunnel: ChannelInboundHandler, RemovableChannelHand
         let status = Self.status(head)
       else { return fail(.malformed, context) }
       switch status {
-      // There is more to come; 101 would be another protocol, which nobody asked for.
+      // Skip informational responses. 101 would be an upgrade that was not requested.
       case 100..<200 where status != 101: continue
       case 200..<300: open(context)
       case 407: fail(.unauthorized, context)
@@ -88,7 +88,7 @@ package final class HTTPProxyTunnel: ChannelInboundHandler, RemovableChannelHand
     }
   }
 
-  /// Bytes up to the end of the first empty line, none of which is looked at twice.
+  /// Returns the length of the head if it is complete. Each byte is scanned only once.
   private func endOfHead() -> Int? {
     for byte in received.readableBytesView.dropFirst(scanned) {
       scanned += 1
@@ -104,7 +104,7 @@ package final class HTTPProxyTunnel: ChannelInboundHandler, RemovableChannelHand
     return nil
   }
 
-  /// Of a status line: `HTTP/1.1 200 Connection established`.
+  /// Returns the code of a status line such as `HTTP/1.1 200 Connection established`.
   private static func status(_ head: String) -> Int? {
     let line = head.utf8.prefix { $0 != 0x0d && $0 != 0x0a }
     let words = line.split(separator: UInt8(ascii: " "), maxSplits: 2)
@@ -114,7 +114,7 @@ package final class HTTPProxyTunnel: ChannelInboundHandler, RemovableChannelHand
     return status
   }
 
-  /// From here on the connection is one to the server, whatever fields the answer has.
+  /// Everything after the head belongs to the tunnel, whatever the response's headers say.
   private func open(_ context: ChannelHandlerContext) {
     phase = .open
     timer?.cancel()

@@ -1,16 +1,16 @@
 import Core
 
-/// Which servers are reached through a proxy: all but those of a list.
+/// A proxy and the servers that bypass it.
 ///
-/// The list is written as curl and most others take it from `NO_PROXY`
-/// (https://curl.se/libcurl/c/CURLOPT_NOPROXY.html), its entries separated by commas or blanks:
-/// - `example.com` or `.example.com`: the name and all that end in `.example.com`;
-/// - `192.0.2.1` or `[2001:db8::1]`: the address;
-/// - `192.0.2.0/24`: all addresses of the range;
-/// - `*`: everything.
+/// The list uses curl's `NO_PROXY` syntax (https://curl.se/libcurl/c/CURLOPT_NOPROXY.html), with
+/// entries separated by commas or whitespace:
+/// - `example.com` or `.example.com`: the domain and its subdomains
+/// - `192.0.2.1` or `[2001:db8::1]`: one address
+/// - `192.0.2.0/24`: an address range
+/// - `*`: every server
 ///
-/// As in Go, an entry may have a port, which has to be the server's, and `*.example.com` is
-/// `.example.com`. Names are not looked up: addresses are exceptions for who asks for an address.
+/// As in Go, an entry may have a port, and `*.example.com` means `.example.com`. Names are not
+/// resolved, so an address entry matches only requests to that literal address.
 package struct ProxyRules: Sendable {
   private struct Exception: Sendable {
     enum Hosts: Sendable {
@@ -26,15 +26,13 @@ package struct ProxyRules: Sendable {
   package let proxy: HTTPProxy
   private let exceptions: [Exception]
 
-  /// - Parameter list: entries that are none of these are no exceptions.
+  /// Invalid entries in `list` are ignored.
   package init(_ proxy: HTTPProxy, except list: String = "") {
     self.proxy = proxy
     exceptions = list.split { $0 == "," || $0.isWhitespace }.compactMap(Self.exception)
   }
 
-  /// The proxy for a server; nil: there is none on the way.
-  ///
-  /// - Parameter host: a DNS name or an IP address, IPv6 without brackets.
+  /// Returns the proxy for a server, or `nil` to connect directly. IPv6 hosts have no brackets.
   package func proxy(forHost host: String, port: Int) -> HTTPProxy? {
     let address = IPAddress(host)
     let name = Self.name(host[...])
@@ -66,7 +64,7 @@ package struct ProxyRules: Sendable {
     return AddressRange(text.dropFirst().dropLast())
   }
 
-  /// Case and the dot of the root make no difference.
+  /// Normalizes case and removes a trailing dot.
   private static func name(_ host: Substring) -> String {
     (host.last == "." ? host.dropLast() : host).lowercased()
   }

@@ -1,23 +1,24 @@
 import NIOCore
 import NIOHTTP1
 
-/// Counts the bytes of a request's head: the parser bounds fields, but not the request line. Used
-/// on the event loop of its connection only.
+/// Limits the size of a request head, because NIO's parser limits headers but not the request line.
+/// Use it only on the connection's event loop.
 final class HTTPHeadMeter {
   private let limit: Int
   private var bytes = 0
 
   /// Whether the next bytes belong to a head.
   private(set) var isMeasuring = true
-  /// When the first byte of the head came that is not whole yet.
+  /// When the first byte of an incomplete head arrived.
   private(set) var start: NIODeadline?
-  /// Whether nobody looks at what comes any more.
+  /// Whether further input is discarded.
   private(set) var isStopped = false
 
-  /// - Parameter limit: with what a read may bring behind the head.
+  /// - Parameter limit: The head limit plus one socket read, which may include bytes after the
+  ///   head.
   init(limit: Int) { self.limit = limit }
 
-  /// A request is whole: what comes next is a head.
+  /// Call this at the end of a request.
   func expectHead() {
     isMeasuring = true
     bytes = 0
@@ -29,13 +30,13 @@ final class HTTPHeadMeter {
     start = nil
   }
 
-  /// Drops whatever comes from now on: a parser that has failed takes no more.
+  /// Discards all further input. A parser that has failed must not receive any.
   func stop() {
     isStopped = true
     start = nil
   }
 
-  /// False if this is too much for a head.
+  /// Returns `false` if the head exceeds the limit.
   func add(_ count: Int) -> Bool {
     guard isMeasuring else { return true }
     if start == nil { start = .now() }
@@ -44,7 +45,7 @@ final class HTTPHeadMeter {
   }
 }
 
-/// Feeds a meter with what goes to the parser.
+/// Counts the bytes on their way to the parser, and optionally uppercases the method.
 final class HTTPHeadMeterHandler: ChannelInboundHandler, RemovableChannelHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer

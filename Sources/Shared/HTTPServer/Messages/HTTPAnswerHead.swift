@@ -2,9 +2,9 @@ import Core
 import NIOCore
 package import NIOHTTP1
 
-/// The status and the fields of an answer, written as they go to the client.
+/// The status line and headers of a response, serialized as they are added.
 ///
-/// The connection adds `date`, `content-length` (or `transfer-encoding`) and `connection`.
+/// The connection adds `date`, `connection`, and `content-length` or `transfer-encoding`.
 package struct HTTPAnswerHead: Sendable {
   package let status: HTTPResponseStatus
   var bytes: ByteBuffer
@@ -21,15 +21,13 @@ package struct HTTPAnswerHead: Sendable {
     }
   }
 
-  /// Adds a field.
-  ///
-  /// - Parameter value: its control characters become spaces: no value ends a field.
+  /// Adds a header. Control characters in the value become spaces, which prevents header injection.
   package mutating func add(_ name: StaticString, _ value: String) {
     bytes.writeStaticString(name)
     add(value: value)
   }
 
-  /// Adds a field whose name another server chose; one that is no token of HTTP is left out.
+  /// Adds a header with an untrusted name. It is dropped if the name is not an HTTP token.
   package mutating func add(name: String, _ value: String) {
     guard !name.isEmpty, name.utf8.allSatisfy(\.isHTTPTokenByte) else { return }
     bytes.writeString(name)
@@ -46,7 +44,6 @@ package struct HTTPAnswerHead: Sendable {
     bytes.writeStaticString("\r\n")
   }
 
-  /// Adds a field with a number.
   package mutating func add(_ name: StaticString, _ value: Int) {
     bytes.writeStaticString(name)
     bytes.writeStaticString(": ")

@@ -1,13 +1,13 @@
-/// Why a request or its answer did not get through to the end.
+/// The reason why a request could not be read, or its response could not be sent.
 package enum HTTPFault: Error, Sendable, Hashable {
-  /// The connection is gone.
+  /// The connection is closed.
   case closed
-  /// The client ended its side before the body was whole.
+  /// The client closed its side before the end of the body.
   case brokenOff
-  /// The body is not framed as HTTP/1.1 wants it.
+  /// The body's framing is not valid HTTP/1.1.
   case malformed
   /// The client sent nothing for too long.
   case timedOut
-  /// The answer has more or fewer bytes than its head promised: a fault of the service.
+  /// The response body is longer or shorter than declared. This is a bug in the responder.
   case wrongLength
 }

@@ -1,12 +1,11 @@
 import NIOHTTP1
 
 extension HTTPRequestHead {
-  /// The head with its target in origin form, and the host that the target names in `Host`.
+  /// Converts an absolute-form target (`GET http://host/path`) to origin form.
   ///
-  /// Proxies are asked with whole addresses (`GET http://host/path`), and a server has to take them,
-  /// too: what they say counts, and `Host` does not (RFC 9112, section 3.2.2).
+  /// A server must accept this form, and its authority replaces `Host` (RFC 9112, section 3.2.2).
   ///
-  /// - Returns: nil if the target is no such address, nor one of the other forms.
+  /// - Returns: `nil` if the target is in none of the valid forms.
   func inOriginForm() -> HTTPRequestHead? {
     if method == .CONNECT || uri == "*" { return self }
     if uri.utf8.first == UInt8(ascii: "/") { return self }
@@ -17,7 +16,7 @@ extension HTTPRequestHead {
     var head = self
     head.headers.replaceOrAdd(name: "host", value: String(Substring(authority)))
     if path.isEmpty, method == .OPTIONS {
-      // The server itself, as proxies say it on (section 3.2.4).
+      // This is how a proxy forwards `OPTIONS *` (section 3.2.4).
       head.uri = "*"
     } else {
       head.uri = path.utf8.first == UInt8(ascii: "/") ? path : "/\(path)"
@@ -25,7 +24,7 @@ extension HTTPRequestHead {
     return head
   }
 
-  /// Whether it is a host, with or without a port; a user has no place here (RFC 9110, section 4.2.4).
+  /// Whether `authority` is `host[:port]`. User info is not allowed (RFC 9110, section 4.2.4).
   private static func isHost(_ authority: Substring.UTF8View) -> Bool {
     var host = authority
     let bracket = authority.lastIndex(of: UInt8(ascii: "]"))

@@ -1,13 +1,13 @@
 import NIOHTTP1
 
-/// What a request's head says about its connection, looked up in one pass.
+/// The connection-level properties of a request head, collected in one pass over its headers.
 struct HTTPRequestTraits {
-  /// The client waits for a word before it sends the body.
+  /// Whether the client waits for `100 Continue` before it sends the body.
   private(set) var expectsContinue = false
-  /// It asks for another protocol: what follows is not parsed.
+  /// Whether the client requests another protocol. The bytes that follow are not parsed.
   private(set) var isUpgrade: Bool
-  /// Whether the head is one that everybody on the way reads alike (RFC 9112, sections 3.2, 6.1 and
-  /// 6.3); the parser has refused what is wrong in itself.
+  /// Whether the host and framing are unambiguous, which prevents request smuggling (RFC 9112,
+  /// sections 3.2, 6.1 and 6.3). The parser has already checked the syntax.
   private(set) var isValid = true
 
   init(_ head: HTTPRequestHead, requiresHost: Bool) {
@@ -24,17 +24,19 @@ struct HTTPRequestTraits {
       case 7 where name.lowercased() == "upgrade": isUpgrade = true
       case 17 where name.lowercased() == "transfer-encoding":
         codings += 1
-        // Other codings would have to be undone, and older proxies do not know any.
+        // Only `chunked` is supported, and HTTP/1.0 proxies know no transfer coding.
         if head.version != .http1_1 || value.lowercased() != "chunked" { isValid = false }
         if head.headers.contains(name: "content-length") { isValid = false }
       default: break
       }
     }
-    if hosts > 1 || (hosts == 0 && requiresHost && head.version == .http1_1) || codings > 1 { isValid = false }
+    if hosts > 1 || (hosts == 0 && requiresHost && head.version == .http1_1) || codings > 1 {
+      isValid = false
+    }
   }
 
-  /// Of a host and its port (RFC 3986, section 3.2): nothing that a reader could take for the end of
-  /// it, or for a name in front of it.
+  /// Whether a byte may occur in `host:port` (RFC 3986, section 3.2). This excludes `@` and the
+  /// delimiters that end an authority.
   static func isHostByte(_ byte: UInt8) -> Bool {
     switch byte {
     case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "z"),

@@ -65,8 +65,9 @@ final class ConnectionRegistry: Sendable {
     self.evictionTime = evictionTime
   }
 
-  /// Notes a new connection; nil if the server is about to end, or is full of busy ones. There can
-  /// be more than the limit for a moment, by those that are spared or have yet to close.
+  /// Registers a connection. Returns `nil` if the server is stopping or all connections are busy.
+  ///
+  /// The limit can be exceeded briefly, by evicted connections that decline or have not closed yet.
   func add(_ channel: any Channel) -> Entry? {
     let entry = Entry(channel, evictionTime: evictionTime)
     let (isAdded, evicted) = state.withLock { state -> (Bool, [Entry]) in
@@ -88,7 +89,7 @@ final class ConnectionRegistry: Sendable {
     return isAdded ? entry : nil
   }
 
-  /// Takes one back that was to make room; on its event loop.
+  /// Registers a connection again that declined its eviction. Runs on its event loop.
   private func restore(_ entry: Entry) {
     let isStopping = state.withLock { state in
       state.entries[ObjectIdentifier(entry.channel)] = entry
@@ -103,7 +104,7 @@ final class ConnectionRegistry: Sendable {
     _ = state.withLock { $0.entries.removeValue(forKey: ObjectIdentifier(channel)) }
   }
 
-  /// Several at once, so that a crowd of newcomers does not look through all of them each time.
+  /// Returns a batch, so that a burst of new connections does not scan all entries for each one.
   private func evictionCandidates(
     _ entries: some Sequence<Entry>, atMost count: Int
   ) -> [Entry] {
@@ -123,8 +124,7 @@ final class ConnectionRegistry: Sendable {
     return chosen.sorted { $0.since < $1.since }.prefix(count).map(\.entry)
   }
 
-  /// Ends idle connections now and the others after their current answer. Only the first call does
-  /// something.
+  /// Closes idle connections now and the others after their current response. Idempotent.
   func stop() {
     let channels = state.withLock { state -> [any Channel] in
       if state.isStopping { return [] }
@@ -136,7 +136,6 @@ final class ConnectionRegistry: Sendable {
     }
   }
 
-  /// Ends all that are left at once.
   func closeAll() {
     let channels = state.withLock { $0.entries.values.map(\.channel) }
     for channel in channels { channel.close(promise: nil) }

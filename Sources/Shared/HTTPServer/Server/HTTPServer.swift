@@ -6,18 +6,17 @@ package import NIOHTTP1
 import NIOPosix
 import ServiceLifecycle
 
-/// Serves HTTP/1.1 with bodies that stream both ways.
+/// An HTTP/1.1 server that streams request and response bodies with backpressure.
 ///
-/// Each connection has one task, which runs on the connection's event loop and answers its requests
-/// one after the other: nothing that runs there may block. Bodies are read from the network as the
-/// service asks for them, answers are written as the client takes them.
+/// Each connection has one task, which runs on the connection's event loop and handles its requests
+/// in order. A responder must therefore never block.
 ///
-/// Why not HummingbirdCore, which serves the webhooks: measured here (two cores, 1 KiB, 32
-/// connections, tasks on the event loop too), it takes 30 µs of CPU for an answer that is constant;
-/// that is the whole of what a read of a stored value may take. It also answers `Expect` only by
-/// itself or never, and has no limit for clients that stall.
+/// HummingbirdCore, which serves the webhooks, was measured at 30 µs of CPU per constant response
+/// (two cores, 1 KiB, 32 connections, tasks on the event loop). That is the entire budget for
+/// reading a stored value. It also gives handlers no control over `Expect` and has no timeout for
+/// stalled clients.
 package struct HTTPServer: Service {
-  /// Answers one request. It need not read the body; it ends the connection by throwing.
+  /// Responds to one request. It need not read the body. Throwing closes the connection.
   package typealias Responder = @Sendable (HTTPExchange) async throws -> Void
 
   /// Makes the TLS handler of one connection.
@@ -35,10 +34,14 @@ package struct HTTPServer: Service {
   private let respond: Responder
 
   /// - Parameters:
-  ///   - descriptor: a listening socket, which the server owns from now on; it must run.
-  ///   - logger: gets failures of the service at error level, those of connections at debug level.
-  ///   - onConnections: told by how many the number of open connections changed.
-  ///   - onRefusal: told of each answer that was given without `respond`: to what is no request.
+  ///   - descriptor: A listening socket. The server owns it, and closes it only if it runs.
+  ///   - limits: The limits for clients.
+  ///   - tls: Terminates TLS on each connection; `nil` serves plain HTTP.
+  ///   - eventLoopGroup: Runs the connections and their tasks.
+  ///   - logger: Receives responder failures at error level and connection failures at debug level.
+  ///   - onConnections: Called with 1 when a connection opens and with -1 when it closes.
+  ///   - onRefusal: Called for each error response that the server sends without calling `respond`.
+  ///   - respond: Handles each valid request.
   package init(
     descriptor: Int32, limits: HTTPServerLimits = HTTPServerLimits(), tls: TLSHandlerFactory? = nil,
     eventLoopGroup: any EventLoopGroup, logger: Logger,
@@ -59,13 +62,13 @@ package struct HTTPServer: Service {
     self.respond = respond
   }
 
-  /// Serves until graceful shutdown, which lets answers end that are under way, or cancellation,
-  /// which does not; once only.
+  /// Serves until graceful shutdown, which lets responses in flight finish, or until cancellation,
+  /// which aborts them. Call it only once.
   package func run() async throws {
-    // Whatever ends the accepting: no connection is left without somebody who closes it.
+    // However accepting ends, no connection may stay open.
     defer {
       connections.stop()
-      // One that was accepted last may never have got a task.
+      // The last accepted connection may never have been given a task.
       connections.closeAll()
     }
     let server = try await ServerBootstrap(group: group)
@@ -82,7 +85,7 @@ package struct HTTPServer: Service {
       .bind(descriptor) { channel in
         channel.eventLoop.makeCompletedFuture { try configure(channel) }
       }
-    // Crowds come at once, and NIO has just asked for a short queue.
+    // NIO has just set a short backlog, which a burst of connections would overflow.
     listen(descriptor, 4096)
     try await withTaskCancellationOrGracefulShutdownHandler {
       try await server.executeThenClose { inbound in try await accept(inbound) }
@@ -92,7 +95,7 @@ package struct HTTPServer: Service {
     }
   }
 
-  /// Noted before it has a task: one that is accepted while the server stops may never get one.
+  /// Registers the connection before it has a task, because during shutdown it may never get one.
   private func configure(_ channel: any Channel) throws -> HTTPConnection {
     guard let entry = connections.add(channel) else {
       channel.close(promise: nil)

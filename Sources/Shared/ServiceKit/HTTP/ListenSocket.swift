@@ -1,16 +1,16 @@
 import Glibc
 import Synchronization
 
-/// A socket that is bound, so that its address is known and taken, but does not accept yet.
+/// A bound, listening socket that no server accepts from yet.
 ///
-/// It closes itself when it goes away, unless ``take()`` handed the descriptor over.
+/// It is closed on deallocation, unless ``take()`` has transferred the descriptor.
 package final class ListenSocket: Sendable {
-  /// Where it is bound; port 0 has become the port that the kernel chose.
+  /// The bound address, with port 0 replaced by the port that the kernel chose.
   package let address: ListenAddress
 
   private let descriptor: Mutex<Int32?>
 
-  /// - Parameter option: the command-line option that names the address, for messages.
+  /// Binds `address`. Error messages name `option` as the command-line option to change.
   package init(_ address: ListenAddress, option: String?) throws(FatalError) {
     let binding = Binding(address: address, option: option)
     let bound: (descriptor: Int32, port: Int?) =
@@ -29,7 +29,7 @@ package final class ListenSocket: Sendable {
 
   deinit { if let descriptor = take() { close(descriptor) } }
 
-  /// Hands the descriptor over to the caller, who then owns it; `nil` if somebody has it already.
+  /// Transfers ownership of the descriptor to the caller. Returns `nil` after the first call.
   package func take() -> Int32? {
     descriptor.withLock { descriptor in
       defer { descriptor = nil }
@@ -41,13 +41,13 @@ package final class ListenSocket: Sendable {
   package func removeFile() { if case .unix(let path) = address { unlink(path) } }
 }
 
-/// One attempt to bind an address, and the words for its failure.
+/// Binds an address and turns failures into error messages.
 private struct Binding {
   let address: ListenAddress
   let option: String?
 
   func bind(host: String, port: Int) throws(FatalError) -> (Int32, Int?) {
-    // Without a host: IPv6 with IPv4 mapped into it, or IPv4 where there is no IPv6.
+    // Without a host, use dual-stack IPv6, or IPv4 if IPv6 is unavailable.
     let hosts = host.isEmpty ? ["::", "0.0.0.0"] : [host]
     var code: Int32 = 0
     for host in hosts {
@@ -74,7 +74,7 @@ private struct Binding {
     throw failure(code)
   }
 
-  /// Binds a socket file, in place of one that nobody listens on any more.
+  /// Binds a socket file, replacing a stale one.
   func bind(path: String) throws(FatalError) -> Int32 {
     let name = Array(path.utf8) + [0]
     if case .refused = connect(to: name) { unlink(path) }
@@ -113,7 +113,7 @@ private struct Binding {
       var on: Int32 = 1
       setsockopt(descriptor, SOL_SOCKET, SO_REUSEADDR, &on, socklen_t(MemoryLayout<Int32>.size))
     }
-    // Listening at once makes a port in use show here: with SO_REUSEADDR two sockets can be bound.
+    // With SO_REUSEADDR two sockets can bind the same port, so only `listen` detects a conflict.
     guard Glibc.bind(descriptor, pointer, length) == 0, listen(descriptor, 128) == 0 else {
       let code = errno
       close(descriptor)
@@ -127,7 +127,7 @@ private struct Binding {
     case EADDRINUSE:
       FatalError(
         "\(address) is in use: stop the process that listens there, or choose another address"
-          + with, code: .addressInUse)
+          + optionHint, code: .addressInUse)
     case EACCES, EPERM:
       FatalError(
         "cannot listen on \(address): permission denied" + remedy, code: .addressUnavailable)
@@ -142,8 +142,8 @@ private struct Binding {
     }
   }
 
-  private var with: String { option.map { " with --\($0)" } ?? "" }
-  private var remedy: String { "; choose another address" + with }
+  private var optionHint: String { option.map { " with --\($0)" } ?? "" }
+  private var remedy: String { "; choose another address" + optionHint }
 
   private static func port(of descriptor: Int32) -> Int? {
     var storage = sockaddr_storage()
@@ -167,19 +167,19 @@ private struct Binding {
   }
 }
 
-/// Passes the address of a Unix socket: a path that ends with 0, or an abstract name after a 0.
+/// Calls `body` with the address of a Unix socket.
 ///
-/// - Parameter name: at most 108 bytes; an abstract name is as long as its bytes say (unix(7)).
+/// - Parameter name: A NUL-terminated path, or a NUL followed by an abstract name. At most 108
+///   bytes (unix(7)).
 func withUnixAddress<Result, Failure: Error>(
   _ name: [UInt8], _ body: (UnsafePointer<sockaddr>, socklen_t) throws(Failure) -> Result
 ) throws(Failure) -> Result {
   var address = sockaddr_un()
   address.sun_family = sa_family_t(AF_UNIX)
-  let room = MemoryLayout.size(ofValue: address.sun_path)
-  withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name.prefix(room)) }
-  let length = MemoryLayout<sa_family_t>.size + min(name.count, room)
-  // Typed throws do not pass through withUnsafePointer(to:) with rebinding: the copy below lives
-  // until the call returns.
+  let capacity = MemoryLayout.size(ofValue: address.sun_path)
+  withUnsafeMutableBytes(of: &address.sun_path) { $0.copyBytes(from: name.prefix(capacity)) }
+  let length = MemoryLayout<sa_family_t>.size + min(name.count, capacity)
+  // A heap copy, because typed throws do not pass through `withUnsafePointer(to:)` with rebinding.
   let pointer = UnsafeMutablePointer<sockaddr_un>.allocate(capacity: 1)
   pointer.initialize(to: address)
   defer { pointer.deallocate() }

@@ -1,18 +1,18 @@
 package import NIOHTTP1
 
-/// A request to a ``MonitorServer``; its body, if any, was dropped.
+/// A request to a ``MonitorServer``. Its body is discarded.
 package struct MonitorRequest: Sendable {
   package let method: HTTPMethod
 
-  /// The path as it was sent: no query, escapes not resolved.
+  /// The percent-encoded path, without the query.
   package let path: String
 
-  /// What follows `?`; `nil` without one.
+  /// The query without the `?`.
   package let query: String?
 
   package let headers: HTTPHeaders
 
-  /// Whether it comes from this machine or Pod, as all does that `kubectl port-forward` brings.
+  /// Whether the client is on this machine or in this Pod, which includes `kubectl port-forward`.
   package let isLocal: Bool
 
   package init(
@@ -31,7 +31,7 @@ package struct MonitorRequest: Sendable {
   }
 }
 
-/// The answer of a ``MonitorServer``; its length and the connection's fate are added on the way.
+/// A response of a ``MonitorServer``. The server adds the framing headers.
 package struct MonitorResponse: Sendable {
   package var status: HTTPResponseStatus
   package var headers: HTTPHeaders
@@ -47,7 +47,7 @@ package struct MonitorResponse: Sendable {
     self.body = body
   }
 
-  /// One line of text for people.
+  /// Returns a plain-text response. A newline is appended.
   package static func text(
     _ text: String, status: HTTPResponseStatus = .ok, headers: HTTPHeaders = [:]
   ) -> MonitorResponse {
@@ -56,7 +56,6 @@ package struct MonitorResponse: Sendable {
       headers: headers)
   }
 
-  /// Bytes that are one JSON value.
   package static func json(
     _ bytes: [UInt8], status: HTTPResponseStatus = .ok
   ) -> MonitorResponse {

@@ -1,9 +1,9 @@
 import NIOHTTP1
 package import Prometheus
 
-/// Which handler answers which path of a ``MonitorServer``.
+/// Routes the GET and HEAD requests of a ``MonitorServer`` by path. Other methods get 405.
 package struct MonitorRoutes: Sendable {
-  /// Answers a request, or says with `nil` that there is nothing under its path.
+  /// Returns the response, or `nil` for 404.
   package typealias Handler = @Sendable (MonitorRequest) async -> MonitorResponse?
 
   private var exact: [String: Handler] = [:]
@@ -11,11 +11,10 @@ package struct MonitorRoutes: Sendable {
 
   package init() {}
 
-  /// Answers exactly this path; a second handler for a path replaces the first.
+  /// Adds or replaces the handler for an exact path.
   package mutating func add(_ path: String, handler: @escaping Handler) { exact[path] = handler }
 
-  /// Answers every path that starts like this and has no handler of its own; the longest prefix
-  /// wins.
+  /// Adds a handler for paths without an exact match. The longest prefix wins.
   package mutating func add(prefix: String, handler: @escaping Handler) {
     prefixes.removeAll { $0.prefix == prefix }
     prefixes.append((prefix, handler))
@@ -33,9 +32,9 @@ package struct MonitorRoutes: Sendable {
     return await handler?(request) ?? .text("not found", status: .notFound)
   }
 
-  /// Adds `/healthz`: 200 while all checks are healthy, else 503 and the first reason.
+  /// Adds `/healthz`: 200 while all checks are healthy, otherwise 503 with the first reason.
   ///
-  /// - Parameter checks: what only a restart mends; often nothing.
+  /// - Parameter checks: Only conditions that a restart would fix; often none.
   package mutating func addHealth(_ checks: [HealthCheck] = []) {
     add("/healthz") { _ in Self.response(await HealthCheck.all(checks)) }
   }
@@ -48,9 +47,10 @@ package struct MonitorRoutes: Sendable {
   /// Adds `/metrics` for Prometheus.
   ///
   /// - Parameters:
-  ///   - readiness: what `/readyz` says, for those who see no probes; `nil`: there is no such path.
-  ///   - refresh: records what is only known when somebody looks.
-  ///   - families: metrics that are made for each scrape, beside those of the registry.
+  ///   - registry: The metrics to expose.
+  ///   - readiness: Exposed as `process_ready`, if not `nil`.
+  ///   - refresh: Runs before each scrape, to update gauges.
+  ///   - families: Returns additional metrics for each scrape.
   package mutating func addMetrics(
     _ registry: PrometheusRegistry, readiness: Readiness?,
     refresh: @escaping @Sendable () async -> Void = {},

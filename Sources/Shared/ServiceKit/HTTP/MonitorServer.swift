@@ -35,7 +35,7 @@ package final class MonitorServer: Service, CustomStringConvertible {
   /// Makes the TLS handler of one connection. The `TLS` module provides one.
   package typealias TLSHandlerFactory = @Sendable () -> any ChannelHandler
 
-  /// Where the server listens; port 0 has become the port that the kernel chose.
+  /// The bound address, with port 0 replaced by the port that the kernel chose.
   package var address: ListenAddress { socket.address }
 
   private let name: String
@@ -49,9 +49,14 @@ package final class MonitorServer: Service, CustomStringConvertible {
   /// Binds the address.
   ///
   /// - Parameters:
-  ///   - name: what it serves, for logs: "probes".
-  ///   - option: the command-line option that names the address, for messages.
-  ///   - tls: terminates TLS on each connection; `nil` serves plain HTTP.
+  ///   - name: The server's name in logs, such as "probes".
+  ///   - address: Where to listen.
+  ///   - option: The command-line option that sets the address, for error messages.
+  ///   - tls: Terminates TLS on each connection; `nil` serves plain HTTP.
+  ///   - limits: The limits for clients.
+  ///   - eventLoopGroup: Runs the connections.
+  ///   - logger: Receives the address and connection failures.
+  ///   - respond: Handles each request.
   package init(
     name: String, address: ListenAddress, option: String? = nil, tls: TLSHandlerFactory? = nil,
     limits: Limits = Limits(),
@@ -69,7 +74,7 @@ package final class MonitorServer: Service, CustomStringConvertible {
 
   package var description: String { "\(name) server" }
 
-  /// Serves until graceful shutdown or cancellation; once only.
+  /// Serves until graceful shutdown or cancellation. Call it only once.
   package func run() async throws {
     guard let descriptor = socket.take() else {
       throw FatalError("the \(name) server is already running", code: .serviceFailed)

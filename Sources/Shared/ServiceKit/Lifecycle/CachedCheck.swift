@@ -1,47 +1,49 @@
-/// Asks a check at most once per interval, and never twice at the same time.
+/// Runs a health check at most once per interval, and never concurrently.
 ///
-/// Whoever asks while another's question is open gets the last answer, for as long as that is not
-/// much too old; so a check that hangs turns unhealthy rather than piling up questions.
+/// While a check is running, other callers get the previous result until that is too stale. A check
+/// that hangs therefore turns unhealthy and does not pile up calls.
 package actor CachedCheck {
   private let check: HealthCheck
   private let interval: Duration
-  private let patience: Duration
+  private let maximumStaleness: Duration
   private let now: @Sendable () -> ContinuousClock.Instant
 
-  private var answer: (health: Health, at: ContinuousClock.Instant)?
-  private var isAsking = false
+  private var cached: (health: Health, at: ContinuousClock.Instant)?
+  private var isChecking = false
 
   /// - Parameters:
-  ///   - interval: how long an answer is good for.
-  ///   - patience: how much longer it is used while a new one is being asked for.
-  ///   - now: the clock.
+  ///   - check: The check to cache.
+  ///   - interval: How long a result is fresh.
+  ///   - maximumStaleness: How much longer it is served while a new check is running.
+  ///   - now: The clock.
   package init(
-    _ check: HealthCheck, interval: Duration = .seconds(1), patience: Duration = .seconds(5),
+    _ check: HealthCheck, interval: Duration = .seconds(1),
+    maximumStaleness: Duration = .seconds(5),
     now: @escaping @Sendable () -> ContinuousClock.Instant = { ContinuousClock.now }
   ) {
     self.check = check
     self.interval = interval
-    self.patience = patience
+    self.maximumStaleness = maximumStaleness
     self.now = now
   }
 
-  /// This as a check of the same name.
+  /// The cached check, under the original name.
   package nonisolated var healthCheck: HealthCheck {
     HealthCheck(check.name) { await self.health() }
   }
 
   package func health() async -> Health {
-    let asked = now()
-    if let answer, asked - answer.at < interval { return answer.health }
-    if isAsking {
-      if let answer, asked - answer.at < interval + patience { return answer.health }
-      return .unhealthy("no answer yet")
+    let start = now()
+    if let cached, start - cached.at < interval { return cached.health }
+    if isChecking {
+      if let cached, start - cached.at < interval + maximumStaleness { return cached.health }
+      return .unhealthy("no result yet")
     }
-    isAsking = true
-    defer { isAsking = false }
+    isChecking = true
+    defer { isChecking = false }
     let health = await check()
-    // The answer of a question that was given up says nothing about what it asked for.
-    if !Task.isCancelled { answer = (health, now()) }
+    // The result of a cancelled check says nothing about the dependency.
+    if !Task.isCancelled { cached = (health, now()) }
     return health
   }
 }

@@ -1,20 +1,20 @@
-/// The answer of a check.
+/// The result of a health check.
 package enum Health: Hashable, Sendable {
   case healthy
-  /// The reason is one line for people, without secrets: probes show it.
+  /// The reason appears in probe responses, so it must be one line without secrets.
   case unhealthy(String)
 
   package var isHealthy: Bool { self == .healthy }
 }
 
-/// One condition of health or readiness.
+/// A named liveness or readiness check.
 package struct HealthCheck: Sendable {
-  /// What is checked, one word: it comes first in the reason.
+  /// One word that prefixes the reason of a failure.
   package let name: String
 
   private let body: @Sendable () async -> Health
 
-  /// - Parameter check: answers soon, and ends early when it is cancelled.
+  /// Creates a check. `check` must return quickly and react to cancellation.
   package init(_ name: String, check: @escaping @Sendable () async -> Health) {
     self.name = name
     self.body = check
@@ -22,7 +22,7 @@ package struct HealthCheck: Sendable {
 
   package func callAsFunction() async -> Health { await body() }
 
-  /// Healthy if all are; else the first that is not, with its name.
+  /// Runs the checks in order and returns the first failure, prefixed with the check's name.
   static func all(_ checks: [HealthCheck]) async -> Health {
     for check in checks {
       if case .unhealthy(let reason) = await check() {

@@ -1,11 +1,8 @@
 import Glibc
 
-/// How many files and connections this process may have open (`RLIMIT_NOFILE`).
+/// The limit on this process's open file descriptors (`RLIMIT_NOFILE`).
 package enum OpenFiles {
-  /// Raises the limit as far as the system lets everybody: shells and containers often begin with
-  /// 1024, and every connection is one.
-  ///
-  /// - Returns: the limit that holds from now on.
+  /// Raises the soft limit, which is often only 1024, to the hard limit. Returns the new limit.
   @discardableResult
   package static func raiseLimit() -> Int {
     let kind = __rlimit_resource_t(RLIMIT_NOFILE.rawValue)

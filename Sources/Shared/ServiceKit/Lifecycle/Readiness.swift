@@ -2,10 +2,9 @@ import Core
 import Prometheus
 import Synchronization
 
-/// Whether a process may get traffic: shared by what knows and the probes that ask.
+/// Whether a process should receive traffic.
 ///
-/// It is ready while it is not stopping and all its checks are healthy. There is no way back from
-/// stopping.
+/// It is ready while all its checks are healthy and it is not stopping. Stopping is permanent.
 package final class Readiness: Sendable {
   private struct State {
     var isStopping = false
@@ -14,34 +13,33 @@ package final class Readiness: Sendable {
 
   private let state: Mutex<State>
 
-  /// - Parameter checks: what must be healthy.
   package init(checks: [HealthCheck] = []) { state = Mutex(State(checks: checks)) }
 
-  /// Adds a condition.
+  /// Adds a check that must be healthy.
   package func require(_ check: HealthCheck) { state.withLock { $0.checks.append(check) } }
 
-  /// From now on the process is not ready, whatever the checks say.
+  /// Makes the process permanently unready.
   package func stop() { state.withLock { $0.isStopping = true } }
 
   /// Whether ``stop()`` was called.
   package var isStopping: Bool { state.withLock { $0.isStopping } }
 
-  /// Asks all checks, in order, until one is not healthy.
+  /// Runs the checks in order until one fails.
   package func health() async -> Health {
     let (isStopping, checks) = state.withLock { ($0.isStopping, $0.checks) }
     if isStopping { return .unhealthy("shutting down") }
     return await HealthCheck.all(checks)
   }
 
-  /// What a readiness probe would be told now: `process_ready`.
+  /// Returns the `process_ready` gauge.
   ///
-  /// - Parameter patience: how long a probe waits; whoever does not answer by then is not ready. A
-  ///   store that hangs must not cost the scrape, which is needed just then.
-  func metricFamily(patience: Duration = .seconds(2)) async -> MetricFamily {
-    let health = try? await withDeadline(.now + patience) { await self.health() }
+  /// - Parameter timeout: A slower check counts as not ready. A store that hangs must not fail the
+  ///   scrape, which is most needed then.
+  func metricFamily(timeout: Duration = .seconds(2)) async -> MetricFamily {
+    let health = try? await withDeadline(.now + timeout) { await self.health() }
     let name = MetricName(sanitizing: "process_ready")
     return MetricFamily(
-      name, .gauge, help: "1 while the process takes work, as /readyz says.",
+      name, .gauge, help: "1 while the process is ready, as reported by /readyz.",
       samples: [Sample(name, value: health == .healthy ? 1 : 0)])
   }
 }

@@ -1,15 +1,15 @@
 import Glibc
 
-/// The part of a process's code that is in its resident memory.
+/// Reduces the resident memory that executable code uses.
 ///
-/// Starting a Swift program touches most of its text once: metadata is registered, conformances are
-/// looked up, options are parsed. A process that then idles for weeks keeps all of that mapped.
+/// Starting a Swift program touches most of its text segment once, to register metadata, look up
+/// conformances and parse options. Those pages otherwise stay resident.
 package enum ResidentCode {
-  /// Unmaps the pages of all code. What runs on is mapped again as it is used, mostly from the page
-  /// cache: call it once, when the start is over.
+  /// Drops all code pages. Those still in use are faulted back in, mostly from the page cache. Call
+  /// it once, after startup.
   ///
-  /// Safe at any time: executable mappings of files are never written to, so that the kernel can
-  /// always read them again (`MADV_DONTNEED`, https://man7.org/linux/man-pages/man2/madvise.2.html).
+  /// This is always safe, because executable file mappings are never modified (`MADV_DONTNEED`,
+  /// https://man7.org/linux/man-pages/man2/madvise.2.html).
   package static func release() {
     guard let maps = try? SmallFile.read("/proc/self/maps", limit: 1 << 20) else { return }
     for line in maps.split(separator: UInt8(ascii: "\n")) {

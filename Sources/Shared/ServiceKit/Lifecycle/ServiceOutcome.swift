@@ -1,9 +1,9 @@
 import Synchronization
 
-/// How the parts of a process ended: the first that failed or chose an exit code decides.
+/// The result of a process's services. The first failure or exit code wins.
 final class ServiceOutcome: Sendable {
   enum Ending: Sendable {
-    /// A part that may end has ended, or the process was told to stop.
+    /// A service that is allowed to finish has done so.
     case finished
     case exit(ExitWithCode)
     case failed(service: String, any Error)
@@ -11,8 +11,8 @@ final class ServiceOutcome: Sendable {
 
   private let ending = Mutex<Ending?>(nil)
 
-  /// Notes an ending, unless a failure or an exit code is noted already.
-  func note(_ new: Ending) {
+  /// Records an ending, unless a failure or exit code is already recorded.
+  func record(_ new: Ending) {
     ending.withLock { ending in
       switch ending {
       case nil, .finished: ending = new
@@ -21,7 +21,7 @@ final class ServiceOutcome: Sendable {
     }
   }
 
-  /// Turns what was noted into what a caller sees.
+  /// Throws the recorded failure or exit code, if any.
   func get() throws {
     switch ending.withLock({ $0 }) {
     case nil, .finished: return
@@ -32,6 +32,7 @@ final class ServiceOutcome: Sendable {
 
   private static func failure(of service: String, _ error: any Error) -> FatalError {
     if let error = error as? FatalError { return error }
-    return FatalError("the part '\(service)' failed: \(error)", code: .serviceFailed, cause: error)
+    return FatalError(
+      "the service '\(service)' failed: \(error)", code: .serviceFailed, cause: error)
   }
 }

@@ -3,35 +3,35 @@ package import Logging
 package import ServiceLifecycle
 import UnixSignals
 
-/// Runs the parts of a process until it is told to stop, or one of them ends.
+/// Runs a process's services until a signal arrives or one of them ends.
 ///
-/// Parts start in the order given and are stopped in reverse, each after the one behind it has
-/// ended: put first what others need (trace exporter, clients), last what takes in work (servers).
+/// Services start in order and stop in reverse order, one at a time. List dependencies such as the
+/// trace exporter and clients first, and servers last.
 ///
-/// - SIGTERM or SIGINT: readiness fails at once, everything goes on for the lame duck time, then
-///   comes the graceful shutdown. A second signal skips what is left of the lame duck time.
-/// - A part that ends by itself: graceful shutdown at once. If it threw ``ExitWithCode``, so does
-///   ``run()``; if it failed, ``run()`` throws a ``FatalError`` that names it.
-/// - A graceful shutdown that takes longer than the grace time is cancelled; parts that do not even
-///   react to that, within two seconds, are left behind: the process exits with 1.
+/// - On SIGTERM or SIGINT, readiness fails at once, the services keep running for the lame duck
+///   period, and then they shut down gracefully. A second signal ends the lame duck period.
+/// - If a service ends, the graceful shutdown starts at once. ``run()`` rethrows its
+///   ``ExitWithCode``, or throws a ``FatalError`` that names the failed service.
+/// - A shutdown that exceeds the grace period is cancelled. If services are still running two
+///   seconds later, the process exits with 1.
 package struct ServiceRunner: Sendable {
-  /// What follows when a part's `run()` returns.
+  /// What happens when a service's `run()` returns.
   package enum WhenFinished: Sendable {
-    /// The process stops, with success.
+    /// The process exits successfully.
     case stop
-    /// The others go on.
+    /// The other services continue.
     case goOn
-    /// That was not expected: the process stops with a failure.
+    /// The process exits with a failure.
     case fail
   }
 
-  /// One part of a process.
+  /// A service and how to treat its end.
   package struct Part: Sendable {
     let name: String
     let service: any Service
     let whenFinished: WhenFinished
 
-    /// - Parameter name: for messages; without one, the description of the service.
+    /// Creates an entry. `name` appears in messages and defaults to the service's description.
     package init(
       _ service: any Service, name: String? = nil, whenFinished: WhenFinished = .fail
     ) {
@@ -49,15 +49,18 @@ package struct ServiceRunner: Sendable {
   private let logger: Logger
   private let abandon: @Sendable () -> Void
 
-  /// How long parts have to react to cancellation.
-  private static let afterGrace: Duration = .seconds(2)
+  /// How long services have to react to cancellation.
+  private static let cancellationTimeout: Duration = .seconds(2)
 
   /// - Parameters:
-  ///   - readiness: told to stop as soon as the process is.
-  ///   - lameDuck: for how long work is still taken after a signal, until no more is sent.
-  ///   - grace: the longest graceful shutdown.
-  ///   - handlesSignals: false in tests, which trigger the shutdown by task.
-  ///   - abandon: ends the process without its parts.
+  ///   - parts: The services, in start order.
+  ///   - readiness: Made unready as soon as the shutdown begins.
+  ///   - lameDuck: How long to keep serving after a signal, while load balancers remove this
+  ///     endpoint.
+  ///   - grace: The maximum duration of the graceful shutdown.
+  ///   - handlesSignals: `false` in tests, which trigger the shutdown through the task.
+  ///   - logger: Receives the progress of the shutdown.
+  ///   - abandon: Exits the process without waiting for the services.
   package init(
     _ parts: [Part], readiness: Readiness = Readiness(), lameDuck: Duration = .zero,
     grace: Duration = .seconds(20), handlesSignals: Bool = true, logger: Logger,
@@ -73,26 +76,26 @@ package struct ServiceRunner: Sendable {
   }
 
   private enum Event: Sendable {
-    /// Work should stop coming: a signal, or the graceful shutdown of the task around.
+    /// A signal arrived, or the enclosing task is shutting down gracefully.
     case stop(String)
-    case partEnded
+    case serviceEnded
   }
 
-  /// Runs until all parts have ended.
+  /// Runs until all services have ended.
   package func run() async throws {
     let outcome = ServiceOutcome()
     let (events, continuation) = AsyncStream.makeStream(of: Event.self)
     let group = ServiceGroup(
-      configuration: configuration(outcome) { continuation.yield(.partEnded) })
-    // Before any part starts: an early signal must not be lost.
+      configuration: configuration(outcome) { continuation.yield(.serviceEnded) })
+    // Trap signals before any service starts, so that an early one is not lost.
     let caught = await UnixSignalsSequence(trapping: signals)
     await withGracefulShutdownHandler {
       await withTaskGroup(of: Void.self) { tasks in
         tasks.addTask { for await signal in caught { continuation.yield(.stop("\(signal)")) } }
-        let (overrun, cancelParts) = AsyncStream.makeStream(of: Void.self)
-        tasks.addTask { await supervise(events, group, outcome) { cancelParts.finish() } }
+        let (overrun, cancelServices) = AsyncStream.makeStream(of: Void.self)
+        tasks.addTask { await supervise(events, group, outcome) { cancelServices.finish() } }
         await withTaskGroup(of: Void.self) { running in
-          // Each part's ending has been noted by the part itself.
+          // `SupervisedService` has already recorded any error.
           running.addTask { try? await group.run() }
           running.addTask { for await _ in overrun {} }
           await running.next()
@@ -119,15 +122,15 @@ package struct ServiceRunner: Sendable {
     }
     var quiet = logger
     quiet.logLevel = .critical
-    // No `maximumGracefulShutdownDuration`: that timer could end the parts before `supervise` has
+    // No `maximumGracefulShutdownDuration`: that timer could end the services before `supervise` has
     // recorded the failure.
     return ServiceGroupConfiguration(services: services, logger: quiet)
   }
 
-  /// Leads the group through its end.
+  /// Waits for a stop event, then drives the shutdown.
   private func supervise(
     _ events: AsyncStream<Event>, _ group: ServiceGroup, _ outcome: ServiceOutcome,
-    cancelParts: () -> Void
+    cancelServices: () -> Void
   ) async {
     var iterator = events.makeAsyncIterator()
     guard let first = await iterator.next() else { return }
@@ -142,14 +145,14 @@ package struct ServiceRunner: Sendable {
       try await Task.sleep(for: grace)
       let error = FatalError(
         "the graceful shutdown took longer than \(grace.text)", code: .serviceFailed)
-      outcome.note(.failed(service: "shutdown", error))
+      outcome.record(.failed(service: "shutdown", error))
       logger.error("Shutdown takes too long, cancelling", metadata: ["grace": "\(grace.text)"])
-      cancelParts()
-      try await Task.sleep(for: Self.afterGrace)
-      logger.critical("Parts do not end, leaving them behind")
+      cancelServices()
+      try await Task.sleep(for: Self.cancellationTimeout)
+      logger.critical("Services ignore cancellation, exiting without them")
       abandon()
     } catch {
-      // Cancelled: all parts have ended.
+      // Cancelled because all services have ended.
     }
   }
 

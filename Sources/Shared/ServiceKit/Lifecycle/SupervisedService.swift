@@ -1,17 +1,17 @@
 import ServiceLifecycle
 
-/// Runs one part and notes how it ended.
+/// Runs one service and records how it ended.
 ///
-/// `ServiceGroup` cancels everything when a service returns in the middle of a shutdown of others,
-/// but tolerates one that throws: so a part that ends before it was asked to throws.
+/// `ServiceGroup` cancels everything if a service returns while others are shutting down, but
+/// tolerates one that throws. A service that ends on its own therefore throws.
 struct SupervisedService: Service {
   let part: ServiceRunner.Part
   let outcome: ServiceOutcome
 
-  /// Called when the part's end means the end of the process.
+  /// Called when the service's end must stop the process.
   let ended: @Sendable () -> Void
 
-  /// Stands for an end that is no error.
+  /// Thrown for a successful end.
   private struct Ended: Error {}
 
   func run() async throws {
@@ -19,25 +19,25 @@ struct SupervisedService: Service {
       try await part.service.run()
     } catch let error as ExitWithCode {
       try end(.exit(error), throwing: error)
-    } catch is CancellationError where wasAskedToEnd {
+    } catch is CancellationError where isStopping {
       return
     } catch {
       try end(.failed(service: part.name, error), throwing: error)
     }
-    if wasAskedToEnd { return }
+    if isStopping { return }
     switch part.whenFinished {
     case .stop: try end(.finished, throwing: Ended())
     case .goOn: try? await gracefulShutdown()
     case .fail:
-      let error = FatalError("the part '\(part.name)' ended unexpectedly", code: .serviceFailed)
+      let error = FatalError("the service '\(part.name)' ended unexpectedly", code: .serviceFailed)
       try end(.failed(service: part.name, error), throwing: error)
     }
   }
 
-  private var wasAskedToEnd: Bool { Task.isShuttingDownGracefully || Task.isCancelled }
+  private var isStopping: Bool { Task.isShuttingDownGracefully || Task.isCancelled }
 
   private func end(_ ending: ServiceOutcome.Ending, throwing error: any Error) throws {
-    outcome.note(ending)
+    outcome.record(ending)
     ended()
     throw error
   }

@@ -1,9 +1,9 @@
 import UnixSignals
 
-/// Runs `body` to its end, or until Ctrl-C or SIGTERM, which end a command that goes on for ever as it
-/// should end.
+/// Runs `body` until it returns or SIGINT or SIGTERM arrives. A signal cancels it and is not an
+/// error.
 package func untilInterrupted(_ body: @escaping @Sendable () async throws -> Void) async throws {
-  // Before the body starts: an early signal must not be lost.
+  // Trap signals first, so that an early one is not lost.
   let signals = await UnixSignalsSequence(trapping: .sigint, .sigterm)
   try await withThrowingTaskGroup(of: Void.self) { group in
     group.addTask { for await _ in signals { return } }

@@ -2,9 +2,10 @@ package import Logging
 
 /// Writes each log event as one line of JSON.
 ///
-/// `{"time":"2026-11-21T09:00:00.123Z","level":"info","message":"…","logger":"…",…}`: metadata
-/// follows as members of the same object, sorted by key. A key that the line itself uses gets the
-/// prefix `metadata_`. Lines end at 16 KiB; what does not fit is cut and `"truncated":true` says so.
+/// A line looks like
+/// `{"time":"2026-11-21T09:00:00.123Z","level":"info","message":"…","logger":"…"}`. Metadata
+/// follows in the same object, sorted by key, and reserved keys get the prefix `metadata_`. Lines
+/// are truncated to 16 KiB and then contain `"truncated":true`.
 package struct JSONLogHandler: LogHandler {
   package var metadata: Logger.Metadata = [:]
   package var metadataProvider: Logger.MetadataProvider?

@@ -1,16 +1,15 @@
 import JSON
 import Logging
 
-/// Encodes one log event as one line of JSON, never longer than a limit.
+/// Encodes one log event as a JSON line of bounded length.
 struct LogLine {
-  /// The longest line, newline included, in bytes. Container runtimes split at 16 KiB.
+  /// The maximum line length in bytes, including the newline. Container runtimes split at 16 KiB.
   static let limit = 16 * 1024
 
-  /// The deepest nesting of metadata that is shown.
-  private static let deepest = 8
+  /// Metadata nested deeper than this is omitted.
+  private static let maximumDepth = 8
 
-  /// Kept for closing what is open: braces, brackets, `"truncated":true`, and for
-  /// ``LineDescriptor``'s `"lines_dropped"`.
+  /// Space reserved for closing brackets, `"truncated":true` and `"lines_dropped"`.
   private static let reserve = 136
 
   private var writer = JSONWriter(reserving: 320)
@@ -30,7 +29,7 @@ struct LogLine {
     line.field("logger", label)
     if let error = event.error { line.field("error", String(describing: error)) }
     for (key, value) in metadata.sorted(by: { $0.key < $1.key }) {
-      line.member(free(key, in: metadata, hasError: event.error != nil), value, depth: 0)
+      line.member(uniqueKey(key, in: metadata, hasError: event.error != nil), value, depth: 0)
     }
     if line.isTruncated { line.writer.field("truncated", true) }
     line.writer.endObject()
@@ -39,8 +38,8 @@ struct LogLine {
     return bytes
   }
 
-  /// The name under which a metadata key is shown: with a prefix if the line itself uses it.
-  private static func free(
+  /// Prefixes a metadata key until it collides with no reserved or existing key.
+  private static func uniqueKey(
     _ key: String, in metadata: Logger.Metadata, hasError: Bool
   ) -> String {
     var name = key
@@ -77,7 +76,7 @@ struct LogLine {
     case .string(let text): write(text)
     case .stringConvertible(let value): write(value.description)
     case .dictionary, .array:
-      guard depth < Self.deepest, budget > 0 else {
+      guard depth < Self.maximumDepth, budget > 0 else {
         isTruncated = true
         writer.null()
         return
@@ -108,7 +107,7 @@ struct LogLine {
     }
   }
 
-  /// Writes a text, or as much of it as fits.
+  /// Writes a string, truncated to the remaining budget.
   private mutating func write(_ text: String, atMost: Int = limit) {
     let budget = min(budget, atMost)
     if text.utf8.count * 6 + 2 <= budget { return writer.string(text) }

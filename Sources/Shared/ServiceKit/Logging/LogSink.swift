@@ -1,22 +1,20 @@
 import Glibc
 
-/// Where log lines go.
+/// The destination of log lines.
 package struct LogSink: Sendable {
-  private let take: @Sendable ([UInt8]) -> Void
+  private let output: @Sendable ([UInt8]) -> Void
 
-  /// - Parameter take: receives one whole line with its newline, from any thread.
-  package init(_ take: @escaping @Sendable ([UInt8]) -> Void) { self.take = take }
+  /// Creates a sink. `output` is called from any thread with one line, including its newline.
+  package init(_ output: @escaping @Sendable ([UInt8]) -> Void) { self.output = output }
 
-  /// Standard error: unbuffered, one `write(2)` for each line of up to 4096 bytes.
+  /// Unbuffered standard error, with one `write(2)` for each line of up to 4096 bytes.
   ///
-  /// It never waits for a reader: what finds the pipe full is dropped, and the next line that gets
-  /// through counts it as `lines_dropped`.
-  ///
-  /// Kubernetes' own components log there too, and `kubectl logs` shows both streams; standard
-  /// output stays free for the results of commands such as `status`.
-  package static let standardError = LogSink(LineDescriptor(STDERR_FILENO))
+  /// It never waits for the reader: lines that find the pipe full are dropped and counted in
+  /// `lines_dropped`. Kubernetes components also log to standard error, and standard output stays
+  /// free for the results of commands such as `status`.
+  package static let standardError = LogSink(NonBlockingLineWriter(STDERR_FILENO))
 
-  init(_ descriptor: LineDescriptor) { take = { descriptor.write($0) } }
+  init(_ descriptor: NonBlockingLineWriter) { output = { descriptor.write($0) } }
 
-  func write(_ line: [UInt8]) { take(line) }
+  func write(_ line: [UInt8]) { output(line) }
 }

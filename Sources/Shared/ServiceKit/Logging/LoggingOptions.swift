@@ -1,7 +1,7 @@
 package import ArgumentParser
 package import Logging
 
-/// The option that every command has for its logs.
+/// The logging option that every command shares.
 package struct LoggingOptions: ParsableArguments {
   @Option(
     name: .customLong("log-level"),
@@ -11,7 +11,7 @@ package struct LoggingOptions: ParsableArguments {
 
   package init() {}
 
-  /// Decides the level: `--log-level`, then `LOG_LEVEL`, then info.
+  /// Returns the level from `--log-level`, then `LOG_LEVEL`, and defaults to info.
   package func resolve(_ reader: inout OptionReader) -> Logger.Level {
     reader.choice("log-level", flag: logLevel, default: .info)
   }

@@ -1,12 +1,12 @@
 package import Prometheus
 
-/// Which program a process runs, as a metric that others are joined with.
+/// The `hippocampus_build_info` metric, which identifies the program for PromQL joins.
 ///
-/// Programs share names of metrics: both hooks have `admissions_total`. A label on each series would
-/// cost every one of them, and clash with those that a scrape configuration sets
+/// Programs share metric names: both hooks have `admissions_total`. A label on every series would
+/// be wasteful and could clash with target labels
 /// (https://prometheus.io/docs/instrumenting/writing_exporters/#target-labels-not-static-scraped-labels).
 package enum BuildInfo {
-  /// - Parameter component: the program, or which of its roles it plays.
+  /// Returns the metric. `component` names the program or its role.
   package static func family(
     component: String, version: String = CommandLineProgram.version
   ) -> MetricFamily {
@@ -15,7 +15,7 @@ package enum BuildInfo {
       MetricLabel(sanitizing: "component", component), MetricLabel(sanitizing: "version", version),
     ]
     return MetricFamily(
-      name, .gauge, help: "1: which program this is, and which version of it.",
+      name, .gauge, help: "Always 1; the labels identify the program and its version.",
       samples: [Sample(name, labels: labels, value: 1)])
   }
 }

@@ -1,13 +1,13 @@
 import CoreMetrics
 import Synchronization
 
-/// What a series of any kind can do for the registry.
+/// The storage of one time series.
 protocol MetricInstrument: AnyObject, Sendable {
-  /// The value now, for counters and gauges.
+  /// The current value of a counter or gauge.
   var value: Double { get }
 }
 
-/// A whole number that only grows.
+/// An integer counter.
 final class CounterInstrument: CounterHandler, MetricInstrument {
   private let total = Atomic<Int64>(0)
 
@@ -20,7 +20,7 @@ final class CounterInstrument: CounterHandler, MetricInstrument {
   func reset() { total.store(0, ordering: .relaxed) }
 }
 
-/// A number that is set, or added to: gauges, meters and counters of fractions.
+/// An atomic `Double`, for gauges, meters and floating-point counters.
 final class NumberInstrument: MetricInstrument {
   private let bits = Atomic<UInt64>(0)
 
@@ -56,10 +56,10 @@ extension NumberInstrument: MeterHandler {
   func decrement(by amount: Double) { if amount.isFinite { add(-amount) } }
 }
 
-/// Observations counted in buckets.
+/// A histogram with fixed buckets.
 final class HistogramInstrument: MetricInstrument {
   struct State {
-    /// One for each bound, and one for what is above them all.
+    /// One non-cumulative count per bound, plus one for `+Inf`.
     var counts: [UInt64]
     var sum: Double = 0
   }
@@ -67,7 +67,7 @@ final class HistogramInstrument: MetricInstrument {
   let bounds: [Double]
   private let state: Mutex<State>
 
-  /// - Parameter bounds: finite and ascending.
+  /// - Parameter bounds: The upper bounds, finite and ascending.
   init(bounds: [Double]) {
     self.bounds = bounds
     state = Mutex(State(counts: Array(repeating: 0, count: bounds.count + 1)))
@@ -85,7 +85,7 @@ final class HistogramInstrument: MetricInstrument {
     }
   }
 
-  /// The first bucket whose bound is not below the value.
+  /// Returns the first bucket whose bound is at least `value`.
   private func bucket(of value: Double) -> Int {
     var low = 0
     var high = bounds.count

@@ -4,19 +4,18 @@ import Prometheus
 struct MetricSeries {
   let kind: MetricFamily.Kind
 
-  /// In the order of their first use; an index outlives only until the next removal.
+  /// In order of first use. A removal invalidates indices.
   private(set) var series: [(labels: [MetricLabel], instrument: any MetricInstrument)] = []
   private var indices: [[MetricLabel]: Int] = [:]
   private var overflow: (any MetricInstrument)?
 
   init(kind: MetricFamily.Kind) { self.kind = kind }
 
-  /// The label of the one series that takes what exceeds the limit.
+  /// Marks the series that all label sets over the limit share.
   private static let overflowLabel = MetricLabel(sanitizing: "overflow", "true")
 
-  /// The instrument of a label set, new ones made by `make` until there are `limit` of them.
-  ///
-  /// - Returns: the instrument, and whether it is the one that all label sets over the limit share.
+  /// Returns the instrument for a label set, creating it if needed. Beyond `limit` series, it
+  /// returns the shared overflow instrument.
   mutating func instrument(
     _ labels: [MetricLabel], limit: Int, make: () -> any MetricInstrument
   ) -> (any MetricInstrument, isOverflow: Bool) {
@@ -33,7 +32,7 @@ struct MetricSeries {
     return (instrument, true)
   }
 
-  /// Forgets the series of an instrument; the shared one stays.
+  /// Removes an instrument's series. The overflow series is never removed.
   mutating func remove(_ instrument: any AnyObject) {
     guard let index = series.firstIndex(where: { $0.instrument === instrument }) else { return }
     series.remove(at: index)

@@ -1,11 +1,10 @@
 import Glibc
 package import Prometheus
 
-/// What the kernel says about this process, read when it is asked for.
-///
-/// The names are those of Prometheus' own clients; what cannot be read is left out.
+/// The standard `process_*` metrics of Prometheus client libraries. Unreadable ones are omitted.
 package enum ProcessMetrics {
-  /// - Parameter prefix: for a process whose answers have the metrics of others, too.
+  /// - Parameter prefix: Prepended to each name, for a process that also serves other processes'
+  ///   metrics.
   package static func families(prefix: String = "") -> [MetricFamily] {
     var families: [MetricFamily] = []
     func add(_ name: String, _ kind: MetricFamily.Kind, _ help: String, _ value: Double?) {
@@ -28,7 +27,7 @@ package enum ProcessMetrics {
     return families
   }
 
-  /// Start of the process, which never changes.
+  /// In seconds since 1970.
   private static let startTime: Double? = {
     guard let boot = bootTime(), let ticks = startTicks() else { return nil }
     return boot + ticks / Double(sysconf(Int32(_SC_CLK_TCK)))
@@ -49,7 +48,7 @@ package enum ProcessMetrics {
     return Double(time.tv_sec) + Double(time.tv_nsec) / 1e9
   }
 
-  /// proc(5), `/proc/pid/stat`: field 22, counted behind the name in parentheses (field 2).
+  /// proc(5), `/proc/pid/stat`: field 22. Counting starts after field 2, which may contain spaces.
   private static func startTicks() -> Double? {
     let stat = text("/proc/self/stat")
     guard let end = stat.lastIndex(of: ")") else { return nil }
@@ -69,7 +68,7 @@ package enum ProcessMetrics {
     defer { closedir(directory) }
     var count = 0
     while readdir(directory) != nil { count += 1 }
-    // Not `.`, `..` and the descriptor of this directory.
+    // Exclude `.`, `..` and this directory's own descriptor.
     return Double(max(0, count - 3))
   }
 

@@ -18,7 +18,7 @@ extension PrometheusRegistry: MetricsFactory {
     instrument(label, dimensions, kind: .gauge) { _ in NumberInstrument() }
   }
 
-  /// A gauge, or with `aggregate` a histogram.
+  /// Returns a histogram if `aggregate` is set, and otherwise a gauge.
   package func makeRecorder(
     label: String, dimensions: [(String, String)], aggregate: Bool
   ) -> any RecorderHandler {
@@ -28,18 +28,18 @@ extension PrometheusRegistry: MetricsFactory {
     return instrument(label, dimensions, kind: .gauge) { _ in NumberInstrument() }
   }
 
-  /// A histogram of seconds.
+  /// Returns a histogram in seconds.
   package func makeTimer(label: String, dimensions: [(String, String)]) -> any TimerHandler {
     instrument(label, suffix: "_seconds", dimensions, kind: .histogram) {
       HistogramInstrument(bounds: $0)
     }
   }
 
-  package func destroyCounter(_ handler: any CounterHandler) { forget(handler) }
+  package func destroyCounter(_ handler: any CounterHandler) { remove(handler) }
   package func destroyFloatingPointCounter(_ handler: any FloatingPointCounterHandler) {
-    forget(handler)
+    remove(handler)
   }
-  package func destroyMeter(_ handler: any MeterHandler) { forget(handler) }
-  package func destroyRecorder(_ handler: any RecorderHandler) { forget(handler) }
-  package func destroyTimer(_ handler: any TimerHandler) { forget(handler) }
+  package func destroyMeter(_ handler: any MeterHandler) { remove(handler) }
+  package func destroyRecorder(_ handler: any RecorderHandler) { remove(handler) }
+  package func destroyTimer(_ handler: any TimerHandler) { remove(handler) }
 }

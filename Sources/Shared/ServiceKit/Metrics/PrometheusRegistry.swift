@@ -1,16 +1,16 @@
 package import Prometheus
 import Synchronization
 
-/// All metrics of a process, for Prometheus to scrape and for swift-metrics to fill.
+/// A swift-metrics backend that exposes a process's metrics to Prometheus.
 ///
-/// Recording on a handle is one atomic addition (histograms: a mutex held for two); making a
-/// handle looks its name and labels up, so code on a hot path makes it once and keeps it.
+/// Recording is one atomic addition, or a short lock for histograms. Creating a handle looks up its
+/// name and labels, so hot paths should create it once.
 ///
-/// Names are sanitised; counters end in `_total` and timers in `_seconds`: what lacks it gets it.
-/// A metric has at most as many series as the registry's limit; further label sets share one
-/// series `{overflow="true"}`, and `metrics_label_sets_dropped_total{metric}` counts the requests
-/// for them. A name that is used with two kinds keeps its first; what asks for the second gets a
-/// handle that nobody sees, and is counted in `metrics_conflicts_total{metric}`.
+/// Names are sanitized, and `_total` is appended to counters and `_seconds` to timers if missing.
+/// Label sets beyond a metric's series limit share the series `{overflow="true"}` and are counted
+/// in `metrics_label_sets_dropped_total{metric}`. A name keeps its first type: a request for
+/// another type gets a handle that is not exposed, and is counted in
+/// `metrics_conflicts_total{metric}`.
 package final class PrometheusRegistry: Sendable {
   /// Bounds in seconds that suit requests and store operations: 0.5 ms to 10 s.
   package static let defaultBuckets: [Double] = [
@@ -36,8 +36,8 @@ package final class PrometheusRegistry: Sendable {
   private let component: String?
 
   /// - Parameters:
-  ///   - component: which program this is, for ``BuildInfo``; `nil` in tests.
-  ///   - seriesLimit: the most series that one metric may have.
+  ///   - component: The program's name for ``BuildInfo``; `nil` in tests.
+  ///   - seriesLimit: The maximum number of series per metric.
   package init(component: String? = nil, seriesLimit: Int = 1000) {
     self.component = component
     self.seriesLimit = seriesLimit
@@ -46,13 +46,12 @@ package final class PrometheusRegistry: Sendable {
     describe(Self.conflicts.text, help: "Requests for a metric of another kind, by metric.")
   }
 
-  /// Says what a metric means and, for histograms, how it is cut.
-  ///
-  /// Buckets count for series that are made afterwards: describe metrics at start.
+  /// Sets a metric's help text and buckets. Call it at startup: buckets apply only to later series.
   ///
   /// - Parameters:
-  ///   - name: as it is exposed, with its suffix.
-  ///   - buckets: upper bounds, in seconds for timers; `nil`: ``defaultBuckets``.
+  ///   - name: The exposed name, including its suffix.
+  ///   - help: The `# HELP` text.
+  ///   - buckets: The upper bounds, in seconds for timers. Defaults to ``defaultBuckets``.
   package func describe(_ name: String, help: String, buckets: [Double]? = nil) {
     let bounds = buckets.map { Array(Set($0.filter(\.isFinite))).sorted() }
     state.withLock { state in
@@ -60,7 +59,7 @@ package final class PrometheusRegistry: Sendable {
     }
   }
 
-  /// All families, values as of now, those of the process included.
+  /// Returns the current values, including the process metrics.
   private func families() -> [MetricFamily] {
     let own = state.withLock { state in
       state.metrics.map { name, series in
@@ -71,14 +70,12 @@ package final class PrometheusRegistry: Sendable {
     return own + build + ProcessMetrics.families()
   }
 
-  /// The text that a scrape gets, by name; its type is ``ExpositionEncoder/contentType``.
-  ///
-  /// - Parameter others: families that are not in the registry.
+  /// Returns all metrics and `others` in the Prometheus text format, sorted by name.
   package func expose(with others: [MetricFamily] = []) -> [UInt8] {
     ExpositionEncoder.encode((families() + others).sorted { $0.name < $1.name })
   }
 
-  /// The handle of a series, made by `make` if it is new.
+  /// Returns the instrument of a series, created by `make` if it is new.
   func instrument<Instrument: MetricInstrument>(
     _ label: String, suffix: StaticString? = nil, _ dimensions: [(String, String)],
     kind: MetricFamily.Kind, make: (_ bounds: [Double]) -> Instrument
@@ -96,13 +93,13 @@ package final class PrometheusRegistry: Sendable {
       ) { make(bounds) }
       if isOverflow { Self.count(name, in: Self.dropped, &state) }
       if let instrument = found as? Instrument { return instrument }
-      // A counter of whole numbers where one of fractions is, or the reverse.
+      // An integer counter and a floating-point counter have the same name.
       Self.count(name, in: Self.conflicts, &state)
       return make(bounds)
     }
   }
 
-  func forget(_ instrument: any AnyObject) {
+  func remove(_ instrument: any AnyObject) {
     state.withLock { state in
       for name in state.metrics.keys { state.metrics[name]?.remove(instrument) }
     }
@@ -122,7 +119,8 @@ package final class PrometheusRegistry: Sendable {
     return name.appending(suffix)
   }
 
-  /// The labels in the order of their names, each name once; `le` belongs to histograms.
+  /// Returns the labels sorted and deduplicated by name. For histograms, the reserved `le` is
+  /// dropped.
   private static func labels(
     _ dimensions: [(String, String)], isHistogram: Bool
   ) -> [MetricLabel] {

@@ -1,17 +1,17 @@
 package import ArgumentParser
 import Glibc
 
-/// Runs a command and turns how it ended into an exit code and lines on standard error.
+/// Runs a command and maps its result to an exit code and messages on standard error.
 ///
 /// | ended with | exit code | standard error |
 /// | --- | --- | --- |
 /// | nothing thrown, `--help`, `--version` | 0 | – |
-/// | wrong arguments, ``UsageError`` | 64 | one line for each fault |
+/// | wrong arguments, ``UsageError`` | 64 | one line for each invalid option |
 /// | ``ExitWithCode`` | its code | – |
 /// | ``FatalError`` or any other error | 1 | `error: …`, one line |
 package enum CommandLineProgram {
-  /// What runs, for `--version` and the metric `hippocampus_build_info`: the tag that the image was
-  /// made with, and elsewhere the number of the sources.
+  /// The version for `--version` and `hippocampus_build_info`: the image tag if there is one, and
+  /// otherwise the source version.
   package static let version = version(environment: ProcessEnvironment.current)
 
   static func version(environment: [String: String]) -> String {
@@ -29,9 +29,10 @@ package enum CommandLineProgram {
   /// Runs the command that the arguments name and returns the exit code.
   ///
   /// - Parameters:
-  ///   - arguments: without the program's name.
-  ///   - output: takes what belongs on standard output, with its newline.
-  ///   - errors: takes what belongs on standard error, with its newline.
+  ///   - root: The root command.
+  ///   - arguments: The arguments without the program name.
+  ///   - output: Receives the text for standard output, including newlines.
+  ///   - errors: Receives the text for standard error, including newlines.
   package static func run(
     _ root: any ParsableCommand.Type, arguments: [String],
     output: (String) -> Void = { StandardStream.write($0, to: STDOUT_FILENO) },
@@ -48,7 +49,7 @@ package enum CommandLineProgram {
     } catch let error as ExitWithCode {
       return error.code
     } catch let error as UsageError {
-      for fault in error.faults { errors("error: \(fault)\n") }
+      for optionError in error.faults { errors("error: \(optionError)\n") }
       return ExitCode.validationFailure.rawValue
     } catch let error as FatalError {
       errors("error: \(OneLine.text(of: error.message, limit: 4000))\n")
@@ -67,7 +68,7 @@ package enum CommandLineProgram {
     return try root.parseAsRoot(arguments)
   }
 
-  /// Handles what the argument parser throws, and errors that nobody turned into words.
+  /// Reports the argument parser's errors and any unexpected error.
   private static func report(
     _ error: any Error, of root: any ParsableCommand.Type,
     output: (String) -> Void, errors: (String) -> Void

@@ -1,7 +1,7 @@
 package import ArgumentParser
 
 extension CompletionKind {
-  /// What ``OptionReader/choice(_:flag:default:)`` takes, for shells and the reference of options.
+  /// Lists an enumeration's raw values, for shell completion and the generated option reference.
   package static func choices<Choice>(of type: Choice.Type) -> CompletionKind
   where Choice: CaseIterable & RawRepresentable, Choice.RawValue == String {
     .list(type.allCases.map(\.rawValue))

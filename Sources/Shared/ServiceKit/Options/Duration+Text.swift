@@ -1,8 +1,8 @@
 extension Duration {
-  /// Reads a duration as people write it: `1m30s`, `500ms`, `1.5h`, and plain `0`.
+  /// Parses a duration such as `1m30s`, `500ms`, `1.5h` or `0`.
   ///
-  /// The units are those of Go's `time.ParseDuration`: `ns`, `us` (`µs`), `ms`, `s`, `m`, `h`.
-  /// `nil`: not such a text, negative, or more than 292 years.
+  /// The units are those of Go's `time.ParseDuration`: `ns`, `us` (`µs`), `ms`, `s`, `m` and `h`.
+  /// Returns `nil` if the text is invalid, negative or more than 292 years.
   package init?(text: String) {
     if text == "0" {
       self = .zero
@@ -20,7 +20,7 @@ extension Duration {
     self = .nanoseconds(total)
   }
 
-  /// The shortest text that ``init(text:)`` reads as this duration, to the nanosecond: `1m30s`.
+  /// The duration in the format of `init(text:)`, exact to the nanosecond: `1m30s`.
   package var text: String {
     let (seconds, attoseconds) = components
     if seconds < 0 || attoseconds < 0 { return "-" + (Duration.zero - self).text }
@@ -40,7 +40,7 @@ extension Duration {
     return result.isEmpty ? "0s" : result
   }
 
-  /// In seconds, for metrics and arithmetic that needs no more than 15 digits.
+  /// The duration in seconds, with about 15 significant digits.
   package var seconds: Double {
     Double(components.seconds) + Double(components.attoseconds) / 1e18
   }

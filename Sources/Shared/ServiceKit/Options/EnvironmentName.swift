@@ -1,8 +1,7 @@
-/// The environment variable that is the twin of an option.
+/// Derives the name of an option's environment variable.
 package enum EnvironmentName {
-  /// Upper case with underscores: `redis-addresses` and `redisAddresses` are `REDIS_ADDRESSES`.
-  ///
-  /// - Parameter option: the name without its leading dashes.
+  /// Converts an option name without its leading dashes: `redis-addresses` and `redisAddresses`
+  /// both become `REDIS_ADDRESSES`.
   package static func twin(of option: String) -> String {
     var result = ""
     let characters = Array(option)

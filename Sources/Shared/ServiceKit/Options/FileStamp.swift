@@ -1,10 +1,11 @@
 import CLinux
 
-/// What tells one version of a file from the next, also when a link on its path has been changed.
+/// Identifies a version of a file by device, inode, size and time. It also changes when a symlink
+/// in the path is swapped.
 package struct FileStamp: Hashable, Sendable {
   private var numbers: [Int64] = []
 
-  /// - Returns: nil if there is no such file.
+  /// Returns `nil` if the file does not exist.
   package init?(_ path: String) {
     var stamp = linux_stamp()
     guard linux_stamp_of(path, &stamp) == 0 else { return nil }

@@ -1,25 +1,25 @@
 import Glibc
 
-/// Where a server listens.
+/// The address that a server listens on. It is not a URL: the host may be empty and the port 0.
 package enum ListenAddress: Hashable, Sendable, CustomStringConvertible {
   /// A TCP port; an empty host means all interfaces, port 0 any free port.
   case tcp(host: String, port: Int)
   /// A Unix socket file.
   case unix(path: String)
-  /// A Unix socket without a file, Linux only: it ends with its process.
+  /// A socket in Linux's abstract namespace, which has no file and disappears with its process.
   case abstract(name: String)
 
-  /// What ``init(_:)`` accepts, for messages.
+  /// A description of the accepted formats, for error messages.
   package static let syntax = "host:port, [::1]:port, :port, unix:/path or unix:@name"
 
-  /// The longest path or name that the kernel takes (`sun_path`), in bytes.
-  private static let longestPath = 107
+  /// The size of `sun_path` without its NUL.
+  private static let maximumPathBytes = 107
 
-  /// Reads ``syntax``; `nil` if the text is nothing of it.
+  /// Parses one of the formats in ``syntax``.
   package init?(_ text: String) {
     if text.hasPrefix("unix:") {
       let path = text.dropFirst("unix:".count)
-      guard path.utf8.count <= Self.longestPath, !path.utf8.contains(0) else { return nil }
+      guard path.utf8.count <= Self.maximumPathBytes, !path.utf8.contains(0) else { return nil }
       if path.hasPrefix("@"), path.utf8.count > 1 {
         self = .abstract(name: String(path.dropFirst()))
       } else if path.hasPrefix("/"), path.utf8.count > 1 {
@@ -45,7 +45,7 @@ package enum ListenAddress: Hashable, Sendable, CustomStringConvertible {
     self = .tcp(host: String(host), port: port)
   }
 
-  /// The text that ``init(_:)`` reads as this address.
+  /// The address in a format that `init(_:)` accepts.
   package var description: String {
     switch self {
     case .tcp(let host, let port): host.contains(":") ? "[\(host)]:\(port)" : "\(host):\(port)"
@@ -65,12 +65,12 @@ package enum ListenAddress: Hashable, Sendable, CustomStringConvertible {
     }
   }
 
-  /// A name is not what it looks like: only numbers count.
+  /// Only IP literals count, because a name can resolve to anything.
   private static func isLoopback(_ host: String) -> Bool {
-    var four = in_addr()
-    if inet_pton(AF_INET, host, &four) == 1 { return UInt32(bigEndian: four.s_addr) >> 24 == 127 }
-    var six = in6_addr()
-    guard inet_pton(AF_INET6, host, &six) == 1 else { return false }
-    return withUnsafeBytes(of: six) { $0.dropLast().allSatisfy { $0 == 0 } && $0.last == 1 }
+    var ipv4 = in_addr()
+    if inet_pton(AF_INET, host, &ipv4) == 1 { return UInt32(bigEndian: ipv4.s_addr) >> 24 == 127 }
+    var ipv6 = in6_addr()
+    guard inet_pton(AF_INET6, host, &ipv6) == 1 else { return false }
+    return withUnsafeBytes(of: ipv6) { $0.dropLast().allSatisfy { $0 == 0 } && $0.last == 1 }
   }
 }

@@ -1,8 +1,8 @@
 import Core
 
-/// Decides each option's value: the command line first, then the environment, then the default.
+/// Resolves each option from the command line, then the environment, then its default.
 ///
-/// The reader checks values, notes every fault and goes on with the default, so that one
+/// For an invalid value the reader records an error and returns the default, so that one
 /// ``finish()`` at the end reports all of them together:
 ///
 /// ```swift
@@ -15,15 +15,14 @@ import Core
 package struct OptionReader: Sendable {
   private let environment: [String: String]
   private var faults: [OptionFault] = []
-  /// Options whose value came from their variable.
+  /// The options whose value came from an environment variable.
   private var fromEnvironment: Set<String> = []
 
-  /// - Parameter environment: the variables to look twins up in.
   package init(environment: [String: String] = ProcessEnvironment.current) {
     self.environment = environment
   }
 
-  /// Ends the reading: throws if any option was not usable.
+  /// Throws if any option was invalid.
   package func finish() throws(UsageError) {
     if !faults.isEmpty { throw UsageError(faults: faults) }
   }
@@ -31,9 +30,11 @@ package struct OptionReader: Sendable {
   /// Reads an option of any type.
   ///
   /// - Parameters:
-  ///   - name: the option without dashes, as it is declared on the command line.
-  ///   - allowed: what `parse` accepts, as a noun phrase for the message.
-  ///   - parse: the value of a text, `nil` if it is not allowed.
+  ///   - name: The option's name without leading dashes.
+  ///   - flag: The value from the command line, if given.
+  ///   - fallback: The value if the option is missing or invalid.
+  ///   - allowed: A noun phrase that describes valid values, for the error message.
+  ///   - parse: Returns the value, or `nil` if the text is invalid.
   package mutating func value<Value>(
     _ name: String, flag: String?, default fallback: Value, allowed: @autoclosure () -> String,
     parse: (String) -> Value?
@@ -41,37 +42,36 @@ package struct OptionReader: Sendable {
     value(name, flag: flag, allowed: allowed(), parse: parse) ?? fallback
   }
 
-  /// Reads an option of any type that may be missing.
+  /// Reads an option of any type that has no default.
   package mutating func value<Value>(
     _ name: String, flag: String?, allowed: @autoclosure () -> String, parse: (String) -> Value?
   ) -> Value? {
     guard let (text, variable) = text(of: name, flag: flag) else { return nil }
     if let value = parse(text) { return value }
-    note(name, variable: variable, value: text, allowed: allowed())
+    recordError(name, variable: variable, value: text, allowed: allowed())
     return nil
   }
 
-  /// Notes a fault that only shows when options are seen together.
-  ///
-  /// - Parameter value: what was given, `nil` if it is a secret or nothing.
+  /// Records an error found by validating several options together. Pass `nil` for a secret or
+  /// missing value.
   package mutating func reject(_ name: String, value: String?, allowed: String) {
     let variable = fromEnvironment.contains(name) ? EnvironmentName.twin(of: name) : nil
-    note(name, variable: variable, value: value, allowed: allowed)
+    recordError(name, variable: variable, value: value, allowed: allowed)
   }
 
-  private mutating func note(_ name: String, variable: String?, value: String?, allowed: String) {
+  private mutating func recordError(
+    _ name: String, variable: String?, value: String?, allowed: String
+  ) {
     faults.append(
       OptionFault(option: "--" + name, variable: variable, value: value, allowed: allowed))
   }
 
-  /// Notes a fault of a positional argument.
-  ///
-  /// - Parameter name: as the help writes it, in capitals.
+  /// Records an invalid positional argument. `name` is in capitals, as in the help.
   package mutating func rejectArgument(_ name: String, value: String?, allowed: String) {
     faults.append(OptionFault(option: name, variable: nil, value: value, allowed: allowed))
   }
 
-  /// Notes a fault of an environment variable that is no option's twin.
+  /// Records an invalid environment variable that has no command-line option.
   package mutating func rejectVariable(_ name: String, value: String?, allowed: String) {
     faults.append(OptionFault(option: nil, variable: name, value: value, allowed: allowed))
   }
@@ -84,32 +84,28 @@ package struct OptionReader: Sendable {
 
   private mutating func text(of name: String, flag: String?) -> (text: String, variable: String?)? {
     if let flag { return (flag, nil) }
-    let twin = EnvironmentName.twin(of: name)
-    guard let text = variable(twin) else { return nil }
+    let variableName = EnvironmentName.twin(of: name)
+    guard let text = variable(variableName) else { return nil }
     fromEnvironment.insert(name)
-    return (text, twin)
+    return (text, variableName)
   }
 
   // MARK: Typed values
 
-  /// Reads any text.
   package mutating func string(_ name: String, flag: String?, default fallback: String) -> String {
     string(name, flag: flag) ?? fallback
   }
 
-  /// Reads any text that may be missing.
   package mutating func string(_ name: String, flag: String?) -> String? {
     value(name, flag: flag, allowed: "any text") { $0 }
   }
 
-  /// Reads a whole number.
   package mutating func integer(
     _ name: String, flag: String?, default fallback: Int, in range: ClosedRange<Int>
   ) -> Int {
     integer(name, flag: flag, in: range) ?? fallback
   }
 
-  /// Reads a whole number that may be missing.
   package mutating func integer(
     _ name: String, flag: String?, in range: ClosedRange<Int>
   ) -> Int? {
@@ -121,12 +117,12 @@ package struct OptionReader: Sendable {
     }
   }
 
-  /// Reads a switch: from the environment `true`, `false`, `1`, `0`, `yes`, `no`, `on` or `off`.
+  /// Reads a Boolean. See ``parseBool(_:)`` for the values of its environment variable.
   package mutating func bool(_ name: String, flag: Bool?, default fallback: Bool) -> Bool {
     bool(name, flag: flag) ?? fallback
   }
 
-  /// Reads a switch that decides something else when nobody has said it.
+  /// Reads a Boolean that has no default.
   package mutating func bool(_ name: String, flag: Bool?) -> Bool? {
     value(name, flag: flag?.description, allowed: "true or false", parse: Self.parseBool)
   }
@@ -164,18 +160,15 @@ package struct OptionReader: Sendable {
     ) { Choice(rawValue: $0) }
   }
 
-  /// Reads a comma-separated list of texts, blanks around them ignored.
+  /// Reads a comma-separated list of strings and trims whitespace around them.
   package mutating func list(
     _ name: String, flag: String?, default fallback: [String]
   ) -> [String] {
     list(name, flag: flag, default: fallback, of: "texts") { $0 }
   }
 
-  /// Reads a comma-separated list of anything.
-  ///
-  /// - Parameters:
-  ///   - kind: what the entries are, in the plural: "host:port addresses".
-  ///   - parse: the value of an entry, `nil` if it is not allowed.
+  /// Reads a comma-separated list. `kind` describes the entries in the plural, such as "host:port
+  /// addresses", and `parse` returns `nil` for an invalid one.
   package mutating func list<Element>(
     _ name: String, flag: String?, default fallback: [Element], of kind: String,
     parse: (String) -> Element?
@@ -194,7 +187,6 @@ package struct OptionReader: Sendable {
     }
   }
 
-  /// Reads where to listen.
   package mutating func address(
     _ name: String, flag: String?, default fallback: ListenAddress
   ) -> ListenAddress {
@@ -209,18 +201,16 @@ package struct OptionReader: Sendable {
 
   // MARK: Secrets
 
-  /// The largest file that is read as a secret, in bytes.
-  private static let largestSecret = 64 * 1024
+  private static let maximumSecretBytes = 64 * 1024
 
-  /// Reads a secret: never from an argument, which every user of the machine can see.
+  /// Reads a secret. It never comes from an argument, which every user of the machine can see.
   ///
-  /// It comes from the file that the option `--<name>-file` names, else from the environment
-  /// variable of `name`, else from the file that the variable with the suffix `_FILE` names. One
-  /// newline at the end of a file is not part of the secret. Faults never show the secret.
+  /// The sources are, in order: the file in `--<name>-file`, the variable `<NAME>`, and the file in
+  /// `<NAME>_FILE`. One trailing newline is removed from a file. Errors never include the secret.
   ///
   /// - Parameters:
-  ///   - name: the secret's name without `-file`: `redis-password`.
-  ///   - file: the value of the option `--<name>-file`.
+  ///   - name: The option's name without `-file`, such as `redis-password`.
+  ///   - file: The value of `--<name>-file`.
   package mutating func secret(_ name: String, file: String?) -> Secret? {
     let variableName = EnvironmentName.twin(of: name)
     let fileVariable = variableName + "_FILE"
@@ -230,7 +220,7 @@ package struct OptionReader: Sendable {
     case (nil, let path?): return secret(inFile: path, of: name, variable: fileVariable)
     case (nil, nil): return nil
     case (_?, _?):
-      note(
+      recordError(
         name + "-file", variable: fileVariable, value: nil,
         allowed: "either \(variableName) or \(fileVariable), not both")
       return nil
@@ -242,20 +232,22 @@ package struct OptionReader: Sendable {
   ) -> Secret? {
     let bytes: [UInt8]
     do {
-      bytes = try SmallFile.read(path, limit: Self.largestSecret)
+      bytes = try SmallFile.read(path, limit: Self.maximumSecretBytes)
     } catch {
-      note(
+      recordError(
         name + "-file", variable: variable, value: path,
         allowed: "a file that can be read (\(error.reason))")
       return nil
     }
     guard var text = String(validating: bytes, as: UTF8.self) else {
-      note(name + "-file", variable: variable, value: path, allowed: "a file with UTF-8 text")
+      recordError(
+        name + "-file", variable: variable, value: path, allowed: "a file with UTF-8 text")
       return nil
     }
     if text.last?.isNewline == true { text.removeLast() }
     guard !text.isEmpty else {
-      note(name + "-file", variable: variable, value: path, allowed: "a file that is not empty")
+      recordError(
+        name + "-file", variable: variable, value: path, allowed: "a file that is not empty")
       return nil
     }
     return Secret(text)
@@ -263,7 +255,7 @@ package struct OptionReader: Sendable {
 
   // MARK: Environment variables without an option
 
-  /// Reads the first of some environment variables that is set.
+  /// Reads the first of several environment variables that is set.
   package mutating func parse<Value>(
     _ names: String..., allowed: String, parse: (String) -> Value?
   ) -> Value? {
@@ -287,7 +279,7 @@ package struct OptionReader: Sendable {
         guard halves.count == 2, !key.isEmpty,
           let value = PercentEncoding.decodeText(Self.trim(halves[1]).utf8)
         else {
-          // Not the value: headers are secrets.
+          // The value is omitted because headers are secrets.
           rejectVariable(name, value: nil, allowed: "key=value pairs, separated by commas")
           return []
         }

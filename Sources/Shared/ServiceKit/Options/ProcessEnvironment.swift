@@ -2,7 +2,7 @@ import Glibc
 
 /// The environment of this process.
 package enum ProcessEnvironment {
-  /// All variables; of those that are set twice, the first.
+  /// All variables. If a name occurs twice, the first value wins.
   package static var current: [String: String] {
     var result: [String: String] = [:]
     var entry = environ

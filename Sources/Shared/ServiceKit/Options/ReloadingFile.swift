@@ -2,18 +2,18 @@ package import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// What a file says, read again when the file changes.
+/// A value parsed from a file and reloaded when the file changes.
 ///
-/// It is looked at while ``run()`` runs, and when somebody asks. A new file that cannot be used
-/// changes nothing but the log and what `onFailure` does: what was read before holds on.
+/// ``run()`` polls the file, and ``refresh()`` checks it on demand. If a new version is invalid,
+/// the error is logged and the previous value stays in use.
 package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvertible {
   private struct State {
     var value: Value
-    /// Nil: there was none.
+    /// `nil` if the file did not exist.
     var stamp: FileStamp?
   }
 
-  /// For messages: "tokens file".
+  /// The file's name in messages, such as "tokens file".
   package let description: String
   private let path: String
   private let limit: Int
@@ -24,15 +24,17 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
   private let onFailure: @Sendable () -> Void
   private let state: Mutex<State>
 
-  /// Reads the file.
+  /// Loads the file, and throws if it is unreadable or invalid.
   ///
   /// - Parameters:
-  ///   - name: what it is, for messages: "tokens file".
-  ///   - limit: the most bytes it may have.
-  ///   - onChange: told of each new value but the first.
-  ///   - onFailure: told of each new version that cannot be used.
-  ///   - parse: its errors are shown to people as they are, so they hold no secrets.
-  /// - Throws: if the file cannot be used.
+  ///   - name: The file's name in messages, such as "tokens file".
+  ///   - path: The file to read.
+  ///   - limit: The maximum size in bytes.
+  ///   - interval: How often the file is checked.
+  ///   - logger: Receives reloads and failures.
+  ///   - onChange: Called with each value after the first.
+  ///   - onFailure: Called for each new version that is invalid.
+  ///   - parse: Parses the contents. Its errors are logged, so they must not contain secrets.
   package init(
     _ name: String, path: String, limit: Int, interval: Duration = .milliseconds(500),
     logger: Logger, onChange: @escaping @Sendable (Value) -> Void = { _ in },
@@ -47,14 +49,14 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
     self.onChange = onChange
     self.onFailure = onFailure
     self.parse = parse
-    // The stamp first: what changes in between is read again.
+    // Taken before reading, so that a concurrent change is detected next time.
     let stamp = FileStamp(path)
     do {
       let bytes = try SmallFile.read(path, limit: limit)
       state = Mutex(State(value: try parse(bytes), stamp: stamp))
     } catch {
       throw FatalError(
-        "the \(name) \(path) cannot be used: \(Self.words(for: error))", cause: error)
+        "the \(name) \(path) cannot be used: \(Self.describe(error))", cause: error)
     }
   }
 
@@ -66,9 +68,7 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
 
   package var value: Value { state.withLock { $0.value } }
 
-  /// Reads the file if it is another.
-  ///
-  /// - Returns: whether there is a new value.
+  /// Reloads the file if it has changed. Returns whether there is a new value.
   @discardableResult
   package func refresh() -> Bool {
     let stamp = FileStamp(path)
@@ -83,15 +83,15 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
       state.withLock { $0.stamp = stamp }
       onFailure()
       logger.error(
-        "A file cannot be used, what it said before holds on",
+        "File is invalid, keeping its previous contents",
         metadata: [
-          "file": "\(description)", "path": "\(path)", "reason": "\(Self.words(for: error))",
+          "file": "\(description)", "path": "\(path)", "reason": "\(Self.describe(error))",
         ])
       return false
     }
   }
 
-  private static func words(for error: any Error) -> String {
+  private static func describe(_ error: any Error) -> String {
     (error as? SmallFile.Failure)?.reason ?? "\(error)"
   }
 }

@@ -1,8 +1,8 @@
-/// A text that must not be shown: it prints as `<secret>`, also inside other values.
+/// A string that prints as `<secret>`, also when it is nested in another value.
 package struct Secret: Hashable, Sendable, CustomStringConvertible, CustomDebugStringConvertible,
   CustomReflectable
 {
-  /// The text itself: for the peer that asks for it, never for logs, metrics or errors.
+  /// The plain value. Never put it in logs, metrics or errors.
   package let reveal: String
 
   package init(_ text: String) { reveal = text }

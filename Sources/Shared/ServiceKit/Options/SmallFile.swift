@@ -3,13 +3,11 @@ import Glibc
 /// Reads whole files that are known to be small.
 package enum SmallFile {
   package struct Failure: Error {
-    /// In words: "no such file or directory".
+    /// A lowercase description, such as "no such file or directory".
     package let reason: String
   }
 
-  /// The bytes of a file.
-  ///
-  /// - Parameter limit: the most bytes that are read; a larger file is a failure.
+  /// Returns the contents of a file. Throws if it is larger than `limit` bytes.
   package static func read(_ path: String, limit: Int) throws(Failure) -> [UInt8] {
     let descriptor = open(path, O_RDONLY | O_CLOEXEC)
     guard descriptor >= 0 else { throw failure(errno) }
@@ -33,7 +31,7 @@ package enum SmallFile {
   private static func failure(_ code: Int32) -> Failure { Failure(reason: SystemError.text(code)) }
 }
 
-/// The words of the C library for an error number.
+/// Describes `errno` values.
 enum SystemError {
   static func text(_ code: Int32) -> String {
     var buffer = [CChar](repeating: 0, count: 256)

@@ -1,18 +1,17 @@
-/// One option that cannot be used, and why.
+/// An invalid option.
 package struct OptionFault: Hashable, Sendable, CustomStringConvertible {
-  /// The option as it is written on the command line, with `--`; `nil`: there is only a variable.
+  /// The option including `--`, or `nil` if there is only an environment variable.
   package let option: String?
 
-  /// The environment variable that gave the value; `nil`: the command line did.
+  /// The environment variable that supplied the value, or `nil` for the command line.
   package let variable: String?
 
   /// The value; `nil` if it is a secret, or if there is none.
   package let value: String?
 
-  /// What is allowed instead, as a noun phrase: "a whole number from 1 to 65535".
+  /// A noun phrase that describes valid values: "a whole number from 1 to 65535".
   package let allowed: String
 
-  /// One line for people.
   package var description: String {
     let source =
       switch (option, variable) {
@@ -25,18 +24,18 @@ package struct OptionFault: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-/// All that is wrong with the options of a command; it ends with exit code 64.
+/// All invalid options of a command. The process exits with code 64.
 package struct UsageError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// At least one.
+  /// Never empty.
   package let faults: [OptionFault]
 
-  /// One line for each fault.
+  /// One line for each invalid option.
   package var description: String { faults.map(\.description).joined(separator: "\n") }
 }
 
-/// Puts text from outside on one line.
+/// Sanitizes untrusted text for a single-line message.
 enum OneLine {
-  /// The text with control characters as spaces, cut after `limit` characters.
+  /// Replaces control characters with spaces and truncates to `limit` characters.
   static func text(of text: String, limit: Int) -> String {
     var result = ""
     for character in text.prefix(limit) {

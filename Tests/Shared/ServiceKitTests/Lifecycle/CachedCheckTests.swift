@@ -34,14 +34,14 @@ import Testing
         asked.append(0)
         if asked.all.count > 1 { for await _ in gate { break } }
         return .healthy
-      }, interval: .seconds(1), patience: .seconds(5), now: { clock.now })
+      }, interval: .seconds(1), maximumStaleness: .seconds(5), now: { clock.now })
     #expect(await check.health() == .healthy)
     clock.advance(.seconds(2))
     async let hanging = check.health()
     _ = await asked.first(2)
     #expect(await check.health() == .healthy)
     clock.advance(.seconds(5))
-    #expect(await check.health() == .unhealthy("no answer yet"))
+    #expect(await check.health() == .unhealthy("no result yet"))
     open.yield()
     #expect(await hanging == .healthy)
     #expect(await check.health() == .healthy)

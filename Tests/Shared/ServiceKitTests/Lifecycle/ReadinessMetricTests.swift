@@ -17,7 +17,7 @@ import Testing
 
   /// Reads the gauge directly: a scrape also reports 0 if a healthy check is delayed by two seconds.
   private func value(_ readiness: Readiness) async -> [Double] {
-    await readiness.metricFamily(patience: .seconds(3600)).samples.map(\.value)
+    await readiness.metricFamily(timeout: .seconds(3600)).samples.map(\.value)
   }
 
   @Test func isWhatTheProbeSays() async {
@@ -44,7 +44,7 @@ import Testing
           return .healthy
         }
       ])
-    let family = await readiness.metricFamily(patience: .milliseconds(20))
+    let family = await readiness.metricFamily(timeout: .milliseconds(20))
     #expect(family.samples.map(\.value) == [0])
   }
 }

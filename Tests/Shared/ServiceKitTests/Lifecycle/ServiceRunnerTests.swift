@@ -60,7 +60,7 @@ import Testing
     let runner = runner([part("a"), part("store") { throw Broken() }])
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.code == .serviceFailed)
-    #expect(error?.message == "the part 'store' failed: Broken()")
+    #expect(error?.message == "the service 'store' failed: Broken()")
   }
 
   @Test func aFatalErrorOfAPartKeepsItsWords() async {
@@ -72,7 +72,7 @@ import Testing
   @Test func aPartThatEndsUnexpectedlyIsAFailure() async {
     let runner = runner([part("a"), part("b") {}])
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
-    #expect(error?.message == "the part 'b' ended unexpectedly")
+    #expect(error?.message == "the service 'b' ended unexpectedly")
   }
 
   @Test func aPartMayEndWhileTheOthersGoOn() async throws {

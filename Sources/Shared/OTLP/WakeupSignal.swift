@@ -1,7 +1,7 @@
 import Synchronization
 
 /// Wakes one waiting task; a signal without a waiter is kept for the next one.
-final class Wakeup: Sendable {
+final class WakeupSignal: Sendable {
   private enum State {
     case idle
     case signalled

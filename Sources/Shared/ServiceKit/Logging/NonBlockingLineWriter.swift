@@ -1,44 +1,41 @@
 import Glibc
 import Synchronization
 
-/// Writes lines of JSON to a file descriptor whose reader may have stalled.
+/// Writes JSON lines to a file descriptor without blocking on a stalled reader.
 ///
-/// Lines are logged on event loops and right before a fence acts, so nothing here waits for a
-/// reader: a line that finds the pipe full is dropped, and the next one that gets through says how
-/// many are missing (`"lines_dropped":3`). Only a line longer than 4096 bytes can meet a full pipe
-/// halfway; it waits for at most `patience`, then its rest is dropped.
+/// Logging happens on event loops and just before fencing, so it must not wait. A line that finds
+/// the pipe full is dropped, and the next one written reports the count (`"lines_dropped":3`). Only
+/// a line longer than 4096 bytes can be written in part; its rest is dropped after `timeout`.
 ///
-/// `O_NONBLOCK` would belong to the open file, which other processes share. A pipe that polls
-/// writable takes `PIPE_BUF` bytes without blocking (pipe(7)), as long as nobody else fills it
-/// meanwhile; files always poll writable.
-final class LineDescriptor: Sendable {
+/// `O_NONBLOCK` is not used because it would affect other processes that share the open file. A
+/// pipe that polls writable accepts `PIPE_BUF` bytes without blocking (pipe(7)), unless another
+/// writer fills it first. Regular files always poll writable.
+final class NonBlockingLineWriter: Sendable {
   /// `PIPE_BUF` of Linux.
   static let atomicBytes = 4096
 
   private struct State {
-    /// The lines that are missing, in part or whole, since the last one that got through.
+    /// The number of lines dropped or truncated since the last complete one.
     var dropped = 0
-    /// Whether the last bytes written are the start of a line that has no end.
+    /// Whether the output ends in a truncated line.
     var isMidLine = false
   }
 
   private let descriptor: Int32
-  private let patience: Duration
+  private let timeout: Duration
   private let state = Mutex(State())
 
   /// - Parameters:
-  ///   - descriptor: stays the caller's, and open.
-  ///   - patience: the longest that one long line waits in all.
-  init(_ descriptor: Int32, patience: Duration = .milliseconds(50)) {
+  ///   - descriptor: The caller keeps ownership and must keep it open.
+  ///   - timeout: The total time that one long line may wait.
+  init(_ descriptor: Int32, timeout: Duration = .milliseconds(50)) {
     self.descriptor = descriptor
-    self.patience = patience
+    self.timeout = timeout
   }
 
-  /// Writes a line, or drops it.
-  ///
-  /// - Parameter line: a JSON object with at least one member, and a newline.
+  /// Writes or drops `line`, which must be a non-empty JSON object followed by a newline.
   func write(_ line: [UInt8]) {
-    // Lines longer than a pipe's atomic write must not mix with others.
+    // The lock keeps lines longer than `PIPE_BUF` from interleaving.
     state.withLock { state in
       let isPlain = state.dropped == 0 && !state.isMidLine
       let line = isPlain ? line : Self.line(line, after: state)
@@ -52,7 +49,7 @@ final class LineDescriptor: Sendable {
     }
   }
 
-  /// The line as it says what is missing before it, set apart from what was cut.
+  /// Adds `lines_dropped` to a line, and a leading newline if the previous line was truncated.
   private static func line(_ line: [UInt8], after state: State) -> [UInt8] {
     var result: [UInt8] = state.isMidLine ? [UInt8(ascii: "\n")] : []
     result += line.dropLast(2)
@@ -61,7 +58,7 @@ final class LineDescriptor: Sendable {
     return result
   }
 
-  /// Writes as much as gets through, and returns how much that was.
+  /// Returns the number of bytes written.
   private func write(_ bytes: UnsafeRawBufferPointer) -> Int {
     var count = 0
     var deadline: ContinuousClock.Instant?
@@ -69,10 +66,10 @@ final class LineDescriptor: Sendable {
       if !isWritable(within: 0) {
         guard count > 0 else { return 0 }
         let now = ContinuousClock.now
-        let end = deadline ?? now + patience
+        let end = deadline ?? now + timeout
         deadline = end
         guard now < end else { return count }
-        // In steps, as a signal ends a wait early and a step never overflows.
+        // Poll in bounded steps: a signal can end a wait early, and the timeout must fit `Int32`.
         _ = isWritable(within: Int32(min((end - now) / .milliseconds(1), 1000)) + 1)
         continue
       }
@@ -88,7 +85,7 @@ final class LineDescriptor: Sendable {
     return count
   }
 
-  /// Whether a write would not block: there is space, or an error to tell.
+  /// Whether a write would return at once, with success or an error.
   private func isWritable(within milliseconds: Int32) -> Bool {
     var state = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
     var ready = poll(&state, 1, milliseconds)

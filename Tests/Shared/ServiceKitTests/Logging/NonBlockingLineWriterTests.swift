@@ -4,9 +4,9 @@ import Testing
 
 @testable import ServiceKit
 
-@Suite(.timeLimit(.minutes(2))) struct LineDescriptorTests {
-  private func logger(_ pipe: Pipe, patience: Duration = .milliseconds(50)) -> Logger {
-    let sink = LogSink(LineDescriptor(pipe.writer, patience: patience))
+@Suite(.timeLimit(.minutes(2))) struct NonBlockingLineWriterTests {
+  private func logger(_ pipe: Pipe, timeout: Duration = .milliseconds(50)) -> Logger {
+    let sink = LogSink(NonBlockingLineWriter(pipe.writer, timeout: patience))
     return Logger(label: "test") { JSONLogHandler(label: $0, sink: sink) }
   }
 
@@ -56,7 +56,7 @@ import Testing
     async let received = NIOThreadPool.singleton.runIfActive { [count = line.count] in
       pipe.read(count: count)
     }
-    LineDescriptor(pipe.writer, patience: .seconds(60)).write(line)
+    NonBlockingLineWriter(pipe.writer, timeout: .seconds(60)).write(line)
     let arrived = try await received
     #expect(arrived == line)
   }
