@@ -6,7 +6,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct NonBlockingLineWriterTests {
   private func logger(_ pipe: Pipe, timeout: Duration = .milliseconds(50)) -> Logger {
-    let sink = LogSink(NonBlockingLineWriter(pipe.writer, timeout: patience))
+    let sink = LogSink(NonBlockingLineWriter(pipe.writer, timeout: timeout))
     return Logger(label: "test") { JSONLogHandler(label: $0, sink: sink) }
   }
 
