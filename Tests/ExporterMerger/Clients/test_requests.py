@@ -54,6 +54,14 @@ class BearerTokenTest(unittest.TestCase):
                 "/private": ["Bearer hunter2"], "/moved": ["Bearer hunter2"], "/other": None, "/back": None,
                 "/public": None})
 
+    def test_at_most_five_redirects_are_followed_and_no_cycles(self):
+        self.rotate("hunter2")
+        merger = self.start()
+        paths = ["/private", "/1", "/2", "/3", "/4", "/5", "/6"]
+        for chain, up in [(paths[:6], 1), (paths, 0), (["/private", "/1", "/private"], 0)]:
+            self.redirects = dict(zip(chain, chain[1:]))
+            self.assertIn(f'source_up{{merger_url="{self.base}/private"}} {up}\n', get(merger.url))
+
     def test_an_unusable_token_file_fails_its_source_only(self):
         merger = self.start()
         for count, contents in enumerate([None, "\n", "hunter2\nhunter3", "hunter2é", "hunter2" * 10_000], 1):

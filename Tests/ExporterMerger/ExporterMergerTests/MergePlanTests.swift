@@ -3,7 +3,7 @@ import Prometheus
 import Testing
 
 @Suite struct MergePlanTests {
-  @Test func putsFamiliesTogetherByName() throws {
+  @Test func groupsFamiliesByName() throws {
     let merged = try merge(
       "# TYPE z gauge\nz 1\n# HELP a First.\n# TYPE a counter\na 1\na{x=\"y\"} 2\n",
       "# HELP a Second.\n# TYPE a counter\na 3\n# TYPE m gauge\nm 4\n")
@@ -23,7 +23,7 @@ import Testing
     #expect(merged.conflicts == [0, 0])
   }
 
-  @Test func letsSamplesWithoutATypeJoinAFamilyOfTheirName() throws {
+  @Test func untypedSamplesJoinTheFamilyOfTheirName() throws {
     let merged = try merge("x 1\n", "# TYPE x counter\nx 2\n")
     #expect(merged.text == "# TYPE x counter\nx{src=\"a\"} 1\nx{src=\"b\"} 2\n")
   }
@@ -94,7 +94,7 @@ import Testing
         """)
   }
 
-  @Test func doesNotSayTheTypeOfACounterThatOpenMetricsCannotExpress() throws {
+  @Test func omitsTheTypeOfACounterThatOpenMetricsCannotName() throws {
     let text = "# TYPE a counter\na 1\n# TYPE b gauge\nb 1\n# TYPE b_total counter\nb_total 2\n"
     #expect(
       try merge([(text, .text)], as: NegotiatedFormat(.openMetrics)).text == """
@@ -109,7 +109,7 @@ import Testing
         """)
   }
 
-  @Test func takesGaugeHistogramsApartForText() throws {
+  @Test func splitsGaugeHistogramsForText() throws {
     let text = "# TYPE q gaugehistogram\nq_bucket{le=\"+Inf\"} 1\nq_gcount 1\nq_gsum 2\n# EOF\n"
     #expect(
       try merge([(text, .openMetrics)]).text == """
@@ -135,7 +135,7 @@ import Testing
     #expect(whole.text.contains("# TYPE \"a.b\" untyped\n{\"a.b\",src=\"a\"} 1\n"))
   }
 
-  @Test func takesFamiliesInVeryManyPieces() throws {
+  @Test func mergesHighlyFragmentedFamilies() throws {
     var text = ""
     for number in 0..<20_000 { text += "a{n=\"\(number)\"} 1\nb{n=\"\(number)\"} 1\n" }
     let merged = try merge(text)
@@ -155,7 +155,7 @@ import Testing
         """)
   }
 
-  @Test func takesWhatOneFormatCallsInfoAndAnotherGaugeForOne() throws {
+  @Test func mergesInfoAndGaugeFamilies() throws {
     for other in ["gauge", "untyped"] {
       let texts: [(String, ExpositionFormat)] = [
         ("# TYPE target info\ntarget_info{v=\"1\"} 1\n# EOF\n", .openMetrics),
@@ -173,7 +173,7 @@ import Testing
     }
   }
 
-  @Test func aSampleWithoutATypeKeepsItsNameBeforeAHistogram() throws {
+  @Test func anUntypedSampleKeepsItsNameBesideAHistogram() throws {
     for first in ["h 1\n", "# TYPE h untyped\nh 1\n"] {
       let merged = try merge(
         first, "# TYPE h histogram\nh_bucket{le=\"+Inf\"} 1\nh_sum 1\nh_count 1\n")
@@ -183,7 +183,7 @@ import Testing
     }
   }
 
-  @Test func noTwoFamiliesHaveOneNameInOpenMetrics() throws {
+  @Test func familyNamesAreUniqueInOpenMetrics() throws {
     let texts: [(String, ExpositionFormat)] = [
       ("# TYPE foo info\nfoo_info 1\n# EOF\n", .openMetrics),
       ("# TYPE foo counter\nfoo_total 2\nfoo_created 3\n# EOF\n", .openMetrics),
@@ -215,7 +215,7 @@ import Testing
     #expect(clash.text.contains("foo_created{src=\"c\"} 9\nfoo_created{src=\"b\"} 3\n"))
   }
 
-  @Test func samplesOfAGaugeHistogramAreNoCounters() throws {
+  @Test func gaugeHistogramSamplesAreNotCounters() throws {
     let merged = try merge([
       ("# TYPE q_bucket counter\nq_bucket 1\n", .text),
       (
@@ -229,7 +229,7 @@ import Testing
     #expect(merged.conflicts == [1, 1])
   }
 
-  @Test func tellsNamesOfDifferentBytesApart() throws {
+  @Test func comparesNamesAsBytes() throws {
     let (one, other) = ("\u{E9}", "e\u{301}")
     let merged = try merge(
       [("{\"\(one)\"} 1\n", .text), ("{\"\(other)\"} 2\n", .text)],

@@ -3,9 +3,9 @@ import Prometheus
 import TestSupport
 import Testing
 
-/// What holds of every answer, whatever the sources say.
+/// Properties of every response, for random sources.
 @Suite struct MergePropertyTests {
-  /// Families whose names get in each other's way.
+  /// Families whose names collide.
   fileprivate struct RandomSource {
     static let bases = ["a", "a_total", "a_info", "a_bucket", "a_sum", "a_created", "b.c", "b_c"]
 
@@ -80,7 +80,7 @@ import Testing
           var bytes = Array(source.text.utf8)
           var format = source.format
           if Bool.random(using: &random) {
-            // As a source that speaks protobuf.
+            // Convert it to what a protobuf source would send.
             let whole = try Exposition(parsing: bytes, format: format)
             let message = NegotiatedFormat(.protobuf, escaping: .allowUTF8)
             bytes = write(MergePlan([MergeInput(whole, label: nil)], for: message), message)
@@ -93,17 +93,17 @@ import Testing
         }
         let plan = MergePlan(inputs, for: output)
         let bytes = write(plan, output)
-        let answer: Exposition
+        let response: Exposition
         do {
-          answer = try Exposition(parsing: bytes, format: output.format)
+          response = try Exposition(parsing: bytes, format: output.format)
         } catch {
           Issue.record("\(error) in \(String(decoding: bytes, as: UTF8.self)) of \(sources)")
           continue
         }
         // Different names may be escaped to one.
-        if output.escaping == .allowUTF8 { #expect(answer.duplicates == 0, "\(sources)") }
+        if output.escaping == .allowUTF8 { #expect(response.duplicates == 0, "\(sources)") }
         let sent = inputs.reduce(0) { $0 + $1.exposition.sampleCount }
-        #expect(answer.sampleCount + answer.duplicates == sent, "\(sources)")
+        #expect(response.sampleCount + response.duplicates == sent, "\(sources)")
         if output.format != .protobuf {
           let types = String(decoding: bytes, as: UTF8.self).split(separator: "\n")
             .filter { $0.hasPrefix("# TYPE ") }.map { $0.split(separator: " ")[2] }

@@ -2,7 +2,7 @@ import ExporterMerger
 import Prometheus
 import Testing
 
-/// What becomes of families whose answer is protobuf, or that come as that.
+/// Merging with protobuf as the input or output format.
 @Suite struct MergeToProtobufTests {
   @Test func joinsAFamilyOfAnotherTypeInProtobufWithItsValue() throws {
     for kind in ["counter", "gauge"] {
@@ -60,7 +60,7 @@ import Testing
     }
   }
 
-  @Test func inventsNothingInProtobuf() throws {
+  @Test func addsNoMissingFieldsInProtobuf() throws {
     let text = """
       # TYPE c counter
       c_created{x="1"} 1

@@ -34,11 +34,11 @@ import Testing
       try resolve(flags, environment).sources.map(\.label)
         == ["http://c/", "unix:/d:/metrics", "http://e/"])
     #expect(try resolve(flags, environment).port == 7)
-    // What Kubernetes says where a Service is named so.
+    // Kubernetes sets this variable if a Service is named `merger`.
     #expect(try resolve(flags.dropLast(2), ["MERGER_PORT": "tcp://10.0.0.1:80"]).port == 8080)
   }
 
-  @Test func namesAllFaultsWithoutSecrets() throws {
+  @Test func reportsAllErrorsWithoutSecrets() throws {
     let error = #expect(throws: UsageError.self) {
       try resolve(
         ["--url", "ftp://me:secret@h/", "--timeout", "0", "--source-label", "a-b"],
@@ -72,12 +72,12 @@ import Testing
     #expect(error?.description.contains("secret") == false)
   }
 
-  @Test func dropsTheSourceLabelIfToldSo() throws {
+  @Test func anEmptySourceLabelDisablesIt() throws {
     #expect(try resolve(["--url", "http://h/", "--source-label", ""]).sourceLabel.isEmpty)
   }
 
   @Test(arguments: ["le", "quantile", "__name__"])
-  func refusesLabelsThatSamplesNeedThemselves(label: String) {
+  func rejectsReservedLabels(label: String) {
     #expect(throws: UsageError.self) {
       try resolve(["--url", "http://h/", "--source-label", label])
     }

@@ -6,31 +6,30 @@ import Synchronization
 import Testing
 
 @Suite struct MergerTests {
-  /// Sources in memory.
-  private struct Memory: SourceReader {
-    var answers: [String: Result<(String, ExpositionFormat), ScrapeFailure>]
+  private struct InMemoryReader: SourceReader {
+    var responses: [String: Result<(String, ExpositionFormat), ScrapeFailure>]
 
     func read(
       _ source: Source, _ request: SourceRequest
     ) async throws(ScrapeFailure) -> SourceResponse {
-      guard let answer = answers[source.label] else {
-        // A source that hangs, until it is given up.
+      guard let response = responses[source.label] else {
+        // This source hangs until it is cancelled.
         try? await Task.sleep(for: .seconds(3600))
         throw ScrapeFailure(.connection, "gone")
       }
-      let (text, format) = try answer.get()
+      let (text, format) = try response.get()
       try request.reserve(text.utf8.count)
       return SourceResponse(bytes: Array(text.utf8), format: format)
     }
   }
 
   private func merger(
-    _ answers: [String: Result<(String, ExpositionFormat), ScrapeFailure>], label: String = "src",
+    _ responses: [String: Result<(String, ExpositionFormat), ScrapeFailure>], label: String = "src",
     budget: ByteBudget = ByteBudget(limit: 1 << 28)
   ) -> Merger {
     let sources = Source.all(["file:/a", "file:/b", "file:/c"].compactMap { SourceAddress($0) })
     return Merger(
-      sources, reader: Memory(answers: answers), maximumBytes: 1 << 28, budget: budget,
+      sources, reader: InMemoryReader(responses: responses), maximumBytes: 1 << 28, budget: budget,
       sourceLabel: label,
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
   }
@@ -44,7 +43,7 @@ import Testing
     return String(decoding: writer.sink.bytes, as: UTF8.self)
   }
 
-  @Test func leavesOutWhatFailsAndSaysSo() async throws {
+  @Test func omitsAndReportsFailedSources() async throws {
     // The third source hangs until the timeout fires. On a stalled machine the timeout also hits the
     // other two, which is correct; the scrape is then repeated with a longer one.
     var text = ""
@@ -66,7 +65,7 @@ import Testing
     #expect(text.contains("exporter_merger_source_scrape_samples{src=\"file:/a\"} 1\n"))
   }
 
-  @Test func answersWhenAllSourcesAreDown() async throws {
+  @Test func respondsWhenAllSourcesAreDown() async throws {
     let failure = ScrapeFailure(.status, "it answered 500")
     let merger = merger([
       "file:/a": .failure(failure), "file:/b": .failure(failure), "file:/c": .failure(failure),
@@ -81,7 +80,7 @@ import Testing
   }
 
   @Test(arguments: ["src", ""])
-  func itsOwnProcessIsNotMistakenForThatOfASource(label: String) async throws {
+  func ownProcessMetricsHaveAPrefix(label: String) async throws {
     let source = """
       # TYPE process_open_fds gauge
       process_open_fds 7
@@ -113,7 +112,7 @@ import Testing
     #expect(duplicates.count == 3 && duplicates.allSatisfy { $0.hasSuffix(" 0") })
   }
 
-  @Test func keepsASeriesOfSeveralSourcesOnceIfNoLabelTellsThemApart() async throws {
+  @Test func deduplicatesSeriesWithoutASourceLabel() async throws {
     let merger = merger(
       [
         "file:/a": .success(("x 1\ny 1\n", .text)),
@@ -127,7 +126,7 @@ import Testing
     #expect(text.contains("duplicate_samples_total{merger_url=\"file:/c\"} 1\n"))
   }
 
-  @Test func givesUpOnASourceThatTakesTooLongToRead() async throws {
+  @Test func timesOutASourceThatIsSlowToParse() async throws {
     let long = String(repeating: "a 1\n", count: 2_000_000)
     let merger = merger([
       "file:/a": .success((long, .text)), "file:/b": .success(("x 1\n", .text)),
@@ -139,7 +138,7 @@ import Testing
     #expect(text.contains("exporter_merger_source_up{src=\"file:/a\"} 0\n"))
   }
 
-  @Test func allAnswersTogetherHoldNoMoreThanAllowed() async throws {
+  @Test func concurrentScrapesShareTheByteBudget() async throws {
     let text = String(repeating: "x", count: 60)
     let merger = merger(
       [
@@ -154,13 +153,13 @@ import Testing
     let second = try await merger.merge(for: NegotiatedFormat(.text), timeout: .seconds(60))
     #expect(self.text(second).contains(up + "0\n"))
     #expect(self.text(second).contains("errors_total{src=\"file:/a\",reason=\"too_large\"} 1\n"))
-    // The first answer has been given.
+    // The first response is complete and releases its bytes.
     first = nil
     let third = try await merger.merge(for: NegotiatedFormat(.text), timeout: .seconds(60))
     #expect(self.text(third).contains(up + "1\n"))
   }
 
-  @Test func aScraperThatLeavesIsNoFaultOfASource() async throws {
+  @Test func cancellationIsNotASourceFailure() async throws {
     // Two sources hang.
     let merger = merger(["file:/a": .success(("x 1\n", .text))])
     let task = Task {
@@ -173,7 +172,9 @@ import Testing
     #expect(text(plan).contains("errors_total{src=\"file:/b\",reason=\"timeout\"} 1\n"))
   }
 
-  @Test(arguments: ["src", ""]) func noSourceDecidesWhatTheMergerSays(label: String) async throws {
+  @Test(arguments: ["src", ""]) func sourcesCannotOverrideTheMergersMetrics(label: String)
+    async throws
+  {
     let own = label.isEmpty ? "merger_url" : label
     let merger = merger(
       [
@@ -199,7 +200,7 @@ import Testing
       #expect(text.contains(line + "1\n"))
       #expect(!text.contains(line + "0\n"))
     }
-    // Another merger behind this one.
+    // The source is another merger.
     let other = label.isEmpty ? "\(own)=\"x\"" : "\(own)=\"file:/c\",exported_\(own)=\"x\""
     #expect(text.contains("exporter_merger_source_up{\(other)} 1\n"))
     #expect(text.contains("duplicate_samples_total{\(own)=\"file:/b\"} 1\n"))
@@ -207,7 +208,7 @@ import Testing
       text.contains("conflicting_samples_total{\(own)=\"file:/a\",outcome=\"kept\"} 1\n"))
   }
 
-  @Test func anAnswerEndsSoonAfterItsScraperHasGivenUp() {
+  @Test func theResponseTimeoutFollowsTheScrapersTimeout() {
     let timeout = ScrapeTimeout(configured: .seconds(3))
     #expect(timeout.responseTimeout(header: "20") == .seconds(25))
     #expect(timeout.responseTimeout(header: nil) == .seconds(63))

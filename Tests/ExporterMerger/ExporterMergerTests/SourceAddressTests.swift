@@ -21,7 +21,7 @@ import Testing
     "unix:/", "unix:/a:b", "file:", "file:a", "file:/", "ftp://h/x", "http://a%zz@h/",
     "unix:/" + String(repeating: "x", count: 107),
   ])
-  func refusesWhatIsNoAddress(text: String) {
+  func rejectsInvalidAddresses(text: String) {
     #expect(SourceAddress(text) == nil)
   }
 
@@ -31,7 +31,7 @@ import Testing
         == .http(url: "http://h/m?q=1", authorization: "Basic bWU6cEBzcw=="))
   }
 
-  @Test func numbersSourcesThatTheirLabelsDoNotTellApart() {
+  @Test func numbersSourcesWithEqualLabels() {
     let addresses = ["http://h/probe?a", "http://h/probe?b", "http://h/x", "http://h/probe?c"]
     #expect(
       Source.all(addresses.compactMap { SourceAddress($0) }).map(\.label)

@@ -25,22 +25,22 @@ import Testing
     }
   }
 
-  @Test(arguments: ExpositionFormat.allCases) func answersInTheFormatAskedFor(
+  @Test(arguments: ExpositionFormat.allCases) func respondsInTheRequestedFormat(
     format: ExpositionFormat
   ) async throws {
     let wanted = NegotiatedFormat(format)
     try await withMerger { merger, source in
-      let answer = try await merger.get(headers: ["Accept": wanted.contentType])
-      #expect(answer.headers.first(name: "content-type") == wanted.contentType)
-      let exposition = try Exposition(parsing: answer.bytes, format: format)
+      let response = try await merger.get(headers: ["Accept": wanted.contentType])
+      #expect(response.headers.first(name: "content-type") == wanted.contentType)
+      let exposition = try Exposition(parsing: response.bytes, format: format)
       #expect(exposition.parts.map(\.name).contains("hits_total"))
       #expect(exposition.parts.map(\.name).contains("odd_name"))
       #expect(exposition.duplicates == 0)
-      #expect(answer.text.contains(source))
+      #expect(response.text.contains(source))
     }
   }
 
-  @Test func escapesNamesAsTheScraperAsks() async throws {
+  @Test func escapesNamesAsRequested() async throws {
     try await withMerger { merger, source in
       for (scheme, line) in [
         ("allow-utf-8", "{\"odd.name\",merger_url=\"\(source)\",\"odd.label\"=\"y\"} 4\n"),
@@ -48,21 +48,21 @@ import Testing
         ("dots", "odd_dot_name{merger_url=\"\(source)\",odd_dot_label=\"y\"} 4\n"),
         ("values", "U__odd_2e_name{merger_url=\"\(source)\",U__odd_2e_label=\"y\"} 4\n"),
       ] {
-        let answer = try await merger.get(
+        let response = try await merger.get(
           headers: ["Accept": "text/plain;version=1.0.0;escaping=\(scheme)"])
-        #expect(answer.text.contains(line), "\(answer.text)")
+        #expect(response.text.contains(line), "\(response.text)")
         let type = "text/plain; version=1.0.0; charset=utf-8; escaping=\(scheme)"
-        #expect(answer.headers.first(name: "content-type") == type)
+        #expect(response.headers.first(name: "content-type") == type)
       }
     }
   }
 
-  @Test func packsAnswersForThoseWhoUnpackThem() async throws {
+  @Test func compressesIfTheScraperAcceptsGzip() async throws {
     try await withMerger { merger, _ in
-      let answer = try await merger.get(headers: ["Accept-Encoding": "gzip"])
-      #expect(answer.headers.first(name: "content-encoding") == "gzip")
-      // The client has unpacked it.
-      #expect(answer.text.contains("hits_total{"))
+      let response = try await merger.get(headers: ["Accept-Encoding": "gzip"])
+      #expect(response.headers.first(name: "content-encoding") == "gzip")
+      // The client has decompressed the body.
+      #expect(response.text.contains("hits_total{"))
       let plain = try await merger.get(headers: ["Accept-Encoding": "gzip;q=0"])
       #expect(plain.headers.first(name: "content-encoding") == nil)
       #expect(plain.text.contains("hits_total{"))
@@ -72,7 +72,7 @@ import Testing
   @Test func readsASourceOnAUnixSocket() async throws {
     try await withMerger { first, source in
       try await withLocalProcesses { processes in
-        // Another merger behind a socket that a small relay offers.
+        // The source is another merger, behind a relay on a Unix socket.
         let socket = try processes.newDirectory("socket") + "/s"
         let relay = try await processes.start(
           LocalProcess.Command(
@@ -84,12 +84,12 @@ import Testing
           try await relay.line(containing: "ready")
         }
         let second = try await RunningMerger.start(["--url", "unix:\(socket)"], in: processes)
-        let answer = try await second.get()
+        let response = try await second.get()
         let label = "merger_url=\"unix:\(socket):/metrics\""
         #expect(
-          answer.text.contains(
+          response.text.contains(
             "hits_total{\(label),exported_merger_url=\"\(source)\",path=\"/x\"} 3\n"),
-          "\(answer.text)")
+          "\(response.text)")
       }
     }
   }

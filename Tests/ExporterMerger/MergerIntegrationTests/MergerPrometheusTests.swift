@@ -2,13 +2,13 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// With what people run: Debian's Prometheus, promtool and exporters.
+/// Tests against Debian's Prometheus, promtool and exporters.
 @Suite struct MergerPrometheusTests {
   private static let hint =
     "install prometheus, prometheus-node-exporter and prometheus-redis-exporter (Debian: apt-get "
     + "install)"
 
-  /// Node's and Redis's exporters, and awkward files.
+  /// Starts the node and Redis exporters, and writes files with edge cases.
   private func withExporters(
     _ body: @Sendable (LocalProcesses, [String]) async throws -> Void
   ) async throws {
@@ -34,7 +34,7 @@ import Testing
         "http://127.0.0.1:\(nodePort)/metrics", "http://127.0.0.1:\(redisPort)/metrics",
       ]
       for (url, process) in zip(urls, [node, exporter]) {
-        _ = try await obtain("\(url) answers (\(process.output))") {
+        _ = try await fetchEventually("\(url) answers (\(process.output))") {
           try await fetch(url).contains("# TYPE") ? true : nil
         }
       }
@@ -74,25 +74,25 @@ import Testing
 
     """#
 
-  @Test func promtoolFindsNothingThatItDoesNotFindInTheSources() async throws {
+  @Test func mergingAddsNoPromtoolProblems() async throws {
     try await withExporters { processes, urls in
       let merger = try await RunningMerger.start(urls.flatMap { ["--url", $0] }, in: processes)
       var before: Set<String> = []
       for url in urls where url.hasPrefix("http") {
-        before.formUnion(try await complaints(of: fetch(url), in: processes))
+        before.formUnion(try await promtoolProblems(of: fetch(url), in: processes))
       }
       let merged = try await merger.get().text
       for url in urls {
         #expect(merged.contains("exporter_merger_source_up{merger_url=\"\(url)\"} 1\n"))
       }
       #expect(merged.contains("open_hits_total{merger_url=\"\(urls[3])\",a=\"b\"} 17"))
-      let after = try await complaints(of: merged, in: processes)
+      let after = try await promtoolProblems(of: merged, in: processes)
       #expect(after.subtracting(before) == [])
     }
   }
 
-  /// What `promtool check metrics` says, line by line.
-  private func complaints(
+  /// The output lines of `promtool check metrics`.
+  private func promtoolProblems(
     of text: String, in processes: LocalProcesses
   ) async throws -> Set<String> {
     let path = try processes.newDirectory("promtool") + "/metrics"
@@ -128,19 +128,19 @@ import Testing
 
   /// In the text formats, and in protobuf, which Prometheus asks for if it takes native histograms.
   @Test(arguments: [[], ["--enable-feature=native-histograms"]])
-  func everySeriesIsThatOfADirectScrape(options: [String]) async throws {
+  func everySeriesMatchesADirectScrape(options: [String]) async throws {
     let scripts: [ScriptedSource.Script] = [
-      .answer(Self.awkward + "\n"),
-      .answer(
+      .response(Self.awkward + "\n"),
+      .response(
         Array(Self.openMetrics.utf8), type: "application/openmetrics-text; version=1.0.0"),
-      .answer(
+      .response(
         NativeHistogram.bytes,
         type: "application/vnd.google.protobuf; proto=io.prometheus.client.MetricFamily; "
           + "encoding=delimited"),
     ]
     try await withExporters { processes, exporters in
       try await ScriptedSource.with(scripts) { urls in
-        // Whoever asks for text does not get protobuf.
+        // A client that requests text does not get protobuf.
         let fixed = options.isEmpty ? Array(urls.dropLast()) : urls
         let exporters = exporters.filter { $0.hasPrefix("http") }
         let sources = exporters + fixed
@@ -156,10 +156,10 @@ import Testing
           ], options: options, in: processes)
         let time = try await prometheus.waitForCompleteScrape()
         for (url, port) in zip(sources, ports) {
-          // What an exporter says may change between two scrapes; then the next ones are the same.
+          // An exporter's series may change between two scrapes, so the comparison is retried.
           let isFixed = fixed.contains(url)
           do {
-            _ = try await obtain("the series of \(url) are the same") {
+            _ = try await fetchEventually("the series of \(url) are the same") {
               let (direct, merged) = try await prometheus.series(
                 port: port, source: url, withValues: isFixed)
               return direct == merged && !direct.isEmpty ? true : nil

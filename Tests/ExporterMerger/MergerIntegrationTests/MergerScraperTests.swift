@@ -5,10 +5,10 @@ import NIOPosix
 import TestSupport
 import Testing
 
-/// Scrapers that do not behave.
+/// Slow and disconnecting scrapers.
 @Suite struct MergerScraperTests {
-  /// Asks for metrics, and reads nothing of the answer by itself.
-  private func ask(
+  /// Requests the metrics without reading the response automatically.
+  private func sendRequest(
     _ merger: RunningMerger, timeout: Int
   ) async throws -> (channel: any Channel, start: EventLoopFuture<String>) {
     let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
@@ -31,7 +31,7 @@ import Testing
   /// Starts a scrape that reads only the beginning of the response, as soon as one is admitted.
   private func occupySlot(_ merger: RunningMerger, timeout: Int) async throws -> any Channel {
     try await eventually("the merger admits a scrape") { () -> (any Channel)? in
-      let (channel, start) = try await ask(merger, timeout: timeout)
+      let (channel, start) = try await sendRequest(merger, timeout: timeout)
       channel.read()
       if (try? await start.get())?.hasPrefix("HTTP/1.1 200 OK\r\n") == true { return channel }
       try? await channel.close()
@@ -39,7 +39,7 @@ import Testing
     }
   }
 
-  @Test func slowReadersDoNotKeepOthersOut() async throws {
+  @Test func slowReadersDoNotBlockOtherScrapers() async throws {
     try await withLocalProcesses { processes in
       // A long source label turns a small file into a 20 MB response, more than sockets buffer.
       let path = try processes.newDirectory("large") + "/large.prom"
@@ -70,23 +70,23 @@ import Testing
     }
   }
 
-  @Test func aScraperThatLeavesIsNoFaultOfTheSources() async throws {
+  @Test func aScraperDisconnectIsNotASourceFailure() async throws {
     let hanging = ScriptedSource.Script(bytes: [], closes: false)
     try await ScriptedSource.with([hanging]) { urls in
       try await withLocalProcesses { processes in
         let merger = try await RunningMerger.start(["--url", urls[0]], in: processes)
-        let channel = try await ask(merger, timeout: 3600).channel
+        let channel = try await sendRequest(merger, timeout: 3600).channel
         try await channel.close()
-        let answer = try await merger.get(headers: ["X-Prometheus-Scrape-Timeout-Seconds": "1"])
+        let response = try await merger.get(headers: ["X-Prometheus-Scrape-Timeout-Seconds": "1"])
         let errors = "exporter_merger_source_scrape_errors_total{merger_url=\"\(urls[0])\",reason="
-        #expect(answer.text.contains(errors + "\"timeout\"} 1\n"))
-        #expect(answer.text.contains(errors + "\"connection\"} 0\n"))
+        #expect(response.text.contains(errors + "\"timeout\"} 1\n"))
+        #expect(response.text.contains(errors + "\"connection\"} 0\n"))
       }
     }
   }
 }
 
-/// Tells what came first.
+/// Reports the first bytes received.
 private final class FirstBytes: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
 

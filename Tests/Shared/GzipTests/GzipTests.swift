@@ -24,17 +24,17 @@ import Testing
 
   private let text = (0..<20_000).flatMap { Array("line \($0 % 977) \($0)\n".utf8) }
 
-  @Test(arguments: [1, 7, 1000, 1 << 20]) func unpacksWhatItPacked(size: Int) throws {
+  @Test(arguments: [1, 7, 1000, 1 << 20]) func roundTrips(size: Int) throws {
     for bytes in [[], [1], text] {
       #expect(try unpack(pack(bytes), by: size) == bytes)
     }
   }
 
-  @Test func unpacksMembersBehindEachOther() throws {
+  @Test func readsConcatenatedMembers() throws {
     #expect(try unpack(pack(text) + pack([]) + pack([1, 2]), by: 333) == text + [1, 2])
   }
 
-  @Test func boundsWhatComesOut() throws {
+  @Test func limitsTheOutput() throws {
     let bomb = try pack([UInt8](repeating: 0, count: 20_000_000), level: 9)
     #expect(bomb.count < 30_000)
     #expect(throws: GzipError.tooLarge(limit: 1_000_000)) {
@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  @Test func seesWhatIsDamagedOrCutOff() throws {
+  @Test func detectsCorruptAndTruncatedInput() throws {
     let packed = try pack(text)
     #expect(throws: GzipError.incomplete) { try unpack(packed.dropLast(), by: 4096) }
     #expect(throws: GzipError.incomplete) { try unpack([], by: 1) }

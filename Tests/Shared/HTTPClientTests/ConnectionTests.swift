@@ -11,7 +11,7 @@ import Testing
 struct ConnectionTests {
   private static let ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
-  @Test("A connection that closes between requests is replaced, unseen")
+  @Test("A connection that closes between requests is replaced transparently")
   func closedWhileIdle() async throws {
     try await ScriptedServer.with { connection in
       _ = try await connection.head()
@@ -19,22 +19,22 @@ struct ConnectionTests {
     } _: { server in
       try await withUpstream(server.port) { upstream in
         for _ in 0..<20 {
-          let answer = try await upstream.get()
-          #expect(answer == "200 ok")
+          let response = try await upstream.get()
+          #expect(response == "200 ok")
         }
         #expect(server.connectionCount == 20)
       }
     }
   }
 
-  @Test("A request that meets a closing connection is sent again only if that does no harm")
+  @Test("A request on a stale connection is retried only if that is safe")
   func stale() async throws {
     let seen = Mutex<[String]>([])
     try await ScriptedServer.with { connection in
       while let head = try await connection.head() {
         let method = String(head.prefix { $0 != " " })
         seen.withLock { $0.append("\(method) \(connection.number)") }
-        // The second request of each connection gets no answer.
+        // The second request of each connection gets no response.
         if seen.withLock({ $0.filter { $0.hasSuffix(" \(connection.number)") }.count }) == 2 {
           return
         }
@@ -42,10 +42,10 @@ struct ConnectionTests {
       }
     } _: { server in
       try await withUpstream(server.port) { upstream in
-        let answer1 = try await upstream.get()
-        #expect(answer1 == "200 ok")
-        let answer2 = try await upstream.get()
-        #expect(answer2 == "200 ok")
+        let response1 = try await upstream.get()
+        #expect(response1 == "200 ok")
+        let response2 = try await upstream.get()
+        #expect(response2 == "200 ok")
         let error = await upstream.failure(HTTPUpstreamRequest(.POST, "/"))
         #expect(error?.kind == .closed)
         #expect(error?.mayHaveRun == true)
@@ -54,15 +54,15 @@ struct ConnectionTests {
     }
   }
 
-  @Test("A server that went away in between may have seen the request")
-  func goneAway() async throws {
-    let (isSecond, isGone) = (Signal(), Signal())
+  @Test("A failed retry reports that the server may have seen the request")
+  func serverRestarted() async throws {
+    let (isSecond, isDisconnected) = (Signal(), Signal())
     try await ScriptedServer.with { connection in
       _ = try await connection.head()
       try await connection.send(Self.ok)
       _ = try await connection.head()
       isSecond.send()
-      await isGone.wait()
+      await isDisconnected.wait()
     } _: { server in
       try await withUpstream(server.port) { upstream in
         #expect(try await upstream.get() == "200 ok")
@@ -70,7 +70,7 @@ struct ConnectionTests {
           group.addTask { await upstream.failure(HTTPUpstreamRequest(.GET, "/")) }
           await isSecond.wait()
           try await server.stopListening()
-          isGone.send()
+          isDisconnected.send()
           return try await group.next() ?? nil
         }
         #expect(error?.kind == .notConnected)
@@ -79,9 +79,9 @@ struct ConnectionTests {
     }
   }
 
-  @Test("Abort ends what waits, what has no answer yet, and what is in the middle of one")
+  @Test("Abort fails queued, sent and streaming requests")
   func aborted() async throws {
-    let isAsked = Signal()
+    let isRequested = Signal()
     let isOver = Signal()
     defer { isOver.send() }
     try await ScriptedServer.with { connection in
@@ -89,7 +89,7 @@ struct ConnectionTests {
       if head.hasPrefix("GET /begun") {
         try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: 9\r\n\r\nso")
       } else {
-        isAsked.send()
+        isRequested.send()
       }
       await isOver.wait()
     } _: { server in
@@ -98,8 +98,8 @@ struct ConnectionTests {
         #expect(try await begun.next().map { String(buffer: $0) } == "so")
         let kinds = await withTaskGroup(of: HTTPUpstreamError.Kind?.self) { group in
           group.addTask { await upstream.failure(HTTPUpstreamRequest(.POST, "/asked"))?.kind }
-          await isAsked.wait()
-          // This one waits for a connection, or comes too late: it is all the same.
+          await isRequested.wait()
+          // This request is either queued or too late; both fail the same way.
           group.addTask { await upstream.failure(HTTPUpstreamRequest(.GET, "/waits"))?.kind }
           upstream.abort()
           return await group.reduce(into: []) { $0.append($1) }
@@ -113,7 +113,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("Requests beyond the connections wait, and beyond that are refused")
+  @Test("Excess requests are queued, then refused")
   func bounded() async throws {
     let go = Signal()
     let isBusy = Signal()
@@ -150,7 +150,7 @@ struct ConnectionTests {
     }
   }
 
-  @Test("Nobody there, too slow an answer, too slow a body: each has its end")
+  @Test("A refused connection, a slow head and a slow body each fail")
   func timeouts() async throws {
     try await ScriptedServer.with { connection in
       let head = try await connection.head()
@@ -191,7 +191,7 @@ struct ConnectionTests {
       } else {
         reached["/"]?.send()
       }
-      // However it ends: with a reset if the client has not read all of it.
+      // The client resets the connection if it has unread data.
       try? await connection.waitForEnd()
       closed.withLock { $0 += 1 }
     } _: { server in
@@ -243,8 +243,8 @@ struct ConnectionTests {
       ended.send()
     } _: { server in
       try await withUpstream(server.port) { upstream in
-        let answer3 = try await upstream.get()
-        #expect(answer3 == "200 ok")
+        let response3 = try await upstream.get()
+        #expect(response3 == "200 ok")
         upstream.shutDown()
         await ended.wait()
         #expect(await upstream.failure(HTTPUpstreamRequest(.GET, "/"))?.kind == .shutDown)

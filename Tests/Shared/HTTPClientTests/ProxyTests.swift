@@ -37,8 +37,8 @@ struct ProxyTests {
             }
           ) { upstream in
             for _ in 0..<3 {
-              let answer = try await upstream.get()
-              #expect(answer == "200 ok")
+              let response = try await upstream.get()
+              #expect(response == "200 ok")
             }
           }
           let target = "localhost:\(server.port)"
@@ -58,13 +58,13 @@ struct ProxyTests {
       ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "407"),
       ("HTTP/1.1 403 Forbidden\r\n\r\n", "status 403"), ("SSH-2.0-x\r\n\r\n", "no HTTP"),
       ("HTTP/1.1 200", "ended"), ("", "ended"),
-      // It goes away where TLS should begin.
+      // The proxy disconnects where TLS should begin.
       ("HTTP/1.1 200 OK\r\n\r\n", "cannot connect"),
     ])
-  func refusals(_ answer: String, _ said: String) async throws {
+  func refusals(_ response: String, _ output: String) async throws {
     try await ScriptedServer.with { connection in
       _ = try await connection.head()
-      try await connection.send(answer)
+      try await connection.send(response)
     } _: { server in
       let used = try proxy(server.port)
       try await withUpstream(1, tls: true, { $0.proxy = used }) { upstream in
@@ -72,13 +72,13 @@ struct ProxyTests {
         #expect(error?.kind == .notConnected)
         #expect(error?.mayHaveRun == false)
         let text = error?.description ?? ""
-        #expect(text.contains(said), "\(text)")
+        #expect(text.contains(output), "\(text)")
         #expect(!text.contains("secret") && !text.contains("dXNlcjpzZWNyZXQ"))
       }
     }
   }
 
-  @Test("A proxy that says nothing, or is not there, costs no more than the time to connect")
+  @Test("A silent or missing proxy fails within the connect timeout")
   func silent() async throws {
     try await ScriptedServer.with { connection in
       try await connection.waitForEnd()
@@ -101,8 +101,8 @@ struct ProxyTests {
         #expect(message.contains("did not respond in time"))
       }
     }
-    let nobody = try proxy(1)
-    try await withUpstream(1, tls: true, { $0.proxy = nobody }) { upstream in
+    let unreachable = try proxy(1)
+    try await withUpstream(1, tls: true, { $0.proxy = unreachable }) { upstream in
       #expect(await upstream.failure(HTTPUpstreamRequest(.GET, "/"))?.kind == .notConnected)
     }
   }
@@ -112,10 +112,10 @@ struct ProxyTests {
     try await ScriptedServer.with { connection in
       while try await connection.head() != nil { try await connection.send(Self.ok) }
     } _: { server in
-      let nobody = try proxy(1)
-      try await withUpstream(server.port, { $0.proxy = nobody }) { upstream in
-        let answer = try await upstream.get()
-        #expect(answer == "200 ok")
+      let unreachable = try proxy(1)
+      try await withUpstream(server.port, { $0.proxy = unreachable }) { upstream in
+        let response = try await upstream.get()
+        #expect(response == "200 ok")
       }
     }
   }

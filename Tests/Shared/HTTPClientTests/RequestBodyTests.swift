@@ -27,7 +27,7 @@ struct RequestBodyTests {
         ] {
           let error = await upstream.failure(
             HTTPUpstreamRequest(.PUT, "/x?y=z", headers: ["A": "b"], body: body),
-            from: Pieces(pieces))
+            from: ChunkedSource(pieces))
           #expect(error == nil)
         }
       }
@@ -44,7 +44,7 @@ struct RequestBodyTests {
     }
   }
 
-  @Test("An answer that comes before the body has ended ends the body")
+  @Test("An early response stops the request body")
   func early() async throws {
     try await ScriptedServer.with { connection in
       _ = try await connection.head()
@@ -52,7 +52,7 @@ struct RequestBodyTests {
       try await connection.waitForEnd()
     } _: { server in
       try await withUpstream(server.port) { upstream in
-        let source = Endless()
+        let source = EndlessSource()
         let response = try await upstream.send(
           HTTPUpstreamRequest(.PUT, "/", body: .stream(length: nil)), from: source)
         #expect(response.status == 413)
@@ -62,7 +62,7 @@ struct RequestBodyTests {
     }
   }
 
-  @Test("A body of another length than announced is no request", arguments: [5, 7])
+  @Test("A body that does not match its declared length fails the request", arguments: [5, 7])
   func wrongLength(_ length: Int) async throws {
     let isWhole = Mutex(false)
     let started = Signal()
@@ -77,7 +77,7 @@ struct RequestBodyTests {
       try await withUpstream(server.port) { upstream in
         let error = await upstream.failure(
           HTTPUpstreamRequest(.PUT, "/", body: .stream(length: length)),
-          from: LatePieces(["abc", "def"], started))
+          from: DelayedSource(["abc", "def"], started))
         #expect(error?.kind == .sourceFailed)
         #expect(error?.mayHaveRun == false)
         await ended.wait()
@@ -93,7 +93,7 @@ struct RequestBodyTests {
       try await Task.sleep(for: .seconds(3600))
     } _: { server in
       try await withUpstream(server.port, { $0.bodyIdleTimeout = .milliseconds(200) }) { upstream in
-        let source = Endless()
+        let source = EndlessSource()
         let error = await upstream.failure(
           HTTPUpstreamRequest(.PUT, "/", body: .stream(length: nil)), from: source)
         #expect(error?.kind == .timedOut)
@@ -103,13 +103,13 @@ struct RequestBodyTests {
   }
 }
 
-/// Pieces of which the second waits until the server has seen the request.
-private final class LatePieces: HTTPUpstreamSource {
-  private let pieces: Pieces
+/// A body whose second chunk waits until the server has seen the request.
+private final class DelayedSource: HTTPUpstreamSource {
+  private let pieces: ChunkedSource
   private let signal: Signal
 
   init(_ pieces: [String], _ signal: Signal) {
-    self.pieces = Pieces(pieces)
+    self.pieces = ChunkedSource(pieces)
     self.signal = signal
   }
 

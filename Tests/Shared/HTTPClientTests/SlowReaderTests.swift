@@ -5,8 +5,8 @@ import Testing
 
 @Suite("Upstream: readers that stop")
 struct SlowReaderTests {
-  @Test("Who does not read on gives way to others that wait, and keeps what has come")
-  func givesWay() async throws {
+  @Test("A stalled reader is evicted for waiting requests and keeps its buffered data")
+  func evictsStalledReader() async throws {
     let count = 4 << 20
     try await ScriptedServer.with { connection in
       while let head = try await connection.head() {

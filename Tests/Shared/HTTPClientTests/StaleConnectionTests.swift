@@ -17,10 +17,10 @@ struct StaleConnectionTests {
     case closes, resets
   }
 
-  /// Runs `body` with a server that answers the first request of its first connection, and does to all
-  /// others as it is told.
+  /// Runs `body` with a server that responds to the first request and treats all later ones as
+  /// specified.
   ///
-  /// - Returns: method and connection of each request.
+  /// - Returns: The method and connection number of each request.
   private func requests(
     _ unruly: @escaping @Sendable (ScriptedConnection) async throws -> Void,
     _ body: (HTTPUpstream) async throws -> Void
@@ -42,7 +42,7 @@ struct StaleConnectionTests {
     return seen.withLock { $0 }
   }
 
-  @Test("A server that has read a POST, and ends without an answer, does not get it again")
+  @Test("A POST that the server has read is not retried")
   func read() async throws {
     for end in End.allCases {
       let seen = try await requests {
@@ -58,7 +58,7 @@ struct StaleConnectionTests {
     }
   }
 
-  @Test("What may come twice is sent once more, and no third time", arguments: End.allCases)
+  @Test("An idempotent request is retried exactly once", arguments: End.allCases)
   func repeatable(_ end: End) async throws {
     let seen = try await requests {
       if end == .resets { try await $0.reset() }
@@ -75,9 +75,9 @@ struct StaleConnectionTests {
     arguments: [
       "H", "HTTP/1.1 100 Continue\r\n\r\n", "HTTP/1.1 200 OK\r\nX: y", "no HTTP\r\n\r\n",
     ], End.allCases)
-  func answered(_ answer: String, _ end: End) async throws {
+  func answered(_ response: String, _ end: End) async throws {
     let seen = try await requests { connection in
-      try await connection.send(answer)
+      try await connection.send(response)
       if end == .resets { try await connection.reset() }
     } _: { upstream in
       let first = try await upstream.get()
@@ -87,7 +87,7 @@ struct StaleConnectionTests {
     #expect(seen == ["GET 1", "GET 1"])
   }
 
-  @Test("What a server had closed on before it was there is sent again, a POST too")
+  @Test("A request that arrived after the server closed is retried, even a POST")
   func unread() async throws {
     let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
     let mayClose = Signal()
@@ -105,7 +105,7 @@ struct StaleConnectionTests {
       try await withUpstream(server.port, on: group) { upstream in
         let errors = await withTaskExecutorPreference(EventLoopTaskExecutor(group.next())) {
           let first = await upstream.failure(Self.post)
-          // From here on the client's event loop sees nothing of the end, until it has sent.
+          // The client's event loop does not see the close until it has sent the request.
           mayClose.send()
           isClosed.block()
           return [first, await upstream.failure(Self.post)]
@@ -117,7 +117,7 @@ struct StaleConnectionTests {
     try await group.shutdownGracefully()
   }
 
-  @Test("The body of a request is let go when its answer has begun")
+  @Test("The body of a request is released when its response begins")
   func memory() async throws {
     var body = ByteBuffer(repeating: 0x78, count: 1 << 20)
     let count = body.readableBytes
@@ -132,7 +132,7 @@ struct StaleConnectionTests {
         for _ in 0..<2 {
           let response = try await upstream.send(
             HTTPUpstreamRequest(.POST, "/", body: .bytes([body])))
-          // Shared, it would be copied.
+          // A shared buffer would be copied.
           let place = body.withUnsafeReadableBytes { $0.baseAddress }
           body.setInteger(UInt8(0x79), at: 0)
           #expect(body.withUnsafeReadableBytes { $0.baseAddress } == place)

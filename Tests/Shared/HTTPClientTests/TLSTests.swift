@@ -35,7 +35,7 @@ struct TLSTests {
     }
   }
 
-  @Test("A certificate of nobody known is refused, before anything is said")
+  @Test("An untrusted certificate is refused before the request is sent")
   func untrusted() async throws {
     try await ScriptedServer.withTLS { connection in
       if try await connection.head() != nil { Issue.record("a request was sent") }
@@ -48,7 +48,7 @@ struct TLSTests {
     }
   }
 
-  @Test("A connection that ends without a word cuts a body, however it is framed")
+  @Test("TLS truncation fails a body with any framing")
   func truncated() async throws {
     for framing in [
       "Content-Length: 10\r\n\r\nhalf", "Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n",
@@ -66,8 +66,8 @@ struct TLSTests {
     }
   }
 
-  @Test("TLS that ends without a word ends no body, whose end is that of the connection")
-  func untilTheEnd() async throws {
+  @Test("A close-delimited body is incomplete without close_notify")
+  func closeDelimitedBody() async throws {
     for isCut in [false, true] {
       try await ScriptedServer.withTLS { connection in
         _ = try await connection.head()
@@ -88,7 +88,7 @@ struct TLSTests {
     }
   }
 
-  @Test("A peer that speaks no TLS, and files that are none, are said")
+  @Test("A plaintext peer and invalid CA files are reported")
   func wrong() async throws {
     try await ScriptedServer.with { connection in
       try await connection.send("HTTP/1.1 400 Bad Request\r\n\r\n")

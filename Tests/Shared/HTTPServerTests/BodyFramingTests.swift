@@ -6,18 +6,18 @@ import Testing
 
 @testable import HTTPServer
 
-/// What stands between the bytes of a body.
+/// Chunk extensions and trailers.
 @Suite struct BodyFramingTests {
   private static let head = "PUT / HTTP/1.1\r\nhost: x\r\ntransfer-encoding: chunked\r\n\r\n"
 
-  /// Answers with the number of bytes of the body.
+  /// Responds with the length of the request body.
   @Sendable private static func count(_ exchange: HTTPExchange) async throws {
     var count = 0
     while let bytes = try await exchange.nextBytes() { count += bytes.readableBytes }
     try await exchange.answer(HTTPAnswerHead(.ok), ByteBuffer(string: "\(count) bytes"))
   }
 
-  @Test func extensionsOfChunksAndTrailersAreNoBytes() async throws {
+  @Test func chunkExtensionsAndTrailersAreNotBodyBytes() async throws {
     try await TestServer.with {
       _ in
     } respond: {
@@ -41,13 +41,13 @@ import Testing
         // The server may close in the middle of it.
         try? await client.write("x: " + String(repeating: "y", count: 8 << 10) + "\r\n")
       }
-      let text = try await client.textToTheEnd()
+      let text = try await client.textUntilClosed()
       #expect(!text.contains("200 OK"))
     }
   }
 
-  /// Bytes that are no body do not keep a connection alive.
-  @Test func anEndlessExtensionOfAChunkEndsInTime() async throws {
+  /// Framing bytes do not reset the idle timeout.
+  @Test func anEndlessChunkExtensionTimesOut() async throws {
     try await TestServer.with {
       $0.idleTimeout = .milliseconds(300)
     } respond: {

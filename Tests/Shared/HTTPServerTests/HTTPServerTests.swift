@@ -7,7 +7,7 @@ import Testing
 @testable import HTTPServer
 
 @Suite struct HTTPServerTests {
-  @Test func aClientThatLeavesEndsWhatWasDoneForIt() async throws {
+  @Test func aDisconnectCancelsTheResponder() async throws {
     let seen = Observed((isBegun: false, isCancelled: false))
     try await TestServer.with {
       _ in
@@ -28,8 +28,8 @@ import Testing
     }
   }
 
-  /// Each by itself would cost a hundred times its byte.
-  @Test func smallChunksThatWaitAreOne() async throws {
+  /// Stored separately, each one-byte chunk would use about a hundred bytes.
+  @Test func smallBufferedChunksAreCoalesced() async throws {
     let parts = Observed<(count: Int, bytes: Int)>((0, 0))
     try await TestServer.with {
       _ in
@@ -40,7 +40,7 @@ import Testing
       while let bytes = try await exchange.nextBytes() {
         parts.update { $0 = ($0.count + 1, $0.bytes + bytes.readableBytes) }
       }
-      try await answerOK(exchange)
+      try await respondOK(exchange)
     } _: { server in
       let client = try await server.connect()
       let chunks = String(repeating: "1\r\nx\r\n", count: 20_000)
@@ -57,14 +57,14 @@ import Testing
     try await TestServer.with {
       _ in
     } respond: {
-      try await answerOK($0)
+      try await respondOK($0)
     } _: { server in
       let client = try await server.connect()
       try await client.write(
         "GET / HTTP/1.1\r\nhost: x\r\na: " + String(repeating: "b", count: 1 << 22))
       try await client.write("GET / HTTP/1.1\r\n\r\n")
       try await client.closeWriting()
-      let text = try await client.textToTheEnd()
+      let text = try await client.textUntilClosed()
       #expect(text.hasPrefix("HTTP/1.1 431 "))
       #expect(!client.received.current.isReset)
       #expect(server.refusals.current == [431])
@@ -75,11 +75,11 @@ import Testing
     "",
     "host: x\r\nhost: x\r\n", "host: x/y\r\n", "host: x y\r\n", "host: a@b\r\n",
   ])
-  func aHeadThatOthersMayReadOtherwiseIsRefused(_ fields: String) async throws {
+  func anAmbiguousHeadIsRejected(_ fields: String) async throws {
     try await TestServer.with {
       _ in
     } respond: {
-      try await answerOK($0)
+      try await respondOK($0)
     } _: { server in
       let text = try await server.exchange("GET / HTTP/1.1\r\n\(fields)\r\n")
       #expect(text.hasPrefix("HTTP/1.1 400 "))
@@ -95,7 +95,7 @@ import Testing
     try await TestServer.with {
       _ in
     } respond: {
-      try await answerOK($0)
+      try await respondOK($0)
     } _: { server in
       for fields in ["transfer-encoding: chunked\r\n", "content-length: 5\r\n"] {
         let text = try await server.exchange(
@@ -105,17 +105,17 @@ import Testing
     }
   }
 
-  @Test func aConnectionLivesOnAfterABodyThatNobodyRead() async throws {
+  @Test func aConnectionIsReusedAfterAnUnreadBody() async throws {
     try await TestServer.with {
       _ in
     } respond: {
-      try await answerOK($0)
+      try await respondOK($0)
     } _: { server in
       let client = try await server.connect()
       try await client.write(
         "PUT / HTTP/1.1\r\nhost: x\r\ncontent-length: 4\r\n\r\nbody"
           + "GET / HTTP/1.1\r\nhost: x\r\nconnection: close\r\n\r\n")
-      let text = try await client.textToTheEnd()
+      let text = try await client.textUntilClosed()
       #expect(text.split(separator: "200 OK", omittingEmptySubsequences: false).count == 3)
     }
   }

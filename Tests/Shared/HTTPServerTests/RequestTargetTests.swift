@@ -6,7 +6,7 @@ import Testing
 
 /// The forms that the target of a request may have (RFC 9112, section 3.2).
 @Suite struct RequestTargetTests {
-  @Test func wholeAddressesAreServedAsTheirPaths() async throws {
+  @Test func absoluteFormBecomesOriginForm() async throws {
     let expected = [
       ("GET /a?b", "GET /a?b of-the-field"),
       ("GET //a/b", "GET //a/b of-the-field"),
@@ -43,11 +43,11 @@ import Testing
     "http://a.example:x/", "http://a:b:c/", "http://[::1/", "http://a.example/#b", "a.example/b",
     "http:/a", "a:80",
   ])
-  func whatIsNoAddressIsRefused(_ target: String) async throws {
+  func invalidTargetsAreRejected(_ target: String) async throws {
     try await TestServer.with {
       _ in
     } respond: {
-      try await answerOK($0)
+      try await respondOK($0)
     } _: { server in
       let text = try await server.exchange("GET \(target) HTTP/1.1\r\nHost: x\r\n\r\n")
       #expect(text.hasPrefix("HTTP/1.1 400 "))
@@ -55,11 +55,11 @@ import Testing
     }
   }
 
-  @Test func theFieldHasToBeThereAllTheSame() async throws {
+  @Test func absoluteFormStillRequiresHost() async throws {
     try await TestServer.with {
       _ in
     } respond: {
-      try await answerOK($0)
+      try await respondOK($0)
     } _: { server in
       let text = try await server.exchange("GET http://a.example/ HTTP/1.1\r\n\r\n")
       #expect(text.hasPrefix("HTTP/1.1 400 "))

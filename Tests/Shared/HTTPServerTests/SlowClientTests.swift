@@ -11,19 +11,19 @@ import Testing
   private static let size = 24 << 20
   private static let request = "GET / HTTP/1.1\r\nhost: x\r\n\r\n"
 
-  /// All of it is given to the connection at once, so that most waits there.
-  @Sendable private static func answerAtLength(_ exchange: HTTPExchange) async throws {
+  /// Writes the whole body at once, so that most of it waits in the channel.
+  @Sendable private static func respondWithLargeBody(_ exchange: HTTPExchange) async throws {
     try await exchange.answer(
       HTTPAnswerHead(.ok), ByteBuffer(repeating: UInt8(ascii: "x"), count: size))
   }
 
-  @Test func anAnswerIsSentForLongerThanTheIdleTimeout() async throws {
+  @Test func aSlowReaderOutlastsTheIdleTimeout() async throws {
     try await TestServer.with {
       $0.bufferedBytes = 64 << 20
-      // Longer than a busy machine lets the client stand still.
+      // Longer than a busy machine may stall the client.
       $0.idleTimeout = .seconds(5)
     } respond: {
-      try await Self.answerAtLength($0)
+      try await Self.respondWithLargeBody($0)
     } _: { server in
       let client = try await server.connect(isReading: false)
       try await client.write(Self.request)
@@ -33,7 +33,7 @@ import Testing
         try await Task.sleep(for: .milliseconds(250))
       }
       #expect(client.received.current.count < Self.size, "the response is still being sent")
-      try await client.readOn()
+      try await client.resumeReading()
       let received = try await client.received.first {
         $0.isEnded || $0.count > Self.size ? $0.count : nil
       }
@@ -41,29 +41,29 @@ import Testing
     }
   }
 
-  @Test func aConnectionWithAnUnsentAnswerMakesNoRoom() async throws {
+  @Test func aConnectionWithAnUnsentResponseIsNotEvicted() async throws {
     try await TestServer.with {
       $0.bufferedBytes = 64 << 20
       $0.connections = 1
     } respond: {
-      try await Self.answerAtLength($0)
+      try await Self.respondWithLargeBody($0)
     } _: { server in
       let client = try await server.connect(isReading: false)
       try await client.write(Self.request)
       client.read()
       _ = try await client.text(containing: "200 OK")
-      let other = try await server.connect().textToTheEnd()
+      let other = try await server.connect().textUntilClosed()
       #expect(other == "")
-      try await client.readOn()
+      try await client.resumeReading()
       _ = try await client.received.first { $0.count > Self.size ? true : nil }
     }
   }
 
-  @Test func aStopWaitsForWhatIsUnsentAndBeginsNothing() async throws {
+  @Test func shutdownFlushesResponsesAndStartsNoRequest() async throws {
     try await TestServer.with {
       $0.bufferedBytes = 64 << 20
     } respond: {
-      try await Self.answerAtLength($0)
+      try await Self.respondWithLargeBody($0)
     } _: { server in
       let client = try await server.connect(isReading: false)
       try await client.write(Self.request)
@@ -71,21 +71,21 @@ import Testing
       _ = try await client.text(containing: "200 OK")
       await server.stop()
       try await client.write(Self.request)
-      try await client.readOn()
+      try await client.resumeReading()
       let count = try await client.received.first { $0.isEnded ? $0.count : nil }
-      // The second request may have been faster than the stop: then it has its whole answer.
+      // If the second request arrived before the shutdown, its response is complete.
       #expect(count > Self.size)
       #expect(count % Self.size < 4096)
     }
   }
 
-  @Test func clientsThatKeepAServerWaitingMakeRoom() async throws {
+  @Test func stalledClientsAreEvicted() async throws {
     try await TestServer.with {
       $0.connections = 2
       $0.evictionTime = .milliseconds(200)
     } respond: { exchange in
       while try await exchange.nextBytes() != nil {}
-      try await answerOK(exchange)
+      try await respondOK(exchange)
     } _: { server in
       let stalled = [try await server.connect(), try await server.connect()]
       for client in stalled {
@@ -101,11 +101,11 @@ import Testing
     }
   }
 
-  @Test func aHeadThatDripsEndsInTime() async throws {
+  @Test func aSlowHeadTimesOut() async throws {
     try await TestServer.with {
       $0.headTimeout = .milliseconds(500)
     } respond: {
-      try await answerOK($0)
+      try await respondOK($0)
     } _: { server in
       // If the timeout precedes the first byte, the server closes without a response.
       let response: String = try await eventually("the server sees the start of a head") {
@@ -122,13 +122,13 @@ import Testing
     }
   }
 
-  @Test func aConnectionThatSaysNothingIsClosed() async throws {
+  @Test func aSilentConnectionIsClosed() async throws {
     try await TestServer.with {
       $0.headTimeout = .milliseconds(300)
     } respond: {
-      try await answerOK($0)
+      try await respondOK($0)
     } _: { server in
-      let text = try await server.connect().textToTheEnd()
+      let text = try await server.connect().textUntilClosed()
       #expect(text == "")
     }
   }

@@ -7,12 +7,12 @@ import Testing
 
 @testable import HTTPServer
 
-/// Connections that stop speaking HTTP.
+/// Protocol upgrades.
 @Suite struct UpgradeTests {
   private static let request =
     "GET / HTTP/1.1\r\nhost: x\r\nconnection: upgrade\r\nupgrade: echo\r\n\r\n"
 
-  /// Says everything twice.
+  /// Echoes each read twice.
   private final class Echo: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
     typealias OutboundOut = ByteBuffer
@@ -23,7 +23,7 @@ import Testing
       context.write(wrapOutboundOut(bytes), promise: nil)
     }
 
-    /// As handlers do that write much.
+    /// Flush once per read cycle, as relays do.
     func channelReadComplete(context: ChannelHandlerContext) { context.flush() }
   }
 
@@ -33,7 +33,7 @@ import Testing
     try exchange.upgrade(head, to: [Echo()])
   }
 
-  @Test func theBytesBehindTheRequestAreTheOtherProtocols() async throws {
+  @Test func bytesAfterTheRequestGoToTheNewProtocol() async throws {
     try await TestServer.with { _ in
     } respond: {
       try await Self.echo($0)
@@ -48,7 +48,7 @@ import Testing
     }
   }
 
-  @Test func itLivesOnWithoutTheLimitsOfRequests() async throws {
+  @Test func httpTimeoutsEndWithTheUpgrade() async throws {
     try await TestServer.with {
       $0.idleTimeout = .milliseconds(300)
       $0.headTimeout = .milliseconds(300)
@@ -62,15 +62,15 @@ import Testing
         let response = try? await client.text(containing: "101 Switching")
         return response == nil ? nil : client
       }
-      // Longer than both: another connection sees that the time has passed.
+      // Wait longer than both timeouts, as measured by another connection.
       let other = try await server.connect()
-      _ = try await other.textToTheEnd()
+      _ = try await other.textUntilClosed()
       try await client.write("late ")
       _ = try await client.text(containing: "late late ")
     }
   }
 
-  @Test func aServerThatStopsWaitsForItsEnd() async throws {
+  @Test func shutdownWaitsForUpgradedConnections() async throws {
     let client = Observed<TestClient?>(nil)
     try await TestServer.with { _ in
     } respond: {
@@ -87,7 +87,7 @@ import Testing
     }
   }
 
-  @Test func whoAsksForNoUpgradeGetsNone() async throws {
+  @Test func anOrdinaryRequestCannotBeUpgraded() async throws {
     try await TestServer.with { _ in
     } respond: { exchange in
       do {
@@ -96,14 +96,14 @@ import Testing
         try await exchange.answer(HTTPAnswerHead(.badRequest), ByteBuffer(string: "no"))
       }
     } _: { server in
-      let answer = try await server.exchange("GET / HTTP/1.0\r\nhost: x\r\n\r\n")
-      #expect(answer.hasPrefix("HTTP/1.1 400 "))
+      let response = try await server.exchange("GET / HTTP/1.0\r\nhost: x\r\n\r\n")
+      #expect(response.hasPrefix("HTTP/1.1 400 "))
     }
   }
 
-  /// Whoever hangs up while it waits for the other protocol is not waited for.
+  /// The server does not wait for a client that disconnects before the upgrade.
   @Test(arguments: [true, false])
-  func theServiceLearnsThatTheClientHasGone(_ isHalfClosed: Bool) async throws {
+  func aDisconnectBeforeTheUpgradeCancelsTheResponder(_ isHalfClosed: Bool) async throws {
     let stage = Observed("")
     try await TestServer.with { _ in
     } respond: { exchange in
@@ -119,8 +119,8 @@ import Testing
     }
   }
 
-  /// What comes while nobody reads it is bounded.
-  @Test func aFloodInFrontOfTheAnswerIsCutOff() async throws {
+  /// Input that arrives before the upgrade is not buffered without limit.
+  @Test func inputBeforeTheUpgradeIsBounded() async throws {
     let stage = Observed(0)
     try await TestServer.with { _ in
     } respond: { exchange in

@@ -31,7 +31,7 @@ import Testing
     #expect(own?.endpoint == "http://t:1/x")
   }
 
-  @Test func readsWhoSendsAndHow() throws {
+  @Test func readsResourceHeadersAndSampler() throws {
     let configuration = try #require(
       try read([
         "OTEL_EXPORTER_OTLP_ENDPOINT": "http://c:4318",
@@ -58,7 +58,7 @@ import Testing
     #expect(try read(["OTEL_EXPORTER_OTLP_ENDPOINT": "http://c"])?.resource[0].value == "hook")
   }
 
-  @Test func reportsWhatCannotBeUsedWithoutSecrets() {
+  @Test func reportsInvalidValuesWithoutSecrets() {
     let error = #expect(throws: UsageError.self) {
       try read([
         "OTEL_EXPORTER_OTLP_ENDPOINT": "http://c:4318", "OTEL_EXPORTER_OTLP_HEADERS": "hunter2",

@@ -51,7 +51,7 @@ import Tracing
     return body["resourceSpans"]?.array?.first?["scopeSpans"]?.array?.first?["spans"]?.array ?? []
   }
 
-  @Test func sendsASpanWithAllItHas() async throws {
+  @Test func exportsAllFieldsOfASpan() async throws {
     try await Collector.with { collector in
       let exporter = exporter(collector.endpoint) {
         $0.headers = [("authorization", Secret("Bearer abc"))]
@@ -128,7 +128,7 @@ import Tracing
     }
   }
 
-  @Test func spansThatAreNotSampledAreNotRecordedButPassedOn() {
+  @Test func unsampledSpansOnlyPropagate() {
     let exporter = exporter("http://127.0.0.1:1") { $0.sampler = TraceSampler(.alwaysOff) }
     let span = OTLPTracer(exporter: exporter).startSpan("work", context: .topLevel)
     #expect(!span.isRecording)
@@ -164,7 +164,7 @@ import Tracing
   }
 
   @Test(arguments: [HTTPResponseStatus.tooManyRequests, .serviceUnavailable, .badGateway])
-  func triesAgainWhenTheCollectorIsBusy(status: HTTPResponseStatus) async throws {
+  func retriesWhenTheCollectorIsBusy(status: HTTPResponseStatus) async throws {
     try await Collector.with({
       $0 < 2 ? .status(status, headers: ["Retry-After": "0"]) : .status(.ok)
     }) {
@@ -180,7 +180,7 @@ import Tracing
     }
   }
 
-  @Test func givesUpOnWhatTheCollectorDoesNotWant() async throws {
+  @Test func doesNotRetryARejectedBatch() async throws {
     try await Collector.with({ _ in .status(.internalServerError) }) { collector in
       let exporter = exporter(collector.endpoint)
       let tracer = OTLPTracer(exporter: exporter)
@@ -196,7 +196,7 @@ import Tracing
     }
   }
 
-  @Test func aCollectorThatHangsCostsADeadlineAndTheShutdownStaysBounded() async throws {
+  @Test func aHangingCollectorTimesOutAndDoesNotBlockShutdown() async throws {
     try await Collector.with({ _ in .silence }) { collector in
       let exporter = exporter(collector.endpoint) {
         $0.timeout = .milliseconds(100)
@@ -215,7 +215,20 @@ import Tracing
     }
   }
 
-  @Test func nobodyListeningIsNoFailure() async throws {
+  @Test(arguments: [("x-key", "hunter2\r\nx-other: 1"), ("x key", "hunter2")])
+  func anInvalidHeaderIsNeitherSentNorLogged(name: String, value: String) async throws {
+    try await Collector.with({ _ in .status(.ok) }) { collector in
+      let exporter = exporter(collector.endpoint) { $0.headers = [(name, Secret(value))] }
+      try await running(exporter) {
+        OTLPTracer(exporter: exporter).startSpan("a", context: .topLevel).end()
+        try await waitForLogLine()
+      }
+      #expect(collector.requests.current.isEmpty)
+      #expect(!lines.current.joined().contains("hunter2"))
+    }
+  }
+
+  @Test func anUnreachableCollectorOnlyDropsSpans() async throws {
     let exporter = exporter("http://127.0.0.1:1/v1/traces") { $0.flushTimeout = .milliseconds(200) }
     try await running(exporter) {
       OTLPTracer(exporter: exporter).startSpan("a", context: .topLevel).end()
@@ -224,7 +237,7 @@ import Tracing
     #expect(exposed("otlp_spans_dropped_total{reason=\"unreachable\"} 1"))
   }
 
-  @Test func shutdownSendsWhatIsLeft() async throws {
+  @Test func shutdownFlushesQueuedSpans() async throws {
     try await Collector.with { collector in
       let exporter = exporter(collector.endpoint) { $0.batchDelay = .seconds(3600) }
       let tracer = OTLPTracer(exporter: exporter)

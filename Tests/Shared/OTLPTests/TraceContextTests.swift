@@ -45,7 +45,7 @@ import Tracing
     "00-0af7651916cd43dd8448eb211c80319-b7ad6b71692033311-01",
     ".0-0af7651916cd43dd8448eb211c80319c-b7ad6b7169203331-01",
   ])
-  func refusesWhatTheSpecificationDoes(text: String) {
+  func rejectsInvalidTraceparents(text: String) {
     #expect(TraceContext(traceparent: text) == nil)
   }
 
@@ -64,7 +64,7 @@ import Tracing
     "foo=" + String(repeating: "z", count: 257), "t@" + String(repeating: "s", count: 15) + "=1",
     (0..<33).map { "k\($0)=1" }.joined(separator: ","),
   ])
-  func dropsATracestateThatIsNotValidAlone(header: String) throws {
+  func anInvalidTracestateKeepsTheTraceparent(header: String) throws {
     #expect(TraceState(header: header) == nil)
     let trace = try #require(TraceContext(traceparent: Self.valid, tracestate: header))
     #expect(trace.state.isEmpty)
@@ -119,7 +119,7 @@ import Tracing
     #expect(headers.isEmpty)
   }
 
-  @Test func withoutAnExporterTheIncomingTraceFlowsOnUnchanged() {
+  @Test func withoutAnExporterTheIncomingTraceIsPropagated() {
     let tracer = OTLPTracer(exporter: nil, random: { fatalError("no ids are made") })
     var context = InstrumentationContext.topLevel
     context.traceContext = TraceContext(traceparent: Self.valid)

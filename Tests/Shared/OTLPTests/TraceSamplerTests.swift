@@ -22,7 +22,7 @@ import Testing
     }
   }
 
-  @Test func othersDoNot() throws {
+  @Test func otherSamplersIgnoreTheParent() throws {
     #expect(TraceSampler(.alwaysOn).records(try trace(1), parent: try parent(isSampled: false)))
     #expect(!TraceSampler(.alwaysOff).records(try trace(1), parent: try parent(isSampled: true)))
   }

@@ -82,7 +82,7 @@ import Testing
       let directory = processes.directory
       let old = try TestCertificate(name: "old", expiry: 4_000_000_000)
       let new = try TestCertificate(name: "new", expiry: 4_000_000_060)
-      // As Kubernetes lays a Secret out: tls.crt -> ..data/tls.crt, ..data -> a directory.
+      // The layout of a mounted Secret: tls.crt -> ..data/tls.crt, ..data -> a directory.
       for (name, certificate) in [("..1", old), ("..2", new)] {
         mkdir(directory + "/" + name, 0o700)
         try certificate.write(to: directory + "/" + name)
@@ -96,13 +96,13 @@ import Testing
       #expect(exposes("certificate_expiry_timestamp_seconds 4000000000"))
       try await withTaskScope { scope in
         scope.run { try? await server.run() }
-        let oldAnswer = try await get(server, trusting: old)
-        #expect(oldAnswer == "secure\n")
+        let oldResponse = try await get(server, trusting: old)
+        #expect(oldResponse == "secure\n")
         symlink("..2", directory + "/..data_tmp")
         rename(directory + "/..data_tmp", directory + "/..data")
         certificates.reloadIfChanged()
-        let newAnswer = try await get(server, trusting: new)
-        #expect(newAnswer == "secure\n")
+        let newResponse = try await get(server, trusting: new)
+        #expect(newResponse == "secure\n")
         await #expect(throws: (any Error).self) { try await get(server, trusting: old) }
       }
       #expect(lines.current.first?.contains("Certificate reloaded") == true)
@@ -128,14 +128,14 @@ import Testing
         try replaceFile(with: new.key, at: directory + "/tls.key")
         let first = try await logLine(0)
         #expect(first.contains("does not belong to"))
-        let oldAnswer = try await get(server, trusting: old)
-        #expect(oldAnswer == "secure\n")
+        let oldResponse = try await get(server, trusting: old)
+        #expect(oldResponse == "secure\n")
         #expect(await certificates.healthCheck() == .healthy)
         try replaceFile(with: new.certificate, at: directory + "/tls.crt")
         let second = try await logLine(1)
         #expect(second.contains("Certificate reloaded"))
-        let newAnswer = try await get(server, trusting: new)
-        #expect(newAnswer == "secure\n")
+        let newResponse = try await get(server, trusting: new)
+        #expect(newResponse == "secure\n")
       }
       #expect(!exposes("certificate_reload_failures_total 0"))
     }
@@ -155,7 +155,7 @@ import Testing
     }
   }
 
-  @Test func mutualTLSAsksForACertificateOfTheCA() async throws {
+  @Test func mutualTLSRequiresACertificateFromTheCA() async throws {
     try await withLocalProcesses { processes in
       let directory = processes.directory
       let serving = try TestCertificate(name: "server")
@@ -167,8 +167,8 @@ import Testing
         try certificates.handlerFactory(server: "test", clientCAFile: directory + "/ca.crt"))
       try await withTaskScope { scope in
         scope.run { try? await server.run() }
-        let servingAnswer = try await get(server, trusting: serving, as: client)
-        #expect(servingAnswer == "secure\n")
+        let servingResponse = try await get(server, trusting: serving, as: client)
+        #expect(servingResponse == "secure\n")
         await #expect(throws: (any Error).self) { try await get(server, trusting: serving) }
         await #expect(throws: (any Error).self) {
           try await get(server, trusting: serving, as: serving)
@@ -177,7 +177,7 @@ import Testing
     }
   }
 
-  @Test func missingFilesSayWhatToDo() {
+  @Test func reportsMissingFiles() {
     let error = #expect(throws: FatalError.self) { try load("/nonexistent") }
     #expect(error?.code == .certificates)
     #expect(
@@ -186,7 +186,7 @@ import Testing
         + "tls.crt and tls.key there, or name another directory")
   }
 
-  @Test func unusableFilesSayWhatIsWrong() async throws {
+  @Test func reportsInvalidFiles() async throws {
     try await withLocalProcesses { processes in
       let directory = processes.directory
       let pair = try TestCertificate(name: "a")

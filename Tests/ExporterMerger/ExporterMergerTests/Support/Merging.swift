@@ -36,13 +36,13 @@ func mergeBytes(
 
 func merge(_ texts: String...) throws -> Merged { try merge(texts.map { ($0, .text) }) }
 
-/// A text as a source would say it in protobuf.
+/// Converts a text exposition to protobuf.
 func protobuf(_ text: String, _ format: ExpositionFormat = .text) throws -> [UInt8] {
   try mergeBytes([(Array(text.utf8), format)], as: NegotiatedFormat(.protobuf), isLabelled: false)
     .bytes
 }
 
-/// What a reader of a protobuf answer finds.
+/// Merges into protobuf and returns the decoded result.
 func mergeByProtobuf(
   _ texts: [([UInt8], ExpositionFormat)],
   readAs output: NegotiatedFormat = NegotiatedFormat(.text)

@@ -2,15 +2,15 @@ import AsyncHTTPClient
 import LocalServers
 import NIOCore
 
-/// The body of an answer; throws while there is none.
+/// Returns the response body, or throws if there is no response.
 func fetch(_ url: String) async throws -> String {
   let response = try await HTTPClient.shared.execute(
     HTTPClientRequest(url: url), timeout: .seconds(120))
   return String(buffer: try await response.body.collect(upTo: 64 << 20))
 }
 
-/// Asks until there is something, or the time is over.
-func obtain<Value: Sendable>(
+/// Retries until a request succeeds or the time is up.
+func fetchEventually<Value: Sendable>(
   _ expectation: String, _ check: @escaping @Sendable () async throws -> Value?
 ) async throws -> Value {
   try await withDeadline(.seconds(120), expectation) {

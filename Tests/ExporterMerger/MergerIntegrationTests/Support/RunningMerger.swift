@@ -4,7 +4,7 @@ import LocalServers
 import NIOCore
 import NIOHTTP1
 
-/// The real executable, serving.
+/// A running `exporter-merger` process.
 struct RunningMerger: Sendable {
   let process: LocalProcess
   let port: Int
@@ -31,7 +31,7 @@ struct RunningMerger: Sendable {
     return RunningMerger(process: process, port: port)
   }
 
-  struct Answer: Sendable {
+  struct Response: Sendable {
     let status: UInt
     let headers: HTTPHeaders
     let bytes: [UInt8]
@@ -41,13 +41,13 @@ struct RunningMerger: Sendable {
 
   func get(
     _ path: String = "/metrics", headers: HTTPHeaders = [:], method: HTTPMethod = .GET
-  ) async throws -> Answer {
+  ) async throws -> Response {
     var request = HTTPClientRequest(url: "http://127.0.0.1:\(port)\(path)")
     request.headers = headers
     request.method = method
     let response = try await HTTPClient.shared.execute(request, timeout: .seconds(120))
     let body = try await response.body.collect(upTo: 256 << 20)
-    return Answer(
+    return Response(
       status: response.status.code, headers: response.headers, bytes: Array(body.readableBytesView))
   }
 }

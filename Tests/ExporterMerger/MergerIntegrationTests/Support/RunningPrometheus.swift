@@ -18,7 +18,7 @@ struct RunningPrometheus: Sendable {
   private let process: LocalProcess
   private let port: Int
 
-  /// Starts it with exemplars; more features as `options` say.
+  /// Starts Prometheus with exemplar storage and `options`.
   static func start(
     _ jobs: [Job], options: [String] = [], in processes: LocalProcesses
   ) async throws -> RunningPrometheus {
@@ -50,7 +50,7 @@ struct RunningPrometheus: Sendable {
     return RunningPrometheus(process: process, port: port)
   }
 
-  /// What it complained about.
+  /// The problems in its log.
   var warnings: [String] {
     process.output.filter { $0.contains("level=warn") || $0.contains("level=error") }
   }
@@ -65,7 +65,7 @@ struct RunningPrometheus: Sendable {
   ///
   /// - Returns: The time of that scrape, in seconds since 1970.
   func waitForCompleteScrape() async throws -> Double {
-    try await obtain("Prometheus has a complete scrape: \(process.output.suffix(5))") {
+    try await fetchEventually("Prometheus has a complete scrape: \(process.output.suffix(5))") {
       try await value(
         """
         timestamp(up{job="merger"}) and on() up{job="merger"} == 1
@@ -91,7 +91,7 @@ struct RunningPrometheus: Sendable {
     )
   }
 
-  /// A series without what scraping adds; nil if it is all added.
+  /// Formats a series without the labels that scraping adds; `nil` for synthetic series.
   private func text(_ result: JSONValue, _ withValue: Bool, isMerged: Bool) -> String? {
     var labels: [String: String] = [:]
     for (name, value) in result["metric"]?.object?.members ?? [] { labels[name] = value.string }
@@ -114,7 +114,7 @@ struct RunningPrometheus: Sendable {
       return isPlain ? String(Unicode.Scalar(byte)) : (byte < 16 ? "%0" : "%") + hex
     }.joined()
     let instant = time.map { "&time=\($0)" } ?? ""
-    let answer = try JSONValue(parsing: await get("query?query=\(escaped)\(instant)"))
-    return answer["data"]?["result"]?.array ?? []
+    let response = try JSONValue(parsing: await get("query?query=\(escaped)\(instant)"))
+    return response["data"]?["result"]?.array ?? []
   }
 }

@@ -2,19 +2,19 @@ import LocalServers
 import NIOCore
 import NIOPosix
 
-/// A source that answers each request with bytes that a test has chosen, however wrong.
+/// A source that responds with bytes chosen by the test, valid or not.
 enum ScriptedSource {
   struct Script: Sendable {
     var bytes: [UInt8]
-    /// Instead of leaving the connection open.
+    /// Whether to close the connection after the response.
     var closes = true
-    /// Sent again and again in these steps, until the other side gives up.
+    /// Sent repeatedly at this interval until the client disconnects.
     var drip: TimeAmount?
     /// Gets the head of each request.
     var record: @Sendable (String) -> Void = { _ in }
 
-    /// An answer as it should be.
-    static func answer(
+    /// A valid response.
+    static func response(
       _ body: [UInt8], type: String = "text/plain; version=0.0.4", more: String = "",
       length: Int? = nil, status: String = "200 OK"
     ) -> Script {
@@ -24,10 +24,10 @@ enum ScriptedSource {
       return Script(bytes: Array(head.utf8) + body)
     }
 
-    static func answer(_ text: String) -> Script { answer(Array(text.utf8)) }
+    static func response(_ text: String) -> Script { response(Array(text.utf8)) }
   }
 
-  /// Serves as long as `body` runs, each script on a port of its own; `body` gets where.
+  /// Serves each script on its own port, and calls `body` with the URLs.
   static func with<Result: Sendable>(
     _ scripts: [Script], _ body: ([String]) async throws -> Result
   ) async throws -> Result {

@@ -1,7 +1,7 @@
 import Glibc
 import LocalServers
 
-/// Files of tests.
+/// Reads and writes test files.
 enum SmallTestFile {
   static func read(_ path: String) throws -> [UInt8] {
     guard let file = fopen(path, "rb") else {

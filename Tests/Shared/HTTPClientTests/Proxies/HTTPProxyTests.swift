@@ -13,7 +13,7 @@ import Testing
     // "us@r" and "p:a/s s".
     ("http://us%40r:p:a%2Fs%20s@proxy:1", "http://proxy:1", "Basic dXNAcjpwOmEvcyBz"),
   ])
-  func addressesAreRead(_ text: String, _ description: String, _ authorization: String?) throws {
+  func parsesValidURLs(_ text: String, _ description: String, _ authorization: String?) throws {
     let proxy = try #require(HTTPProxy(text))
     #expect("\(proxy)" == description)
     #expect(proxy.authorization == authorization)
@@ -28,7 +28,7 @@ import Testing
     "http://a%3ab:c@proxy:1",
     "http://a%zz@proxy:1", "http://us er@proxy:1", "http://proxy:1\r\nX: y",
   ])
-  func whatIsNoneIsRefused(_ text: String) {
+  func rejectsInvalidURLs(_ text: String) {
     #expect(HTTPProxy(text) == nil)
   }
 }

@@ -5,8 +5,8 @@ import Testing
 @testable import HTTPClient
 
 @Suite struct HTTPProxyTunnelTests {
-  /// What comes behind the tunnel.
-  private final class Behind: ChannelInboundHandler {
+  /// Records the events that the next handler receives.
+  private final class Recorder: ChannelInboundHandler {
     typealias InboundIn = ByteBuffer
 
     var isActive = false
@@ -25,7 +25,7 @@ import Testing
   private struct Tunnel {
     let loop = EmbeddedEventLoop()
     let channel: EmbeddedChannel
-    let behind = Behind()
+    let behind = Recorder()
 
     init(_ proxy: String = "http://proxy:3128", host: String = "a.example") throws {
       let proxy = try #require(HTTPProxy(proxy))
@@ -48,7 +48,7 @@ import Testing
     }
   }
 
-  @Test func itAsksAndStepsAside() throws {
+  @Test func sendsConnectAndRemovesItself() throws {
     let tunnel = try Tunnel("http://user:pass@proxy:3128", host: "::1")
     #expect(
       try tunnel.request() == "CONNECT [::1]:443 HTTP/1.1\r\nHost: [::1]:443\r\n"
@@ -61,12 +61,12 @@ import Testing
     #expect(throws: (any Error).self) {
       try tunnel.channel.pipeline.syncOperations.handler(type: HTTPProxyTunnel.self)
     }
-    // Its time limit is over, too.
+    // Its timer is cancelled too.
     tunnel.loop.advanceTime(by: .seconds(10))
     #expect(tunnel.channel.isActive && tunnel.behind.error == nil)
   }
 
-  @Test func whatComesWithTheAnswerIsHandedOn() throws {
+  @Test func forwardsBytesAfterTheResponseHead() throws {
     let tunnel = try Tunnel()
     try tunnel.channel.writeInbound(ByteBuffer(string: "HTTP/1.0 200 OK\r\n\r\nhello"))
     #expect(tunnel.behind.text == "hello")
@@ -81,9 +81,9 @@ import Testing
     ("HTTP/1.1 20\r\n\r\n", .malformed), ("HTTP/1.1 -20\r\n\r\n", .malformed), ("\r\n", .malformed),
     ("HTTP/1.1 200 OK\r\nX: " + String(repeating: "x", count: 17 << 10), .malformed),
   ])
-  func whatIsNoTunnelIsSaid(_ answer: String, _ kind: HTTPProxyError.Kind) throws {
+  func reportsAFailedTunnel(_ response: String, _ kind: HTTPProxyError.Kind) throws {
     let tunnel = try Tunnel("http://user:secret@proxy:3128")
-    try tunnel.receive(answer)
+    try tunnel.receive(response)
     #expect(tunnel.behind.error?.kind == kind)
     #expect(!tunnel.channel.isActive && !tunnel.behind.isActive && tunnel.behind.text == "")
     let text = tunnel.behind.error?.description ?? ""
@@ -91,7 +91,7 @@ import Testing
     #expect(!text.contains("secret") && !text.contains("Basic"))
   }
 
-  @Test func aProxyThatSaysNothingIsGivenUp() throws {
+  @Test func timesOutASilentProxy() throws {
     let tunnel = try Tunnel()
     tunnel.loop.advanceTime(by: .milliseconds(2999))
     #expect(tunnel.channel.isActive)
@@ -100,7 +100,7 @@ import Testing
     #expect(!tunnel.channel.isActive)
   }
 
-  @Test func aProxyThatLeavesIsSaid() throws {
+  @Test func reportsAProxyThatDisconnects() throws {
     let tunnel = try Tunnel()
     try tunnel.channel.writeInbound(ByteBuffer(string: "HTTP/1.1 200 "))
     try tunnel.channel.close().wait()

@@ -32,7 +32,7 @@ import Testing
     ("example.com", "example.com:80"), ("example.com", "example.com:x"), ("example.com", "."),
     ("10.1.2.3", "10.0.0.0/33"), ("a*b", "*b"),
   ])
-  func othersAreNot(_ host: String, _ list: String) throws {
+  func otherServersUseTheProxy(_ host: String, _ list: String) throws {
     #expect(try !isDirect(host, list))
   }
 }

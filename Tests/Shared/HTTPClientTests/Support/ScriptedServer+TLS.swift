@@ -3,7 +3,7 @@ import NIOCore
 import NIOSSL
 
 extension ScriptedServer {
-  /// Runs `body` with a server whose certificate is of an authority in a file.
+  /// Runs `body` with a TLS server and the file of its CA certificate.
   static func withTLS(
     _ script: @escaping Script, _ body: (ScriptedServer, TestCertificates) async throws -> Void
   ) async throws {
@@ -20,29 +20,29 @@ extension ScriptedServer {
 }
 
 extension ScriptedConnection {
-  /// Keeps from TLS what the client says from here on: its goodbye gets no answer.
+  /// Discards the client's further input below TLS, so that its `close_notify` is ignored.
   ///
-  /// - Returns: what is sent when the client says something, or has closed the connection.
+  /// - Returns: A signal that fires when the client sends something or closes.
   func ignoreClient() async throws -> Signal {
-    let (channel, isHeard) = (channel, Signal())
+    let (channel, isReceived) = (channel, Signal())
     try await channel.eventLoop.submit {
-      try channel.pipeline.syncOperations.addHandler(Deafness(isHeard), position: .first)
+      try channel.pipeline.syncOperations.addHandler(InputDiscarder(isReceived), position: .first)
     }.get()
-    return isHeard
+    return isReceived
   }
 }
 
-private final class Deafness: ChannelInboundHandler {
+private final class InputDiscarder: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
 
-  private let isHeard: Signal
+  private let isReceived: Signal
 
-  init(_ isHeard: Signal) { self.isHeard = isHeard }
+  init(_ isReceived: Signal) { self.isReceived = isReceived }
 
-  func channelRead(context: ChannelHandlerContext, data: NIOAny) { isHeard.send() }
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) { isReceived.send() }
 
   func channelInactive(context: ChannelHandlerContext) {
-    isHeard.send()
+    isReceived.send()
     context.fireChannelInactive()
   }
 }

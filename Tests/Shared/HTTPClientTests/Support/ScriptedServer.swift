@@ -4,7 +4,7 @@ import NIOSSL
 import Synchronization
 import TestSupport
 
-/// A server on this machine that does on each connection what a test says, byte by byte.
+/// A local server that runs a byte-level script on each connection.
 final class ScriptedServer: Sendable {
   typealias Script = @Sendable (ScriptedConnection) async throws -> Void
 
@@ -12,7 +12,7 @@ final class ScriptedServer: Sendable {
   private let listener: any Channel
   private let accepted = Mutex(0)
 
-  /// How many connections there have been.
+  /// The number of connections accepted so far.
   var connectionCount: Int { accepted.withLock { $0 } }
 
   private init(_ listener: any Channel) {
@@ -20,7 +20,6 @@ final class ScriptedServer: Sendable {
     port = listener.localAddress?.port ?? 0
   }
 
-  /// Takes no more connections.
   func stopListening() async throws { try await listener.close() }
 
   /// Runs `body` with a server that runs `script` on each connection, and closes it then.
@@ -33,7 +32,7 @@ final class ScriptedServer: Sendable {
       try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: tls))
     }
     let server = ScriptedServer(listener.channel)
-    // Little is read in advance, so that clients notice a script that does not read.
+    // Read ahead very little, so that clients notice a script that does not read.
     return try await listener.run(
       configuration: .init(
         backPressureStrategy: .init(lowWatermark: 1, highWatermark: 2),
@@ -49,7 +48,7 @@ final class ScriptedServer: Sendable {
   private static func run(
     _ script: Script, on connection: NIOAsyncChannel<ByteBuffer, ByteBuffer>, _ number: Int
   ) async {
-    // Clients that go away in the middle are what is tested.
+    // Client disconnects are expected in these tests.
     try? await connection.executeThenClose { inbound, _ in
       try await script(
         ScriptedConnection(number, inbound.makeAsyncIterator(), connection.channel))
@@ -57,9 +56,9 @@ final class ScriptedServer: Sendable {
   }
 }
 
-/// The server's side of one connection. Belongs to its script.
+/// The server's side of one connection, used only by its script.
 final class ScriptedConnection {
-  /// Of the server, from 1.
+  /// The connection's number, starting at 1.
   let number: Int
   private var inbound: NIOAsyncChannelInboundStream<ByteBuffer>.AsyncIterator
   let channel: any Channel
@@ -74,7 +73,7 @@ final class ScriptedConnection {
     self.channel = channel
   }
 
-  /// The next head, with its empty line; nil if the client is gone.
+  /// Returns the next head including its empty line, or `nil` if the client has disconnected.
   func head() async throws -> String? {
     while true {
       let text = String(buffer: received)
@@ -88,7 +87,7 @@ final class ScriptedConnection {
     }
   }
 
-  /// The next bytes; nil if the client is gone before it has sent so many.
+  /// Returns the next bytes, or `nil` if the client disconnects first.
   func bytes(_ count: Int) async throws -> String? {
     while received.readableBytes < count {
       guard var more = try await inbound.next(isolation: #isolation) else { return nil }
@@ -100,14 +99,14 @@ final class ScriptedConnection {
   /// Returns when the client has closed the connection.
   func waitForEnd() async throws { while try await inbound.next(isolation: #isolation) != nil {} }
 
-  /// Returns when the socket has taken it.
+  /// Returns when the bytes are written to the socket.
   func send(_ text: String) async throws { try await send(ByteBuffer(string: text)) }
   func send(_ bytes: ByteBuffer) async throws { try await channel.writeAndFlush(bytes).get() }
 
-  /// Ends the connection, in good order; with TLS, returns when the client has ended its side, too.
+  /// Closes cleanly. With TLS, it returns when the client has closed too.
   func close() async throws { try await channel.close() }
 
-  /// Ends TCP in good order, and TLS without a word.
+  /// Sends FIN without TLS's `close_notify`.
   func cut() async throws {
     let channel = channel
     try await channel.eventLoop.submit {
@@ -116,7 +115,7 @@ final class ScriptedConnection {
     }.get()
   }
 
-  /// Ends the connection without a word (RST).
+  /// Resets the connection.
   func reset() async throws {
     let lingering = linger(l_onoff: 1, l_linger: 0)
     try await (channel as? any SocketOptionProvider)?.setSoLinger(lingering).get()

@@ -15,7 +15,7 @@ func withUpstream<Result>(
 ) async throws -> Result {
   var configuration = HTTPUpstreamConfiguration(
     origin: HTTPOrigin(usesTLS: tls, host: host, port: port))
-  // A busy machine is no failure.
+  // Long timeouts, so that a busy machine does not fail tests.
   configuration.connectTimeout = .seconds(120)
   configuration.answerTimeout = .seconds(120)
   configuration.bodyIdleTimeout = .seconds(120)
@@ -36,7 +36,7 @@ extension HTTPUpstream {
     return "\(response.status) \(String(buffer: try await response.collect(upTo: 1 << 20)))"
   }
 
-  /// How a request fails; nil if it does not.
+  /// Returns the request's error, or `nil` if it succeeds.
   func failure(
     _ request: HTTPUpstreamRequest, from source: (any HTTPUpstreamSource)? = nil
   ) async -> HTTPUpstreamError? {
@@ -50,8 +50,8 @@ extension HTTPUpstream {
   }
 }
 
-/// A body of pieces, one after the other.
-final class Pieces: HTTPUpstreamSource {
+/// A request body made of fixed chunks.
+final class ChunkedSource: HTTPUpstreamSource {
   private var pieces: [String]
   private(set) var given = 0
 
@@ -65,7 +65,7 @@ final class Pieces: HTTPUpstreamSource {
 }
 
 /// A body that never ends.
-final class Endless: HTTPUpstreamSource {
+final class EndlessSource: HTTPUpstreamSource {
   private(set) var given = 0
   private let piece = ByteBuffer(repeating: 0x61, count: 64 << 10)
 
@@ -75,7 +75,7 @@ final class Endless: HTTPUpstreamSource {
   }
 }
 
-/// Something that happens once, and is waited for.
+/// A one-shot event that tasks can await.
 final class Signal: Sendable {
   private let stream: AsyncStream<Void>
   private let continuation: AsyncStream<Void>.Continuation
@@ -86,7 +86,7 @@ final class Signal: Sendable {
   func wait() async { for await _ in stream {} }
 }
 
-/// Something that happens once, and that a thread waits for with all that it does.
+/// A one-shot event that blocks a thread.
 final class Barrier: Sendable {
   private let (reading, writing): (Int32, Int32)
 

@@ -4,7 +4,7 @@ import LocalServers
 import NIOCore
 import NIOPosix
 
-/// A connection on which a test writes its own bytes, and reads when it wants to.
+/// A raw connection on which the test controls every read and write.
 struct TestClient: Sendable {
   struct Received: Sendable {
     var start: [UInt8] = []
@@ -35,14 +35,14 @@ struct TestClient: Sendable {
     try await channel.writeAndFlush(ByteBuffer(string: text)).get()
   }
 
-  /// Reads once what is there.
+  /// Performs a single read.
   func read() { channel.read() }
 
-  func readOn() async throws { try await channel.setOption(.autoRead, value: true).get() }
+  func resumeReading() async throws { try await channel.setOption(.autoRead, value: true).get() }
 
   func closeWriting() async throws { try await channel.close(mode: .output).get() }
 
-  /// Ends the connection as a process that dies with bytes unread.
+  /// Resets the connection.
   func reset() async throws {
     try await (channel as? any SocketOptionProvider)?
       .setSoLinger(linger(l_onoff: 1, l_linger: 0)).get()
@@ -58,7 +58,7 @@ struct TestClient: Sendable {
     return text
   }
 
-  func textToTheEnd() async throws -> String {
+  func textUntilClosed() async throws -> String {
     _ = try await received.first { $0.isEnded ? true : nil }
     return text
   }

@@ -9,13 +9,13 @@ import ServiceLifecycle
 @testable import HTTPServer
 @testable import LocalServers
 
-/// A server of a test, on a port of its own.
+/// An `HTTPServer` on a free port.
 struct TestServer: Sendable {
   let port: Int
   let refusals = Observed<[UInt]>([])
   private let group: ServiceGroup
 
-  /// - Parameter change: of the limits.
+  /// - Parameter change: Adjusts the limits.
   private init(
     _ change: (inout HTTPServerLimits) -> Void, _ respond: @escaping HTTPServer.Responder
   ) throws {
@@ -36,18 +36,18 @@ struct TestServer: Sendable {
     group = ServiceGroup(services: [server], logger: logger)
   }
 
-  /// Lets answers end that are under way.
+  /// Begins a graceful shutdown.
   func stop() async { await group.triggerGracefulShutdown() }
 
   func connect(isReading: Bool = true) async throws -> TestClient {
     try await TestClient(port: port, isReading: isReading)
   }
 
-  /// Sends bytes on a connection of their own, and waits for its end.
+  /// Sends `text` on a new connection and returns everything received until it closes.
   func exchange(_ text: String) async throws -> String {
     let client = try await connect()
     try await client.write(text)
-    return try await client.textToTheEnd()
+    return try await client.textUntilClosed()
   }
 
   private static func listen() throws -> (Int32, port: Int) {
@@ -84,7 +84,6 @@ struct TestServer: Sendable {
   }
 }
 
-/// Answers with a short text.
-@Sendable func answerOK(_ exchange: HTTPExchange) async throws {
+@Sendable func respondOK(_ exchange: HTTPExchange) async throws {
   try await exchange.answer(HTTPAnswerHead(.ok), ByteBuffer(string: "OK"))
 }

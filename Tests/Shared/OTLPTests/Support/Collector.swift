@@ -3,7 +3,7 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// A collector of traces on this machine that keeps what it gets and answers as a test says.
+/// A local trace collector that records requests and responds as the test specifies.
 final class Collector: Sendable {
   struct Request: Sendable {
     let uri: String
@@ -11,9 +11,9 @@ final class Collector: Sendable {
     let body: [UInt8]
   }
 
-  enum Answer: Sendable {
+  enum Response: Sendable {
     case status(HTTPResponseStatus, headers: HTTPHeaders = [:])
-    /// None: the connection stays open.
+    /// No response; the connection stays open.
     case silence
   }
 
@@ -21,14 +21,14 @@ final class Collector: Sendable {
   let endpoint: String
   private let channel: any Channel
 
-  /// - Parameter answer: by the number of the request, from 0.
-  private init(_ answer: @escaping @Sendable (Int) -> Answer) async throws {
+  /// - Parameter response: Chooses the response by request number, starting at 0.
+  private init(_ response: @escaping @Sendable (Int) -> Response) async throws {
     let requests = requests
     channel = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           try channel.pipeline.syncOperations.configureHTTPServerPipeline()
-          try channel.pipeline.syncOperations.addHandler(Handler(requests, answer))
+          try channel.pipeline.syncOperations.addHandler(Handler(requests, response))
         }
       }
       .bind(host: "127.0.0.1", port: 0).get()
@@ -42,10 +42,10 @@ final class Collector: Sendable {
   }
 
   static func with<Result>(
-    _ answer: @escaping @Sendable (Int) -> Answer = { _ in .status(.ok) },
+    _ response: @escaping @Sendable (Int) -> Response = { _ in .status(.ok) },
     _ body: (Collector) async throws -> Result
   ) async throws -> Result {
-    let collector = try await Collector(answer)
+    let collector = try await Collector(response)
     do {
       let result = try await body(collector)
       try await collector.channel.close()
@@ -61,13 +61,13 @@ final class Collector: Sendable {
     typealias OutboundOut = HTTPServerResponsePart
 
     private let requests: Observed<[Request]>
-    private let answer: @Sendable (Int) -> Answer
+    private let response: @Sendable (Int) -> Response
     private var head: HTTPRequestHead?
     private var body: [UInt8] = []
 
-    init(_ requests: Observed<[Request]>, _ answer: @escaping @Sendable (Int) -> Answer) {
+    init(_ requests: Observed<[Request]>, _ response: @escaping @Sendable (Int) -> Response) {
       self.requests = requests
-      self.answer = answer
+      self.response = response
     }
 
     func channelRead(context: ChannelHandlerContext, data: NIOAny) {
@@ -82,7 +82,7 @@ final class Collector: Sendable {
           return requests.count - 1
         }
         body = []
-        guard case .status(let status, var headers) = answer(number) else { return }
+        guard case .status(let status, var headers) = response(number) else { return }
         headers.add(name: "Content-Length", value: "0")
         context.write(
           wrapOutboundOut(.head(.init(version: .http1_1, status: status, headers: headers))),

@@ -27,20 +27,20 @@ import Testing
     }
   }
 
-  @Test func answersAndClosesWhenAsked() async throws {
+  @Test func honorsConnectionClose() async throws {
     let server = try server()
     #expect(server.address.port != 0)
-    let answer = try await withServices(server) {
+    let response = try await withServices(server) {
       try await exchange(server, "GET /a?b=c HTTP/1.1\r\nConnection: close\r\n\r\n")
     }
     #expect(
-      answer.hasPrefix(
+      response.hasPrefix(
         "HTTP/1.1 200 OK\r\nContent-Type: text/plain; charset=utf-8\r\n"
           + "content-length: 7\r\nconnection: close\r\ndate: "))
-    #expect(answer.hasSuffix(" GMT\r\n\r\nGET /a\n"))
+    #expect(response.hasSuffix(" GMT\r\n\r\nGET /a\n"))
   }
 
-  @Test func keepsConnectionsAliveAndAnswersPipelinedRequestsInOrder() async throws {
+  @Test func servesPipelinedRequestsInOrder() async throws {
     let server = try server()
     try await withServices(server) {
       try await RawConnection.with(server.address) { connection in
@@ -55,18 +55,18 @@ import Testing
 
   @Test func aRequestFromThisMachineIsLocal() async throws {
     let server = try server { .text("local: \($0.isLocal)") }
-    let answer = try await withServices(server) {
+    let response = try await withServices(server) {
       try await exchange(server, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n")
     }
-    #expect(answer.hasSuffix("local: true\n"))
+    #expect(response.hasSuffix("local: true\n"))
   }
 
-  @Test func answersHEADWithoutABody() async throws {
+  @Test func respondsToHEADWithoutABody() async throws {
     let server = try server()
-    let answer = try await withServices(server) {
+    let response = try await withServices(server) {
       try await exchange(server, "HEAD / HTTP/1.1\r\nConnection: close\r\n\r\n")
     }
-    #expect(answer.contains("content-length: 7\r\n") && answer.hasSuffix("\r\n\r\n"))
+    #expect(response.contains("content-length: 7\r\n") && response.hasSuffix("\r\n\r\n"))
   }
 
   @Test func routesByPathThenPrefixElseNotFound() async throws {
@@ -105,7 +105,7 @@ import Testing
     #expect(String(decoding: metrics.body, as: UTF8.self).contains("process_open_fds "))
   }
 
-  @Test func aPortInUseSaysWhatToDo() throws {
+  @Test func reportsAPortInUse() throws {
     let first = try server()
     let error = #expect(throws: FatalError.self) { try server(first.address) }
     #expect(error?.code == .addressInUse)
@@ -115,7 +115,7 @@ import Testing
         + "or choose another address with --test-address")
   }
 
-  @Test func addressesThatAreNotOursSaySo() {
+  @Test func reportsUnavailableAddresses() {
     let foreign = #expect(throws: FatalError.self) {
       try server(.tcp(host: "192.0.2.1", port: 0))
     }
@@ -128,32 +128,32 @@ import Testing
 
   @Test func listensOnAllInterfacesWithoutAHost() async throws {
     let server = try server(.tcp(host: "", port: 0))
-    let answer = try await withServices(server) {
+    let response = try await withServices(server) {
       try await exchange(server, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n")
     }
-    #expect(answer.hasSuffix("GET /\n"))
+    #expect(response.hasSuffix("GET /\n"))
   }
 
   @Test func listensOnAbstractUnixSockets() async throws {
     let server = try server(.abstract(name: "servicekit-\(UInt64.random(in: 0...(.max)))"))
     #expect(throws: FatalError.self) { try self.server(server.address) }
-    let answer = try await withServices(server) {
+    let response = try await withServices(server) {
       try await exchange(server, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n")
     }
-    #expect(answer.hasSuffix("GET /\n"))
+    #expect(response.hasSuffix("GET /\n"))
   }
 
-  @Test func listensOnSocketFilesAlsoWhereAnOldOneIsLeft() async throws {
+  @Test func replacesAStaleSocketFile() async throws {
     try await withTemporaryDirectory { directory in
       let address = ListenAddress.unix(path: directory + "/socket")
       do { _ = try server(address) }
       #expect(access(directory + "/socket", F_OK) == 0)
       let server = try server(address)
       #expect(throws: FatalError.self) { try self.server(address) }
-      let answer = try await withServices(server) {
+      let response = try await withServices(server) {
         try await exchange(server, "GET / HTTP/1.1\r\nConnection: close\r\n\r\n")
       }
-      #expect(answer.hasSuffix("GET /\n"))
+      #expect(response.hasSuffix("GET /\n"))
       #expect(access(directory + "/socket", F_OK) != 0)
     }
   }
@@ -162,33 +162,33 @@ import Testing
     var limits = MonitorServer.Limits.longTimeouts
     limits.headTimeout = .milliseconds(200)
     let server = try server(limits: limits)
-    let answer = try await withServices(server) {
+    let response = try await withServices(server) {
       try await exchange(server, "GET / HTTP/1.1\r\nHost: a")
     }
-    #expect(answer.hasPrefix("HTTP/1.1 408 "))
+    #expect(response.hasPrefix("HTTP/1.1 408 "))
   }
 
   @Test func endsIdleConnections() async throws {
     var limits = MonitorServer.Limits.longTimeouts
     limits.idleTimeout = .milliseconds(200)
     let server = try server(limits: limits)
-    let answer = try await withServices(server) {
+    let response = try await withServices(server) {
       try await exchange(server, "GET / HTTP/1.1\r\n\r\n")
     }
-    #expect(answer.hasSuffix("GET /\n"))
+    #expect(response.hasSuffix("GET /\n"))
   }
 
   @Test func endsConnectionsThatHoldTheirBodyBack() async throws {
     var limits = MonitorServer.Limits.longTimeouts
     limits.bodyTimeout = .milliseconds(200)
     let server = try server(limits: limits)
-    let answer = try await withServices(server) {
+    let response = try await withServices(server) {
       try await exchange(server, "GET / HTTP/1.1\r\nContent-Length: 5\r\n\r\nab")
     }
-    #expect(answer == "")
+    #expect(response == "")
   }
 
-  @Test func refusesWhatIsTooBig() async throws {
+  @Test func rejectsOversizedRequests() async throws {
     let server = try server()
     try await withServices(server) {
       let body = try await exchange(
@@ -207,13 +207,13 @@ import Testing
     }
   }
 
-  @Test func answersNonsenseWithBadRequest() async throws {
+  @Test func rejectsMalformedRequests() async throws {
     let server = try server()
-    let answer = try await withServices(server) { try await exchange(server, "nonsense\r\n\r\n") }
-    #expect(answer.hasPrefix("HTTP/1.1 400 "))
+    let response = try await withServices(server) { try await exchange(server, "nonsense\r\n\r\n") }
+    #expect(response.hasPrefix("HTTP/1.1 400 "))
   }
 
-  @Test func endsConnectionsWhoseAnswerTakesTooLong() async throws {
+  @Test func endsConnectionsWhoseResponseTakesTooLong() async throws {
     var limits = MonitorServer.Limits.longTimeouts
     limits.responseTimeout = .milliseconds(200)
     let (gate, open) = AsyncStream.makeStream(of: Void.self)
@@ -221,18 +221,18 @@ import Testing
       for await _ in gate { break }
       return .text("late")
     }
-    let answer = try await withServices(server) {
-      let answer = try await exchange(server, "GET / HTTP/1.1\r\n\r\n")
+    let response = try await withServices(server) {
+      let response = try await exchange(server, "GET / HTTP/1.1\r\n\r\n")
       open.finish()
-      return answer
+      return response
     }
-    #expect(answer == "")
+    #expect(response == "")
   }
 
   /// NIO traps when an accepted connection gets lost on its way to the accepting task
   /// (https://github.com/apple/swift-nio/issues/2813).
   @Test(arguments: [true, false])
-  func connectionsThatArriveDuringTheEndDoNoHarm(isGraceful: Bool) async throws {
+  func toleratesConnectionsDuringShutdown(isGraceful: Bool) async throws {
     for _ in 0..<60 {
       let server = try server()
       let group = ServiceGroup(services: [server], logger: .silent)
@@ -250,16 +250,16 @@ import Testing
     }
   }
 
-  @Test func gracefulShutdownFinishesWhatWasAskedAndClosesIdleConnections() async throws {
-    let asked = Collected<String>()
+  @Test func gracefulShutdownFinishesRequestsAndClosesIdleConnections() async throws {
+    let requested = Collected<String>()
     let (gate, open) = AsyncStream.makeStream(of: Void.self)
     let server = try server { request in
-      asked.append(request.path)
+      requested.append(request.path)
       if request.path == "/slow" { for await _ in gate { break } }
       return .text("done")
     }
     let address = server.address
-    let answers = try await withThrowingTaskGroup(of: String.self) { clients in
+    let responses = try await withThrowingTaskGroup(of: String.self) { clients in
       try await withServices(server) {
         for path in ["/slow", "/fast"] {
           clients.addTask {
@@ -269,7 +269,7 @@ import Testing
             }
           }
         }
-        _ = await asked.first(2)
+        _ = await requested.first(2)
         clients.addTask {
           open.finish()
           return ""
@@ -277,6 +277,6 @@ import Testing
       }
       return try await clients.reduce(into: [String]()) { $0.append($1) }
     }
-    #expect(answers.filter { $0.hasSuffix("done\n") }.count == 2)
+    #expect(responses.filter { $0.hasSuffix("done\n") }.count == 2)
   }
 }

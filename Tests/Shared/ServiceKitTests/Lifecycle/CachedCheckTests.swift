@@ -9,36 +9,36 @@ import Testing
     func advance(_ duration: Duration) { time.withLock { $0 += duration } }
   }
 
-  @Test func asksOncePerInterval() async {
+  @Test func checksOncePerInterval() async {
     let clock = ManualClock()
-    let asked = Collected<Int>()
+    let requested = Collected<Int>()
     let check = CachedCheck(
       HealthCheck("store") {
-        asked.append(0)
-        return asked.all.count == 1 ? .unhealthy("down") : .healthy
+        requested.append(0)
+        return requested.all.count == 1 ? .unhealthy("down") : .healthy
       }, interval: .seconds(1), now: { clock.now })
     #expect(await check.health() == .unhealthy("down"))
     clock.advance(.milliseconds(999))
     #expect(await check.health() == .unhealthy("down"))
     clock.advance(.milliseconds(1))
     #expect(await check.healthCheck() == .healthy)
-    #expect(asked.all.count == 2)
+    #expect(requested.all.count == 2)
   }
 
-  @Test func givesTheLastAnswerWhileAskingButNotForEver() async {
+  @Test func servesAStaleResultForALimitedTime() async {
     let clock = ManualClock()
-    let asked = Collected<Int>()
+    let requested = Collected<Int>()
     let (gate, open) = AsyncStream.makeStream(of: Void.self)
     let check = CachedCheck(
       HealthCheck("store") {
-        asked.append(0)
-        if asked.all.count > 1 { for await _ in gate { break } }
+        requested.append(0)
+        if requested.all.count > 1 { for await _ in gate { break } }
         return .healthy
       }, interval: .seconds(1), maximumStaleness: .seconds(5), now: { clock.now })
     #expect(await check.health() == .healthy)
     clock.advance(.seconds(2))
     async let hanging = check.health()
-    _ = await asked.first(2)
+    _ = await requested.first(2)
     #expect(await check.health() == .healthy)
     clock.advance(.seconds(5))
     #expect(await check.health() == .unhealthy("no result yet"))

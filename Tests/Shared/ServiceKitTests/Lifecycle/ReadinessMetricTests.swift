@@ -10,8 +10,8 @@ import Testing
     routes.addMetrics(
       PrometheusRegistry(), readiness: readiness,
       families: { [MetricFamily(other, .gauge, samples: [Sample(other, value: 7)])] })
-    let answer = await routes.respond(to: MonitorRequest(uri: "/metrics"))
-    return String(decoding: answer.body, as: UTF8.self).split(separator: "\n").map(String.init)
+    let response = await routes.respond(to: MonitorRequest(uri: "/metrics"))
+    return String(decoding: response.body, as: UTF8.self).split(separator: "\n").map(String.init)
       .filter { $0.hasPrefix("process_ready") }
   }
 
@@ -20,13 +20,13 @@ import Testing
     await readiness.metricFamily(timeout: .seconds(3600)).samples.map(\.value)
   }
 
-  @Test func isWhatTheProbeSays() async {
-    let answers = Collected<Health>()
-    let readiness = Readiness(checks: [HealthCheck("store") { answers.all.last ?? .healthy }])
+  @Test func matchesTheReadinessProbe() async {
+    let responses = Collected<Health>()
+    let readiness = Readiness(checks: [HealthCheck("store") { responses.all.last ?? .healthy }])
     #expect(await value(readiness) == [1])
-    answers.append(.unhealthy("away"))
+    responses.append(.unhealthy("away"))
     #expect(await scraped(readiness) == ["process_ready 0", "process_ready_for_more 7"])
-    answers.append(.healthy)
+    responses.append(.healthy)
     #expect(await value(readiness) == [1])
     readiness.stop()
     #expect(await scraped(readiness) == ["process_ready 0", "process_ready_for_more 7"])
@@ -36,7 +36,7 @@ import Testing
     #expect(await scraped(nil) == ["process_ready_for_more 7"])
   }
 
-  @Test func aCheckThatHangsDoesNotCostTheScrape() async {
+  @Test func aHangingCheckDoesNotFailTheScrape() async {
     let readiness = Readiness(
       checks: [
         HealthCheck("store") {

@@ -5,7 +5,7 @@ import ServiceLifecycle
 import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ServiceRunnerTests {
-  /// A part that does what a test says and writes down when it starts and ends.
+  /// A scripted service that records its start and end.
   private struct Part: Service, CustomStringConvertible {
     let description: String
     let log: Collected<String>
@@ -39,7 +39,7 @@ import Testing
       handlesSignals: false, logger: .silent, abandon: abandon)
   }
 
-  @Test func partsStopInReverse() async throws {
+  @Test func servicesStopInReverse() async throws {
     let runner = runner([
       part("a"), part("b"), part("c", .stop) { [log] in _ = await log.first(3) },
     ])
@@ -56,26 +56,26 @@ import Testing
     #expect(log.all.filter { $0.hasSuffix("ends") }.count == 3)
   }
 
-  @Test func aPartThatFailsEndsTheProcessWithItsName() async {
+  @Test func aFailedServiceIsNamedInTheError() async {
     let runner = runner([part("a"), part("store") { throw Broken() }])
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.code == .serviceFailed)
     #expect(error?.message == "the service 'store' failed: Broken()")
   }
 
-  @Test func aFatalErrorOfAPartKeepsItsWords() async {
+  @Test func aFatalErrorKeepsItsMessage() async {
     let runner = runner([part("a") { throw FatalError("in words", code: .certificates) }])
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.message == "in words" && error?.code == .certificates)
   }
 
-  @Test func aPartThatEndsUnexpectedlyIsAFailure() async {
+  @Test func anUnexpectedEndIsAFailure() async {
     let runner = runner([part("a"), part("b") {}])
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.message == "the service 'b' ended unexpectedly")
   }
 
-  @Test func aPartMayEndWhileTheOthersGoOn() async throws {
+  @Test func aServiceMayEndWhileOthersContinue() async throws {
     let runner = runner([
       part("a", .goOn) {},
       part("b", .stop) { [log] in while !log.all.contains("a ends") { await Task.yield() } },
@@ -84,8 +84,8 @@ import Testing
     #expect(log.all.contains("b ends"))
   }
 
-  @Test func partsThatEndOutOfOrderDuringAShutdownAreNoFailure() async throws {
-    // `a` ends by itself while `c`, which is behind it, is being stopped.
+  @Test func servicesMayEndOutOfOrderDuringShutdown() async throws {
+    // `a` ends on its own while the later `c` is being stopped.
     let runner = runner([
       part("a", .stop) { [log] in while !log.all.contains("c stopping") { await Task.yield() } },
       part("b", .stop) { [log] in _ = await log.first(3) },
@@ -107,7 +107,7 @@ import Testing
     #expect(error?.message == "the graceful shutdown took longer than 50ms")
   }
 
-  @Test func partsThatIgnoreCancellationAreLeftBehind() async {
+  @Test func servicesThatIgnoreCancellationAreAbandoned() async {
     let abandoned = Collected<Void>()
     let runner = runner(
       [part("deaf") { _ = await abandoned.first(1) }, part("b", .stop) {}],
@@ -115,7 +115,7 @@ import Testing
     await #expect(throws: FatalError.self) { try await runner.run() }
   }
 
-  @Test func cancellationEndsAllParts() async throws {
+  @Test func cancellationEndsAllServices() async throws {
     let runner = runner([part("a"), part("b") { try await Task.sleep(for: .seconds(3600)) }])
     try await withThrowingTaskGroup(of: Void.self) { tasks in
       tasks.addTask { try await runner.run() }
@@ -127,7 +127,7 @@ import Testing
   }
 }
 
-/// The signals of a process are one for all: one test at a time.
+/// Signals are process-wide, so these tests run serially.
 @Suite(.serialized, .timeLimit(.minutes(2))) struct ServiceRunnerSignalTests {
   private struct Waiting: Service {
     let started: Collected<Void>
@@ -137,7 +137,7 @@ import Testing
     }
   }
 
-  /// Runs with a lame duck time and signals; says whether the process got ready again.
+  /// Runs with a lame duck period and sends signals.
   private func run(
     lameDuck: Duration, signals: [Int32], between: @Sendable (Readiness) async -> Void
   ) async throws {

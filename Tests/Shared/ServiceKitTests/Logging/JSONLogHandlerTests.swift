@@ -31,7 +31,7 @@ import Testing
     #expect(line["b"] == .array([.object(["k": .string("v")])]))
   }
 
-  @Test func keysOfTheLineItselfGetAPrefix() throws {
+  @Test func reservedKeysGetAPrefix() throws {
     lines.logger().info("m", metadata: ["time": "t", "metadata_time": "u", "level": "l"])
     let line = try only()
     #expect(line["metadata_metadata_time"] == .string("t"))

@@ -14,10 +14,10 @@ import Testing
     bytes.split(separator: UInt8(ascii: "\n")).map { try? JSONText(parsing: $0) }
   }
 
-  @Test func aStalledReaderCostsLinesButNoTimeAndTheLossShows() throws {
+  @Test func aStalledReaderDropsAndCountsLinesWithoutBlocking() throws {
     let pipe = try Pipe()
     let logger = logger(pipe)
-    // Hundreds of KiB into a pipe of 64: this would never return if it waited.
+    // Hundreds of KiB into a 64 KiB pipe: this would never return if it blocked.
     for index in 0..<5000 { logger.info("m", metadata: ["index": "\(index)"]) }
     let before = lines(pipe.drain())
     #expect(before.count > 100 && before.count < 5000)
@@ -50,7 +50,7 @@ import Testing
     #expect(lines.last??["message"] == .string("last"))
   }
 
-  @Test func aLongLineArrivesWholeWhileSomebodyReads() async throws {
+  @Test func aLongLineArrivesIntactWithAnActiveReader() async throws {
     let pipe = try Pipe(capacity: 4096)
     let line = Array(repeating: UInt8(ascii: "x"), count: 16 * 1024 - 1) + [UInt8(ascii: "\n")]
     async let received = NIOThreadPool.singleton.runIfActive { [count = line.count] in

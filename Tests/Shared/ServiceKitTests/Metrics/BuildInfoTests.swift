@@ -8,7 +8,7 @@ import Testing
       .filter { $0.hasPrefix("hippocampus_build_info") }
   }
 
-  @Test func aRegistrySaysWhoseItIs() {
+  @Test func aRegistryExposesItsComponent() {
     let version = CommandLineProgram.version
     #expect(
       lines(PrometheusRegistry(component: "http-kvs")) == [

@@ -90,7 +90,7 @@ import Testing
       ])
   }
 
-  @Test func destroyedSeriesAreGone() {
+  @Test func destroyedSeriesAreRemoved() {
     let counter = Counter(label: "gone_total", dimensions: [("a", "1")], factory: registry)
     let other = Counter(label: "gone_total", dimensions: [("a", "2")], factory: registry)
     counter.destroy()

@@ -14,7 +14,7 @@ private struct Serve: AsyncParsableCommand {
   @Option var ending: String?
   @OptionGroup var logging: LoggingOptions
 
-  struct Odd: Error, CustomStringConvertible { let description = "odd\nthing" }
+  struct UnexpectedError: Error, CustomStringConvertible { let description = "odd\nthing" }
 
   func run() async throws {
     var reader = OptionReader(environment: [:])
@@ -24,7 +24,7 @@ private struct Serve: AsyncParsableCommand {
     switch ending {
     case "fatal": throw FatalError("127.0.0.1:1 is in use: stop it", code: .addressInUse)
     case "exit": throw ExitWithCode(42)
-    case "odd": throw Odd()
+    case "odd": throw UnexpectedError()
     default: return
     }
   }
@@ -39,7 +39,7 @@ private struct Serve: AsyncParsableCommand {
     return (code, output, errors)
   }
 
-  @Test func successSaysNothing() async {
+  @Test func successPrintsNothing() async {
     #expect(await run("serve") == (0, "", ""))
   }
 

@@ -21,7 +21,7 @@ import Testing
     }
   }
 
-  /// What is read, which must be without fault.
+  /// Returns the value read, and expects no errors.
   private func read<Value>(
     _ environment: [String: String], _ body: (inout OptionReader) -> Value
   ) throws -> Value {
@@ -50,7 +50,7 @@ import Testing
     ("enable-http2", "ENABLE_HTTP2"), ("clientCAFile", "CLIENT_CA_FILE"),
     ("http2Port", "HTTP2_PORT"),
   ])
-  func namesTheTwinInUpperCase(option: String, variable: String) {
+  func derivesEnvironmentVariableNames(option: String, variable: String) {
     #expect(EnvironmentName.twin(of: option) == variable)
   }
 
@@ -68,7 +68,7 @@ import Testing
     #expect(try read(set) { !$0.bool("fast", flag: false, default: true) })
   }
 
-  @Test func reportsAllFaultsTogetherEachOnOneLine() {
+  @Test func reportsAllErrorsOnePerLine() {
     let lines = lines(environment: [
       "MODE": "zoo\nkeeper", "WAIT": "soon", "FAST": "maybe", "NODE": "n1",
     ]) {
@@ -100,7 +100,7 @@ import Testing
       ])
   }
 
-  @Test func aFaultKeepsTheDefaultSoThatReadingGoesOn() {
+  @Test func anInvalidValueReturnsTheDefault() {
     var reader = OptionReader(environment: [:])
     let port = reader.integer("port", flag: "x", default: 7, in: 1...9)
     #expect(port == 7)
@@ -125,7 +125,7 @@ import Testing
     }
   }
 
-  @Test func faultsOfSecretsDoNotShowThem() async throws {
+  @Test func errorsDoNotRevealSecrets() async throws {
     try await withTemporaryDirectory { directory in
       try write("\n", to: directory + "/empty")
       let lines = lines(environment: [

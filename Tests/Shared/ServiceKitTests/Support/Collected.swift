@@ -2,7 +2,7 @@ import Logging
 import ServiceKit
 import Synchronization
 
-/// Things that come in from anywhere, kept in order, to wait for.
+/// A thread-safe list whose elements a test can wait for.
 final class Collected<Element: Sendable>: Sendable {
   private struct State {
     var elements: [Element] = []
@@ -24,7 +24,7 @@ final class Collected<Element: Sendable>: Sendable {
     for waiter in ready { waiter.continuation.resume() }
   }
 
-  /// The elements, once there are at least as many; the test's time limit bounds the wait.
+  /// Waits for at least `count` elements. The test's time limit bounds the wait.
   func first(_ count: Int) async -> [Element] {
     await withCheckedContinuation { continuation in
       let isReady = state.withLock { state in
@@ -39,7 +39,7 @@ final class Collected<Element: Sendable>: Sendable {
 }
 
 extension Collected<[UInt8]> {
-  /// A logger whose lines come here.
+  /// Returns a logger that appends its lines to this list.
   func logger(level: Logger.Level = .trace) -> Logger {
     Logger(label: "test") { label in
       JSONLogHandler(label: label, level: level, sink: LogSink { self.append($0) })
@@ -50,6 +50,5 @@ extension Collected<[UInt8]> {
 }
 
 extension Logger {
-  /// A logger that says nothing.
   static let silent = Logger(label: "silent") { _ in SwiftLogNoOpLogHandler() }
 }

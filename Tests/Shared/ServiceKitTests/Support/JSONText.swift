@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// A JSON value, to look into what was encoded.
+/// A parsed JSON value, for inspecting encoded output.
 indirect enum JSONText: Decodable, Equatable {
   case null
   case bool(Bool)

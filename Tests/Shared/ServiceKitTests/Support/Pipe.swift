@@ -4,7 +4,7 @@ import Glibc
 
 /// A pipe whose reader is the test.
 final class Pipe: Sendable {
-  /// `F_SETPIPE_SZ`, which the C library's module does not show.
+  /// `F_SETPIPE_SZ`, which the Glibc module does not export.
   private static let setSize: Int32 = 1031
 
   let reader: Int32
@@ -25,7 +25,7 @@ final class Pipe: Sendable {
     close(writer)
   }
 
-  /// Reads what is there now; nothing if that is nothing.
+  /// Returns the available bytes without blocking.
   func drain() -> [UInt8] {
     var all: [UInt8] = []
     var state = pollfd(fd: reader, events: Int16(POLLIN), revents: 0)
@@ -33,7 +33,7 @@ final class Pipe: Sendable {
     return all
   }
 
-  /// Reads until there are so many bytes; waits for them.
+  /// Blocks until it has read the given number of bytes.
   func read(count: Int) -> [UInt8] {
     var all: [UInt8] = []
     while all.count < count { all += read() }

@@ -4,7 +4,7 @@ import NIOPosix
 
 @testable import ServiceKit
 
-/// A connection on which a test speaks bytes.
+/// A raw TCP or Unix socket connection.
 final class RawConnection {
   private var inbound: NIOAsyncChannelInboundStream<ByteBuffer>.AsyncIterator
   private let outbound: NIOAsyncChannelOutboundWriter<ByteBuffer>
@@ -45,7 +45,7 @@ final class RawConnection {
 
   func send(_ text: String) async throws { try await outbound.write(ByteBuffer(string: text)) }
 
-  /// What comes until the text ends like this, or the connection.
+  /// Reads until the text ends with `end` or the connection closes.
   func receive(until end: String? = nil) async throws -> String {
     var received = ""
     do {
@@ -54,7 +54,7 @@ final class RawConnection {
         if let end, received.hasSuffix(end) { break }
       }
     } catch let error as IOError where error.errnoCode == ECONNRESET {
-      // The server closed while bytes of ours were unread: an end like any other.
+      // A reset means that the server closed with unread input; treat it as a close.
     }
     return received
   }

@@ -1,6 +1,6 @@
 import Glibc
 
-/// Makes a directory for the time of the body.
+/// Runs `body` with a temporary directory.
 func withTemporaryDirectory<Result>(
   _ body: (String) async throws -> Result
 ) async throws -> Result {
@@ -30,7 +30,7 @@ func write(_ text: String, to path: String) throws {
 }
 
 private func removeTree(_ path: String) {
-  // A link goes away by itself, not what it leads to.
+  // Remove a symlink itself, not its target.
   if unlink(path) == 0 { return }
   if let directory = opendir(path) {
     var names: [String] = []

@@ -3,14 +3,14 @@ import FoundationEssentials
 import SwiftASN1
 import X509
 
-/// A key with a certificate that is its own authority.
+/// A self-signed certificate and its key.
 struct TestCertificate {
   let certificate: String
   let key: String
 
   /// - Parameters:
-  ///   - name: its common name, which tells one from another.
-  ///   - expiry: seconds since 1970.
+  ///   - name: The common name.
+  ///   - expiry: In seconds since 1970.
   init(name: String, expiry: Int = 4_000_000_000) throws {
     let key = Certificate.PrivateKey(P256.Signing.PrivateKey())
     let subject = try DistinguishedName { CommonName(name) }

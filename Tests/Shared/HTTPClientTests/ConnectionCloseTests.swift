@@ -5,17 +5,18 @@ import NIOHTTP1
 import Testing
 
 @Suite("Upstream: connections that the client ends")
-struct LeavingTests {
+struct ConnectionCloseTests {
   private static let ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
-  /// Lets `leave` send a request that makes the client end its connection, to a server that answers
-  /// on, and not to TLS's goodbye. Expects that the connection is gone at once, and never used again.
+  /// Checks that the client closes at once and never reuses the connection, although the server
+  /// keeps sending and ignores `close_notify`.
   ///
   /// - Parameters:
-  ///   - rest: of the answer; comes when the client ends the connection.
-  ///   - leave: gets a signal that the answer has begun.
+  ///   - rest: The rest of the response, sent when the client closes.
+  ///   - leave: Sends a request that makes the client close. It is signalled when the response
+  ///     begins.
   private func expectEnd(
-    _ answer: String, rest: String = "", _ leave: (HTTPUpstream, Signal) async throws -> Void
+    _ response: String, rest: String = "", _ leave: (HTTPUpstream, Signal) async throws -> Void
   ) async throws {
     let (hasBegun, isEnding) = (Signal(), Signal())
     try await ScriptedServer.withTLS { connection in
@@ -25,10 +26,10 @@ struct LeavingTests {
         try await connection.send(Self.ok)
         return try await connection.waitForEnd()
       }
-      let isHeard = try await connection.ignoreClient()
-      try await connection.send(answer)
+      let isReceived = try await connection.ignoreClient()
+      try await connection.send(response)
       hasBegun.send()
-      await isHeard.wait()
+      await isReceived.wait()
       isEnding.send()
       try await connection.send(rest)
       try await connection.waitForEnd()
@@ -44,9 +45,9 @@ struct LeavingTests {
         try await leave(upstream, hasBegun)
         await isEnding.wait()
         #expect(await upstream.connectionCount() == 0)
-        // Cannot be sent again if it meets a connection that ends.
+        // This request cannot be retried on a closing connection.
         let error = await upstream.failure(
-          HTTPUpstreamRequest(.POST, "/", body: .stream(length: 4)), from: Pieces(["body"]))
+          HTTPUpstreamRequest(.POST, "/", body: .stream(length: 4)), from: ChunkedSource(["body"]))
         #expect(error == nil)
         #expect(server.connectionCount == 2)
       }
@@ -67,27 +68,27 @@ struct LeavingTests {
     }
   }
 
-  @Test("TLS that had nothing to do for too long ends without waiting for the server")
+  @Test("An idle TLS connection closes without waiting for the server")
   func idle() async throws {
     try await expectEnd(Self.ok) { upstream, _ in
-      let answer = try await upstream.get()
-      #expect(answer == "200 ok")
+      let response = try await upstream.get()
+      #expect(response == "200 ok")
     }
   }
 
   @Test(
-    "TLS with an answer that nobody reads on ends without waiting for the server",
+    "A TLS connection with an abandoned response closes without waiting for the server",
     arguments: [
       ("Content-Length: 8\r\n\r\nhalf", "half"),
       ("Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n", "0\r\n\r\n"),
     ])
-  func unread(_ answer: String, _ rest: String) async throws {
-    try await expectEnd("HTTP/1.1 200 OK\r\n" + answer, rest: rest) { upstream, _ in
+  func unread(_ response: String, _ rest: String) async throws {
+    try await expectEnd("HTTP/1.1 200 OK\r\n" + response, rest: rest) { upstream, _ in
       try await upstream.send(HTTPUpstreamRequest(.GET, "/")).close()
     }
   }
 
-  @Test("TLS that does not come in time is said, and leaves no connection")
+  @Test("A TLS handshake timeout is reported and leaves no connection")
   func silent() async throws {
     try await ScriptedServer.with { connection in
       try await connection.waitForEnd()
@@ -109,13 +110,13 @@ struct LeavingTests {
       ("Content-Length: 100000\r\n\r\nhalf", "half", [false, false]),
       ("Transfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n", "0\r\n\r\n", [false, true]),
     ])
-  func rest(_ answer: String, _ end: String, _ isKept: [Bool]) async throws {
+  func rest(_ response: String, _ end: String, _ isKept: [Bool]) async throws {
     for (isDue, isKept) in zip([false, true], isKept) {
       let hasLeft = Signal()
       try await ScriptedServer.with { connection in
         _ = try await connection.head()
         if connection.number == 1 {
-          try await connection.send("HTTP/1.1 200 OK\r\n" + answer)
+          try await connection.send("HTTP/1.1 200 OK\r\n" + response)
           await hasLeft.wait()
           try await connection.send(end)
           _ = try await connection.head()

@@ -6,19 +6,19 @@ import TestSupport
 import Testing
 
 @Suite("Upstream: answers, whole and broken")
-struct AnswerTests {
+struct ResponseTests {
   @Test("Lengths, chunks, empty bodies and HEAD are read, on one connection")
   func framings() async throws {
-    let answers = [
+    let responses = [
       "HTTP/1.1 200 OK\r\nContent-Length: 5\r\n\r\nhello",
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n3\r\nhel\r\n2\r\nlo\r\n0\r\n\r\n",
       "HTTP/1.1 204 No Content\r\n\r\n", "HTTP/1.1 404 Not Found\r\nContent-Length: 0\r\n\r\n",
       "HTTP/1.1 100 Continue\r\n\r\nHTTP/1.1 201 Created\r\nContent-Length: 1\r\n\r\n!",
     ]
     try await ScriptedServer.with { connection in
-      for answer in answers {
+      for response in responses {
         guard try await connection.head() != nil else { return }
-        try await connection.send(answer)
+        try await connection.send(response)
       }
       _ = try await connection.head()
       try await connection.send("HTTP/1.1 200 OK\r\nContent-Length: 1000\r\n\r\n")
@@ -43,18 +43,18 @@ struct AnswerTests {
   }
 
   @Test(
-    "Half an answer is an error, never an end",
+    "A truncated response is an error",
     arguments: [
       "HTTP/1.1 200 OK\r\nContent-Length: 10\r\n\r\nhalf",
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n",
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n8\r\nhalf",
       "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n4\r\nhalf\r\n0\r\n",
     ])
-  func cut(_ answer: String) async throws {
+  func cut(_ response: String) async throws {
     for resets in [false, true] {
       try await ScriptedServer.with { connection in
         _ = try await connection.head()
-        try await connection.send(answer)
+        try await connection.send(response)
         if resets { try await connection.reset() }
       } _: { server in
         try await withUpstream(server.port) { upstream in
@@ -66,8 +66,8 @@ struct AnswerTests {
     }
   }
 
-  @Test("What only the end of the connection ends is whole if the server has ended it")
-  func untilTheEnd() async throws {
+  @Test("A close-delimited body is complete only after a clean close")
+  func closeDelimitedBody() async throws {
     for resets in [false, true] {
       try await ScriptedServer.with { connection in
         _ = try await connection.head()
@@ -91,10 +91,10 @@ struct AnswerTests {
       "HTTP/1.1 200 OK\r\n"
         + (0..<20_000).map { "X-\($0): y\r\n" }.joined() + "Content-Length: 0\r\n\r\n",
     ])
-  func malformed(_ answer: String) async throws {
+  func malformed(_ response: String) async throws {
     try await ScriptedServer.with { connection in
       _ = try await connection.head()
-      try await connection.send(answer)
+      try await connection.send(response)
       try await connection.waitForEnd()
     } _: { server in
       try await withUpstream(server.port) { upstream in
@@ -103,7 +103,7 @@ struct AnswerTests {
     }
   }
 
-  @Test("A reader that stops costs a buffer, and gets all of it later")
+  @Test("A paused reader causes backpressure and loses no data")
   func backPressure() async throws {
     let size = Soak.size(128 << 20, soaking: 256 << 20)
     let sent = Mutex(0)
@@ -119,13 +119,13 @@ struct AnswerTests {
     } _: { server in
       try await withUpstream(server.port, { $0.bufferBytes = 64 << 10 }) { upstream in
         let response = try await upstream.send(HTTPUpstreamRequest(.GET, "/"))
-        // Until a write has not ended for a while.
+        // Write until a write stalls.
         var last = -1
         while sent.withLock({ $0 }) != last {
           last = sent.withLock { $0 }
           try await Task.sleep(for: .milliseconds(500))
         }
-        // What the sockets' buffers hold: that depends on the system (`tcp_rmem`, `tcp_wmem`).
+        // Socket buffer sizes depend on the system (`tcp_rmem`, `tcp_wmem`).
         #expect(sent.withLock { $0 } < size / 2)
         var received = 0
         var largest = 0
@@ -139,7 +139,7 @@ struct AnswerTests {
     }
   }
 
-  @Test("A rest that nobody reads is dropped if it is short, else its connection is")
+  @Test("A short unread remainder is drained, and a long one closes the connection")
   func unread() async throws {
     let rest = ByteBuffer(repeating: 0x78, count: 1 << 20)
     for (drainBytes, connections) in [(2 << 20, 1), (20_000, 4)] {

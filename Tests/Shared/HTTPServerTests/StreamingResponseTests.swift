@@ -6,11 +6,11 @@ import Testing
 
 @testable import HTTPServer
 
-/// Answers that take their time, and clients that do not wait for them.
-@Suite struct LongAnswerTests {
+/// Slow responses, and clients that do not wait for them.
+@Suite struct StreamingResponseTests {
   private static let request = "GET / HTTP/1.1\r\nhost: x\r\n\r\n"
 
-  @Test func silenceIsFilledWhileAnAnswerIsSlow() async throws {
+  @Test func aSilentResponseGetsHeartbeats() async throws {
     let isEnough = Observed(false)
     try await TestServer.with { _ in
     } respond: { exchange in
@@ -22,18 +22,18 @@ import Testing
     } _: { server in
       let client = try await server.connect()
       try await client.write(Self.request)
-      // The head comes with the first filling.
+      // The head is sent with the first heartbeat.
       let start = try await client.text(containing: "1\r\n-\r\n1\r\n-\r\n")
       #expect(start.hasPrefix("HTTP/1.1 200 OK\r\n"))
       isEnough.update { $0 = true }
       _ = try await client.text(containing: "3\r\nend\r\n0\r\n\r\n")
-      // The next answer of the connection is none of it.
+      // The next response on the connection gets no heartbeats.
       try await client.write(Self.request)
       _ = try await client.text(containing: "3\r\nend\r\n0\r\n\r\n")
     }
   }
 
-  @Test func anAnswerThatIsTakenBackIsNotFilled() async throws {
+  @Test func aDiscardedResponseGetsNoHeartbeats() async throws {
     try await TestServer.with { _ in
     } respond: { exchange in
       try exchange.begin(HTTPAnswerHead(.ok), length: nil)
@@ -49,20 +49,20 @@ import Testing
     }
   }
 
-  @Test(arguments: [true, false]) func whoEndsItsSideGetsTheAnswerOrCancelsIt(
-    isAnswered: Bool
+  @Test(arguments: [true, false]) func aHalfCloseGetsTheResponseOrCancelsIt(
+    hasResponded: Bool
   ) async throws {
     let hasBegun = Observed(false)
     let isCancelled = Observed(false)
     let hasEnded = Observed(false)
     try await TestServer.with {
-      $0.answersHalfClosed = isAnswered
+      $0.answersHalfClosed = hasResponded
     } respond: { exchange in
       do {
         hasBegun.update { $0 = true }
         _ = try await hasEnded.first { $0 ? true : nil }
-        // Cancelled, or about to be: the end of the client's side is on its way.
-        if !isAnswered { try await Task.sleep(for: .seconds(3600)) }
+        // The responder is cancelled, or will be when the client's FIN arrives.
+        if !hasResponded { try await Task.sleep(for: .seconds(3600)) }
       } catch {
         isCancelled.update { $0 = true }
         throw error
@@ -71,19 +71,19 @@ import Testing
     } _: { server in
       let client = try await server.connect()
       try await client.write(Self.request)
-      // What has not begun then is not begun.
-      if !isAnswered { _ = try await hasBegun.first { $0 ? true : nil } }
+      // A request that has not started by then is never handled.
+      if !hasResponded { _ = try await hasBegun.first { $0 ? true : nil } }
       try await client.closeWriting()
       hasEnded.update { $0 = true }
-      let text = try await client.textToTheEnd()
-      #expect(text.hasSuffix("here") == isAnswered)
-      if !isAnswered {
+      let text = try await client.textUntilClosed()
+      #expect(text.hasSuffix("here") == hasResponded)
+      if !hasResponded {
         _ = try await isCancelled.first { $0 ? true : nil }
       }
     }
   }
 
-  @Test func fieldsOfOtherServersAreTakenOverIfTheyAreFields() {
+  @Test func headersWithInvalidNamesAreDropped() {
     var head = HTTPAnswerHead(.ok)
     head.add(name: "x-model", "a\r\nb: c")
     head.add(name: "bad name", "x")

@@ -5,7 +5,7 @@ import Prometheus
 import TestSupport
 import Testing
 
-@Suite struct MergerFaultTests {
+@Suite struct MergerSourceFailureTests {
   private typealias Script = ScriptedSource.Script
 
   /// A gzip bomb: 20 MB of zeros in 20 kB.
@@ -24,21 +24,21 @@ import Testing
   @Test func aBrokenSourceNeverTakesTheOthersDown() async throws {
     let good = "# TYPE good gauge\ngood{a=\"b\"} 1\n"
     let scripts: [(Script, String?)] = [
-      (.answer(good), nil),
-      (.answer(Array(good.utf8), length: 500_000), "connection"),
-      (.answer(Array(good.utf8), status: "500 Internal Server Error"), "status"),
+      (.response(good), nil),
+      (.response(Array(good.utf8), length: 500_000), "connection"),
+      (.response(Array(good.utf8), status: "500 Internal Server Error"), "status"),
       (
-        .answer(Array("<html><body>a page</body></html>".utf8), type: "text/html"), "syntax"
+        .response(Array("<html><body>a page</body></html>".utf8), type: "text/html"), "syntax"
       ),
-      (.answer(try await zeros(), more: "content-encoding: gzip\r\n"), "too_large"),
-      (.answer(Array(good.utf8), more: "content-encoding: gzip\r\n"), "encoding"),
-      (.answer(Array(good.utf8), more: "content-encoding: br\r\n"), "encoding"),
-      (.answer([], length: 999_999_999_999), "too_large"),
+      (.response(try await zeros(), more: "content-encoding: gzip\r\n"), "too_large"),
+      (.response(Array(good.utf8), more: "content-encoding: gzip\r\n"), "encoding"),
+      (.response(Array(good.utf8), more: "content-encoding: br\r\n"), "encoding"),
+      (.response([], length: 999_999_999_999), "too_large"),
       (Script(bytes: Array("no HTTP at all\r\n\r\n".utf8)), "connection"),
       (Script(bytes: []), "connection"),
-      (.answer(Array(good.utf8), type: "application/openmetrics-text"), "syntax"),
-      (.answer(Array(good.utf8), type: "application/vnd.google.protobuf"), "syntax"),
-      (.answer("good{c=\"d\"} 2\n"), nil),
+      (.response(Array(good.utf8), type: "application/openmetrics-text"), "syntax"),
+      (.response(Array(good.utf8), type: "application/vnd.google.protobuf"), "syntax"),
+      (.response("good{c=\"d\"} 2\n"), nil),
     ]
     try await ScriptedSource.with(scripts.map(\.0)) { urls in
       try await withLocalProcesses { processes in
@@ -48,9 +48,9 @@ import Testing
           (urls + [closed, "file:/nonexistent", "unix:/nonexistent"]).flatMap { ["--url", $0] }
             + limit,
           in: processes)
-        let answer = try await merger.get()
-        #expect(answer.status == 200)
-        _ = try Exposition(parsing: answer.bytes, format: .text)
+        let response = try await merger.get()
+        #expect(response.status == 200)
+        _ = try Exposition(parsing: response.bytes, format: .text)
         let expected =
           zip(urls, scripts.map(\.1))
           + [
@@ -60,27 +60,27 @@ import Testing
         for (url, reason) in expected {
           let label = "merger_url=\"\(url)\""
           let up = "exporter_merger_source_up{\(label)} \(reason == nil ? 1 : 0)\n"
-          #expect(answer.text.contains(up), "\(label) \(merger.process.output)")
+          #expect(response.text.contains(up), "\(label) \(merger.process.output)")
           guard let reason else { continue }
           #expect(
-            answer.text.contains(
+            response.text.contains(
               "exporter_merger_source_scrape_errors_total{\(label),reason=\"\(reason)\"} 1\n"),
             "\(reason) \(merger.process.output)")
         }
-        #expect(answer.text.contains("good{merger_url=\"\(urls[0])\",a=\"b\"} 1\n"))
-        #expect(answer.text.contains("good{merger_url=\"\(urls[12])\",c=\"d\"} 2\n"))
+        #expect(response.text.contains("good{merger_url=\"\(urls[0])\",a=\"b\"} 1\n"))
+        #expect(response.text.contains("good{merger_url=\"\(urls[12])\",c=\"d\"} 2\n"))
         // The log names the line.
         try await merger.process.line(containing: "line 1: expected the name")
       }
     }
   }
 
-  @Test func sourcesThatHangKeepNoOthersWaitingOnTheirHost() async throws {
+  @Test func hangingSourcesDoNotDelayOthersOnTheirHost() async throws {
     let endless = Script(
       bytes: Array("HTTP/1.1 200 OK\r\ncontent-length: 9999999\r\n\r\ngood 1\n".utf8),
       drip: .milliseconds(50))
     let hanging = (0..<20).map { _ in Script(bytes: [], closes: false) } + [endless]
-    let good = (0..<5).map { _ in Script.answer("good 1\n") }
+    let good = (0..<5).map { _ in Script.response("good 1\n") }
     try await ScriptedSource.withOnePort(hanging + good) { urls in
       try await withLocalProcesses { processes in
         let merger = try await RunningMerger.start(urls.flatMap { ["--url", $0] }, in: processes)
@@ -91,8 +91,8 @@ import Testing
         for timeout in ["2", "10", "60"] {
           let headers: HTTPHeaders = ["X-Prometheus-Scrape-Timeout-Seconds": timeout]
           async let other = try? merger.get(headers: headers)
-          let answer = try? await merger.get(headers: headers)
-          texts = [answer?.text ?? "", await other?.text ?? ""]
+          let response = try? await merger.get(headers: headers)
+          texts = [response?.text ?? "", await other?.text ?? ""]
           scrapes += 2
           if texts.allSatisfy({ $0.ranges(of: "\ngood{").count >= good.count }) { break }
         }
@@ -110,37 +110,37 @@ import Testing
     }
   }
 
-  @Test func aSourceThatIsHardToReadKeepsNoOthersWaiting() async throws {
-    // All series are equal but for what is behind an escape; and there are very many of them.
+  @Test func aSourceThatIsSlowToParseDoesNotDelayOthers() async throws {
+    // Very many series that differ only after an escape sequence.
     var hard = ""
     for number in 0..<Soak.size(5_000, soaking: 300_000) { hard += "a{b=\"\\n\(number)\"} 1\n" }
-    try await ScriptedSource.with([.answer(hard), .answer("good 1\n")]) { urls in
+    try await ScriptedSource.with([.response(hard), .response("good 1\n")]) { urls in
       try await withLocalProcesses { processes in
         let merger = try await RunningMerger.start(urls.flatMap { ["--url", $0] }, in: processes)
         let start = ContinuousClock.now
-        let answer = try await merger.get(
+        let response = try await merger.get(
           headers: ["X-Prometheus-Scrape-Timeout-Seconds": Soak.isOn ? "5" : "3600"])
         if Soak.isOn { #expect(ContinuousClock.now - start < .seconds(15)) }
-        #expect(answer.text.contains("good{merger_url=\"\(urls[1])\"} 1\n"))
+        #expect(response.text.contains("good{merger_url=\"\(urls[1])\"} 1\n"))
         #expect(try await merger.get("/healthz").text == "OK\n")
       }
     }
   }
 
-  @Test func secretsOfAddressesStayInside() async throws {
-    try await ScriptedSource.with([.answer("a\n")]) { urls in
+  @Test func secretsInAddressesAreNotExposed() async throws {
+    try await ScriptedSource.with([.response("a\n")]) { urls in
       try await withLocalProcesses { processes in
         let url = urls[0].replacing("http://", with: "http://me:hunter2@") + "?token=hunter2"
         let merger = try await RunningMerger.start(["--url", url], in: processes)
-        let answer = try await merger.get()
-        #expect(answer.text.contains("exporter_merger_source_up{merger_url=\"\(urls[0])\"} 0\n"))
-        #expect(!answer.text.contains("hunter2"))
+        let response = try await merger.get()
+        #expect(response.text.contains("exporter_merger_source_up{merger_url=\"\(urls[0])\"} 0\n"))
+        #expect(!response.text.contains("hunter2"))
         #expect(!merger.process.output.contains { $0.contains("hunter2") })
       }
     }
   }
 
-  @Test func endsWellAfterSIGTERM() async throws {
+  @Test func exitsCleanlyAfterSIGTERM() async throws {
     try await withLocalProcesses { processes in
       let merger = try await RunningMerger.start(["--url", "file:/nonexistent"], in: processes)
       #expect(try await merger.get("/healthz").text == "OK\n")
