@@ -15,7 +15,7 @@ struct ProxyTests {
   }
 
   @Test(
-    "A server with TLS is reached through a tunnel, for as many requests as its connection takes")
+    "A server with TLS is reached through a tunnel, which later requests reuse")
   func tunnel() async throws {
     try await withLocalProcesses { processes in
       let certificates = try TestCertificates(directory: try processes.newDirectory("tls"))
@@ -53,7 +53,7 @@ struct ProxyTests {
   }
 
   @Test(
-    "What the proxy does in place of a tunnel is said, and no password",
+    "A failed tunnel is reported without the password",
     arguments: [
       ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "407"),
       ("HTTP/1.1 403 Forbidden\r\n\r\n", "status 403"), ("SSH-2.0-x\r\n\r\n", "no HTTP"),
