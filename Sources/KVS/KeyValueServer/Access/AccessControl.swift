@@ -1,3 +1,4 @@
+import HTTPServer
 import NIOHTTP1
 
 /// Who may do what.
@@ -15,10 +16,10 @@ struct AccessControl: Sendable {
   var isOpen: Bool { tokens == nil && trustedField == nil }
 
   /// - Parameter key: of the value; of a listing, the prefix.
-  func check(
-    _ right: Right, _ key: String, _ fields: RequestFields, _ headers: HTTPHeaders
-  ) throws(Refusal) {
+  func check(_ right: Right, _ key: String, for visit: borrowing Visit) throws(Refusal) {
     if isOpen { return }
+    let fields = visit.fields
+    let headers = visit.exchange.request.headers
     if let trustedField, headers.first(name: trustedField)?.isEmpty == false { return }
     let isPublic =
       right == .read && anonymousReadPrefix.map { key.utf8.starts(with: $0.utf8) } == true
@@ -40,12 +41,19 @@ struct AccessControl: Sendable {
     let grants = tokens.grants(of: credentials.token)
     if grants.isEmpty { throw .unauthorized("the token is not known", error: "invalid_token") }
     guard isPublic || grants.contains(where: { $0.allows(right, key) }) else {
-      throw Refusal(
-        .forbidden, "the token does not allow to \(right.rawValue) \(right.object)")
+      let object = right == .list ? "keys of this prefix" : "this key"
+      throw Refusal(.forbidden, "the token has no \(right.rawValue) permission for \(object)")
     }
   }
 }
 
-extension Right {
-  fileprivate var object: String { self == .list ? "keys of this prefix" : "this key" }
+
+/// What a token may allow.
+enum Right: String, CaseIterable, Sendable, Hashable {
+  /// GET and HEAD of values.
+  case read
+  /// POST, PUT, DELETE, MKCOL, LOCK and UNLOCK.
+  case write
+  /// Listings of keys.
+  case list
 }

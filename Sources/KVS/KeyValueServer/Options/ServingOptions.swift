@@ -1,5 +1,4 @@
 package import ArgumentParser
-package import Logging
 import ObjectStore
 package import ServiceKit
 
@@ -79,33 +78,23 @@ package struct ServingOptions: ParsableArguments {
   }
 }
 
-/// How http-kvs serves.
-package struct KeyValueConfiguration: Sendable {
-  package var store: StoreConfiguration
-  var address = ListenAddress.tcp(host: "127.0.0.1", port: 8080)
-  var monitorAddress = ListenAddress.tcp(host: "127.0.0.1", port: 8081)
-  var gracePeriod = Duration.seconds(10)
-  var lameDuck = Duration.seconds(1)
-  var keepsAlive = true
-  var idleTimeout = Duration.seconds(120)
-  var maximumConnections = 16_384
-  var maximumValueBytes = 5 << 30
-  var isEveryRequestLogged = false
-  var servesDirectoryIndex = false
-  var anonymousReadPrefix: String?
-  var tokensFile: String?
-  var trustedField: String?
-  var crossOrigin = CrossOrigin()
 
-  init(store: StoreConfiguration) { self.store = store }
-
-  /// Says at start what people should know.
-  package func warn(_ logger: Logger) {
-    store.warn(logger)
-    let isGuarded = tokensFile != nil || trustedField != nil
-    if !isGuarded, !address.isLoopback {
-      logger.warning(
-        "everybody who can connect may do everything", metadata: ["address": "\(address)"])
+/// A number of bytes as people write it.
+enum ByteCount {
+  /// Reads `1024`, `64KiB`, `5GiB`; nil: the text is no such number. The `iB` may be missing.
+  static func parse(_ text: String) -> Int? {
+    let digits = text.prefix { ("0"..."9").contains($0) }
+    guard let number = Int(digits) else { return nil }
+    let unit: Int
+    switch text.dropFirst(digits.count) {
+    case "", "B": unit = 1
+    case "KiB", "Ki", "K": unit = 1 << 10
+    case "MiB", "Mi", "M": unit = 1 << 20
+    case "GiB", "Gi", "G": unit = 1 << 30
+    case "TiB", "Ti", "T": unit = 1 << 40
+    default: return nil
     }
+    let (bytes, overflow) = number.multipliedReportingOverflow(by: unit)
+    return overflow ? nil : bytes
   }
 }

@@ -42,15 +42,7 @@ package struct KeyValueProcess: Sendable {
       logger: logger, respond: routes.respond)
     let socket = try ListenSocket(configuration.address, option: "address")
     let metrics = KeyValueMetrics()
-    let service = KeyValueService(
-      store: store,
-      access: AccessControl(
-        tokens: tokens, trustedField: configuration.trustedField,
-        anonymousReadPrefix: configuration.anonymousReadPrefix),
-      crossOrigin: configuration.crossOrigin, readiness: readiness,
-      maximumValueBytes: configuration.maximumValueBytes, clock: clock, metrics: metrics,
-      journal: Journal(logger: logger, isComplete: configuration.isEveryRequestLogged),
-      servesDirectoryIndex: configuration.servesDirectoryIndex)
+    let service = KeyValueService(configuration: configuration, store: store, tokens: tokens, readiness: readiness, clock: clock, metrics: metrics, logger: logger)
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let server = HTTPServer(
@@ -60,7 +52,7 @@ package struct KeyValueProcess: Sendable {
       onRefusal: { metrics.countRefusal($0) },
       respond: { exchange in
         try await tracing.run(exchange.request.method, exchange.request.headers) {
-          try await service.answer(exchange).map { Int($0.code) }
+          try await service.respond(to: exchange).map { Int($0.code) }
         }
       })
     var parts = telemetry.exporter.map { [ServiceRunner.Part($0)] } ?? []

@@ -1,4 +1,5 @@
 import NIOHTTP1
+import ObjectStore
 
 /// An answer that is no success, and why.
 struct Refusal: Error, Sendable, Hashable {
@@ -15,6 +16,8 @@ struct Refusal: Error, Sendable, Hashable {
   var acceptEncoding: String?
   /// `Retry-After` in seconds, with a 503.
   var retryAfter: Int?
+  /// The `Content-Range` header of a 416.
+  var contentRange: String?
 
   init(_ status: HTTPResponseStatus, _ message: String) {
     self.status = status
@@ -48,5 +51,28 @@ struct Refusal: Error, Sendable, Hashable {
     let bearer = #"Bearer realm="http-kvs""# + (error.map { #", error="\#($0)""# } ?? "")
     refusal.challenges = [bearer, #"Basic realm="http-kvs""#]
     return refusal
+  }
+
+  /// What a failure of the store is to a client. Names of servers, paths and accounts are for the
+  /// log.
+  init(_ error: ObjectStoreError, maximumValueBytes: Int) {
+    self =
+      switch error.kind {
+      case .conditionFailed: .preconditionFailed
+      case .tooLarge: .tooLarge(limit: maximumValueBytes)
+      case .sourceFailed: .badRequest("the body is not whole: nothing was stored")
+      case .invalidKey: .badRequest(error.message)
+      case .conflict: Refusal(.conflict, error.message)
+      case .unsupported: Refusal(.notImplemented, error.message)
+      case .full: Refusal(.insufficientStorage, "the store is full: nothing was stored")
+      // The credentials are this program's, not the client's: no 401 or 403.
+      case .denied: Refusal(.badGateway, "the store refuses this service: see its log")
+      case .unavailable: Refusal(.serviceUnavailable, "the store does not answer")
+      case .busy: Refusal(.serviceUnavailable, "the store is busy")
+      case .cancelled: Refusal(.serviceUnavailable, "the service is stopping")
+      case .corrupt: Refusal(.internalServerError, "the value is damaged")
+      }
+    if status == .serviceUnavailable { retryAfter = 1 }
+    if error.mayHaveRun { message += "; the change may have been made, or may yet be" }
   }
 }

@@ -1,4 +1,6 @@
+import HTTPServer
 import NIOHTTP1
+import ObjectStore
 
 /// The fields of a request that mean something here, looked up in one pass.
 struct RequestFields: Hashable {
@@ -73,6 +75,132 @@ struct RequestFields: Hashable {
     guard length < fields.count else { return nil }
     return fields[length].first { $0.name.isSameIgnoringCase(name) }
   }
+
+  /// What a GET or HEAD asks of a value.
+  ///
+  /// - Parameters:
+  ///   - hasRange: a range means something for GET only (RFC 9110, section 14.2).
+  ///   - now: in seconds since 1970.
+  func readRequest(hasRange: Bool, now: Int64) throws(Refusal) -> ReadRequest {
+    var request = ReadRequest()
+    if let ifMatch {
+      request.conditions.ifMatch = try Self.tags("If-Match", ifMatch, keepsWeak: false)
+    }
+    if let ifNoneMatch {
+      request.conditions.ifNoneMatch = try Self.tags("If-None-Match", ifNoneMatch, keepsWeak: true)
+    }
+    // Dates that are none are ignored (sections 13.1.3 and 13.1.4).
+    request.conditions.ifModifiedSince = ifModifiedSince.flatMap {
+      HTTPDate.seconds(parsing: $0, now: now)
+    }
+    request.conditions.ifUnmodifiedSince = ifUnmodifiedSince.flatMap {
+      HTTPDate.seconds(parsing: $0, now: now)
+    }
+    if hasRange, let range {
+      request.range = RangeField.range(range)
+      request.rangeValidator = ifRange.map { RangeField.validator($0) }
+    }
+    return request
+  }
+
+  /// What must hold for a write. A condition that stores cannot check is refused: to ignore it
+  /// would lose somebody's value.
+  func writeCondition() throws(Refusal) -> WriteCondition {
+    guard ifUnmodifiedSince == nil else {
+      throw .badRequest("If-Unmodified-Since is not supported for changes: use If-Match")
+    }
+    switch (ifMatch, ifNoneMatch) {
+    case (nil, nil): return .none
+    case (let text?, nil): return .matches(try Self.tags("If-Match", text, keepsWeak: false))
+    case (nil, let text?):
+      guard try Self.tags("If-None-Match", text, keepsWeak: true) == .any else {
+        throw .badRequest("for changes, If-None-Match can only be *")
+      }
+      return .isMissing
+    case (_?, _?): throw .badRequest("only one of If-Match and If-None-Match can hold")
+    }
+  }
+
+  private static func tags(
+    _ name: String, _ text: String, keepsWeak: Bool
+  ) throws(Refusal) -> ETagCondition {
+    guard let condition = EntityTagList.condition(text, keepsWeak: keepsWeak) else {
+      throw .badRequest(#"\#(name) has to be * or tags in quotation marks: "abc", "def""#)
+    }
+    return condition
+  }
+
+  /// The longest time that a value can be given, in seconds: ten years.
+  static let longestTimeToLive = 315_360_000
+  /// The longest content type that is kept, in bytes.
+  static let longestContentType = 256
+
+  /// When the value ends, in seconds since 1970; nil: never.
+  func expires(now: Int64) throws(Refusal) -> Int64? {
+    guard let timeToLive else { return nil }
+    guard let seconds = Int(timeToLive), timeToLive.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
+      (1...Self.longestTimeToLive).contains(seconds)
+    else {
+      throw .badRequest("x-kvs-ttl has to be seconds from 1 to \(Self.longestTimeToLive)")
+    }
+    return now + Int64(seconds)
+  }
+
+  /// Refuses a body that is not the value: a part of it would replace the whole (RFC 9110, section
+  /// 14.5), and an encoded one would come back without the word for it.
+  func checkContent() throws(Refusal) {
+    if contentRange != nil {
+      throw .badRequest("a value can only be replaced as a whole: content-range is not supported")
+    }
+    if let contentEncoding, !"identity".isSameIgnoringCase(contentEncoding) { throw .encoded }
+  }
+
+  /// The content type that the client chose; nil if it only sent what clients send by themselves.
+  func chosenContentType() throws(Refusal) -> String? {
+    guard let contentType else { return nil }
+    let essence = contentType.prefix { $0 != ";" && $0 != " " }.lowercased()
+    switch essence {
+    case "", "application/x-www-form-urlencoded", "application/octet-stream": return nil
+    default: break
+    }
+    guard contentType.utf8.count <= Self.longestContentType,
+      contentType.utf8.allSatisfy({ (0x20...0x7e).contains($0) }),
+      Self.isTypeAndSubtype(essence)
+    else {
+      throw .badRequest(
+        "content-type has to be a type such as text/plain; charset=utf-8, "
+          + "in at most \(Self.longestContentType) ASCII characters")
+    }
+    return contentType
+  }
+
+  private static func isTypeAndSubtype(_ text: String) -> Bool {
+    let parts = text.split(separator: "/", omittingEmptySubsequences: false)
+    return parts.count == 2
+      && parts.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy(Self.isTokenByte) }
+  }
+
+  /// `tchar` of RFC 9110, section 5.6.2.
+  private static func isTokenByte(_ byte: UInt8) -> Bool {
+    switch byte {
+    case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "z"),
+      UInt8(ascii: "A")...UInt8(ascii: "Z"):
+      true
+    default: "!#$%&'*+-.^_`|~".utf8.contains(byte)
+    }
+  }
+
+  /// Whether the client prefers its errors as JSON.
+  var wantsJSON: Bool {
+    guard let accept else { return false }
+    return accept.lowercased().split(separator: ",").contains { range in
+      let type = range.prefix { $0 != ";" }.filter { $0 != " " }
+      return type == "application/json" || type == "application/problem+json"
+    }
+  }
+
+  /// Whether the client waits for a word before it sends the body.
+  var expectsContinue: Bool { expect.map { "100-continue".isSameIgnoringCase($0) } ?? false }
 }
 
 extension String {

@@ -17,11 +17,10 @@ func answer(
   logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
   isComplete: Bool = false, tokens: TokenFile? = nil
 ) async throws -> String {
-  let service = KeyValueService(
-    store: store, access: AccessControl(tokens: tokens), crossOrigin: CrossOrigin(),
-    readiness: Readiness(),
-    maximumValueBytes: 1 << 20, clock: .system, metrics: KeyValueMetrics(),
-    journal: Journal(logger: logger, isComplete: isComplete))
+  var configuration = KeyValueConfiguration(store: StoreConfiguration(place: .memory))
+  configuration.maximumValueBytes = 1 << 20
+  configuration.isEveryRequestLogged = isComplete
+  let service = KeyValueService(configuration: configuration, store: store, tokens: tokens, readiness: Readiness(), clock: .system, metrics: KeyValueMetrics(), logger: logger)
   let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
   guard let port = socket.address.port, let descriptor = socket.take() else { return "" }
   let group = MultiThreadedEventLoopGroup.singleton
@@ -30,7 +29,7 @@ func answer(
   let server = HTTPServer(
     descriptor: descriptor, limits: limits, eventLoopGroup: group, logger: logger
   ) {
-    _ = try await service.answer($0)
+    _ = try await service.respond(to: $0)
   }
   return try await withThrowingTaskGroup(of: Void.self) { tasks in
     tasks.addTask { try await server.run() }

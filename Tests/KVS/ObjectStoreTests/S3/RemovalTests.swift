@@ -22,9 +22,9 @@ struct RemovalTests {
       }
       let (sweeper, writer) = (stores[0], stores[1])
       try await writer.put("key", "old", expires: clock.now)
-      clock.advance(by: sweeper.configuration.sweepDelay)
+      clock.advance(by: sweeper.bucket.configuration.sweepDelay)
       // For all that the writer knows, the delete is still on its way.
-      await sweeper.sweepOnce()
+      await sweeper.sweeper.sweepOnce()
       #expect(proxy.requests.last?.hasPrefix("DELETE") == true)
       let before = proxy.requests.count
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -49,9 +49,9 @@ struct RemovalTests {
       let store = try #require(opened as? S3ObjectStore)
       let key = try ObjectKey("key")
       try await store.put("key", "old", expires: clock.now)
-      let expired = try #require(try await store.record(key))
+      let expired = try #require(try await store.sweeper.metadata.record(key))
       try await store.put("key", "new")
-      #expect(try await store.removeExpired(key, expired) == false)
+      #expect(try await store.sweeper.deleter.removeExpired(key, expired) == false)
       #expect(try await store.text("key") == "new")
     }
   }

@@ -10,7 +10,7 @@ import Testing
 struct SweepTests {
   /// Returns the names in the bucket, including those of expired objects.
   private func objects(_ store: S3ObjectStore) async throws -> [String] {
-    try await store.page(ListRequest(), nil, limit: 100).entries.map(\.name)
+    try await store.bucket.page(ListRequest(), nil, limit: 100).entries.map(\.name)
   }
 
   @Test("A round removes what has expired, and nothing else", arguments: S3Server.Kind.allCases)
@@ -27,10 +27,10 @@ struct SweepTests {
         "key \(number)", "value", expires: number % 2 == 0 ? clock.now + 10 : nil)
     }
     try await store.put("later", "value", expires: clock.now + 1000)
-    await store.sweepOnce()
+    await store.sweeper.sweepOnce()
     #expect(try await objects(store).count == 7)
     clock.advance(by: 10)
-    await store.sweepOnce()
+    await store.sweeper.sweepOnce()
     #expect(try await objects(store) == ["key 1", "key 3", "key 5", "later"])
   }
 
@@ -53,7 +53,7 @@ struct SweepTests {
       }
       try await direct.put("key", "old", expires: clock.now)
       try await withThrowingTaskGroup(of: Void.self) { group in
-        group.addTask { await store.sweepOnce() }
+        group.addTask { await store.sweeper.sweepOnce() }
         try await waitUntil("the sweep tries to delete") {
           proxy.requests.contains { $0.hasPrefix("DELETE") }
         }
@@ -72,7 +72,7 @@ struct SweepTests {
     let clock = TestClock()
     let store = try s3Store(server.endpoint, bucket: bucket, clock: clock) { $0.sweepDelay = 0 }
     try await withThrowingTaskGroup(of: Void.self) { group in
-      group.addTask { await store.sweep() }
+      group.addTask { await store.sweeper.run() }
       try await store.put("key", "value", expires: clock.now + 1)
       clock.advance(by: 1)
       #expect(try await store.get("key") == .missing)

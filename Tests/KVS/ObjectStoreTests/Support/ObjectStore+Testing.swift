@@ -97,14 +97,6 @@ extension ObjectStore {
   }
 }
 
-extension ListPage.Entry {
-  var name: String {
-    switch self {
-    case .object(let object): object.key
-    case .prefix(let prefix): prefix
-    }
-  }
-}
 
 /// The kind of error that `body` throws, or nil.
 func failure(_ body: () async throws -> Void) async throws -> ObjectStoreError.Kind? {

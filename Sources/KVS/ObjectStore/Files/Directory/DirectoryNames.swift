@@ -44,9 +44,7 @@ final class DirectoryNames {
     while let name = try next() { names.append(String(decoding: name, as: UTF8.self)) }
     return names
   }
-}
 
-extension DirectoryNames {
   /// Calls `body` with one name after the other. A directory that is gone has none.
   static func forEach(
     in parent: Descriptor, _ path: String,
@@ -68,6 +66,7 @@ extension DirectoryNames {
     }
   }
 }
+
 
 private let nameOffset = MemoryLayout<dirent>.offset(of: \.d_name) ?? 19
 private let dot = UInt8(ascii: ".")

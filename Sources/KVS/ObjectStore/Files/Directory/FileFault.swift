@@ -19,6 +19,17 @@ struct FileFault: Error, Hashable {
     return ObjectStoreError(
       kind, "\(attempt): \(reason); \(advice)", mayHaveRun: mayHaveRun, cause: self)
   }
+
+  /// Not of the operating system: what is in the file is not what was written.
+  static let damaged = FileFault(code: EBADMSG)
+
+  func readingError(of key: ObjectKey) -> ObjectStoreError {
+    if self != .damaged { return error("cannot read a value") }
+    // One line, whatever the key has.
+    let name = key.text.debugDescription
+    return ObjectStoreError(
+      .corrupt, "the file of key \(name) is damaged: write it again or delete it")
+  }
 }
 
 /// - Throws: ``FileFault`` with `errno` when the call returns -1.

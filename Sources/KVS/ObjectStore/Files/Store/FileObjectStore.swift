@@ -1,5 +1,6 @@
 package import Logging
 import NIOCore
+import ServiceLifecycle
 
 /// Values in the files of a directory, which several processes on one machine may share.
 ///
@@ -30,10 +31,10 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
-  let configuration: Configuration
-  let clock: WallClock
-  let logger: Logger
-  let files: StoreFiles
+  private let configuration: Configuration
+  private let clock: WallClock
+  private let logger: Logger
+  private let files: StoreFiles
 
   /// Opens the directory, and removes what processes left in it that were killed. Blocks.
   ///
@@ -54,6 +55,43 @@ package final class FileObjectStore: ObjectStore {
     } catch {
       throw error.error("cannot use the directory \(configuration.directory)")
     }
+  }
+
+  // MARK: Reading
+
+  package func read<Result: Sendable>(
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadAnswer) async throws -> Result
+  ) async throws -> Result {
+    if Task.isCancelled { throw ObjectStoreError.givenUp }
+    let answer: FileAnswer
+    if let here = try FileAnswer(key, request, from: files, waiting: !files.tellsWaiting) {
+      answer = here
+    } else {
+      answer = try await FileThreads.single.run { [files] () throws(ObjectStoreError) in
+        try FileAnswer(key, request, from: files, waiting: true) ?? .other(.missing)
+      }
+    }
+    if files.evictor != nil, answer.hasValue { await recordUse(of: key) }
+    return try await use(answer.forReader(of: key))
+  }
+
+  package func head(
+    _ key: ObjectKey, _ request: ReadRequest
+  ) async throws(ObjectStoreError) -> HeadAnswer {
+    if Task.isCancelled { throw .givenUp }
+    let now = clock.now
+    let file: ValueFile?
+    switch try files.open(key, waiting: false) {
+    case .missing: file = nil
+    case .value(let open): file = open
+    case .wouldWait:
+      file = try await FileThreads.single.run { [files] () throws(ObjectStoreError) in
+        if case .value(let open) = try files.open(key, waiting: true) { open } else { nil }
+      }
+    }
+    if file != nil { await recordUse(of: key) }
+    let info = file?.header.info
+    return request.answer(to: info.flatMap { $0.isExpired(at: now) ? nil : $0 })
   }
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
@@ -78,8 +116,153 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
+
+
+  // MARK: Writing
+
+  package func write(
+    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
+  ) async throws(ObjectStoreError) -> ObjectInfo {
+    if Task.isCancelled { throw .givenUp }
+    if let type = request.contentType, type.utf8.count > ValueHeader.maximumContentTypeLength {
+      throw ObjectStoreError(
+        .tooLarge,
+        "a content type has at most \(ValueHeader.maximumContentTypeLength) bytes")
+    }
+    var request = request
+    if let limit = configuration.sizeLimit?.maximumValueBytes {
+      guard (request.length ?? 0) <= limit else {
+        throw ObjectStoreError(.tooLarge, "a value can have at most \(limit) bytes in this store")
+      }
+      request.maximumLength = min(request.maximumLength, limit)
+    }
+    // What holds not even now needs no upload. It counts again when the value takes its place.
+    if request.condition != .none {
+      try await FileThreads.single.run { [files, request] () throws(ObjectStoreError) in
+        try files.check(request.condition, for: key)
+      }
+    }
+    let write = FileWrite(in: files.directory.own)
+    do throws(ObjectStoreError) {
+      return try await self.write(key, request, from: source, by: write)
+    } catch {
+      await FileThreads.single.attempt { write.file?.discard() }
+      throw error
+    }
+  }
+
+  package func delete(
+    _ key: ObjectKey, if condition: WriteCondition
+  ) async throws(ObjectStoreError) {
+    if Task.isCancelled { throw .givenUp }
+    try await untilDone { [files] () throws(ObjectStoreError) in
+      try files.remove(key, if: condition)
+    }
+  }
+
+  private func write(
+    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource, by write: FileWrite
+  ) async throws(ObjectStoreError) -> ObjectInfo {
+    var generator = SystemRandomNumberGenerator()
+    var header = ValueHeader(
+      key: key, etag: (generator.next(), generator.next()), expires: request.expires,
+      contentType: request.contentType)
+    header.size = try await write.fill(
+ from: MeasuredSource(source, request), behind: header.length,
+      expecting: request.length)
+    header.modified = clock.now
+    if Task.isCancelled { throw .givenUp }
+    let (file, isPublished) = try await FileThreads.single.run {
+      [files, header] () throws(ObjectStoreError) in
+      let file = try write.finish(header)
+      if header.expires != nil { try files.expectExpiry() }
+      return (file, try files.publish(file, as: key, if: request.condition))
+    }
+    if !isPublished {
+      try await untilDone { [files] () throws(ObjectStoreError) in
+        try files.publish(file, as: key, if: request.condition)
+      }
+    }
+    await enforceSizeLimit()
+    return header.info
+  }
+
+
+  /// Tries again, off and on, as long as another process has the lock of the key.
+  ///
+  /// - Throws: `busy` after the configured time, or what `change` throws.
+  private func untilDone(
+    _ change: @escaping @Sendable () throws(ObjectStoreError) -> Bool
+  ) async throws(ObjectStoreError) {
+    let deadline = ContinuousClock.now + configuration.lockTimeout
+    while try await !FileThreads.single.run(change) {
+      if ContinuousClock.now >= deadline {
+        throw ObjectStoreError(
+          .busy, "another process kept the key locked for \(configuration.lockTimeout)")
+      }
+      do {
+        try await Task.sleep(for: .milliseconds(Int.random(in: 1...8)))
+      } catch {
+        throw .givenUp
+      }
+    }
+  }
+
+  // MARK: Expiry and eviction
+
+  /// Removes expired values, and what killed processes left, from time to time.
+  package func run() async throws {
+    await cancelWhenGracefulShutdown {
+      repeat {
+        await self.sweepAndLog()
+        await self.enforceSizeLimit()
+      } while (try? await Task.sleep(for: self.configuration.sweepInterval)) != nil
+    }
+  }
+
+  /// Removes expired values once.
+  ///
+  /// - Returns: how many it removed.
+  @discardableResult
+  package func sweep() async throws(ObjectStoreError) -> Int {
+    let outcome = try await FileThreads.scans.runCancellable {
+      [files] (givingUp) throws(ObjectStoreError) in
+      try explaining("cannot remove what was left") { () throws(FileFault) in
+        try files.directory.removeLeftovers()
+      }
+      // A store that never had a value that expires is not read for nothing.
+      guard files.mayExpire else { return FileSweep.Outcome() }
+      var sweep = FileSweep(files, givingUp)
+      return try sweep.run()
+    }
+    if outcome.damaged > 0 {
+      logger.error("files of values are damaged", metadata: ["count": "\(outcome.damaged)"])
+    }
+    if let reason = outcome.reason {
+      logger.warning(
+        "some files could not be read, to see whether they have expired",
+        metadata: ["count": "\(outcome.unreadable)", "reason": "\(reason)"])
+    }
+    if outcome.removed > 0 {
+      logger.debug("expired values were removed", metadata: ["count": "\(outcome.removed)"])
+    }
+    return outcome.removed
+  }
+
+  private func sweepAndLog() async {
+    do throws(ObjectStoreError) {
+      try await sweep()
+    } catch {
+      // The next round tries again.
+      guard error.kind != .cancelled else { return }
+      logger.warning(
+        "expired values could not be removed, which is tried again",
+        metadata: ["reason": "\(error)"])
+    }
+  }
+
   /// Marks a value as recently used, if the store has a size limit.
-  func recordUse(of key: ObjectKey) async {
+  private func recordUse(of key: ObjectKey) async {
     guard let evictor = files.evictor else { return }
     await FileThreads.single.attempt { () throws(ObjectStoreError) in
       evictor.touch(ValuePath(key))
@@ -88,7 +271,7 @@ package final class FileObjectStore: ObjectStore {
 
   /// Evicts values until the store is within its size limit. A failure is logged, and the next
   /// write tries again.
-  func enforceSizeLimit() async {
+  private func enforceSizeLimit() async {
     guard let evictor = files.evictor else { return }
     do throws(ObjectStoreError) {
       try await FileThreads.eviction.runCancellable { (givingUp) throws(ObjectStoreError) in
@@ -97,6 +280,52 @@ package final class FileObjectStore: ObjectStore {
     } catch {
       if error.kind == .cancelled { return }
       logger.error("cannot enforce the size limit", metadata: ["reason": "\(error)"])
+    }
+  }
+}
+
+/// What a file gives to a reader; may cross threads, unlike the content.
+private enum FileAnswer: Sendable {
+  /// The bytes of a part that is read already.
+  case small(ObjectInfo, ReadPart, ByteBuffer)
+  case large(ObjectInfo, ReadPart, ValueFile)
+  case other(HeadAnswer)
+
+  /// Nil if the disk would have to be waited for.
+  init?(
+    _ key: ObjectKey, _ request: ReadRequest, from files: StoreFiles, waiting: Bool
+  ) throws(ObjectStoreError) {
+    let file: ValueFile?
+    switch try files.open(key, waiting: waiting) {
+    case .wouldWait: return nil
+    case .missing: file = nil
+    case .value(let open): file = open.header.isExpired(at: files.clock.now) ? nil : open
+    }
+    let answer = request.answer(to: file?.header.info)
+    guard let file, case .content(let info, let part) = answer else {
+      self = .other(answer)
+      return
+    }
+    let range = part.range(of: info)
+    guard range.count <= ValueFile.smallSize else {
+      self = .large(info, part, file)
+      return
+    }
+    guard let bytes = try file.read(range, waiting: waiting) else { return nil }
+    self = .small(info, part, bytes)
+  }
+
+  var hasValue: Bool {
+    if case .other(.missing) = self { false } else { true }
+  }
+
+  func forReader(of key: ObjectKey) -> ReadAnswer {
+    switch self {
+    case .small(let info, let part, let bytes):
+      .content(info, part, FileContent(key, first: bytes))
+    case .large(let info, let part, let file):
+      .content(info, part, file.content(part.range(of: info)))
+    case .other(let answer): ReadAnswer(withoutContent: answer)
     }
   }
 }

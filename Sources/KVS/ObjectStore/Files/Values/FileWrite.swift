@@ -6,7 +6,7 @@ import Synchronization
 /// The first block begins with room for the header, which is known last.
 final class FileWrite: Sendable {
   /// As much is written at a time.
-  static let blockSize = 256 << 10
+  private static let blockSize = 256 << 10
   /// After as much the disk begins to work.
   private static let syncSize = 8 << 20
 
@@ -24,13 +24,13 @@ final class FileWrite: Sendable {
   init(in directory: Descriptor) { self.directory = directory }
 
   /// Takes a block over, and gives the memory of the one before.
-  func take(_ block: inout ByteBuffer) {
+  private func take(_ block: inout ByteBuffer) {
     state.withLock { swap(&$0.block, &block) }
     block.clear()
   }
 
   /// Writes the block that was taken. Blocks.
-  func writeOut() throws(ObjectStoreError) {
+  private func writeOut() throws(ObjectStoreError) {
     try state.withLock { (state) throws(ObjectStoreError) in _ = try writeOut(&state) }
   }
 
@@ -64,5 +64,35 @@ final class FileWrite: Sendable {
       state.syncedSize = state.size
     }
     return file
+  }
+
+  /// Hands the body over to `write`, all but the last block written: one is on its way to the disk
+  /// while the next one comes in.
+  ///
+  /// - Parameters:
+  ///   - headerLength: the room in front of it.
+  ///   - length: of the body, if it is known.
+  /// - Returns: the number of its bytes.
+  func fill(
+    from source: consuming MeasuredSource, behind headerLength: Int,
+    expecting length: Int?
+  ) async throws(ObjectStoreError) -> Int {
+    var block = ByteBuffer()
+    block.reserveCapacity(headerLength + min(length ?? 0, Self.blockSize))
+    block.writeRepeatingByte(0, count: headerLength)
+    var size = -headerLength
+    var hasMore = try await source.fill(&block, upTo: Self.blockSize)
+    while hasMore {
+      size += block.readableBytes
+      take(&block)
+      async let written = FileThreads.single.attempt { () throws(ObjectStoreError) in
+        try self.writeOut()
+      }
+      hasMore = try await source.fill(&block, upTo: Self.blockSize)
+      try await written.get()
+    }
+    size += block.readableBytes
+    take(&block)
+    return size
   }
 }

@@ -21,32 +21,32 @@ final class S3CapabilityCache: Sendable {
   }
 
   /// Returns capabilities that are safe to read with. Reads continue on a server that fails writes.
-  func forReading(_ store: S3ObjectStore) async -> S3Capabilities {
+  func forReading(_ bucket: S3Bucket) async -> S3Capabilities {
     let (findings, hasFailed) = state.withLock { ($0.findings, $0.failure != nil) }
     if let findings { return findings }
     if hasFailed { return .unverified }
-    return (try? await probe(store, repeatsUnverified: false)) ?? .unverified
+    return (try? await probe(bucket, repeatsUnverified: false)) ?? .unverified
   }
 
   /// Returns the capabilities, and probes the server if no probe has ended yet.
   ///
   /// - Throws: The error of the probe.
-  func forWriting(_ store: S3ObjectStore) async throws(ObjectStoreError) -> S3Capabilities {
+  func forWriting(_ bucket: S3Bucket) async throws(ObjectStoreError) -> S3Capabilities {
     if let findings = state.withLock({ $0.findings }) { return findings }
-    return try await probe(store, repeatsUnverified: false)
+    return try await probe(bucket, repeatsUnverified: false)
   }
 
   /// Probes with exponential backoff until the capabilities are verified or the task is cancelled.
-  func verify(_ store: S3ObjectStore) async {
+  func verify(_ bucket: S3Bucket) async {
     var delay = Duration.seconds(1)
-    while (try? await probe(store, repeatsUnverified: true))?.isVerified != true {
+    while (try? await probe(bucket, repeatsUnverified: true))?.isVerified != true {
       guard (try? await Task.sleep(for: delay)) != nil else { return }
       delay = min(delay * 2, .seconds(300))
     }
   }
 
   private func probe(
-    _ store: S3ObjectStore, repeatsUnverified: Bool
+    _ bucket: S3Bucket, repeatsUnverified: Bool
   ) async throws(ObjectStoreError) -> S3Capabilities {
     guard let key = try? ObjectKey("probe") else { throw .givenUp }
     let start = ContinuousClock.now
@@ -59,9 +59,9 @@ final class S3CapabilityCache: Sendable {
       // Requests that waited for a probe share its error.
       if let failure = before.failure, failure.time > start { throw failure.error }
       do throws(ObjectStoreError) {
-        let findings = try await S3Probe(store).run()
+        let findings = try await S3Probe(bucket).run()
         state.withLock { $0.findings = findings }
-        if findings.isVerified || before.findings == nil { log(findings, to: store.logger) }
+        if findings.isVerified || before.findings == nil { log(findings, to: bucket.logger) }
         return findings
       } catch {
         if error.kind == .cancelled { throw .givenUp }

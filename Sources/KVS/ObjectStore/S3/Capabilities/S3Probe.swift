@@ -14,12 +14,12 @@ struct S3Probe {
     ]
   private static let otherVersion = S3Pin.version(ETag(high: 0, low: 0))
 
-  private let store: S3ObjectStore
+  private let bucket: S3Bucket
   private let directory: String
 
-  init(_ store: S3ObjectStore) {
-    self.store = store
-    directory = "\(store.configuration.keyPrefix).http-kvs-probe-\(ETag.random().text)"
+  init(_ bucket: S3Bucket) {
+    self.bucket = bucket
+    directory = "\(bucket.configuration.keyPrefix).http-kvs-probe-\(ETag.random().text)"
   }
 
   /// Runs the probe. The result is unverified if the credentials may not write.
@@ -27,15 +27,15 @@ struct S3Probe {
   /// - Throws: If the server is unavailable or full, or rejects the credentials.
   func run() async throws(ObjectStoreError) -> S3Capabilities {
     // SeaweedFS would create a missing bucket for the first write.
-    _ = try await store.mayList(attempts: 3)
+    _ = try await bucket.mayList(attempts: 3)
     var found = S3Capabilities.unverified
     let first = try put("value")
-    let response = try await store.client.perform(first)
+    let response = try await bucket.client.perform(first)
     if response.status == 403 {
       found.hasDirectories = response.header("server")?.hasPrefix("SeaweedFS") ?? false
       return found
     }
-    guard response.isSuccess else { throw store.refusal(first, response) }
+    guard response.isSuccess else { throw bucket.refusal(first, response) }
     do throws(ObjectStoreError) {
       try await probeConditions(&found)
       try await probeNames(&found)
@@ -62,39 +62,39 @@ struct S3Probe {
   private func isRejected(_ call: S3Call, by pin: S3Pin) async throws(ObjectStoreError) -> Bool {
     var call = call
     call.headers += pin.headers
-    return try await store.client.perform(call).status == 412
+    return try await bucket.client.perform(call).status == 412
   }
 
   private func rejectsUpload(by pin: S3Pin) async throws(ObjectStoreError) -> Bool {
     var begin = try put("value")
     (begin.method, begin.body) = (.POST, nil)
     begin.query = [("uploads", "")]
-    let begun = try await store.client.perform(begin)
+    let begun = try await bucket.client.perform(begin)
     guard let upload = (try? XMLFields(begun.body))?["UploadId"] else { return false }
     var part = try call(.PUT, "value")
     part.query = [("partNumber", "1"), ("uploadId", upload)]
     part.body = ByteBuffer(string: Self.body)
-    let etag = try await store.client.perform(part).header("etag") ?? ""
+    let etag = try await bucket.client.perform(part).header("etag") ?? ""
     var complete = S3MultipartUpload.completion(
       of: try key("value"), upload, [S3MultipartUpload.Part(number: 1, etag: etag)])
     complete.attempts = part.attempts
     let isHonored = try await isRejected(complete, by: pin)
     var abort = try call(.DELETE, "value")
     abort.query = [("uploadId", upload)]
-    _ = try? await store.client.perform(abort)
+    _ = try? await bucket.client.perform(abort)
     return isHonored
   }
 
   private func probeNames(_ found: inout S3Capabilities) async throws(ObjectStoreError) {
     for name in Self.names.dropFirst() {
       do throws(ObjectStoreError) {
-        _ = try await store.client.perform(put(name))
+        _ = try await bucket.client.perform(put(name))
       } catch {
         // Some servers respond with status 500 to a name that they cannot store.
         guard error.kind == .unavailable, error.cause == nil else { throw error }
       }
     }
-    found.hasDirectories = try await store.client.perform(call(.HEAD, "order/")).isSuccess
+    found.hasDirectories = try await bucket.client.perform(call(.HEAD, "order/")).isSuccess
     let stored: [String]
     let first: [String]
     do throws(ObjectStoreError) {
@@ -116,7 +116,7 @@ struct S3Probe {
 
   /// Returns the names of the probe's objects that were stored with their content.
   private func list(_ prefix: String, limit: Int) async throws(ObjectStoreError) -> [String] {
-    let page = try await store.page(
+    let page = try await bucket.page(
       ListRequest(prefix: "\(directory)/\(prefix)"), nil, limit: limit)
     return page.entries.compactMap { entry in
       guard case .object(let object) = entry, object.size == Self.body.utf8.count else {
@@ -129,15 +129,15 @@ struct S3Probe {
   /// Removes what the probe wrote. Errors are ignored because the sweep removes the rest.
   private func removeObjects(hasDirectories: Bool) async {
     for name in Self.names.reversed() {
-      guard (try? await store.client.perform(call(.DELETE, name))) != nil else { return }
+      guard (try? await bucket.client.perform(call(.DELETE, name))) != nil else { return }
     }
     guard hasDirectories else { return }
     for name in Self.names {
       guard let end = name.firstIndex(where: { $0 == "/" || $0 == "\\" }) else { continue }
-      _ = try? await store.client.perform(call(.DELETE, String(name[..<end])))
+      _ = try? await bucket.client.perform(call(.DELETE, String(name[..<end])))
     }
     if let key = try? ObjectKey(directory) {
-      _ = try? await store.client.perform(S3Call(.DELETE, key))
+      _ = try? await bucket.client.perform(S3Call(.DELETE, key))
     }
   }
 
@@ -145,7 +145,7 @@ struct S3Probe {
     var call = try self.call(.PUT, name)
     call.body = ByteBuffer(string: Self.body)
     // Expired despite clock skew, but too recently for another replica's sweep.
-    call.headers = [(S3Record.expiresField, String(store.clock.now - 60))]
+    call.headers = [(S3Record.expiresField, String(bucket.clock.now - 60))]
     return call
   }
 

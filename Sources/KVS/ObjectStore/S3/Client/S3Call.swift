@@ -24,6 +24,17 @@ struct S3Call: Sendable {
     self.key = key
   }
 
+  /// What a connection that was just closing may have carried out is repeated quietly only where
+  /// nobody asks whether it had been.
+  var isSafeToRepeat: Bool {
+    let isConditional = headers.contains { $0.name == "if-match" || $0.name == "if-none-match" }
+    return switch method {
+    case .GET, .HEAD: true
+    case .PUT, .DELETE: !isConditional
+    default: false
+    }
+  }
+
   /// For messages.
   var name: String {
     let operation = query.first { ["uploads", "uploadId", "list-type"].contains($0.name) }

@@ -182,15 +182,3 @@ final class S3Client: Sendable {
   }
 }
 
-extension S3Call {
-  /// What a connection that was just closing may have carried out is repeated quietly only where
-  /// nobody asks whether it had been.
-  fileprivate var isSafeToRepeat: Bool {
-    let isConditional = headers.contains { $0.name == "if-match" || $0.name == "if-none-match" }
-    return switch method {
-    case .GET, .HEAD: true
-    case .PUT, .DELETE: !isConditional
-    default: false
-    }
-  }
-}

@@ -76,17 +76,3 @@ struct S3Trouble: Error {
   }
 }
 
-extension S3ErrorDocument {
-  /// The status that this error has where it is not found out too late to say so.
-  var likelyStatus: Int {
-    switch code {
-    case "PreconditionFailed": 412
-    case "ConditionalRequestConflict", "OperationAborted": 409
-    case "SlowDown", "ServiceUnavailable": 503
-    case "NoSuchUpload", "NoSuchKey", "NoSuchBucket": 404
-    case "AccessDenied": 403
-    case "InvalidPart", "InvalidPartOrder", "EntityTooSmall", "MalformedXML": 400
-    default: 500
-    }
-  }
-}

@@ -93,15 +93,3 @@ struct S3ListDocument {
   }
 }
 
-extension ETag {
-  /// Reads an `ETag` field, with quotation marks or (some servers) without. Nil for weak ones.
-  init?(header text: String) {
-    if text.hasPrefix("\""), text.hasSuffix("\""), text.utf8.count >= 2 {
-      self.init(String(text.dropFirst().dropLast()))
-    } else if text.isEmpty || text.hasPrefix("W/") {
-      return nil
-    } else {
-      self.init(text)
-    }
-  }
-}

@@ -5,7 +5,7 @@ import NIOCore
 final class S3Content: ObjectContent {
   private let key: ObjectKey
   private let etag: ETag
-  private let store: S3ObjectStore
+  private let reader: S3Reader
   private var response: HTTPUpstreamResponse
   /// What is still to come.
   private var rest: Range<Int>
@@ -17,13 +17,13 @@ final class S3Content: ObjectContent {
 
   init(
     _ response: HTTPUpstreamResponse, of key: ObjectKey, etag: ETag, bytes: Range<Int>,
-    from store: S3ObjectStore
+    from reader: S3Reader
   ) {
     self.response = response
     self.key = key
     self.etag = etag
     rest = bytes
-    self.store = store
+    self.reader = reader
   }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
@@ -61,13 +61,13 @@ final class S3Content: ObjectContent {
       resumes = received >= Self.progressBytes ? 1 : resumes + 1
       received = 0
     }
-    guard resumes <= store.configuration.maximumResumes else {
+    guard resumes <= reader.bucket.configuration.maximumResumes else {
       throw ObjectStoreError(
         .unavailable,
         "the connection to S3 broke \(resumes) times in a row in the middle of a value",
         cause: error)
     }
-    guard let next = try await store.resume(key, rest, of: etag).response else {
+    guard let next = try await reader.resume(key, rest, of: etag).response else {
       throw corrupt("S3 sent no more of a value")
     }
     response = next

@@ -40,7 +40,7 @@ struct S3ListCursor {
   private static let slash = UInt8(ascii: "/")
   private static let maximumEmptyPages = 100
 
-  private let store: S3ObjectStore
+  private let bucket: S3Bucket
   private let capabilities: S3Capabilities
   private let prefix: [UInt8]
   private let delimiter: [UInt8]
@@ -49,8 +49,8 @@ struct S3ListCursor {
   private var pageSize: Int
   private var levels: [Level] = []
 
-  init(_ request: ListRequest, of store: S3ObjectStore, _ capabilities: S3Capabilities) {
-    self.store = store
+  init(_ request: ListRequest, of bucket: S3Bucket, _ capabilities: S3Capabilities) {
+    self.bucket = bucket
     self.capabilities = capabilities
     prefix = Array(request.prefix.utf8)
     delimiter = Array((request.delimiter ?? "").utf8)
@@ -167,9 +167,9 @@ struct S3ListCursor {
 
   private mutating func readPage(_ index: Int) async throws(ObjectStoreError) {
     var level = levels[index]
-    var page: (entries: [ListPage.Entry], continuation: String?) = ([], nil)
+    var page: S3Bucket.Page = ([], nil)
     do throws(ObjectStoreError) {
-      page = try await store.page(level.request, level.continuation, limit: pageSize)
+      page = try await bucket.page(level.request, level.continuation, limit: pageSize)
       if level.continuation == nil, page.continuation == nil,
         let longer = try await repeatWithoutScanLimit(level.request),
         longer.continuation != nil || longer.entries.count > page.entries.count
@@ -182,7 +182,7 @@ struct S3ListCursor {
     }
     // A server that rewrites the prefix returns other keys.
     let start = level.request.prefix.utf8
-    if !page.entries.allSatisfy({ $0.text.utf8.starts(with: start) }) { page = ([], nil) }
+    if !page.entries.allSatisfy({ $0.name.utf8.starts(with: start) }) { page = ([], nil) }
     level.emptyPages = page.entries.isEmpty ? level.emptyPages + 1 : 0
     guard level.emptyPages <= Self.maximumEmptyPages,
       page.continuation == nil || page.continuation != level.continuation
@@ -212,14 +212,14 @@ struct S3ListCursor {
   /// continuation tokens. To any other server, that form is only a slightly later position.
   private func repeatWithoutScanLimit(
     _ request: ListRequest
-  ) async throws(ObjectStoreError) -> (entries: [ListPage.Entry], continuation: String?)? {
+  ) async throws(ObjectStoreError) -> S3Bucket.Page? {
     guard capabilities != .standard, !capabilities.hasDirectories, let after = request.after,
       !after.isEmpty
     else { return nil }
     var request = request
     request.after = after + "[minio_cache:v2,return:]"
     do throws(ObjectStoreError) {
-      return try await store.page(request, nil, limit: pageSize)
+      return try await bucket.page(request, nil, limit: pageSize)
     } catch {
       guard error.kind == .invalidKey else { throw error }
       return nil
@@ -231,6 +231,6 @@ struct S3ListCursor {
     if case .prefix(let name) = entry, !capabilities.sortedListings {
       return Array(name.utf8.dropLast())
     }
-    return Array(entry.text.utf8)
+    return Array(entry.name.utf8)
   }
 }

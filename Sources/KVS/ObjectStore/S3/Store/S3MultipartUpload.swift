@@ -17,16 +17,18 @@ struct S3MultipartUpload {
   }
 
   private let write: S3Write
-  private let store: S3ObjectStore
+  private let uploader: S3Uploader
   let partBytes: Int
 
+  private var bucket: S3Bucket { uploader.bucket }
+
   /// - Throws: `tooLarge` if the value cannot go up in parts that the memory has room for.
-  init(_ write: S3Write, store: S3ObjectStore) throws(ObjectStoreError) {
+  init(_ write: S3Write, uploader: S3Uploader) throws(ObjectStoreError) {
     self.write = write
-    self.store = store
+    self.uploader = uploader
     let needed = ((write.request.length ?? 0) + Self.maximumParts - 1) / Self.maximumParts
-    partBytes = max(store.configuration.partBytes, needed)
-    guard partBytes <= store.configuration.partMemory else {
+    partBytes = max(uploader.bucket.configuration.partBytes, needed)
+    guard partBytes <= bucket.configuration.partMemory else {
       throw ObjectStoreError(
         .tooLarge, "the value needs parts of \(partBytes) bytes: raise the memory for parts")
     }
@@ -63,7 +65,7 @@ struct S3MultipartUpload {
   /// could abort what S3 has begun.
   private func begin() async throws(ObjectStoreError) -> String {
     if Task.isCancelled { throw .givenUp }
-    try await store.writeCapabilities().check(write, isMultipart: true)
+    try await bucket.writeCapabilities().check(write, isMultipart: true)
     // Tasks of their own, since this one may be cancelled; both end by themselves.
     let beginning = Task { () async -> Result<String, ObjectStoreError> in
       do throws(ObjectStoreError) {
@@ -87,8 +89,8 @@ struct S3MultipartUpload {
     var call = S3Call(.POST, write.key)
     call.query = [("uploads", "")]
     call.headers = write.headers
-    let answer = try await store.client.perform(call)
-    guard answer.isSuccess else { throw store.refusal(call, answer) }
+    let answer = try await bucket.client.perform(call)
+    guard answer.isSuccess else { throw bucket.refusal(call, answer) }
     guard let upload = (try? XMLFields(answer.body))?["UploadId"], !upload.isEmpty else {
       throw ObjectStoreError(.corrupt, "S3 began an upload without saying its id")
     }
@@ -101,8 +103,8 @@ struct S3MultipartUpload {
     var call = S3Call(.PUT, write.key)
     call.query = [("partNumber", String(number)), ("uploadId", upload)]
     call.body = body
-    let answer = try await store.client.perform(call)
-    guard answer.isSuccess else { throw store.refusal(call, answer) }
+    let answer = try await bucket.client.perform(call)
+    guard answer.isSuccess else { throw bucket.refusal(call, answer) }
     guard let etag = answer.header("etag") else {
       throw ObjectStoreError(.corrupt, "S3 took a part without saying its ETag")
     }
@@ -129,17 +131,17 @@ struct S3MultipartUpload {
     _ upload: String, _ parts: [Part], _ size: Int
   ) async throws(ObjectStoreError) -> ObjectInfo {
     var call = Self.completion(of: write.key, upload, parts)
-    call.answerTimeout = store.configuration.completionTimeout
-    let stored = try await store.store(write, by: call)
+    call.answerTimeout = bucket.configuration.completionTimeout
+    let stored = try await uploader.committer.store(write, by: call)
     var etag: ETag?
     if case .answer(let answer) = stored {
       etag = (try? XMLFields(answer.body))?["ETag"].flatMap { ETag(header: $0) }
       // Ceph's gateway leaves it empty.
-      if etag == nil, let found = try await store.record(write.key), found.writeID == write.id {
+      if etag == nil, let found = try await uploader.metadata.record(write.key), found.writeID == write.id {
         return found.info
       }
     }
-    return try write.info(of: stored, size: size, etag: etag, at: store.clock.now)
+    return try write.info(of: stored, size: size, etag: etag, at: bucket.clock.now)
   }
 
   /// Best effort, within seconds.
@@ -148,7 +150,7 @@ struct S3MultipartUpload {
     call.query = [("uploadId", upload)]
     call.attempts = 3
     call.answerTimeout = .seconds(5)
-    let (client, logger) = (store.client, store.logger)
+    let (client, logger) = (bucket.client, bucket.logger)
     // A task of its own, since this one may be cancelled; it is awaited, and ends by itself.
     await Task { [call] in
       do throws(ObjectStoreError) {
@@ -193,12 +195,12 @@ struct S3MultipartUpload {
               return .failure(error)
             }
           }
-          while number - parts.count >= store.configuration.partsAtOnce {
+          while number - parts.count >= bucket.configuration.partsAtOnce {
             guard let part = try await group.next()?.get() else { break }
             parts.append(part)
           }
           if !hasMore { break }
-          next = store.memory.room()
+          next = uploader.memory.room()
           hasMore = try await next.fill(upTo: partBytes, from: &source)
         }
         while let part = try await group.next()?.get() { parts.append(part) }

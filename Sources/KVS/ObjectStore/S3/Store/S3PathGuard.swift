@@ -11,6 +11,9 @@ final class S3PathGuard: Sendable {
 
   /// The keys that this process is creating, each followed by a slash.
   private let creating = Mutex<[[UInt8]]>([])
+  private let deleter: S3Deleter
+
+  init(deleter: S3Deleter) { self.deleter = deleter }
 
   /// Runs `body`, which creates `key`, if no value is above or below the key. Expired values that
   /// are in the way are removed.
@@ -18,7 +21,7 @@ final class S3PathGuard: Sendable {
   /// - Parameter mayHaveChildren: False if the caller knows that nothing is below the key.
   /// - Throws: `conflict`, errors of the server, and what `body` throws.
   func withPath<Value>(
-    _ key: ObjectKey, mayHaveChildren: Bool, in store: S3ObjectStore,
+    _ key: ObjectKey, mayHaveChildren: Bool,
     _ body: () async throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
     let bytes = Array(key.text.utf8)
@@ -38,28 +41,28 @@ final class S3PathGuard: Sendable {
     }
     for end in bytes.indices where bytes[end] == Self.slash {
       guard let parent = try? ObjectKey(Array(bytes[..<end])),
-        try await store.headObject(parent).record != nil
+        try await deleter.bucket.headObject(parent).record != nil
       else { continue }
-      try await removeIfExpired(parent, in: store)
+      try await removeIfExpired(parent)
     }
     if mayHaveChildren, bytes.last != Self.slash {
-      try await clear(below: key, in: store)
+      try await clear(below: key)
       // SeaweedFS removes an empty directory later, by name. Removing it here and storing a value in
       // its place would let the server delete that value.
-      if try await store.look(key).isDirectory { throw .nestedKey }
+      if try await deleter.metadata.look(key).isDirectory { throw .nestedKey }
     }
-    if store.cleanups.isPending(for: key) { throw .nestedKey }
+    if deleter.cleanups.isPending(for: key) { throw .nestedKey }
     return try await body()
   }
 
   /// Removes the expired values below a key, and throws at the first value.
-  private func clear(below key: ObjectKey, in store: S3ObjectStore) async throws(ObjectStoreError) {
+  private func clear(below key: ObjectKey) async throws(ObjectStoreError) {
     let request = ListRequest(prefix: key.text + "/", delimiter: "/")
     var continuation: String?
     repeat {
-      let page: (entries: [ListPage.Entry], continuation: String?)
+      let page: S3Bucket.Page
       do throws(ObjectStoreError) {
-        page = try await store.page(request, continuation, limit: 100)
+        page = try await deleter.bucket.page(request, continuation, limit: 100)
       } catch {
         // Credentials that may not list cannot be checked, and never see a listing.
         guard error.kind == .denied || error.kind == .invalidKey else { throw error }
@@ -69,10 +72,10 @@ final class S3PathGuard: Sendable {
         switch entry {
         case .object(let object):
           guard let child = try? ObjectKey(object.key) else { throw .nestedKey }
-          try await removeIfExpired(child, in: store)
+          try await removeIfExpired(child)
         case .prefix(let name):
           guard let child = try? ObjectKey(Array(name.utf8.dropLast())) else { throw .nestedKey }
-          try await clear(below: child, in: store)
+          try await clear(below: child)
         }
       }
       guard page.continuation == nil || page.continuation != continuation else { throw .nestedKey }
@@ -81,15 +84,15 @@ final class S3PathGuard: Sendable {
   }
 
   private func removeIfExpired(
-    _ key: ObjectKey, in store: S3ObjectStore
+    _ key: ObjectKey
   ) async throws(ObjectStoreError) {
-    try await store.turns.withTurn(key, .conditionalWrite) { () async throws(ObjectStoreError) in
+    try await deleter.turns.withTurn(key, .conditionalWrite) { () async throws(ObjectStoreError) in
       for _ in 0..<Self.maximumAttempts {
-        let look = try await store.lookAfterRemoval(key)
+        let look = try await deleter.metadata.lookAfterRemoval(key)
         if case .hidden = look { throw ObjectStoreError.nestedKey }
         guard let record = look.record else { return }
-        guard record.info.isExpired(at: store.clock.now) else { break }
-        if try await store.removeExpired(key, record) { return }
+        guard record.info.isExpired(at: deleter.bucket.clock.now) else { break }
+        if try await deleter.removeExpired(key, record) { return }
       }
       throw ObjectStoreError.nestedKey
     }

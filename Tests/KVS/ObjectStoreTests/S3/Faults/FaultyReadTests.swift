@@ -36,7 +36,7 @@ struct FaultyReadTests {
     } _: { store, direct, proxy in
       try await direct.put("key", Self.value)
       #expect(try await store.text("key") == Self.value)
-      #expect(proxy.requests.count > store.configuration.maximumResumes)
+      #expect(proxy.requests.count > store.bucket.configuration.maximumResumes)
     }
   }
 

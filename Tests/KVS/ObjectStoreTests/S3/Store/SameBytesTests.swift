@@ -21,16 +21,16 @@ struct SameBytesTests {
       let (store, other) = (stores[0], stores[1])
       let key = try ObjectKey("key")
       try await store.put("key", "same", expires: clock.now + 1)
-      let record = try #require(try await store.record(key))
+      let record = try #require(try await store.sweeper.metadata.record(key))
       let seen = try #require(S3ExpiredObject(key, record))
       clock.advance(by: 10_000)
       try await other.put("key", "same")
-      #expect(await store.remove(seen) == false)
+      #expect(await store.sweeper.remove(seen) == false)
       #expect(try await store.text("key") == "same")
       // Also if it is going to end at the same time.
       try await other.put("key", "same", expires: seen.expires)
-      #expect(await store.remove(seen) == false)
-      #expect(try await store.record(key) != nil)
+      #expect(await store.sweeper.remove(seen) == false)
+      #expect(try await store.sweeper.metadata.record(key) != nil)
     }
   }
 
@@ -43,17 +43,17 @@ struct SameBytesTests {
       try await store.put("key", "value", expires: clock.now + 1)
       try await store.put("stays", "value")
       clock.advance(by: 2)
-      await store.sweepOnce()
-      #expect(try await store.record(key) != nil)
-      clock.advance(by: store.configuration.sweepDelay)
-      let record = try #require(try await store.record(key))
+      await store.sweeper.sweepOnce()
+      #expect(try await store.sweeper.metadata.record(key) != nil)
+      clock.advance(by: store.bucket.configuration.sweepDelay)
+      let record = try #require(try await store.sweeper.metadata.record(key))
       let seen = try #require(S3ExpiredObject(key, record))
-      let isRemoved = try await store.turns.withTurn(key, .write) {
-        () async throws(ObjectStoreError) in await store.remove(seen)
+      let isRemoved = try await store.sweeper.turns.withTurn(key, .write) {
+        () async throws(ObjectStoreError) in await store.sweeper.remove(seen)
       }
       #expect(!isRemoved)
-      await store.sweepOnce()
-      #expect(try await store.record(key) == nil)
+      await store.sweeper.sweepOnce()
+      #expect(try await store.sweeper.metadata.record(key) == nil)
       #expect(try await store.text("stays") == "value")
     }
   }

@@ -44,7 +44,7 @@ enum SharedS3Server {
       }
     }
     let store = try s3Store(server.endpoint, bucket: try await server.newBucket())
-    return (server, try await store.writeCapabilities())
+    return (server, try await store.bucket.writeCapabilities())
   }
 }
 

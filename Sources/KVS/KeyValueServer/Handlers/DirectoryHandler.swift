@@ -1,0 +1,129 @@
+import Core
+import HTTPServer
+import NIOCore
+import NIOHTTP1
+import ObjectStore
+
+/// Presents keys as files in directories: `PROPFIND` and `MKCOL` of WebDAV (RFC 4918), and an HTML
+/// index.
+///
+/// Directories are not stored. For WebDAV, every path that ends in a slash is one, so a client can
+/// write anywhere without creating parents. Paths here have no leading slash; the root is empty.
+struct DirectoryHandler {
+  /// The maximum size of the body of a `PROPFIND`, in bytes.
+  private static let maximumBodyBytes = 64 << 10
+
+  let store: any ObjectStore
+  let access: AccessControl
+  let listing: KeyListing
+
+  /// Serves `MKCOL`, which has nothing to create.
+  func makeCollection(_ path: String, _ visit: inout Visit) async throws {
+    try access.check(.write, Self.isDirectory(path) ? path : path + "/", for: visit)
+    let head = visit.makeHead(.created)
+    try await visit.exchange.answer(head)
+  }
+
+  /// Serves `PROPFIND`. The response has the same properties regardless of which were requested.
+  ///
+  /// - Parameter key: Nil for the root.
+  func findProperties(_ key: ObjectKey?, _ visit: inout Visit) async throws {
+    let depth = visit.exchange.request.headers.first(name: "depth") ?? "1"
+    guard depth == "0" || depth == "1" else {
+      throw Refusal(.forbidden, "Depth must be 0 or 1")
+    }
+    let entry: ListPage.Entry
+    if let key, !Self.isDirectory(key.text) {
+      entry = try await find(key, visit)
+    } else {
+      let path = key?.text ?? ""
+      // Depth 0 reveals nothing, and sccache sends it before each write.
+      if depth == "1" || !(allows(.read, path, visit) || allows(.write, path, visit)) {
+        try access.check(.list, path, for: visit)
+      }
+      entry = .prefix(path)
+    }
+    // Reading the body keeps the connection usable.
+    _ = try await RequestBody(visit.exchange).start(Self.maximumBodyBytes)
+    var directory: String?
+    if depth == "1", case .prefix(let path) = entry { directory = path }
+    try await send(
+      .webDAV, first: DirectoryFormat.properties(of: entry), childrenOf: directory, &visit)
+  }
+
+  /// Serves a `GET` or `HEAD` of a path that has no value: the index of a directory, a redirect
+  /// that appends the slash, or 404.
+  func index(_ path: String, _ visit: inout Visit) async throws {
+    if Self.isDirectory(path) {
+      try access.check(.list, path, for: visit)
+      if !path.isEmpty, try await !hasKeys(below: path) { throw Refusal.missing }
+      return try await send(.html, first: "", childrenOf: path, &visit)
+    }
+    guard allows(.list, path + "/", visit), try await hasKeys(below: path + "/") else {
+      throw Refusal.missing
+    }
+    // The location is relative, so that a key with a leading slash cannot name another host.
+    let name = PercentEncoding.encode(path, keepsSlash: true).split(separator: "/").last ?? ""
+    var head = visit.makeHead(.found)
+    head.add("location", "\(name)/")
+    try await visit.exchange.answer(head)
+  }
+
+  /// Returns the value of a key, or else the directory of that name.
+  private func find(_ key: ObjectKey, _ visit: Visit) async throws -> ListPage.Entry {
+    let directory = key.text + "/"
+    let mayList = allows(.list, directory, visit)
+    if !mayList { try access.check(.read, key.text, for: visit) }
+    if allows(.read, key.text, visit),
+      case .content(let info, _) = try await store.head(key, ReadRequest())
+    {
+      return .object(ListedObject(key, info))
+    }
+    guard mayList, try await hasKeys(below: directory) else { throw Refusal.missing }
+    return .prefix(directory)
+  }
+
+  /// Streams a document, holding one page of the listing at a time.
+  private func send(
+    _ format: DirectoryFormat, first: String, childrenOf directory: String?, _ visit: inout Visit
+  ) async throws {
+    var head = visit.makeHead(format == .webDAV ? .multiStatus : .ok)
+    head.add("content-type", format.contentType)
+    try visit.exchange.begin(head, length: nil)
+    var text = format.header + first
+    if let directory, visit.exchange.request.method != .HEAD {
+      var request = ListRequest(prefix: directory, limit: ListRequest.maximumLimit, delimiter: "/")
+      while true {
+        let page = try await listing.page(request)
+        for entry in page.entries { text += format.child(entry, of: directory) }
+        guard let next = page.next else { break }
+        request.after = next
+        if !text.isEmpty { try await write(text, &visit) }
+        text = ""
+      }
+    }
+    try await write(text + format.footer, &visit)
+    try await visit.exchange.finish()
+  }
+
+  private func write(_ text: String, _ visit: inout Visit) async throws {
+    if visit.exchange.request.method == .HEAD { return }
+    visit.bytesSent += text.utf8.count
+    try await visit.exchange.write(ByteBuffer(string: text))
+  }
+
+  private func hasKeys(below directory: String) async throws -> Bool {
+    let request = ListRequest(prefix: directory, limit: 1, delimiter: "/")
+    let page = try await listing.page(request)
+    return !page.entries.isEmpty || page.next != nil
+  }
+
+
+  private func allows(_ right: Right, _ path: String, _ visit: Visit) -> Bool {
+    (try? access.check(right, path, for: visit)) != nil
+  }
+
+  private static func isDirectory(_ path: String) -> Bool {
+    path.isEmpty || path.utf8.last == UInt8(ascii: "/")
+  }
+}

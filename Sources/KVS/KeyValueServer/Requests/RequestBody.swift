@@ -1,0 +1,88 @@
+import Crypto
+import FoundationEssentials
+import HTTPServer
+import NIOCore
+import ObjectStore
+
+/// The body of a request, as what a store writes from.
+final class RequestBody: ObjectSource {
+  private let exchange: HTTPExchange
+  /// What was looked at already.
+  private var ahead = CircularBuffer<ByteBuffer>()
+  private var isAtEnd = false
+  /// In bytes.
+  private(set) var received = 0
+
+  init(_ exchange: HTTPExchange) { self.exchange = exchange }
+
+  func next() async throws -> ByteBuffer? {
+    if let bytes = ahead.popFirst() { return bytes }
+    if isAtEnd { return nil }
+    return try await receive()
+  }
+
+  /// The first bytes, which ``next()`` still gives.
+  ///
+  /// - Parameter count: fewer come if the body is shorter.
+  func start(_ count: Int) async throws -> [UInt8] {
+    var bytes: [UInt8] = []
+    while bytes.count < count {
+      guard let part = try await receive() else {
+        isAtEnd = true
+        break
+      }
+      bytes.append(contentsOf: part.readableBytesView.prefix(count - bytes.count))
+      ahead.append(part)
+    }
+    return bytes
+  }
+
+  private func receive() async throws -> ByteBuffer? {
+    let bytes = try await exchange.nextBytes()
+    received += bytes?.readableBytes ?? 0
+    return bytes
+  }
+}
+
+/// A request body that fails at its end, before the store commits it, if it must not be stored.
+final class VerifiedBody: ObjectSource {
+  private let body: RequestBody
+  private let expectedMD5: [UInt8]?
+  private var md5: Insecure.MD5?
+  private let finalCheck: () async throws -> Void
+  /// Why the body was rejected. The store reports only that its source failed.
+  private(set) var rejection: (any Error)?
+
+  /// - Parameters:
+  ///   - contentMD5: The `Content-MD5` header (RFC 1864), if there is one.
+  ///   - finalCheck: Runs after the last byte, and rejects the body by throwing.
+  init(
+    _ body: RequestBody, contentMD5: String?, finalCheck: @escaping () async throws -> Void
+  ) throws(Refusal) {
+    let digest = contentMD5.flatMap { Data(base64Encoded: $0) }.map { [UInt8]($0) }
+    guard contentMD5 == nil || digest?.count == 16 else {
+      throw .badRequest("Content-MD5 must be the Base64 encoding of a 16-byte MD5 digest")
+    }
+    self.body = body
+    self.finalCheck = finalCheck
+    expectedMD5 = digest
+    md5 = digest == nil ? nil : Insecure.MD5()
+  }
+
+  func next() async throws -> ByteBuffer? {
+    if let bytes = try await body.next() {
+      bytes.withUnsafeReadableBytes { pointer -> Void in md5?.update(bufferPointer: pointer) }
+      return bytes
+    }
+    do {
+      if let md5, let expectedMD5, !md5.finalize().elementsEqual(expectedMD5) {
+        throw Refusal.badRequest("the body does not match its Content-MD5: nothing was stored")
+      }
+      try await finalCheck()
+    } catch {
+      rejection = error
+      throw error
+    }
+    return nil
+  }
+}

@@ -1,0 +1,124 @@
+/// What is asked of a value, in the terms of RFC 9110.
+package struct ReadRequest: Sendable, Hashable {
+  /// Nil: the whole value.
+  package var range: ByteRangeRequest?
+  /// The range holds for this version only; else the whole value is meant (`If-Range`).
+  package var rangeValidator: RangeValidator?
+  package var conditions: ReadConditions
+
+  package init(
+    range: ByteRangeRequest? = nil, rangeValidator: RangeValidator? = nil,
+    conditions: ReadConditions = ReadConditions()
+  ) {
+    self.range = range
+    self.rangeValidator = rangeValidator
+    self.conditions = conditions
+  }
+
+  /// The part of this value that is asked for.
+  package func range(of info: ObjectInfo) -> RangeChoice {
+    guard let range, rangeValidator?.isValid(for: info) ?? true else { return .whole }
+    guard let bytes = range.bytes(of: info.size) else { return .unsatisfiable }
+    return .part(bytes)
+  }
+
+  package enum RangeChoice: Sendable, Hashable {
+    case whole
+    case part(Range<Int>)
+    case unsatisfiable
+  }
+
+  /// How a store that knows the value answers.
+  package func answer(to info: ObjectInfo?) -> HeadAnswer {
+    guard let info else { return conditions.needsValue ? .conditionFailed : .missing }
+    switch conditions.verdict(on: info) {
+    case .failed: return .conditionFailed
+    case .notModified: return .notModified(info)
+    case .holds: break
+    }
+    switch range(of: info) {
+    case .whole: return .content(info, .whole)
+    case .part(let bytes): return .content(info, .range(bytes))
+    case .unsatisfiable: return .unsatisfiable(info)
+    }
+  }
+}
+
+/// `Range: bytes=`, one range (RFC 9110, section 14.1.2).
+package enum ByteRangeRequest: Sendable, Hashable {
+  case from(Int)
+  /// Both ends belong to it.
+  case closed(ClosedRange<Int>)
+  /// The last so many bytes.
+  case suffix(Int)
+
+  /// - Returns: nil if the value has nothing of it.
+  package func bytes(of size: Int) -> Range<Int>? {
+    switch self {
+    case .from(let start): start < size ? start..<size : nil
+    case .closed(let range):
+      range.lowerBound < size
+        ? range.lowerBound..<(range.upperBound < size ? range.upperBound + 1 : size) : nil
+    case .suffix(let count): count > 0 && size > 0 ? max(0, size - count)..<size : nil
+    }
+  }
+}
+
+/// `If-Range` (RFC 9110, section 13.1.5).
+package enum RangeValidator: Sendable, Hashable {
+  case etag(ETag)
+  /// In seconds since 1970, exactly this.
+  case modified(Int64)
+  /// What can match no version: a weak tag, or a date that is none.
+  case never
+
+  package func isValid(for info: ObjectInfo) -> Bool {
+    switch self {
+    case .etag(let tag): tag == info.etag
+    case .modified(let time): time == info.modified
+    case .never: false
+    }
+  }
+}
+
+/// The preconditions of a read (RFC 9110, section 13). Times are in seconds since 1970.
+package struct ReadConditions: Sendable, Hashable {
+  package var ifMatch: ETagCondition?
+  package var ifNoneMatch: ETagCondition?
+  package var ifModifiedSince: Int64?
+  package var ifUnmodifiedSince: Int64?
+
+  package init(
+    ifMatch: ETagCondition? = nil, ifNoneMatch: ETagCondition? = nil,
+    ifModifiedSince: Int64? = nil, ifUnmodifiedSince: Int64? = nil
+  ) {
+    self.ifMatch = ifMatch
+    self.ifNoneMatch = ifNoneMatch
+    self.ifModifiedSince = ifModifiedSince
+    self.ifUnmodifiedSince = ifUnmodifiedSince
+  }
+
+  package enum Verdict: Sendable, Hashable {
+    case holds
+    case notModified
+    case failed
+  }
+
+  /// In the order of RFC 9110, section 13.2.2.
+  package func verdict(on info: ObjectInfo) -> Verdict {
+    if let ifMatch {
+      if !ifMatch.matches(info.etag) { return .failed }
+    } else if let ifUnmodifiedSince, info.modified > ifUnmodifiedSince {
+      return .failed
+    }
+    if let ifNoneMatch {
+      if ifNoneMatch.matches(info.etag) { return .notModified }
+    } else if let ifModifiedSince, info.modified <= ifModifiedSince {
+      return .notModified
+    }
+    return .holds
+  }
+
+  /// Whether a key without a value is a failed condition, and not just missing.
+  package var needsValue: Bool { ifMatch != nil }
+}

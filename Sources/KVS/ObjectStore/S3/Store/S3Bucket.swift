@@ -1,0 +1,194 @@
+import Core
+import HTTPClient
+import Logging
+import NIOCore
+import NIOHTTP1
+import Synchronization
+
+/// A bucket on an S3 server: its client, its capabilities, and the basic read-only operations.
+///
+/// The other parts of ``S3ObjectStore`` are built on this type. It knows nothing about expiry.
+final class S3Bucket: Sendable {
+  /// One page of a `ListObjectsV2` response, in byte order, and the token for the next page.
+  typealias Page = (entries: [ListPage.Entry], continuation: String?)
+
+  /// The maximum age of a cached list permission, in seconds.
+  private static let permissionLifetime: Int64 = 60
+
+  let configuration: S3Configuration
+  let client: S3Client
+  let clock: WallClock
+  let logger: Logger
+  private let capabilityCache: S3CapabilityCache
+  private let listPermission = Mutex<(isAllowed: Bool, expires: Int64)?>(nil)
+
+  init(
+    _ configuration: S3Configuration, eventLoopGroup: any EventLoopGroup, clock: WallClock,
+    logger: Logger
+  ) throws(ObjectStoreError) {
+    self.configuration = configuration
+    self.clock = clock
+    self.logger = logger
+    client = try S3Client(configuration, eventLoopGroup: eventLoopGroup)
+    let isAmazon = client.endpoint.origin.host.hasSuffix(".amazonaws.com")
+    let isStandard = configuration.endpoint == nil || isAmazon
+    capabilityCache = S3CapabilityCache(
+      known: configuration.capabilities ?? (isStandard ? .standard : nil),
+      timeout: configuration.retries.limit)
+  }
+
+  // MARK: Capabilities
+
+  /// The server's capabilities, or safe assumptions while it cannot be probed.
+  var readCapabilities: S3Capabilities {
+    get async { await capabilityCache.forReading(self) }
+  }
+
+  /// Returns the server's capabilities, or throws the error that prevents the probe.
+  func writeCapabilities() async throws(ObjectStoreError) -> S3Capabilities {
+    try await capabilityCache.forWriting(self)
+  }
+
+  /// Probes the server until its capabilities are verified or the task is cancelled.
+  func verifyCapabilities() async { await capabilityCache.verify(self) }
+
+  // MARK: Operations
+
+  /// Sends one `HeadObject` request.
+  func headObject(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Look {
+    var call = S3Call(.HEAD, key)
+    call.attempts = attempts
+    let answer = try await client.perform(call)
+    if answer.isSuccess {
+      let record = try S3Record(answer)
+      return record.info.etag.text.isEmpty ? .directory(nil) : .found(record)
+    }
+    switch (answer.status, answer.error.code) {
+    case (404, _): return .missing
+    case (403, ""), (403, "AccessDenied"): return .hidden
+    default: throw refusal(call, answer)
+    }
+  }
+
+  /// One page of S3.
+  func page(
+    _ request: ListRequest, _ continuation: String?, limit: Int
+  ) async throws(ObjectStoreError) -> Page {
+    var call = S3Call(.GET)
+    call.query = [
+      ("list-type", "2"), ("encoding-type", "url"),
+      ("max-keys", String(min(limit, ListRequest.maximumLimit))),
+    ]
+    if !request.prefix.isEmpty { call.query.append(("prefix", request.prefix)) }
+    if let delimiter = request.delimiter { call.query.append(("delimiter", delimiter)) }
+    if let continuation {
+      call.query.append(("continuation-token", continuation))
+    } else if let after = request.after, !after.isEmpty {
+      call.query.append(("start-after", after))
+    }
+    call.streams = true
+    let document = try await document(call)
+    let entries =
+      document.objects.map { ListPage.Entry.object($0) }
+      + document.prefixes.map { ListPage.Entry.prefix($0) }
+    let sorted = entries.sorted {
+      $0.name.utf8.lexicographicallyPrecedes($1.name.utf8)
+    }
+    return (sorted, document.isTruncated ? document.continuation : nil)
+  }
+
+  /// Reads a list; one that breaks off is asked for again.
+  private func document(_ call: S3Call) async throws(ObjectStoreError) -> S3ListDocument {
+    var attempt = 0
+    while true {
+      let answer = try await client.perform(call)
+      guard let response = answer.response else { throw refusal(call, answer) }
+      do {
+        var document = S3ListDocument()
+        while let part = try await response.next() { try document.append(part.readableBytesView) }
+        try document.finish()
+        return document
+      } catch let error as XMLError {
+        response.close()
+        throw ObjectStoreError(
+          .corrupt, "S3 answered with a list that cannot be read", cause: error)
+      } catch {
+        response.close()
+        if Task.isCancelled { throw .givenUp }
+        attempt += 1
+        guard attempt < configuration.retries.attempts else {
+          throw ObjectStoreError(.unavailable, "listing: \(error)", cause: error)
+        }
+        try? await configuration.retries.pause(configuration.retries.delay(after: attempt))
+      }
+    }
+  }
+
+  // MARK: Permissions and errors
+
+  /// Whether the credentials allow to list the bucket: asked of S3, and remembered for a minute.
+  func mayList(attempts: Int? = nil) async throws(ObjectStoreError) -> Bool {
+    var call = S3Call(.GET)
+    call.query = [("list-type", "2"), ("max-keys", "1")]
+    if !configuration.keyPrefix.isEmpty { call.query.append(("prefix", configuration.keyPrefix)) }
+    call.attempts = attempts
+    let answer = try await client.perform(call)
+    if answer.isSuccess || answer.status == 403 {
+      if answer.status == 403, answer.error.code != "AccessDenied" { throw refusal(call, answer) }
+      let permission = (answer.isSuccess, clock.now + Self.permissionLifetime)
+      listPermission.withLock { $0 = permission }
+      return answer.isSuccess
+    }
+    throw refusal(call, answer)
+  }
+
+  /// As ``mayList(attempts:)``, without a request while the last result is remembered.
+  func isListingAllowed() async throws(ObjectStoreError) -> Bool {
+    if let cached = listPermission.withLock({ $0 }), clock.now < cached.expires {
+ return cached.isAllowed
+}
+    return try await mayList()
+  }
+
+  /// Whether a 403 to a read means that the key has no value.
+  ///
+  /// S3 says 403 and not 404 to those who may not list the bucket. So where they may, a 403 is a
+  /// refusal; where they may not, it is taken for a missing key.
+  func isMissing(_ call: S3Call, _ answer: S3Answer) async throws(ObjectStoreError) -> Bool {
+    guard answer.status == 403 else { return answer.status == 404 }
+    if !answer.error.code.isEmpty, answer.error.code != "AccessDenied" {
+      throw refusal(call, answer)
+    }
+    if try await isListingAllowed() { throw refusal(call, answer) }
+    logger.debug("S3 refuses a read and a list: taken for a missing key")
+    return true
+  }
+
+  /// What to say of an answer that nobody wanted.
+  func refusal(_ call: S3Call, _ answer: S3Answer) -> ObjectStoreError {
+    switch (answer.status, answer.error.code) {
+    case (400, "XMinioInvalidObjectName"), (400, "XMinioInvalidResourceName"),
+      (400, "KeyTooLongError"), (400, "InvalidObjectName"), (400, "InvalidURI"):
+      return ObjectStoreError(
+        .invalidKey, "this S3 server does not accept the key as a name (\(answer.error.code))")
+    case (_, "XMinioObjectExistsAsDirectory"), (_, "XMinioParentIsObject"),
+      (_, "ExistingObjectIsDirectory"), (_, "ExistingObjectIsFile"):
+      return .nestedKey
+    case (501, _):
+      return ObjectStoreError(.unsupported, "this S3 server does not implement the request")
+    default: break
+    }
+    let code = answer.error.code.isEmpty ? "" : ", \(answer.error.code)"
+    let message = answer.error.message.isEmpty ? "" : ": \(answer.error.message)"
+    let text =
+      "\(call.name) at \(client.endpoint.origin) was refused (status \(answer.status)\(code))"
+    let kind: ObjectStoreError.Kind =
+      switch (answer.status, answer.error.code) {
+      case (_, "EntityTooLarge"): .tooLarge
+      case (_, "QuotaExceeded"), (_, "XMinioAdminBucketQuotaExceeded"), (507, _): .full
+      case (400, _), (403, _), (405, _): .denied
+      default: .unavailable
+      }
+    return ObjectStoreError(kind, text + message, mayHaveRun: answer.mayHaveRunBefore)
+  }
+}

@@ -1,0 +1,106 @@
+import NIOCore
+import NIOHTTP1
+
+/// Deletes values and expired objects, with or without server support for conditional deletes.
+struct S3Deleter: Sendable {
+  private static let maximumTurns = 8
+  /// The seconds for which a removal marker holds off writers if its process fails.
+  private static let removalSeconds: Int64 = 40
+  /// The seconds that a delete request may take to reach the server.
+  private static let deleteSeconds: Int64 = 20
+
+  let bucket: S3Bucket
+  let metadata: S3MetadataReader
+  let turns: KeyTurns
+  let cleanups: DirectoryCleanups
+
+  func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError)
+  {
+    if let restriction = try await metadata.ambiguity(of: key) { throw restriction.error }
+    if condition == .none { return try await deleteAnyVersion(key) }
+    guard try await bucket.writeCapabilities().conditionalDeletes else {
+      throw ObjectStoreError(
+        .unsupported,
+        "this S3 server does not support If-Match on deletes: delete without it, or write a value "
+          + "with If-Match and x-kvs-ttl")
+    }
+    for _ in 0..<Self.maximumTurns {
+      let record = try await metadata.live(key)
+      guard condition.holds(for: record?.info) else { throw .conditionFailed(condition) }
+      guard let record else { return }
+      if try await remove(key, record.info.etag) { return }
+    }
+    throw ObjectStoreError(.busy, "the value changes faster than it can be removed")
+  }
+
+  private func deleteAnyVersion(_ key: ObjectKey) async throws(ObjectStoreError) {
+    let capabilities = await bucket.readCapabilities
+    if capabilities.conditionalDeletes, !capabilities.hasDirectories {
+      return try await deleteObject(key)
+    }
+    // MinIO accepts a write with `If-Match` if the key is missing, so those must not overlap this.
+    try await turns.withTurn(key, .conditionalWrite) { () async throws(ObjectStoreError) -> Void in
+      // A directory, and the removal marker of another process, are not this key's value.
+      switch try await metadata.lookAfterRemoval(key) {
+      case .missing, .directory(nil): return
+      case .found, .directory, .hidden: try await deleteObject(key)
+      }
+    }
+  }
+
+  private func deleteObject(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) {
+    if await bucket.readCapabilities.hasDirectories { cleanups.recordDelete(of: key) }
+    var call = S3Call(.DELETE, key)
+    call.attempts = attempts
+    let answer = try await bucket.client.perform(call)
+    guard answer.isSuccess || answer.status == 404 else { throw bucket.refusal(call, answer) }
+  }
+
+  /// Removes an expired object, but never a value that replaces it meanwhile.
+  ///
+  /// Without conditional deletes, a conditional write first replaces the object with a marker.
+  /// Writers wait while they see the marker, so the delete that follows can only hit the marker.
+  ///
+  /// - Returns: Whether the object is gone.
+  func removeExpired(_ key: ObjectKey, _ record: S3Record) async throws(ObjectStoreError) -> Bool {
+    let capabilities = try await bucket.writeCapabilities()
+    if capabilities.conditionalDeletes {
+      return try await remove(key, record.info.etag, attempts: 1)
+    }
+    guard capabilities.conditionalWrites, !metadata.isBeingRemoved(record) else { return false }
+    let deadline = bucket.clock.now + Self.removalSeconds
+    let marker = S3Write(key, WriteRequest(length: nil, expires: 0))
+    var call = S3Call(.PUT, key)
+    call.attempts = 1
+    call.body = ByteBuffer(string: marker.id)
+    call.headers = marker.headers + S3Pin.version(record.info.etag).headers
+    call.headers.append((S3Record.removalDeadlineHeader, String(deadline)))
+    let answer = try await bucket.client.perform(call)
+    if answer.status == 412 || answer.status == 404 { return false }
+    guard answer.isSuccess else { throw bucket.refusal(call, answer) }
+    guard bucket.clock.now + Self.deleteSeconds <= deadline else { return false }
+    try await deleteObject(key, attempts: 1)
+    return true
+  }
+
+
+
+  /// Removes one version.
+  ///
+  /// - Parameter attempts: in place of the configuration's.
+  /// - Returns: whether it is gone; false if another one, or none, is there.
+  private func remove(
+    _ key: ObjectKey, _ etag: ETag, attempts: Int? = nil
+  ) async throws(ObjectStoreError) -> Bool {
+    if await bucket.readCapabilities.hasDirectories { cleanups.recordDelete(of: key) }
+    var call = S3Call(.DELETE, key)
+    call.attempts = attempts
+    call.headers = S3Pin.version(etag).headers
+    let answer = try await bucket.client.perform(call)
+    if answer.isSuccess { return true }
+    guard answer.status == 412 || answer.status == 404 else { throw bucket.refusal(call, answer) }
+    // Gone by an attempt of ours whose answer was lost.
+    if answer.mayHaveRunBefore { return try await metadata.record(key)?.info.etag != etag }
+    return false
+  }
+}

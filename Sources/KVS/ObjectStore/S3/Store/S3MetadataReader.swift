@@ -1,0 +1,94 @@
+import Core
+
+/// Looks up the metadata of keys, and reports the expired objects that it comes across.
+struct S3MetadataReader: Sendable {
+  let bucket: S3Bucket
+  /// Receives expired objects that are due for removal; ``S3Sweeper`` consumes them.
+  let expiredObjects: AsyncStream<S3ExpiredObject>.Continuation
+
+  /// The object of a key, expired or not; nil if there is none.
+  ///
+  /// - Parameter attempts: in place of the configuration's.
+  func record(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Record? {
+    let look = try await self.look(key, attempts: attempts)
+    if case .hidden = look, try await bucket.isListingAllowed() {
+      throw ObjectStoreError(.denied, "HEAD at \(bucket.client.endpoint.origin) was refused (status 403)")
+    }
+    return look.record
+  }
+
+  /// As ``record(_:attempts:)``, where a refusal need not be the end.
+  func look(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Look {
+    let look = try await bucket.headObject(key, attempts: attempts)
+    guard await bucket.readCapabilities.hasDirectories else { return look }
+    // If a key has keys below it, SeaweedFS reports its metadata under the name with a slash.
+    if key.text.utf8.last == UInt8(ascii: "/") {
+      return look.record?.isCertainlyValue == true ? .missing : look
+    }
+    guard case .missing = look, let name = try? ObjectKey(key.text + "/"),
+      let directory = try await bucket.headObject(name, attempts: attempts).record
+    else { return look }
+    return .directory(directory.isCertainlyValue ? directory : nil)
+  }
+
+  /// The object of a key that has not expired.
+  func live(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Record? {
+    guard let record = try await record(key) else { return nil }
+    return isLive(record, key) ? record : nil
+  }
+
+  func isLive(_ record: S3Record, _ key: ObjectKey) -> Bool {
+    guard record.info.isExpired(at: bucket.clock.now) else { return true }
+    if let object = S3ExpiredObject(key, record), mayRemove(object) { expiredObjects.yield(object) }
+    return false
+  }
+
+  /// Whether its end is long enough ago: who writes it again usually does so soon.
+  func mayRemove(_ object: S3ExpiredObject) -> Bool {
+    let (time, overflows) = object.expires.addingReportingOverflow(bucket.configuration.sweepDelay)
+    return !overflows && bucket.clock.now >= time
+  }
+
+  /// As ``look(_:attempts:)``, after a removal in progress has ended.
+  func lookAfterRemoval(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Look {
+    let policy = bucket.configuration.retries
+    let limit = ContinuousClock.now + policy.limit
+    var attempt = 0
+    while true {
+      let found = try await look(key)
+      guard let record = found.record, isBeingRemoved(record) else { return found }
+      guard ContinuousClock.now < limit else {
+        throw ObjectStoreError(.busy, "another process is still removing the expired value")
+      }
+      // The next request reports a cancellation.
+      try? await policy.pause(policy.delay(after: attempt))
+      attempt += 1
+    }
+  }
+
+  func isBeingRemoved(_ record: S3Record) -> Bool {
+    record.removalDeadline.map { bucket.clock.now < $0 } ?? false
+  }
+
+  /// Returns the restriction under which the server might resolve a key to another key's object.
+  ///
+  /// None applies if the server lists an object with exactly this name, such as a folder marker of
+  /// another tool.
+  func ambiguity(of key: ObjectKey) async throws(ObjectStoreError) -> S3KeyRestriction? {
+    let capabilities = await bucket.readCapabilities
+    if let restriction = capabilities.prohibition(of: key) { return restriction }
+    let restrictions = capabilities.keyRestrictions
+    guard let restriction = restrictions.first(where: { $0.isAmbiguous && $0.applies(to: key) })
+    else { return nil }
+    do throws(ObjectStoreError) {
+      // With a limit of 1, MinIO resolves the prefix as a key and repeats it.
+      let first = try await bucket.page(ListRequest(prefix: key.text), nil, limit: 2).entries.first
+      if let first, first.name.utf8.elementsEqual(key.text.utf8), try await record(key) != nil {
+        return nil
+      }
+    } catch {
+      guard error.kind == .denied || error.kind == .invalidKey else { throw error }
+    }
+    return restriction
+  }
+}

@@ -1,0 +1,97 @@
+import NIOCore
+import NIOHTTP1
+
+/// Uploads a value with one `PutObject` request if it fits in a part, or else as a multipart upload.
+struct S3Uploader: Sendable {
+  private static let blockBytes = 64 << 10
+
+  let bucket: S3Bucket
+  let metadata: S3MetadataReader
+  let committer: S3Committer
+  let memory: PartMemory
+
+  func write(
+    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
+  ) async throws(ObjectStoreError) -> ObjectInfo {
+    var source = MeasuredSource(source, request)
+    let write = S3Write(key, request)
+    try await bucket.writeCapabilities().check(write, isMultipart: false)
+    let upload = try S3MultipartUpload(write, uploader: self)
+    let size = min(request.length ?? upload.partBytes, upload.partBytes)
+    // Small values, and the beginning of others, wait for nobody: so much each connection may have.
+    let block = min(size, Self.blockBytes)
+    var first = ByteBuffer()
+    first.reserveCapacity(block)
+    var hasMore = try await source.fill(&first, upTo: block)
+    let part = memory.room(first)
+    first = ByteBuffer()
+    defer { part.close() }
+    if hasMore, block < size { hasMore = try await part.fill(upTo: size, from: &source) }
+    if hasMore, part.bytes.readableBytes == request.length {
+      // Whole, unless the source has more than it should, which it then says.
+      hasMore = try await source.next() != nil
+    }
+    if !hasMore { return try await put(write, part.bytes) }
+    return try await upload.run(part, &source)
+  }
+
+  private func put(
+    _ write: S3Write, _ value: ByteBuffer
+  ) async throws(ObjectStoreError) -> ObjectInfo {
+    var call = S3Call(.PUT, write.key)
+    call.body = value
+    call.headers = write.headers
+    let stored = try await committer.store(write, by: call)
+    if case .sameBytes = stored {
+      // As an upload of one part it has another ETag.
+      return try await S3MultipartUpload(write, uploader: self).run(value)
+    }
+    return try write.info(of: stored, size: value.readableBytes, etag: nil, at: bucket.clock.now)
+  }
+}
+
+/// One write, whatever requests it takes.
+struct S3Write: Sendable {
+  let key: ObjectKey
+  let request: WriteRequest
+  /// Names this write among all.
+  let id: String
+
+  init(_ key: ObjectKey, _ request: WriteRequest) {
+    self.key = key
+    self.request = request
+    id =
+      String(UInt64.random(in: 0 ... .max), radix: 36)
+      + String(UInt64.random(in: 0 ... .max), radix: 36)
+  }
+
+  /// What is stored beside the value.
+  var headers: [(name: String, value: String)] {
+    var headers: [(name: String, value: String)] = [(S3Record.writeIDField, id)]
+    // Without a type, SeaweedFS would guess one.
+    headers.append(("content-type", request.contentType ?? S3Record.untyped))
+    if let expires = request.expires {
+      headers.append((S3Record.expiresField, String(expires)))
+    }
+    return headers
+  }
+
+  /// - Parameter etag: where it is not in the answer's head.
+  func info(
+    of stored: S3Stored, size: Int, etag: ETag?, at now: Int64
+  ) throws(ObjectStoreError) -> ObjectInfo {
+    switch stored {
+    case .found(let record): return record.info
+    case .sameBytes: throw ObjectStoreError(.busy, "the value expires just now")
+    case .answer(let answer):
+      guard let etag = etag ?? answer.header("etag").flatMap({ ETag(header: $0) }) else {
+        throw ObjectStoreError(
+          .corrupt, "S3 stored a value without saying its ETag", mayHaveRun: true)
+      }
+      let date = answer.header("date").flatMap(UTCTime.init(httpDate:))?.secondsSince1970
+      return ObjectInfo(
+        size: size, etag: etag, modified: date ?? now, contentType: request.contentType,
+        expires: request.expires)
+    }
+  }
+}
