@@ -5,9 +5,6 @@ import Synchronization
 /// Values in this process's memory, by the same rules as the lasting stores: for tests, and for
 /// trying the server without leaving anything behind.
 package final class MemoryObjectStore: ObjectStore {
-  /// The most bytes that a content gives at a time.
-  private static let chunkSize = 64 << 10
-
   private struct Value {
     var info: ObjectInfo
     var bytes: ByteBuffer
@@ -59,7 +56,7 @@ package final class MemoryObjectStore: ObjectStore {
     let range = part.range(of: info)
     let content = bytes.getSlice(at: bytes.readerIndex + range.lowerBound, length: range.count)
     return try await use(
-      .content(info, part, Content(content ?? ByteBuffer(), chunkSize: Self.chunkSize)))
+      .content(info, part, Content(content ?? ByteBuffer())))
   }
 
   package func head(
@@ -167,17 +164,14 @@ package final class MemoryObjectStore: ObjectStore {
 
 /// A value in memory, some bytes at a time as from a disk.
 private final class Content: ObjectContent {
+  private static let chunkSize = 64 << 10
   private var rest: ByteBuffer
-  private let chunkSize: Int
 
-  init(_ bytes: ByteBuffer, chunkSize: Int) {
-    rest = bytes
-    self.chunkSize = chunkSize
-  }
+  init(_ bytes: ByteBuffer) { rest = bytes }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
     if Task.isCancelled { throw .givenUp }
     guard rest.readableBytes > 0 else { return nil }
-    return rest.readSlice(length: min(chunkSize, rest.readableBytes))
+    return rest.readSlice(length: min(Self.chunkSize, rest.readableBytes))
   }
 }

@@ -47,7 +47,6 @@ struct AccessControl: Sendable {
   }
 }
 
-
 /// What a token may allow.
 enum Right: String, CaseIterable, Sendable, Hashable {
   /// GET and HEAD of values.

@@ -118,7 +118,6 @@ struct DirectoryHandler {
     return !page.entries.isEmpty || page.next != nil
   }
 
-
   private func allows(_ right: Right, _ path: String, _ visit: Visit) -> Bool {
     (try? access.check(right, path, for: visit)) != nil
   }

@@ -19,13 +19,13 @@ struct ReadHandler {
       guard case .content(let info, let part, let content) = answer else {
         return try await respondWithoutContent(key, answer, &visit)
       }
-          let (head, range) = describe(info, part, &visit)
-    try visit.exchange.begin(head, length: range.count)
-    while let bytes = try await content.next() {
-      visit.bytesSent += bytes.readableBytes
-      try await visit.exchange.write(bytes)
-    }
-    try await visit.exchange.finish()
+      let (head, range) = describe(info, part, &visit)
+      try visit.exchange.begin(head, length: range.count)
+      while let bytes = try await content.next() {
+        visit.bytesSent += bytes.readableBytes
+        try await visit.exchange.write(bytes)
+      }
+      try await visit.exchange.finish()
     }
   }
 
@@ -40,7 +40,6 @@ struct ReadHandler {
     try visit.exchange.begin(head, length: range.count)
     try await visit.exchange.finish()
   }
-
 
   /// The head of an answer about a value, and the bytes of it that are meant.
   private func describe(
@@ -70,8 +69,9 @@ struct ReadHandler {
     if let expires = info.expires { head.add("x-kvs-ttl", Int(max(0, expires - clock.now))) }
   }
 
-
-  private func respondWithoutContent(_ key: ObjectKey, _ answer: ReadAnswer, _ visit: inout Visit) async throws {
+  private func respondWithoutContent(_ key: ObjectKey, _ answer: ReadAnswer, _ visit: inout Visit)
+    async throws
+  {
     switch answer {
     case .notModified(let info):
       var head = visit.makeHead(.notModified)

@@ -52,7 +52,8 @@ struct WriteHandler {
     if try await lockHandler.respondIfLockRequest(key, RequestBody(visit.exchange), &visit) {
       return
     }
-    try await lockHandler.locks.checkChange(of: key, id: RequestTarget.lockID(in: visit.exchange.request.uri))
+    try await lockHandler.locks.checkChange(
+      of: key, id: RequestTarget.lockID(in: visit.exchange.request.uri))
     try await store.delete(key, if: condition)
     try await visit.send(text: "OK")
   }

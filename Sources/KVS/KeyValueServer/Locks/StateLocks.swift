@@ -140,10 +140,8 @@ struct StateLocks: Sendable {
   }
 
   private static func record(_ kind: String, _ name: String) throws -> ObjectKey {
-    let digits = SHA256.hash(data: Array(name.utf8)).map { byte in
-      String(byte >> 4, radix: 16) + String(byte & 15, radix: 16)
-    }
-    return try ObjectKey("\(directory)/\(kind)-\(digits.joined())")
+    let digest = SHA256.hash(data: Array(name.utf8)).hexString
+    return try ObjectKey("\(directory)/\(kind)-\(digest)")
   }
 
   /// S3 derives the ETag from the content, so each release needs content of its own.

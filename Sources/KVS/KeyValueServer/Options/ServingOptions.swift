@@ -78,7 +78,6 @@ package struct ServingOptions: ParsableArguments {
   }
 }
 
-
 /// A number of bytes as people write it.
 enum ByteCount {
   /// Reads `1024`, `64KiB`, `5GiB`; nil: the text is no such number. The `iB` may be missing.

@@ -42,7 +42,9 @@ package struct KeyValueProcess: Sendable {
       logger: logger, respond: routes.respond)
     let socket = try ListenSocket(configuration.address, option: "address")
     let metrics = KeyValueMetrics()
-    let service = KeyValueService(configuration: configuration, store: store, tokens: tokens, readiness: readiness, clock: clock, metrics: metrics, logger: logger)
+    let service = KeyValueService(
+      configuration: configuration, store: store, tokens: tokens, readiness: readiness,
+      clock: clock, metrics: metrics, logger: logger)
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let server = HTTPServer(

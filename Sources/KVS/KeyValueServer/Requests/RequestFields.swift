@@ -1,4 +1,4 @@
-import HTTPServer
+import Core
 import NIOHTTP1
 import ObjectStore
 
@@ -19,7 +19,6 @@ struct RequestFields: Hashable {
   var range: String?
   var origin: String?
   var expect: String?
-  var traceparent: String?
   var timeToLive: String?
 
   init() {}
@@ -63,7 +62,6 @@ struct RequestFields: Hashable {
       Field(name: "range", path: \.range, isList: true),
       Field(name: "origin", path: \.origin),
       Field(name: "expect", path: \.expect),
-      Field(name: "traceparent", path: \.traceparent, isList: true),
       Field(name: "x-kvs-ttl", path: \.timeToLive),
     ]
     let longest = all.map(\.name.utf8.count).max() ?? 0

@@ -31,8 +31,12 @@ final class KeyValueService: Sendable {
     listings = ListHandler(listing: listing, access: access)
     locks = LockHandler(locks: StateLocks(store: store), access: access)
     directories = DirectoryHandler(store: store, access: access, listing: listing)
-    reads = ReadHandler(store: store, access: access, clock: clock, directoryIndex: configuration.servesDirectoryIndex ? directories : nil)
-    writes = WriteHandler(store: store, access: access, clock: clock, maximumValueBytes: configuration.maximumValueBytes, lockHandler: locks)
+    reads = ReadHandler(
+      store: store, access: access, clock: clock,
+      directoryIndex: configuration.servesDirectoryIndex ? directories : nil)
+    writes = WriteHandler(
+      store: store, access: access, clock: clock,
+      maximumValueBytes: configuration.maximumValueBytes, lockHandler: locks)
     crossOrigin = configuration.crossOrigin
     journal = Journal(logger: logger, isComplete: configuration.isEveryRequestLogged)
     self.readiness = readiness
@@ -47,9 +51,9 @@ final class KeyValueService: Sendable {
     var visit = Visit(exchange, crossOrigin: crossOrigin)
     let start = metrics.begin()
     defer {
-journal.note(visit, since: start)
-metrics.end(visit, since: start)
-}
+      journal.note(visit, since: start)
+      metrics.end(visit, since: start)
+    }
     do {
       try await route(&visit)
       return visit.status
@@ -73,7 +77,8 @@ metrics.end(visit, since: start)
       case (.key(let key), .HEAD): try await reads.head(key, &visit)
       case (.key(let key), .PUT), (.key(let key), .POST): try await writes.put(key, &visit)
       case (.key(let key), .DELETE): try await writes.delete(key, &visit)
-      case (.root(let query?), .GET), (.root(let query?), .HEAD): try await listings.list(query, &visit)
+      case (.root(let query?), .GET), (.root(let query?), .HEAD):
+        try await listings.list(query, &visit)
       case (.key(let key), .LOCK), (.key(let key), .UNLOCK):
         try await locks.respond(key, &visit)
       case (.key(let key), .PROPFIND): try await directories.findProperties(key, &visit)
@@ -99,9 +104,6 @@ metrics.end(visit, since: start)
     }
   }
 
-
-
-
   private func options(_ visit: inout Visit) async throws {
     var head = visit.makeHead(.noContent)
     switch visit.target {
@@ -118,7 +120,6 @@ metrics.end(visit, since: start)
     case .unhealthy(let reason): throw Refusal(.serviceUnavailable, reason)
     }
   }
-
 
   /// The store did not do it. After the head of an answer there is nothing left but to break off:
   /// no client takes a part for the whole.

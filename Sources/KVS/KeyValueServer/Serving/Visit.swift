@@ -18,9 +18,9 @@ struct Visit {
   var fault: (any Error)?
 
   init(_ exchange: HTTPExchange, crossOrigin: CrossOrigin) {
-self.exchange = exchange
-self.crossOrigin = crossOrigin
-}
+    self.exchange = exchange
+    self.crossOrigin = crossOrigin
+  }
 
   /// The head of an answer with what all of them have.
   mutating func makeHead(_ status: HTTPResponseStatus) -> HTTPAnswerHead {

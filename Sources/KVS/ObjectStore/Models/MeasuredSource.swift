@@ -78,4 +78,3 @@ package struct MeasuredSource {
     return buffer
   }
 }
-

@@ -40,7 +40,9 @@ package struct PageBuilder {
     return true
   }
 
-  package var page: ListPage { ListPage(entries: entries, next: hasMore ? entries.last?.name : nil) }
+  package var page: ListPage {
+    ListPage(entries: entries, next: hasMore ? entries.last?.name : nil)
+  }
 
   /// Returns `key` through the first delimiter after the prefix, or nil if it has none there.
   static func fold(_ key: [UInt8], after prefix: [UInt8], at delimiter: [UInt8]) -> [UInt8]? {

@@ -43,4 +43,3 @@ package enum ReadPart: Sendable, Hashable {
     }
   }
 }
-

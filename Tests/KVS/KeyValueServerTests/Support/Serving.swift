@@ -20,7 +20,9 @@ func answer(
   var configuration = KeyValueConfiguration(store: StoreConfiguration(place: .memory))
   configuration.maximumValueBytes = 1 << 20
   configuration.isEveryRequestLogged = isComplete
-  let service = KeyValueService(configuration: configuration, store: store, tokens: tokens, readiness: Readiness(), clock: .system, metrics: KeyValueMetrics(), logger: logger)
+  let service = KeyValueService(
+    configuration: configuration, store: store, tokens: tokens, readiness: Readiness(),
+    clock: .system, metrics: KeyValueMetrics(), logger: logger)
   let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
   guard let port = socket.address.port, let descriptor = socket.take() else { return "" }
   let group = MultiThreadedEventLoopGroup.singleton

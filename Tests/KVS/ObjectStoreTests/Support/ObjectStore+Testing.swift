@@ -97,7 +97,6 @@ extension ObjectStore {
   }
 }
 
-
 /// The kind of error that `body` throws, or nil.
 func failure(_ body: () async throws -> Void) async throws -> ObjectStoreError.Kind? {
   do {

@@ -67,6 +67,5 @@ final class DirectoryNames {
   }
 }
 
-
 private let nameOffset = MemoryLayout<dirent>.offset(of: \.d_name) ?? 19
 private let dot = UInt8(ascii: ".")

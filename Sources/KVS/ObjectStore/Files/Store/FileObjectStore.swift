@@ -116,8 +116,6 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
-
-
   // MARK: Writing
 
   package func write(
@@ -168,7 +166,7 @@ package final class FileObjectStore: ObjectStore {
       key: key, etag: (generator.next(), generator.next()), expires: request.expires,
       contentType: request.contentType)
     header.size = try await write.fill(
- from: MeasuredSource(source, request), behind: header.length,
+      from: MeasuredSource(source, request), behind: header.length,
       expecting: request.length)
     header.modified = clock.now
     if Task.isCancelled { throw .givenUp }
@@ -186,7 +184,6 @@ package final class FileObjectStore: ObjectStore {
     await enforceSizeLimit()
     return header.info
   }
-
 
   /// Tries again, off and on, as long as another process has the lock of the key.
   ///

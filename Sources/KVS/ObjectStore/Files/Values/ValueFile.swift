@@ -97,4 +97,3 @@ struct ValueFile: Sendable {
     return first.getSlice(at: first.readerIndex + known.lowerBound, length: known.count)
   }
 }
-

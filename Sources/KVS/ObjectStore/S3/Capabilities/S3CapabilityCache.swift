@@ -1,3 +1,4 @@
+import Core
 import Logging
 import Synchronization
 
@@ -17,7 +18,7 @@ final class S3CapabilityCache: Sendable {
   ///   - timeout: How long a request waits for a probe that another task runs.
   init(known: S3Capabilities?, timeout: Duration) {
     state = Mutex(State(findings: known))
-    lock = KeyTurns(limit: timeout)
+    lock = KeyTurns(timeout: timeout)
   }
 
   /// Returns capabilities that are safe to read with. Reads continue on a server that fails writes.
@@ -38,10 +39,9 @@ final class S3CapabilityCache: Sendable {
 
   /// Probes with exponential backoff until the capabilities are verified or the task is cancelled.
   func verify(_ bucket: S3Bucket) async {
-    var delay = Duration.seconds(1)
+    var backoff = Backoff(.seconds(1) ... .seconds(300))
     while (try? await probe(bucket, repeatsUnverified: true))?.isVerified != true {
-      guard (try? await Task.sleep(for: delay)) != nil else { return }
-      delay = min(delay * 2, .seconds(300))
+      guard (try? await Task.sleep(for: backoff.next())) != nil else { return }
     }
   }
 

@@ -1,6 +1,8 @@
+import Core
 import HTTPClient
 import NIOCore
 import NIOHTTP1
+import Synchronization
 
 /// Signs calls, sends them, and sends them again while the server is in trouble.
 final class S3Client: Sendable {
@@ -9,7 +11,8 @@ final class S3Client: Sendable {
   private let configuration: S3Configuration
   private let upstream: HTTPUpstream
   private let credentials: CredentialCache
-  private let keys: SigningKeyCache
+  private let lastSigner = Mutex<(time: Int64, credentials: AWSCredentials, signer: SignatureV4)?>(
+    nil)
 
   init(
     _ configuration: S3Configuration, eventLoopGroup: any EventLoopGroup
@@ -37,7 +40,6 @@ final class S3Client: Sendable {
     credentials = CredentialCache(
       configuration.credentials ?? CredentialChain(environment, eventLoopGroup: eventLoopGroup),
       clock: .system)
-    keys = SigningKeyCache(region: region, service: "s3")
   }
 
   func shutDown() { upstream.shutDown() }
@@ -51,7 +53,7 @@ final class S3Client: Sendable {
     let policy = configuration.retries
     let attempts = call.attempts ?? policy.attempts
     let start = NIODeadline.now()
-    let limit = start + TimeAmount(policy.limit)
+    let limit = start + TimeAmount(policy.timeout)
     var mayHaveRun = false
     var hasNewCredentials = false
     var attempt = 0
@@ -78,7 +80,7 @@ final class S3Client: Sendable {
           mayHaveRun: mayHaveRun, cause: trouble.cause)
       }
       // An error means that the task was cancelled, which the next turn finds.
-      try? await policy.pause(policy.delay(after: attempt))
+      try? await Task.sleep(for: policy.backoff.delay(forRetry: attempt))
       attempt += 1
     }
   }
@@ -154,13 +156,24 @@ final class S3Client: Sendable {
     }
   }
 
+  /// Returns the signer for the current second. Creating one costs more than four signatures.
+  private func signer(for credentials: AWSCredentials) -> SignatureV4 {
+    // Signatures need the real time, even if a test has replaced the store's clock.
+    let now = WallClock.system.now
+    return lastSigner.withLock { last in
+      if let last, last.time == now, last.credentials == credentials { return last.signer }
+      let signer = SignatureV4(
+        accessKeyID: credentials.accessKeyID, secret: credentials.secretAccessKey, region: region,
+        service: "s3", time: now)
+      last = (now, credentials, signer)
+      return signer
+    }
+  }
+
   private func request(
     for call: S3Call, _ credentials: AWSCredentials, limit: NIODeadline
   ) -> HTTPUpstreamRequest {
-    let time = UTCTime(secondsSince1970: WallClock.system.now)
-    let signature = SignatureV4(
-      accessKeyID: credentials.accessKeyID,
-      key: keys.key(secret: credentials.secretAccessKey, time: time), time: time)
+    let signature = signer(for: credentials)
     let payload =
       call.body == nil ? SignatureV4.emptyPayload : SignatureV4.unsignedPayload
     var headers = call.headers
@@ -181,4 +194,3 @@ final class S3Client: Sendable {
       deadline: call.body == nil ? limit : nil, answerTimeout: call.answerTimeout)
   }
 }
-

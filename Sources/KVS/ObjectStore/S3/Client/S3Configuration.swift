@@ -1,3 +1,5 @@
+package import Core
+
 /// Which bucket, as whom, and how patiently.
 package struct S3Configuration: Sendable {
   package var bucket: String
@@ -60,4 +62,13 @@ package struct S3Configuration: Sendable {
   package var sweepRate = 20
 
   package init(bucket: String) { self.bucket = bucket }
+}
+
+/// How requests are retried after temporary failures.
+package struct S3RetryPolicy: Sendable {
+  /// The maximum number of attempts, including the first.
+  package var attempts = 6
+  package var backoff = Backoff(.milliseconds(50) ... .seconds(3), jitter: 0.5...1)
+  /// No attempt starts after this much time.
+  package var timeout = Duration.seconds(45)
 }

@@ -75,4 +75,3 @@ struct S3Trouble: Error {
     }
   }
 }
-

@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import NIOCore
 import NIOHTTP1
@@ -37,19 +38,18 @@ struct ContainerCredentials: AWSCredentialSource {
       return (HTTPOrigin(usesTLS: false, host: "169.254.170.2"), path)
     }
     guard let address = environment["AWS_CONTAINER_CREDENTIALS_FULL_URI"] else { return nil }
-    let parts = address.split(separator: "?", maxSplits: 1)
-    guard let first = parts.first, let (origin, path) = HTTPOrigin.parse(String(first)) else {
-      throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_FULL_URI is no http(s):// address")
+    guard let url = try? ServerURL(address), url.scheme == "http" || url.scheme == "https",
+      url.user == nil, url.fragment == nil
+    else {
+      throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_FULL_URI is not an HTTP or HTTPS URL")
     }
+    let origin = HTTPOrigin(usesTLS: url.scheme == "https", host: url.host, port: url.port)
     guard origin.usesTLS || Self.isTrusted(origin.host) else {
       throw AWSCredentialError(
         "AWS_CONTAINER_CREDENTIALS_FULL_URI names the host \(origin.host): without TLS only "
           + "loopback and the services of ECS and EKS are asked")
     }
-    let query = parts.count == 2 ? "?\(parts[1])" : ""
-    // A slash at the end of the path counts.
-    let slash = first.hasSuffix("/") || path.isEmpty ? "/" : ""
-    return (origin, path + slash + query)
+    return (origin, url.target)
   }
 
   private static func isTrusted(_ host: String) -> Bool {
@@ -61,11 +61,7 @@ struct ContainerCredentials: AWSCredentialSource {
   private func token() throws(AWSCredentialError) -> String? {
     var token = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
     if let file = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] {
-      do throws(SmallTextFile.Failure) {
-        token = try SmallTextFile.read(file)?.trimmingSpace()
-      } catch {
-        throw AWSCredentialError("the container's token cannot be read", cause: error)
-      }
+      token = try SmallTextFile.read(file)?.trimmingSpace()
       if token == nil { throw AWSCredentialError("the container's token \(file) is not there") }
     }
     if let token, token.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {

@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import JSON
 import NIOCore
@@ -21,9 +22,10 @@ final class CredentialService: Sendable {
   func ask(
     _ origin: HTTPOrigin, _ request: HTTPUpstreamRequest, place: String, attempts: Int = 3
   ) async throws(AWSCredentialError) -> (status: Int, body: [UInt8]) {
+    var backoff = Backoff(.milliseconds(200) ... .seconds(1))
     var failure: HTTPUpstreamError?
     for attempt in 0..<attempts {
-      if attempt > 0 { try? await Task.sleep(for: .milliseconds(100 << attempt)) }
+      if attempt > 0 { try? await Task.sleep(for: backoff.next()) }
       do throws(HTTPUpstreamError) {
         let client = try client(for: origin)
         let response = try await client.send(request)
@@ -51,10 +53,6 @@ final class CredentialService: Sendable {
     return client
   }
 
-  func shutDown() {
-    for client in clients.withLock({ $0 }).values { client.shutDown() }
-  }
-
   /// Reads credentials as containers and machines get them.
   static func parse(
     _ body: [UInt8], place: String
@@ -70,7 +68,7 @@ final class CredentialService: Sendable {
         let secret = try root.field("SecretAccessKey")?.string
       else { throw AWSCredentialError("\(place) answered without keys") }
       let expiration = try root.field("Expiration")?.string
-      let expires = expiration.flatMap(UTCTime.init(rfc3339:))?.secondsSince1970
+      let expires = expiration.flatMap(AWSTime.seconds(iso8601:))
       if expiration != nil, expires == nil {
         throw AWSCredentialError("\(place) gave an Expiration that is no time")
       }

@@ -101,7 +101,7 @@ struct AWSProfile: Sendable {
       (environment["AWS_CONFIG_FILE"] ?? home.map { "\($0)/config" }, true),
       (environment["AWS_SHARED_CREDENTIALS_FILE"] ?? home.map { "\($0)/credentials" }, false),
     ] {
-      guard let path, let text = try Self.read(path) else { continue }
+      guard let path, let text = try SmallTextFile.read(path) else { continue }
       let file = AWSProfileFile(text, isConfiguration: isConfiguration)
       if let settings = file.profiles[name] {
         merged = (merged ?? [:]).merging(settings) { $1 }
@@ -110,11 +110,4 @@ struct AWSProfile: Sendable {
     settings = merged
   }
 
-  private static func read(_ path: String) throws(AWSCredentialError) -> String? {
-    do throws(SmallTextFile.Failure) {
-      return try SmallTextFile.read(path)
-    } catch {
-      throw AWSCredentialError("a file of AWS's settings cannot be read", cause: error)
-    }
-  }
 }

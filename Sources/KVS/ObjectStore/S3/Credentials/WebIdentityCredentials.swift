@@ -27,7 +27,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
     role: String, tokenFile: String, session: String?, environment: AWSEnvironment,
     service: CredentialService
   ) async throws(AWSCredentialError) -> AWSCredentials {
-    guard let token = try read(tokenFile) else {
+    guard let token = try SmallTextFile.read(tokenFile)?.trimmingSpace() else {
       throw AWSCredentialError("the web identity token \(tokenFile) is not there")
     }
     let (origin, path) = try endpoint(environment)
@@ -43,14 +43,6 @@ struct WebIdentityCredentials: AWSCredentialSource {
         headers: ["Content-Type": "application/x-www-form-urlencoded", "Accept": "text/xml"],
         body: .bytes([ByteBuffer(string: form)]), isRepeatable: true), place: "STS at \(origin)")
     return try read(answer.body, status: answer.status, origin: origin, role: role)
-  }
-
-  private static func read(_ file: String) throws(AWSCredentialError) -> String? {
-    do throws(SmallTextFile.Failure) {
-      return try SmallTextFile.read(file)?.trimmingSpace()
-    } catch {
-      throw AWSCredentialError("the web identity token cannot be read", cause: error)
-    }
   }
 
   private static func endpoint(
@@ -74,7 +66,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
     let path = "AssumeRoleWithWebIdentityResult/Credentials"
     guard status == 200, let fields, let id = fields["\(path)/AccessKeyId"],
       let secret = fields["\(path)/SecretAccessKey"], let token = fields["\(path)/SessionToken"],
-      let expires = fields["\(path)/Expiration"].flatMap(UTCTime.init(rfc3339:))
+      let expires = fields["\(path)/Expiration"].flatMap(AWSTime.seconds(iso8601:))
     else {
       let code = fields?["Error/Code"] ?? "status \(status)"
       throw AWSCredentialError(
@@ -82,6 +74,6 @@ struct WebIdentityCredentials: AWSCredentialSource {
     }
     return AWSCredentials(
       accessKeyID: id, secretAccessKey: secret, sessionToken: token,
-      expires: expires.secondsSince1970)
+      expires: expires)
   }
 }

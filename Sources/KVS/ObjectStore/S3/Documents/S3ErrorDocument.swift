@@ -7,7 +7,7 @@ struct S3ErrorDocument: Sendable, Hashable {
   var message = ""
 
   /// Says nothing if it is no such document: some servers and all balancers answer otherwise.
-  init(_ bytes: some Sequence<UInt8>) {
+  init(_ bytes: [UInt8]) {
     guard let fields = try? XMLFields(bytes), fields.root == "Error" else { return }
     code = String((fields["Code"] ?? "").prefix(64).filter { $0.isASCII && $0.isLetter })
     // One line, and not so long: it goes into logs and answers.

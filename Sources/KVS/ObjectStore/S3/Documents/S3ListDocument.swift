@@ -11,7 +11,7 @@ struct S3ListDocument {
   private(set) var isTruncated = false
   private(set) var continuation: String?
 
-  private var reader = XMLReader()
+  private let reader = XMLReader()
   private var path: [String] = []
   private var text = ""
   /// Whether keys and prefixes are encoded: servers that do not know how do not say so.
@@ -22,13 +22,10 @@ struct S3ListDocument {
   /// The fields of the `Contents` or `CommonPrefixes` that is open.
   private var fields: [String: String] = [:]
 
-  init() {}
-
   /// - Throws: ``XMLError`` also if an entry lacks what it needs, or there are more of them than a
   ///   page may have.
-  mutating func append(_ bytes: some Sequence<UInt8>) throws(XMLError) {
-    reader.append(bytes)
-    while let event = try reader.next() {
+  mutating func append(_ bytes: some Sequence<UInt8>, isFinal: Bool = false) throws(XMLError) {
+    for event in try reader.parse(Array(bytes), isFinal: isFinal) {
       switch event {
       case .start(let name):
         if path.isEmpty, name != "ListBucketResult" { throw .malformed("no list of a bucket") }
@@ -48,7 +45,7 @@ struct S3ListDocument {
 
   /// Call at the end of the document.
   mutating func finish() throws(XMLError) {
-    guard reader.isComplete else { throw .malformed("the list is cut off") }
+    try append([], isFinal: true)
     guard isEncoded else { return }
     for index in objects.indices { objects[index].key = try Self.decode(objects[index].key) }
     for index in prefixes.indices { prefixes[index] = try Self.decode(prefixes[index]) }
@@ -86,10 +83,9 @@ struct S3ListDocument {
     guard let key = fields["Key"],
       let size = fields["Size"].flatMap({ Int($0) }), size >= 0,
       let etag = fields["ETag"].flatMap({ ETag(header: $0) }),
-      let time = fields["LastModified"].flatMap(UTCTime.init(rfc3339:))
+      let time = fields["LastModified"].flatMap(AWSTime.seconds(iso8601:))
     else { throw .malformed("an object that lacks key, size, ETag or time") }
     objects.append(
-      ListedObject(key: key, size: size, etag: etag, modified: time.secondsSince1970))
+      ListedObject(key: key, size: size, etag: etag, modified: time))
   }
 }
-

@@ -1,16 +1,21 @@
-/// The texts of a small document by the path of their elements: `Error/Code`, without the outermost
-/// element. Of several with one path, the first.
+/// The text of each element in a small XML response, by its path below the root: `Error/Code`.
 struct XMLFields {
   private var texts: [String: String] = [:]
-  /// The name of the outermost element.
+  /// The name of the root element.
   private(set) var root = ""
 
-  /// - Throws: also if it is cut off.
-  init(_ bytes: some Sequence<UInt8>) throws(XMLError) {
-    var reader = XMLReader()
-    reader.append(bytes)
+  /// Parses a complete document. Its `Key` element is ignored.
+  init(_ bytes: [UInt8]) throws(XMLError) {
+    // A server may send whitespace first, to keep the connection open during a slow operation.
+    var bytes = Array(bytes.drop { " \t\r\n".utf8.contains($0) })
+    // S3 echoes the key unencoded, even if it has characters that XML 1.0 forbids.
+    if let start = bytes.firstRange(of: "<Key>".utf8),
+      let end = bytes[start.upperBound...].firstRange(of: "</Key>".utf8)
+    {
+      bytes.removeSubrange(start.lowerBound..<end.upperBound)
+    }
     var path: [String] = []
-    while let event = try reader.next() {
+    for event in try XMLReader().parse(bytes, isFinal: true) {
       switch event {
       case .start(let name):
         if path.isEmpty { root = name }
@@ -23,7 +28,6 @@ struct XMLFields {
         path.removeLast()
       }
     }
-    guard reader.isComplete else { throw .malformed("the document is cut off") }
   }
 
   subscript(path: String) -> String? { texts[path] }

@@ -23,16 +23,24 @@ struct SignatureV4: Sendable {
   /// The hash of nothing.
   static let emptyPayload = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
+  /// The value of the `x-amz-date` header.
   let time: String
-  let scope: String
+  /// The credential scope: `20150830/us-east-1/s3/aws4_request`.
+  private let scope: String
   private let accessKeyID: String
   private let key: SymmetricKey
 
-  init(accessKeyID: String, key: SigningKey, time: UTCTime) {
+  /// Derives the signing key.
+  ///
+  /// - Parameter time: In seconds since 1970.
+  init(accessKeyID: String, secret: String, region: String, service: String, time: Int64) {
     self.accessKeyID = accessKeyID
-    self.time = time.basic
-    self.key = key.key
-    scope = key.scope
+    self.time = AWSTime.timestamp(time)
+    let parts = [String(self.time.prefix(8)), region, service, "aws4_request"]
+    scope = parts.joined(separator: "/")
+    key = parts.reduce(SymmetricKey(data: Array("AWS4\(secret)".utf8))) { key, part in
+      SymmetricKey(data: HMAC<SHA256>.authenticationCode(for: Array(part.utf8), using: key))
+    }
   }
 
   /// The value of `Authorization`.
@@ -43,12 +51,9 @@ struct SignatureV4: Sendable {
   }
 
   private func signature(of canonicalRequest: [UInt8]) -> String {
-    var text = Array("AWS4-HMAC-SHA256\n\(time)\n\(scope)\n".utf8)
-    Self.appendHexadecimal(SHA256.hash(data: canonicalRequest), to: &text)
-    var signature: [UInt8] = []
-    Self.appendHexadecimal(
-      HMAC<SHA256>.authenticationCode(for: text, using: key), to: &signature)
-    return String(decoding: signature, as: UTF8.self)
+    let digest = SHA256.hash(data: canonicalRequest).hexString
+    let text = Array("AWS4-HMAC-SHA256\n\(time)\n\(scope)\n\(digest)".utf8)
+    return HMAC<SHA256>.authenticationCode(for: text, using: key).hexString
   }
 
   /// Names and values encoded, in the order of their encoded bytes.
@@ -106,12 +111,4 @@ struct SignatureV4: Sendable {
     }
   }
 
-  private static func appendHexadecimal(_ bytes: some Sequence<UInt8>, to text: inout [UInt8]) {
-    for byte in bytes {
-      text.append(digits[Int(byte >> 4)])
-      text.append(digits[Int(byte & 15)])
-    }
-  }
-
-  private static let digits = Array("0123456789abcdef".utf8)
 }

@@ -1,112 +1,100 @@
 import Synchronization
 
-/// Who may change what, among the writes of this process: conditional writes of a key come one after
-/// the other, since all but the first of those that race would only learn that they lost; and a key
-/// is swept while no write of it is on its way.
+/// Coordinates this process's changes to each key. Across processes, S3's preconditions do that.
 ///
-/// Other processes do not count here: what holds among all is S3's to keep.
+/// Conditional writes of a key run one at a time, because all but the first of a race would only
+/// fail. Unconditional writes run concurrently. The sweep of a key excludes all writes.
 final class KeyTurns: Sendable {
-  enum Use: Sendable {
+  enum Mode: Sendable {
     case write, conditionalWrite
   }
 
-  fileprivate struct Turn {
+  private struct Entry {
     var writes = 0
-    var isConditional = false
-    var isSwept = false
-    var waiting: [(use: Use, wait: TimedWait)] = []
+    var hasConditionalWrite = false
+    var isBeingSwept = false
+    var waiters: [(mode: Mode, wakeup: WakeupSignal)] = []
+
+    var isIdle: Bool { writes == 0 && !hasConditionalWrite && !isBeingSwept && waiters.isEmpty }
+
+    mutating func tryAcquire(_ mode: Mode) -> Bool {
+      if isBeingSwept || mode == .conditionalWrite && hasConditionalWrite { return false }
+      if mode == .write { writes += 1 } else { hasConditionalWrite = true }
+      return true
+    }
+
+    mutating func release(_ mode: Mode) {
+      if mode == .write { writes -= 1 } else { hasConditionalWrite = false }
+    }
+
+    /// Passes the lock to every waiter that can have it, oldest first.
+    mutating func wakeWaiters() {
+      let queued = waiters
+      waiters = []
+      for waiter in queued {
+        if tryAcquire(waiter.mode) { waiter.wakeup.signal() } else { waiters.append(waiter) }
+      }
+    }
   }
 
-  private static let maximumWaiting = 1024
-  private let limit: Duration
-  private let turns = Mutex<[ObjectKey: Turn]>([:])
+  private static let maximumWaiters = 1024
+  private static let busy = ObjectStoreError(.busy, "too many concurrent writes of the same key")
 
-  /// - Parameter limit: how long a write waits for others of its key.
-  init(limit: Duration) { self.limit = limit }
+  private let timeout: Duration
+  private let entries = Mutex<[ObjectKey: Entry]>([:])
 
-  /// - Throws: `busy`, `cancelled`, and what `body` throws.
-  func withTurn<Value>(
-    _ key: ObjectKey, _ use: Use, _ body: () async throws(ObjectStoreError) -> Value
+  /// - Parameter timeout: How long a write waits for the lock.
+  init(timeout: Duration) { self.timeout = timeout }
+
+  /// Runs `body` while holding the key's lock.
+  ///
+  /// - Throws: `busy` if the wait queue is full or the wait times out, `cancelled`, or the error of
+  ///   `body`.
+  func withLock<Value>(
+    _ key: ObjectKey, _ mode: Mode, _ body: () async throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
-    try await enter(key, use)
-    defer { leave(key) { $0.leave(use) } }
+    try await acquire(key, mode)
+    defer { release(key) { $0.release(mode) } }
     return try await body()
   }
 
-  /// Runs `body` if nobody writes the key; writes that come wait.
-  func sweeping(_ key: ObjectKey, _ body: () async -> Bool) async -> Bool {
-    let isFree = turns.withLock { turns in
-      guard turns[key] == nil else { return false }
-      turns[key] = Turn(isSwept: true)
+  /// Runs `body` and blocks new writes meanwhile. Returns false at once if the key is in use.
+  func withSweepLock(_ key: ObjectKey, _ body: () async -> Bool) async -> Bool {
+    let isIdle = entries.withLock { entries in
+      guard entries[key] == nil else { return false }
+      entries[key] = Entry(isBeingSwept: true)
       return true
     }
-    guard isFree else { return false }
-    defer { leave(key) { $0.isSwept = false } }
+    guard isIdle else { return false }
+    defer { release(key) { $0.isBeingSwept = false } }
     return await body()
   }
 
-  private func enter(_ key: ObjectKey, _ use: Use) async throws(ObjectStoreError) {
-    let wait = TimedWait()
-    let isIn = turns.withLock { turns -> Bool? in
-      var turn = turns[key] ?? Turn()
-      defer { turns[key] = turn }
-      if turn.enter(use) { return true }
-      guard turn.waiting.count < Self.maximumWaiting else { return nil }
-      turn.waiting.append((use, wait))
+  private func acquire(_ key: ObjectKey, _ mode: Mode) async throws(ObjectStoreError) {
+    let wakeup = try entries.withLock { entries throws(ObjectStoreError) -> WakeupSignal? in
+      if entries[key, default: Entry()].tryAcquire(mode) { return nil }
+      guard entries[key]?.waiters.count != Self.maximumWaiters else { throw Self.busy }
+      let wakeup = WakeupSignal()
+      entries[key]?.waiters.append((mode, wakeup))
+      return wakeup
+    }
+    guard let wakeup else { return }
+    await wakeup.wait(timeout: timeout)
+    let isGranted = entries.withLock { entries in
+      guard let index = entries[key]?.waiters.firstIndex(where: { $0.wakeup === wakeup })
+      else { return true }
+      entries[key]?.waiters.remove(at: index)
       return false
     }
-    let busy = ObjectStoreError(.busy, "too many write the same key at once")
-    guard let isIn else { throw busy }
-    if isIn { return }
-    let end = await wait.value(within: limit)
-    if end == .granted { return }
-    leave(key) { $0.waiting.removeAll { $0.wait === wait } }
-    throw end == .cancelled ? .givenUp : busy
+    if !isGranted { throw Task.isCancelled ? .givenUp : Self.busy }
   }
 
-  private func leave(_ key: ObjectKey, _ change: (inout sending Turn) -> Void) {
-    turns.withLock { turns in
-      guard var turn = turns[key] else { return }
-      change(&turn)
-      turn.admit()
-      turns[key] = turn.isFree ? nil : turn
-    }
-  }
-}
-
-extension KeyTurns.Turn {
-  fileprivate var isFree: Bool { writes == 0 && !isConditional && !isSwept && waiting.isEmpty }
-
-  fileprivate mutating func enter(_ use: KeyTurns.Use) -> Bool {
-    if isSwept { return false }
-    switch use {
-    case .write: writes += 1
-    case .conditionalWrite:
-      if isConditional { return false }
-      isConditional = true
-    }
-    return true
-  }
-
-  fileprivate mutating func leave(_ use: KeyTurns.Use) {
-    switch use {
-    case .write: writes -= 1
-    case .conditionalWrite: isConditional = false
-    }
-  }
-
-  /// Lets in who may, in the order of coming.
-  fileprivate mutating func admit() {
-    var index = 0
-    while index < waiting.count {
-      let waiter = waiting[index]
-      guard enter(waiter.use) else {
-        index += 1
-        continue
-      }
-      // One that was given up, or is late, just now leaves again.
-      if !waiter.wait.end(.granted) { leave(waiter.use) }
-      waiting.remove(at: index)
+  private func release(_ key: ObjectKey, _ change: (inout sending Entry) -> Void) {
+    entries.withLock { entries in
+      guard var entry = entries[key] else { return }
+      change(&entry)
+      entry.wakeWaiters()
+      entries[key] = entry.isIdle ? nil : entry
     }
   }
 }

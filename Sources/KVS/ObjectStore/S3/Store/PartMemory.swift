@@ -1,132 +1,92 @@
 import NIOCore
 import Synchronization
 
-/// The memory that all values on their way up share.
+/// Limits the memory that all uploads together use to buffer parts.
 ///
-/// A part takes it as its bytes arrive, so that clients that send slowly keep others from no more
-/// than twice what they have sent. Parts that hold some and want more could wait for each other for
-/// ever: therefore one of them, the first that asked, is always sure of the rest of its part, and
-/// what that takes is kept free of the others. When it is done the next one is.
+/// A part reserves memory as its bytes arrive, so a slow client holds at most twice what it has
+/// sent. Parts that hold some memory and wait for more could deadlock. To prevent that, one part
+/// has priority: enough memory always stays free for it to grow to its full size. When it is
+/// released, the next part that reserves memory gets the priority.
 final class PartMemory: Sendable {
-  fileprivate struct Waiter {
-    let room: UInt64
-    let bytes: Int
-    let wait: TimedWait
-  }
-
-  fileprivate struct State {
+  private struct State {
+    let partBytes: Int
     var free: Int
-    /// In the order of coming.
-    var waiting: [Waiter] = []
-    /// What each part holds.
-    var held: [UInt64: Int] = [:]
-    /// The part that is sure of its rest.
-    var first: UInt64?
-    var lastID: UInt64 = 0
+    /// The bytes that each part has reserved.
+    var reserved: [ObjectIdentifier: Int] = [:]
+    var priorityPart: ObjectIdentifier?
+    /// The parts that wait for more bytes, oldest first.
+    var waiters: [(part: ObjectIdentifier, bytes: Int, wakeup: WakeupSignal)] = []
+
+    /// Reserves more bytes, unless that leaves too few for the priority part.
+    mutating func reserve(_ bytes: Int, for part: ObjectIdentifier) -> Bool {
+      let priority = priorityPart ?? part
+      let headroom = priority == part ? 0 : partBytes - reserved[priority, default: 0]
+      guard free - bytes >= max(0, headroom) else { return false }
+      priorityPart = priority
+      free -= bytes
+      reserved[part, default: 0] += bytes
+      return true
+    }
+
+    mutating func wakeWaiters() {
+      let queued = waiters
+      waiters = []
+      for waiter in queued {
+        if reserve(waiter.bytes, for: waiter.part) {
+          waiter.wakeup.signal()
+        } else {
+          waiters.append(waiter)
+        }
+      }
+    }
   }
 
-  /// In bytes.
-  let size: Int
-  /// What a part may need at most, and still grow step by step. A larger one takes all at once.
+  /// The size of the largest part that can grow in steps. A larger one reserves everything at once.
   let partBytes: Int
-  private let limit: Duration
+  private let size: Int
+  private let timeout: Duration
   private let state: Mutex<State>
 
-  /// - Parameters:
-  ///   - size: in bytes, at least `partBytes`.
-  ///   - limit: how long a part waits for memory.
-  init(size: Int, partBytes: Int, limit: Duration) {
+  /// Creates a pool of `size` bytes, but at least `partBytes`. A part waits at most `timeout`.
+  init(size: Int, partBytes: Int, timeout: Duration) {
     self.size = max(size, partBytes)
     self.partBytes = partBytes
-    self.limit = limit
-    state = Mutex(State(free: max(size, partBytes)))
+    self.timeout = timeout
+    state = Mutex(State(partBytes: partBytes, free: self.size))
   }
 
+  /// The bytes that are not reserved.
   var free: Int { state.withLock { $0.free } }
 
-  /// Room for one part, which holds no memory yet.
-  ///
-  /// - Parameter bytes: the part's beginning, for which none is needed.
-  func room(_ bytes: ByteBuffer = ByteBuffer()) -> PartRoom {
-    PartRoom(self, id: state.withLock { $0.nextID() }, bytes)
-  }
+  /// Returns a buffer for one part. Its initial `bytes` need no reservation.
+  func makeBuffer(_ bytes: ByteBuffer = ByteBuffer()) -> PartRoom { PartRoom(self, bytes) }
 
-  fileprivate func grow(_ room: UInt64, to bytes: Int) async throws(ObjectStoreError) {
-    let bytes = min(bytes, size)
-    let wait = TimedWait()
+  fileprivate func grow(_ part: ObjectIdentifier, to bytes: Int) async throws(ObjectStoreError) {
+    let wakeup = state.withLock { state -> WakeupSignal? in
+      let missing = min(bytes, size) - state.reserved[part, default: 0]
+      if missing <= 0 || state.reserve(missing, for: part) { return nil }
+      let wakeup = WakeupSignal()
+      state.waiters.append((part, missing, wakeup))
+      return wakeup
+    }
+    guard let wakeup else { return }
+    await wakeup.wait(timeout: timeout)
     let isGranted = state.withLock { state in
-      let more = bytes - (state.held[room] ?? 0)
-      if more <= 0 || state.grant(more, to: room, partBytes) { return true }
-      state.waiting.append(Waiter(room: room, bytes: more, wait: wait))
+      guard let index = state.waiters.firstIndex(where: { $0.part == part }) else { return true }
+      state.waiters.remove(at: index)
       return false
     }
     if isGranted { return }
-    switch await wait.value(within: limit) {
-    case .granted: return
-    case .cancelled:
-      forget(wait)
-      throw .givenUp
-    case .late:
-      forget(wait)
-      throw ObjectStoreError(
-        .busy, "too many values are on their way to S3: no memory for one more")
-    }
+    if Task.isCancelled { throw .givenUp }
+    throw ObjectStoreError(.busy, "too many concurrent uploads to S3: no part memory is free")
   }
 
-  private func forget(_ wait: TimedWait) {
+  fileprivate func release(_ part: ObjectIdentifier) {
     state.withLock { state in
-      state.waiting.removeAll { $0.wait === wait }
-      // Those behind it may need less.
-      state.grantWaiters(partBytes)
-    }
-  }
-
-  fileprivate func close(_ room: UInt64) {
-    state.withLock { state in
-      guard let bytes = state.held.removeValue(forKey: room) else { return }
+      guard let bytes = state.reserved.removeValue(forKey: part) else { return }
       state.free += bytes
-      if state.first == room { state.first = nil }
-      state.grantWaiters(partBytes)
-    }
-  }
-}
-
-extension PartMemory.State {
-  fileprivate mutating func nextID() -> UInt64 {
-    lastID += 1
-    return lastID
-  }
-
-  /// Keeps this: what is free, and what the first part holds, are a whole part together.
-  private func mayGrant(_ bytes: Int, to room: UInt64, _ partBytes: Int) -> Bool {
-    let isFirst = first == nil || first == room
-    let kept = isFirst ? 0 : partBytes - (first.flatMap { held[$0] } ?? 0)
-    return free - bytes >= max(0, kept)
-  }
-
-  private mutating func take(_ bytes: Int, for room: UInt64) {
-    first = first ?? room
-    free -= bytes
-    held[room, default: 0] += bytes
-  }
-
-  fileprivate mutating func grant(_ bytes: Int, to room: UInt64, _ partBytes: Int) -> Bool {
-    guard mayGrant(bytes, to: room, partBytes) else { return false }
-    take(bytes, for: room)
-    return true
-  }
-
-  fileprivate mutating func grantWaiters(_ partBytes: Int) {
-    var index = 0
-    while index < waiting.count {
-      let waiter = waiting[index]
-      guard mayGrant(waiter.bytes, to: waiter.room, partBytes) else {
-        index += 1
-        continue
-      }
-      waiting.remove(at: index)
-      // One that was given up, or is late, just now takes nothing.
-      if waiter.wait.end(.granted) { take(waiter.bytes, for: waiter.room) }
+      if state.priorityPart == part { state.priorityPart = nil }
+      state.wakeWaiters()
     }
   }
 }
@@ -137,12 +97,10 @@ extension PartMemory.State {
 /// the part, such as a finished task whose result nobody has taken yet, keeps the bytes.
 final class PartRoom: Sendable {
   private let memory: PartMemory
-  private let id: UInt64
   private let state: Mutex<ByteBuffer>
 
-  fileprivate init(_ memory: PartMemory, id: UInt64, _ bytes: ByteBuffer) {
+  fileprivate init(_ memory: PartMemory, _ bytes: ByteBuffer) {
     self.memory = memory
-    self.id = id
     state = Mutex(bytes)
   }
 
@@ -154,12 +112,14 @@ final class PartRoom: Sendable {
   /// Waits until it holds so much memory.
   ///
   /// - Throws: `busy` if that takes too long, `cancelled`.
-  func grow(to bytes: Int) async throws(ObjectStoreError) { try await memory.grow(id, to: bytes) }
+  func grow(to bytes: Int) async throws(ObjectStoreError) {
+    try await memory.grow(ObjectIdentifier(self), to: bytes)
+  }
 
   /// Gives all back. Twice does no harm.
   func close() {
     state.withLock { $0 = ByteBuffer() }
-    memory.close(id)
+    memory.release(ObjectIdentifier(self))
   }
 
   /// Appends bytes of a source until there are `size` of them, or the body is at its end, and takes

@@ -34,7 +34,7 @@ final class S3Bucket: Sendable {
     let isStandard = configuration.endpoint == nil || isAmazon
     capabilityCache = S3CapabilityCache(
       known: configuration.capabilities ?? (isStandard ? .standard : nil),
-      timeout: configuration.retries.limit)
+      timeout: configuration.retries.timeout)
   }
 
   // MARK: Capabilities
@@ -119,7 +119,7 @@ final class S3Bucket: Sendable {
         guard attempt < configuration.retries.attempts else {
           throw ObjectStoreError(.unavailable, "listing: \(error)", cause: error)
         }
-        try? await configuration.retries.pause(configuration.retries.delay(after: attempt))
+        try? await Task.sleep(for: configuration.retries.backoff.delay(forRetry: attempt))
       }
     }
   }
@@ -145,8 +145,8 @@ final class S3Bucket: Sendable {
   /// As ``mayList(attempts:)``, without a request while the last result is remembered.
   func isListingAllowed() async throws(ObjectStoreError) -> Bool {
     if let cached = listPermission.withLock({ $0 }), clock.now < cached.expires {
- return cached.isAllowed
-}
+      return cached.isAllowed
+    }
     return try await mayList()
   }
 

@@ -20,8 +20,8 @@ struct S3Committer: Sendable {
   /// - Parameter call: without the condition.
   /// - Returns: the answer, or the object's head where the answer was lost.
   func store(_ write: S3Write, by call: S3Call) async throws(ObjectStoreError) -> S3Stored {
-    let use: KeyTurns.Use = write.request.condition == .none ? .write : .conditionalWrite
-    return try await turns.withTurn(write.key, use) { () async throws(ObjectStoreError) in
+    let mode: KeyTurns.Mode = write.request.condition == .none ? .write : .conditionalWrite
+    return try await turns.withTurn(write.key, mode) { () async throws(ObjectStoreError) in
       try await storeInTurn(write, by: call)
     }
   }
@@ -139,10 +139,8 @@ struct S3Committer: Sendable {
   /// Whether the ETag after a write may be the one that is there now: both come from the bytes.
   private func couldEqual(_ call: S3Call, _ etag: ETag) -> Bool {
     guard call.method == .PUT, let body = call.body else { return etag.text.contains("-") }
-    let digits = Insecure.MD5.hash(data: Array(body.readableBytesView)).map { byte in
-      String(byte >> 4, radix: 16) + String(byte & 15, radix: 16)
-    }
-    return etag.text.lowercased() == digits.joined()
+    return etag.text.lowercased()
+      == Insecure.MD5.hash(data: Array(body.readableBytesView)).hexString
   }
 
   /// Puts something that has expired too, and is like nothing else, in the place of an expired value:

@@ -14,8 +14,7 @@ struct S3Deleter: Sendable {
   let turns: KeyTurns
   let cleanups: DirectoryCleanups
 
-  func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError)
-  {
+  func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError) {
     if let restriction = try await metadata.ambiguity(of: key) { throw restriction.error }
     if condition == .none { return try await deleteAnyVersion(key) }
     guard try await bucket.writeCapabilities().conditionalDeletes else {
@@ -82,8 +81,6 @@ struct S3Deleter: Sendable {
     try await deleteObject(key, attempts: 1)
     return true
   }
-
-
 
   /// Removes one version.
   ///

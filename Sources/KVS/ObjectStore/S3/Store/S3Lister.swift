@@ -82,5 +82,4 @@ struct S3Lister: Sendable {
     return .object(ListedObject(key, record.info))
   }
 
-
 }

@@ -12,7 +12,8 @@ struct S3MetadataReader: Sendable {
   func record(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Record? {
     let look = try await self.look(key, attempts: attempts)
     if case .hidden = look, try await bucket.isListingAllowed() {
-      throw ObjectStoreError(.denied, "HEAD at \(bucket.client.endpoint.origin) was refused (status 403)")
+      throw ObjectStoreError(
+        .denied, "HEAD at \(bucket.client.endpoint.origin) was refused (status 403)")
     }
     return look.record
   }
@@ -52,8 +53,8 @@ struct S3MetadataReader: Sendable {
   /// As ``look(_:attempts:)``, after a removal in progress has ended.
   func lookAfterRemoval(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Look {
     let policy = bucket.configuration.retries
-    let limit = ContinuousClock.now + policy.limit
-    var attempt = 0
+    let limit = ContinuousClock.now + policy.timeout
+    var backoff = policy.backoff
     while true {
       let found = try await look(key)
       guard let record = found.record, isBeingRemoved(record) else { return found }
@@ -61,8 +62,7 @@ struct S3MetadataReader: Sendable {
         throw ObjectStoreError(.busy, "another process is still removing the expired value")
       }
       // The next request reports a cancellation.
-      try? await policy.pause(policy.delay(after: attempt))
-      attempt += 1
+      try? await Task.sleep(for: backoff.next())
     }
   }
 

@@ -137,7 +137,9 @@ struct S3MultipartUpload {
     if case .answer(let answer) = stored {
       etag = (try? XMLFields(answer.body))?["ETag"].flatMap { ETag(header: $0) }
       // Ceph's gateway leaves it empty.
-      if etag == nil, let found = try await uploader.metadata.record(write.key), found.writeID == write.id {
+      if etag == nil, let found = try await uploader.metadata.record(write.key),
+        found.writeID == write.id
+      {
         return found.info
       }
     }
@@ -200,7 +202,7 @@ struct S3MultipartUpload {
             parts.append(part)
           }
           if !hasMore { break }
-          next = uploader.memory.room()
+          next = uploader.memory.makeBuffer()
           hasMore = try await next.fill(upTo: partBytes, from: &source)
         }
         while let part = try await group.next()?.get() { parts.append(part) }

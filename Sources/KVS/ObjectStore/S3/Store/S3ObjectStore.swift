@@ -36,16 +36,24 @@ package final class S3ObjectStore: ObjectStore {
     configuration.partMemory = max(configuration.partMemory, 5 << 20)
     configuration.partBytes = min(
       max(configuration.partBytes, 5 << 20), configuration.partMemory)
-    bucket = try S3Bucket(configuration, eventLoopGroup: eventLoopGroup, clock: clock, logger: logger)
-    let expired = AsyncStream.makeStream(of: S3ExpiredObject.self, bufferingPolicy: .bufferingNewest(256))
+    bucket = try S3Bucket(
+      configuration, eventLoopGroup: eventLoopGroup, clock: clock, logger: logger)
+    let expired = AsyncStream.makeStream(
+      of: S3ExpiredObject.self, bufferingPolicy: .bufferingNewest(256))
     let metadata = S3MetadataReader(bucket: bucket, expiredObjects: expired.continuation)
-    let turns = KeyTurns(limit: configuration.retries.limit)
+    let turns = KeyTurns(timeout: configuration.retries.timeout)
     reader = S3Reader(bucket: bucket, metadata: metadata)
     lister = S3Lister(bucket: bucket, metadata: metadata)
-    deleter = S3Deleter(bucket: bucket, metadata: metadata, turns: turns, cleanups: DirectoryCleanups())
-    sweeper = S3Sweeper(bucket: bucket, metadata: metadata, deleter: deleter, turns: turns, expiredObjects: expired.stream)
-    let committer = S3Committer(bucket: bucket, metadata: metadata, turns: turns, paths: S3PathGuard(deleter: deleter))
-    let memory = PartMemory(size: configuration.partMemory, partBytes: configuration.partBytes, limit: configuration.memoryTimeout)
+    deleter = S3Deleter(
+      bucket: bucket, metadata: metadata, turns: turns, cleanups: DirectoryCleanups())
+    sweeper = S3Sweeper(
+      bucket: bucket, metadata: metadata, deleter: deleter, turns: turns,
+      expiredObjects: expired.stream)
+    let committer = S3Committer(
+      bucket: bucket, metadata: metadata, turns: turns, paths: S3PathGuard(deleter: deleter))
+    let memory = PartMemory(
+      size: configuration.partMemory, partBytes: configuration.partBytes,
+      timeout: configuration.memoryTimeout)
     uploader = S3Uploader(bucket: bucket, metadata: metadata, committer: committer, memory: memory)
   }
 

@@ -42,13 +42,6 @@ struct S3Reader: Sendable {
     return false
   }
 
-
-
-
-
-
-
-
   /// Nil if the value changed meanwhile: ask again.
   private func open(
     _ key: ObjectKey, _ request: ReadRequest
@@ -90,20 +83,17 @@ struct S3Reader: Sendable {
   private func openByHead(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> ReadAnswer? {
-    switch request.answer(to: try await metadata.live(key)?.info) {
-    case .missing: return .missing
-    case .conditionFailed: return .conditionFailed
-    case .notModified(let info): return .notModified(info)
-    case .unsatisfiable(let info): return .unsatisfiable(info)
-    case .content(let info, let part):
-      var field: String?
-      if case .range(let range) = part { field = range.field }
-      let (call, answer) = try await get(key, field, pin: info.etag)
-      if answer.isSuccess { return try await content(of: key, answer) }
-      if answer.status == 412 || answer.status == 416 { return nil }
-      guard try await bucket.isMissing(call, answer) else { throw bucket.refusal(call, answer) }
-      return nil
+    let result = request.answer(to: try await metadata.live(key)?.info)
+    guard case .content(let info, let part) = result else {
+      return ReadAnswer(withoutContent: result)
     }
+    var field: String?
+    if case .range(let range) = part { field = range.field }
+    let (call, answer) = try await get(key, field, pin: info.etag)
+    if answer.isSuccess { return try await content(of: key, answer) }
+    if answer.status == 412 || answer.status == 416 { return nil }
+    guard try await bucket.isMissing(call, answer) else { throw bucket.refusal(call, answer) }
+    return nil
   }
 
   private func get(

@@ -25,14 +25,14 @@ struct S3Record: Sendable {
   init(_ answer: S3Answer, size: Int? = nil) throws(ObjectStoreError) {
     guard let size = size ?? answer.header("content-length").flatMap({ Int($0) }), size >= 0,
       let etag = answer.header("etag").flatMap({ ETag(header: $0) }),
-      let modified = answer.header("last-modified").flatMap(UTCTime.init(httpDate:))
+      let modified = answer.header("last-modified").flatMap(AWSTime.seconds(httpDate:))
     else {
       throw ObjectStoreError(
         .corrupt, "S3 answered without the object's size, ETag or time (status \(answer.status))")
     }
     let type = answer.header("content-type")
     info = ObjectInfo(
-      size: size, etag: etag, modified: modified.secondsSince1970,
+      size: size, etag: etag, modified: modified,
       contentType: type == Self.untyped ? nil : type,
       expires: answer.header(Self.expiresField).flatMap { Int64($0) })
     writeID = answer.header(Self.writeIDField)

@@ -16,7 +16,7 @@ struct S3Sweeper: Sendable {
       if let interval = bucket.configuration.sweepInterval {
         group.addTask {
           // Several processes on one bucket do not all begin at once.
-          var pause = interval * bucket.configuration.retries.jitter()
+          var pause = interval * Double.random(in: 0.5...1)
           while (try? await Task.sleep(for: pause)) != nil {
             await self.sweepOnce()
             pause = interval
@@ -62,15 +62,15 @@ struct S3Sweeper: Sendable {
     return await remove(object)
   }
 
-
   @discardableResult
   func remove(_ object: S3ExpiredObject) async -> Bool {
     // Writes of this process wait meanwhile: one attempt only.
-    await turns.sweeping(object.key) {
+    await turns.withSweepLock(object.key) {
       do throws(ObjectStoreError) {
         // It may have waited to be removed for long, and have been written anew with the same bytes,
         // which the condition of the removal does not tell apart.
-        guard let record = try await metadata.record(object.key, attempts: 1), object.isSame(as: record)
+        guard let record = try await metadata.record(object.key, attempts: 1),
+          object.isSame(as: record)
         else { return false }
         return try await deleter.removeExpired(object.key, record)
       } catch {

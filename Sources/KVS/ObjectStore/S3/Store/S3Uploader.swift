@@ -23,7 +23,7 @@ struct S3Uploader: Sendable {
     var first = ByteBuffer()
     first.reserveCapacity(block)
     var hasMore = try await source.fill(&first, upTo: block)
-    let part = memory.room(first)
+    let part = memory.makeBuffer(first)
     first = ByteBuffer()
     defer { part.close() }
     if hasMore, block < size { hasMore = try await part.fill(upTo: size, from: &source) }
@@ -88,7 +88,7 @@ struct S3Write: Sendable {
         throw ObjectStoreError(
           .corrupt, "S3 stored a value without saying its ETag", mayHaveRun: true)
       }
-      let date = answer.header("date").flatMap(UTCTime.init(httpDate:))?.secondsSince1970
+      let date = answer.header("date").flatMap(AWSTime.seconds(httpDate:))
       return ObjectInfo(
         size: size, etag: etag, modified: date ?? now, contentType: request.contentType,
         expires: request.expires)

@@ -7,23 +7,15 @@ import Testing
 struct XMLReaderTests {
   private typealias Event = XMLReader.Event
 
-  /// All events, with texts that follow each other as one.
+  /// Returns the events of a document that arrives in chunks, and whether it is complete.
   private static func events(
     _ pieces: [[UInt8]]
   ) throws(XMLError) -> (events: [XMLReader.Event], isComplete: Bool) {
-    var reader = XMLReader()
+    let reader = XMLReader()
     var events: [XMLReader.Event] = []
-    for piece in pieces {
-      reader.append(piece)
-      while let event = try reader.next() {
-        if case .text(let more) = event, case .text(let text)? = events.last {
-          events[events.count - 1] = .text(text + more)
-        } else {
-          events.append(event)
-        }
-      }
-    }
-    return (events, reader.isComplete)
+    for piece in pieces { events += try reader.parse(piece) }
+    guard let last = try? reader.parse([], isFinal: true) else { return (events, false) }
+    return (events + last, true)
   }
 
   private static let sample = """
@@ -104,10 +96,17 @@ struct XMLReaderTests {
 
   private func outcome(_ pieces: [[UInt8]]) -> [XMLReader.Event]? {
     do throws(XMLError) {
-      return try Self.events(pieces).events
+      let (events, isComplete) = try Self.events(pieces)
+      return isComplete ? events : nil
     } catch {
       return nil
     }
+  }
+
+  @Test("Leading whitespace and control characters in the echoed key are accepted")
+  func echoedKey() throws {
+    let text = " \n<?xml version='1.0'?><Result><Key>a&#x1;</Key><UploadId>7</UploadId></Result>"
+    #expect(try XMLFields(Array(text.utf8))["UploadId"] == "7")
   }
 
   @Test("A list is read with its keys decoded, and not without what it needs")

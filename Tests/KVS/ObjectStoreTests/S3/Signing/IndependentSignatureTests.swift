@@ -29,9 +29,10 @@ struct IndependentSignatureTests {
     var lines: [String] = []
     var signatures: [String] = []
     for _ in 0..<300 {
-      let time = UTCTime(secondsSince1970: .random(in: 0...4_000_000_000, using: &random))
+      let time = Int64.random(in: 0...4_000_000_000, using: &random)
       var headers = [
-        (name: "host", value: "localhost:9000"), (name: "x-amz-date", value: time.basic),
+        (name: "host", value: "localhost:9000"),
+        (name: "x-amz-date", value: AWSTime.timestamp(time)),
         (name: "x-amz-content-sha256", value: SignatureV4.unsignedPayload),
       ]
       if Bool.random(using: &random) {
@@ -49,9 +50,9 @@ struct IndependentSignatureTests {
         + PercentEncoding.encode(SampleKeys.random(using: &random), keepsSlash: true)
       let text = SignatureV4.canonicalQuery(query)
       let method = ["GET", "PUT", "DELETE", "POST"].randomElement(using: &random) ?? "GET"
-      let key = SigningKey(
-        secret: "se/cr+et", date: time.basicDate, region: "eu-west-1", service: "s3")
-      let authorization = SignatureV4(accessKeyID: "AKID", key: key, time: time).authorization(
+      let signer = SignatureV4(
+        accessKeyID: "AKID", secret: "se/cr+et", region: "eu-west-1", service: "s3", time: time)
+      let authorization = signer.authorization(
         for: SignatureV4.Request(
           method: method, path: path, query: text, headers: headers,
           payload: SignatureV4.unsignedPayload))

@@ -111,9 +111,6 @@ extension SignatureVector {
   ]
 
   private static func hash(_ text: String) -> String {
-    SHA256.hash(data: Array(text.utf8)).map { byte in
-      let digits = String(byte, radix: 16)
-      return digits.count == 1 ? "0\(digits)" : digits
-    }.joined()
+    SHA256.hash(data: Array(text.utf8)).hexString
   }
 }

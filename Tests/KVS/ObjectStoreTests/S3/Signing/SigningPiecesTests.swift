@@ -1,5 +1,6 @@
 import Core
 import TestSupport
+import FoundationEssentials
 import Testing
 
 @testable import ObjectStore
@@ -38,21 +39,22 @@ struct SigningPiecesTests {
       (0, "19700101T000000Z"), (951_782_400, "20000229T000000Z"), (-1, "19691231T235959Z"),
       (1_763_741_132, "20251121T160532Z"), (4_107_542_400, "21000301T000000Z"),
     ] as [(Int64, String)] {
-      #expect(UTCTime(secondsSince1970: seconds).basic == text)
+      #expect(AWSTime.timestamp(seconds) == text)
     }
     var random = SeededRandom(seed: 3)
     for _ in 0..<2000 {
       let seconds = Int64.random(in: -60_000_000_000...200_000_000_000, using: &random)
-      let time = UTCTime(secondsSince1970: seconds)
-      #expect(time.secondsSince1970 == seconds)
-      #expect((1...12).contains(time.month) && (1...31).contains(time.day))
+      let text = Date(timeIntervalSince1970: Double(seconds)).ISO8601Format()
+      #expect(AWSTime.seconds(iso8601: text) == seconds)
     }
-    #expect(UTCTime(rfc3339: "2026-11-21T16:05:52.123Z")?.basic == "20261121T160552Z")
+    #expect(
+      AWSTime.seconds(iso8601: "2026-11-21T16:05:52.123Z").map(AWSTime.timestamp)
+        == "20261121T160552Z")
     for wrong in ["", "2026-11-21T16:05:52", "2026-13-21T16:05:52Z", "2026-11-21T16:05:52.Z"] {
-      #expect(UTCTime(rfc3339: wrong) == nil)
+      #expect(AWSTime.seconds(iso8601: wrong) == nil)
     }
-    #expect(UTCTime(httpDate: "Sun, 06 Nov 1994 08:49:37 GMT")?.secondsSince1970 == 784_111_777)
-    #expect(UTCTime(httpDate: "Sunday, 06-Nov-94 08:49:37 GMT") == nil)
+    #expect(AWSTime.seconds(httpDate: "Sun, 06 Nov 1994 08:49:37 GMT") == 784_111_777)
+    #expect(AWSTime.seconds(httpDate: "Sunday, 06-Nov-94 08:49:37 GMT") == nil)
   }
 }
 

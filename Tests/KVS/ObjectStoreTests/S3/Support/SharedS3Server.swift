@@ -78,13 +78,13 @@ func s3Store(
     AWSCredentials(
       accessKeyID: S3Server.accessKeyID, secretAccessKey: S3Server.secretAccessKey))
   configuration.sweepInterval = nil
-  configuration.retries.delays = .milliseconds(2) ... .milliseconds(50)
+  configuration.retries.backoff = Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
   // A timeout fires only in a test that shortens it.
   configuration.connectTimeout = .seconds(120)
   configuration.answerTimeout = .seconds(120)
   configuration.bodyIdleTimeout = .seconds(120)
   configuration.memoryTimeout = .seconds(120)
-  configuration.retries.limit = .seconds(120)
+  configuration.retries.timeout = .seconds(120)
   change(&configuration)
   return try S3ObjectStore(
     configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, clock: clock.wallClock,
