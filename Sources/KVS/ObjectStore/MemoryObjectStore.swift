@@ -42,16 +42,16 @@ package final class MemoryObjectStore: ObjectStore {
   }
 
   package func read<Result: Sendable>(
-    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadAnswer) async throws -> Result
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
-    if Task.isCancelled { throw ObjectStoreError.givenUp }
+    if Task.isCancelled { throw ObjectStoreError.cancelled }
     let now = clock.now
     let value = state.withLock { state in
       state.info(key, at: now) == nil ? nil : state.values[key]
     }
-    let answer = request.answer(to: value?.info)
-    guard case .content(let info, let part) = answer, let bytes = value?.bytes else {
-      return try await use(ReadAnswer(withoutContent: answer))
+    let result = request.evaluate(against: value?.info)
+    guard case .content(let info, let part) = result, let bytes = value?.bytes else {
+      return try await use(ReadResult(withoutContent: result))
     }
     let range = part.range(of: info)
     let content = bytes.getSlice(at: bytes.readerIndex + range.lowerBound, length: range.count)
@@ -61,10 +61,10 @@ package final class MemoryObjectStore: ObjectStore {
 
   package func head(
     _ key: ObjectKey, _ request: ReadRequest
-  ) async throws(ObjectStoreError) -> HeadAnswer {
-    if Task.isCancelled { throw .givenUp }
+  ) async throws(ObjectStoreError) -> HeadResult {
+    if Task.isCancelled { throw .cancelled }
     let now = clock.now
-    return request.answer(to: state.withLock { $0.info(key, at: now) })
+    return request.evaluate(against: state.withLock { $0.info(key, at: now) })
   }
 
   package func write(
@@ -73,20 +73,20 @@ package final class MemoryObjectStore: ObjectStore {
     try check(request.condition, for: key)
     var bytes = ByteBuffer()
     var isStored = false
-    defer { if !isStored { giveBack(bytes.readableBytes) } }
-    var body = MeasuredSource(source, request)
+    defer { if !isStored { release(bytes.readableBytes) } }
+    var body = LengthCheckedSource(source, request)
     while var next = try await body.next() {
-      try take(next.readableBytes)
+      try reserve(next.readableBytes)
       bytes.writeBuffer(&next)
     }
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     let now = clock.now
     let info = ObjectInfo(
       size: bytes.readableBytes, etag: .random(), modified: now, contentType: request.contentType,
       expires: request.expires)
     let value = Value(info: info, bytes: bytes)
     isStored = state.withLock { state in
-      guard request.condition.holds(for: state.info(key, at: now)) else { return false }
+      guard request.condition.isSatisfied(for: state.info(key, at: now)) else { return false }
       state.remove(key)
       state.values[key] = value
       return true
@@ -98,18 +98,18 @@ package final class MemoryObjectStore: ObjectStore {
   package func delete(
     _ key: ObjectKey, if condition: WriteCondition
   ) async throws(ObjectStoreError) {
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     let now = clock.now
-    let holds = state.withLock { state in
-      guard condition.holds(for: state.info(key, at: now)) else { return false }
+    let isSatisfied = state.withLock { state in
+      guard condition.isSatisfied(for: state.info(key, at: now)) else { return false }
       state.remove(key)
       return true
     }
-    if !holds { throw .conditionFailed(condition) }
+    if !isSatisfied { throw .conditionFailed(condition) }
   }
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     let now = clock.now
     let prefix = Array(request.prefix.utf8)
     let infos = state.withLock { state in
@@ -118,7 +118,7 @@ package final class MemoryObjectStore: ObjectStore {
           ? nil : (key: key, info: value.info)
       }
     }
-    var page = PageBuilder(request)
+    var page = ListPageBuilder(request)
     for (key, info) in infos.sorted(by: { $0.key < $1.key })
     where page.position.isBefore(Array(key.text.utf8)) {
       guard page.add(ListedObject(key, info)) else { break }
@@ -144,22 +144,22 @@ package final class MemoryObjectStore: ObjectStore {
 
   private func check(_ condition: WriteCondition, for key: ObjectKey) throws(ObjectStoreError) {
     let now = clock.now
-    let holds = state.withLock { condition.holds(for: $0.info(key, at: now)) }
-    if !holds { throw .conditionFailed(condition) }
+    let isSatisfied = state.withLock { condition.isSatisfied(for: $0.info(key, at: now)) }
+    if !isSatisfied { throw .conditionFailed(condition) }
   }
 
-  private func take(_ count: Int) throws(ObjectStoreError) {
-    let isTaken = state.withLock { state in
+  private func reserve(_ count: Int) throws(ObjectStoreError) {
+    let isReserved = state.withLock { state in
       guard count <= maximumBytes - state.bytes else { return false }
       state.bytes += count
       return true
     }
-    if !isTaken {
+    if !isReserved {
       throw ObjectStoreError(.full, "the store in memory holds \(maximumBytes) bytes at most")
     }
   }
 
-  private func giveBack(_ count: Int) { state.withLock { $0.bytes -= count } }
+  private func release(_ count: Int) { state.withLock { $0.bytes -= count } }
 }
 
 /// A value in memory, some bytes at a time as from a disk.
@@ -170,7 +170,7 @@ private final class Content: ObjectContent {
   init(_ bytes: ByteBuffer) { rest = bytes }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     guard rest.readableBytes > 0 else { return nil }
     return rest.readSlice(length: min(Self.chunkSize, rest.readableBytes))
   }

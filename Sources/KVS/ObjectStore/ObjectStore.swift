@@ -19,11 +19,11 @@ package protocol ObjectStore: Service {
   ///   and need not be read.
   /// - Throws: ``ObjectStoreError`` before `use` is called, else what `use` throws.
   func read<Result: Sendable>(
-    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadAnswer) async throws -> Result
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result
 
   /// What ``read(_:_:_:)`` would give, without content.
-  func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadAnswer
+  func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult
 
   /// Stores the whole of a body under a key, or nothing.
   ///

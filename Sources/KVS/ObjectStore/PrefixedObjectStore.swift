@@ -12,14 +12,14 @@ package struct PrefixedObjectStore: ObjectStore {
   }
 
   package func read<Result: Sendable>(
-    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadAnswer) async throws -> Result
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
     try await base.read(prefixed(key), request, use)
   }
 
   package func head(
     _ key: ObjectKey, _ request: ReadRequest
-  ) async throws(ObjectStoreError) -> HeadAnswer {
+  ) async throws(ObjectStoreError) -> HeadResult {
     try await base.head(prefixed(key), request)
   }
 

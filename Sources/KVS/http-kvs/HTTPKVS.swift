@@ -33,7 +33,7 @@ struct HTTPKVS: AsyncParsableCommand {
     try reader.finish()
 
     let telemetry = KeyValueTelemetry(bootstrap: level, traces: traces)
-    configuration.warn(telemetry.logger)
+    configuration.logWarnings(to: telemetry.logger)
     let group = MultiThreadedEventLoopGroup.singleton
     let process = try KeyValueProcess(
       configuration: configuration,

@@ -13,12 +13,12 @@ struct Credentials: Hashable {
     let parts = authorization.split(separator: " ", maxSplits: 1)
     guard parts.count == 2 else { return nil }
     let value = String(parts[1].drop { $0 == " " })
-    if "bearer".isSameIgnoringCase(parts[0]) {
+    if "bearer".equalsIgnoringCase(parts[0]) {
       token = value
       isBasic = false
       return
     }
-    guard "basic".isSameIgnoringCase(parts[0]), let data = Data(base64Encoded: value) else {
+    guard "basic".equalsIgnoringCase(parts[0]), let data = Data(base64Encoded: value) else {
       return nil
     }
     let bytes = [UInt8](data)

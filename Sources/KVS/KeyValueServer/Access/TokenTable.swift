@@ -10,15 +10,15 @@ struct TokenTable: Sendable {
   struct Grant: Sendable, Hashable {
     /// Of the keys that are meant.
     let prefix: String
-    let rights: Set<Right>
+    let permissions: Set<Permission>
 
-    func allows(_ right: Right, _ key: String) -> Bool {
-      rights.contains(right) && key.utf8.starts(with: prefix.utf8)
+    func allows(_ permission: Permission, _ key: String) -> Bool {
+      permissions.contains(permission) && key.utf8.starts(with: prefix.utf8)
     }
   }
 
   /// Why a file cannot be used; names the entry, never a token.
-  struct Fault: Error, Hashable, CustomStringConvertible {
+  struct ParseError: Error, Hashable, CustomStringConvertible {
     let description: String
 
     init(_ description: String) { self.description = description }
@@ -29,10 +29,10 @@ struct TokenTable: Sendable {
   init() { entries = [] }
 
   /// Reads a JSON object with a list `tokens`. Each entry has a `token`, or its `sha256` in
-  /// hexadecimal digits so that the file holds no secret; `rights`, a list of `read`, `write` and
+  /// hexadecimal digits so that the file holds no secret; `permissions`, a list of `read`, `write` and
   /// `list`; and a `prefix` of the keys that they hold for (default: all keys). A token may have
   /// several entries.
-  init(parsing bytes: [UInt8]) throws(Fault) {
+  init(parsing bytes: [UInt8]) throws(ParseError) {
     let root: JSONNode
     let list: JSONNode?
     do throws(JSONError) {
@@ -41,61 +41,64 @@ struct TokenTable: Sendable {
       ).root
       list = try root.field("tokens")
     } catch {
-      throw Fault("it is no JSON that can be read: \(error)")
+      throw ParseError("it is no JSON that can be read: \(error)")
     }
     guard let list, list.isArray, root.members.count == 1 else {
-      throw Fault(#"it has to be an object with a list "tokens", and nothing else"#)
+      throw ParseError(#"it has to be an object with a list "tokens", and nothing else"#)
     }
     guard list.elements.count <= Self.maximumEntries else {
-      throw Fault("it has more than \(Self.maximumEntries) entries")
+      throw ParseError("it has more than \(Self.maximumEntries) entries")
     }
     var entries: [(digest: [UInt8], grant: Grant)] = []
     for (number, node) in list.elements.enumerated() {
-      do throws(Fault) {
+      do throws(ParseError) {
         entries.append(try Self.entry(node))
       } catch {
-        throw Fault("entry \(number + 1): \(error)")
+        throw ParseError("entry \(number + 1): \(error)")
       }
     }
     self.entries = entries
   }
 
-  private static func entry(_ node: JSONNode) throws(Fault) -> (digest: [UInt8], grant: Grant) {
+  private static func entry(_ node: JSONNode) throws(ParseError) -> (digest: [UInt8], grant: Grant)
+  {
     var digest: [UInt8]?
-    var rights: Set<Right> = []
+    var permissions: Set<Permission> = []
     var prefix = ""
     var seen: Set<String> = []
     for (name, value) in node.members {
-      guard seen.insert(name).inserted else { throw Fault("\"\(name)\" is there twice") }
+      guard seen.insert(name).inserted else { throw ParseError("\"\(name)\" is there twice") }
       switch name {
       case "token":
         guard let token = value.string, !token.isEmpty, token.utf8.allSatisfy(isTokenByte) else {
-          throw Fault("\"token\" has to be a text of visible ASCII characters")
+          throw ParseError("\"token\" has to be a text of visible ASCII characters")
         }
-        guard digest == nil else { throw Fault("\"token\" and \"sha256\" exclude each other") }
+        guard digest == nil else { throw ParseError("\"token\" and \"sha256\" exclude each other") }
         digest = Self.digest(token)
       case "sha256":
         guard let text = value.string, let bytes = hexadecimal(text), bytes.count == 32 else {
-          throw Fault("\"sha256\" has to have 64 hexadecimal digits")
+          throw ParseError("\"sha256\" has to have 64 hexadecimal digits")
         }
-        guard digest == nil else { throw Fault("\"token\" and \"sha256\" exclude each other") }
+        guard digest == nil else { throw ParseError("\"token\" and \"sha256\" exclude each other") }
         digest = bytes
       case "prefix":
-        guard let text = value.string else { throw Fault("\"prefix\" has to be a text") }
+        guard let text = value.string else { throw ParseError("\"prefix\" has to be a text") }
         prefix = text
       case "rights":
         for element in value.elements {
-          guard let right = element.string.flatMap(Right.init) else {
-            throw Fault("\"rights\" can be read, write and list")
+          guard let permission = element.string.flatMap(Permission.init) else {
+            throw ParseError("\"rights\" can be read, write and list")
           }
-          rights.insert(right)
+          permissions.insert(permission)
         }
-      default: throw Fault("there can only be token or sha256, prefix and rights")
+      default: throw ParseError("there can only be token or sha256, prefix and rights")
       }
     }
-    guard let digest else { throw Fault("there is neither \"token\" nor \"sha256\"") }
-    guard !rights.isEmpty else { throw Fault("\"rights\" has to name read, write or list") }
-    return (digest, Grant(prefix: prefix, rights: rights))
+    guard let digest else { throw ParseError("there is neither \"token\" nor \"sha256\"") }
+    guard !permissions.isEmpty else {
+      throw ParseError("\"rights\" has to name read, write or list")
+    }
+    return (digest, Grant(prefix: prefix, permissions: permissions))
   }
 
   /// What a token allows; empty: it is unknown.

@@ -18,98 +18,99 @@ struct DirectoryHandler {
   let listing: KeyListing
 
   /// Serves `MKCOL`, which has nothing to create.
-  func makeCollection(_ path: String, _ visit: inout Visit) async throws {
-    try access.check(.write, Self.isDirectory(path) ? path : path + "/", for: visit)
-    let head = visit.makeHead(.created)
-    try await visit.exchange.answer(head)
+  func makeCollection(_ path: String, _ context: inout RequestContext) async throws {
+    try access.check(.write, Self.isDirectory(path) ? path : path + "/", for: context)
+    let head = context.makeHead(.created)
+    try await context.exchange.answer(head)
   }
 
   /// Serves `PROPFIND`. The response has the same properties regardless of which were requested.
   ///
   /// - Parameter key: Nil for the root.
-  func findProperties(_ key: ObjectKey?, _ visit: inout Visit) async throws {
-    let depth = visit.exchange.request.headers.first(name: "depth") ?? "1"
+  func findProperties(_ key: ObjectKey?, _ context: inout RequestContext) async throws {
+    let depth = context.exchange.request.headers.first(name: "depth") ?? "1"
     guard depth == "0" || depth == "1" else {
-      throw Refusal(.forbidden, "Depth must be 0 or 1")
+      throw ErrorResponse(.forbidden, "Depth must be 0 or 1")
     }
     let entry: ListPage.Entry
     if let key, !Self.isDirectory(key.text) {
-      entry = try await find(key, visit)
+      entry = try await find(key, context)
     } else {
       let path = key?.text ?? ""
       // Depth 0 reveals nothing, and sccache sends it before each write.
-      if depth == "1" || !(allows(.read, path, visit) || allows(.write, path, visit)) {
-        try access.check(.list, path, for: visit)
+      if depth == "1" || !(allows(.read, path, context) || allows(.write, path, context)) {
+        try access.check(.list, path, for: context)
       }
       entry = .prefix(path)
     }
     // Reading the body keeps the connection usable.
-    _ = try await RequestBody(visit.exchange).start(Self.maximumBodyBytes)
+    _ = try await RequestBody(context.exchange).peek(Self.maximumBodyBytes)
     var directory: String?
     if depth == "1", case .prefix(let path) = entry { directory = path }
     try await send(
-      .webDAV, first: DirectoryFormat.properties(of: entry), childrenOf: directory, &visit)
+      .webDAV, first: DirectoryFormat.properties(of: entry), childrenOf: directory, &context)
   }
 
   /// Serves a `GET` or `HEAD` of a path that has no value: the index of a directory, a redirect
   /// that appends the slash, or 404.
-  func index(_ path: String, _ visit: inout Visit) async throws {
+  func index(_ path: String, _ context: inout RequestContext) async throws {
     if Self.isDirectory(path) {
-      try access.check(.list, path, for: visit)
-      if !path.isEmpty, try await !hasKeys(below: path) { throw Refusal.missing }
-      return try await send(.html, first: "", childrenOf: path, &visit)
+      try access.check(.list, path, for: context)
+      if !path.isEmpty, try await !hasKeys(below: path) { throw ErrorResponse.notFound }
+      return try await send(.html, first: "", childrenOf: path, &context)
     }
-    guard allows(.list, path + "/", visit), try await hasKeys(below: path + "/") else {
-      throw Refusal.missing
+    guard allows(.list, path + "/", context), try await hasKeys(below: path + "/") else {
+      throw ErrorResponse.notFound
     }
     // The location is relative, so that a key with a leading slash cannot name another host.
     let name = PercentEncoding.encode(path, keepsSlash: true).split(separator: "/").last ?? ""
-    var head = visit.makeHead(.found)
+    var head = context.makeHead(.found)
     head.add("location", "\(name)/")
-    try await visit.exchange.answer(head)
+    try await context.exchange.answer(head)
   }
 
   /// Returns the value of a key, or else the directory of that name.
-  private func find(_ key: ObjectKey, _ visit: Visit) async throws -> ListPage.Entry {
+  private func find(_ key: ObjectKey, _ context: RequestContext) async throws -> ListPage.Entry {
     let directory = key.text + "/"
-    let mayList = allows(.list, directory, visit)
-    if !mayList { try access.check(.read, key.text, for: visit) }
-    if allows(.read, key.text, visit),
+    let mayList = allows(.list, directory, context)
+    if !mayList { try access.check(.read, key.text, for: context) }
+    if allows(.read, key.text, context),
       case .content(let info, _) = try await store.head(key, ReadRequest())
     {
       return .object(ListedObject(key, info))
     }
-    guard mayList, try await hasKeys(below: directory) else { throw Refusal.missing }
+    guard mayList, try await hasKeys(below: directory) else { throw ErrorResponse.notFound }
     return .prefix(directory)
   }
 
   /// Streams a document, holding one page of the listing at a time.
   private func send(
-    _ format: DirectoryFormat, first: String, childrenOf directory: String?, _ visit: inout Visit
+    _ format: DirectoryFormat, first: String, childrenOf directory: String?,
+    _ context: inout RequestContext
   ) async throws {
-    var head = visit.makeHead(format == .webDAV ? .multiStatus : .ok)
+    var head = context.makeHead(format == .webDAV ? .multiStatus : .ok)
     head.add("content-type", format.contentType)
-    try visit.exchange.begin(head, length: nil)
+    try context.exchange.begin(head, length: nil)
     var text = format.header + first
-    if let directory, visit.exchange.request.method != .HEAD {
+    if let directory, context.exchange.request.method != .HEAD {
       var request = ListRequest(prefix: directory, limit: ListRequest.maximumLimit, delimiter: "/")
       while true {
         let page = try await listing.page(request)
         for entry in page.entries { text += format.child(entry, of: directory) }
         guard let next = page.next else { break }
         request.after = next
-        if !text.isEmpty { try await write(text, &visit) }
+        if !text.isEmpty { try await write(text, &context) }
         text = ""
       }
     }
-    try await write(text + format.footer, &visit)
-    try await visit.exchange.finish()
+    try await write(text + format.footer, &context)
+    try await context.exchange.finish()
   }
 
-  private func write(_ text: String, _ visit: inout Visit) async throws {
-    if visit.exchange.request.method == .HEAD { return }
-    visit.bytesSent += text.utf8.count
-    try await visit.exchange.write(ByteBuffer(string: text))
+  private func write(_ text: String, _ context: inout RequestContext) async throws {
+    if context.exchange.request.method == .HEAD { return }
+    context.bytesSent += text.utf8.count
+    try await context.exchange.write(ByteBuffer(string: text))
   }
 
   private func hasKeys(below directory: String) async throws -> Bool {
@@ -118,8 +119,8 @@ struct DirectoryHandler {
     return !page.entries.isEmpty || page.next != nil
   }
 
-  private func allows(_ right: Right, _ path: String, _ visit: Visit) -> Bool {
-    (try? access.check(right, path, for: visit)) != nil
+  private func allows(_ permission: Permission, _ path: String, _ context: RequestContext) -> Bool {
+    (try? access.check(permission, path, for: context)) != nil
   }
 
   private static func isDirectory(_ path: String) -> Bool {

@@ -10,13 +10,13 @@ struct ListHandler {
   let listing: KeyListing
   let access: AccessControl
 
-  func list(_ query: String, _ visit: inout Visit) async throws {
+  func list(_ query: String, _ context: inout RequestContext) async throws {
     let request = try ListQuery.request(query)
-    try access.check(.list, request.prefix, for: visit)
+    try access.check(.list, request.prefix, for: context)
     let page = try await listing.page(request)
-    var head = visit.makeHead(.ok)
+    var head = context.makeHead(.ok)
     head.add("content-type", "application/json")
-    try await visit.send(head, ByteBuffer(bytes: Self.encode(page)))
+    try await context.send(head, ByteBuffer(bytes: Self.encode(page)))
   }
 
   /// `{"keys": […], "prefixes": […], "next": …}`: objects and what was folded, each in the order of

@@ -12,45 +12,45 @@ struct ReadHandler {
   /// Serves paths that have no value, or nil to respond with 404.
   let directoryIndex: DirectoryHandler?
 
-  func get(_ key: ObjectKey, _ visit: inout Visit) async throws {
-    try access.check(.read, key.text, for: visit)
-    let request = try visit.fields.readRequest(hasRange: true, now: clock.now)
-    try await store.read(key, request) { answer in
-      guard case .content(let info, let part, let content) = answer else {
-        return try await respondWithoutContent(key, answer, &visit)
+  func get(_ key: ObjectKey, _ context: inout RequestContext) async throws {
+    try access.check(.read, key.text, for: context)
+    let request = try context.headers.readRequest(hasRange: true, now: clock.now)
+    try await store.read(key, request) { result in
+      guard case .content(let info, let part, let content) = result else {
+        return try await respondWithoutContent(key, result, &context)
       }
-      let (head, range) = describe(info, part, &visit)
-      try visit.exchange.begin(head, length: range.count)
+      let (head, range) = makeHead(info, part, &context)
+      try context.exchange.begin(head, length: range.count)
       while let bytes = try await content.next() {
-        visit.bytesSent += bytes.readableBytes
-        try await visit.exchange.write(bytes)
+        context.bytesSent += bytes.readableBytes
+        try await context.exchange.write(bytes)
       }
-      try await visit.exchange.finish()
+      try await context.exchange.finish()
     }
   }
 
-  func head(_ key: ObjectKey, _ visit: inout Visit) async throws {
-    try access.check(.read, key.text, for: visit)
-    let request = try visit.fields.readRequest(hasRange: false, now: clock.now)
-    let answer = try await store.head(key, request)
-    guard case .content(let info, let part) = answer else {
-      return try await respondWithoutContent(key, ReadAnswer(withoutContent: answer), &visit)
+  func head(_ key: ObjectKey, _ context: inout RequestContext) async throws {
+    try access.check(.read, key.text, for: context)
+    let request = try context.headers.readRequest(hasRange: false, now: clock.now)
+    let result = try await store.head(key, request)
+    guard case .content(let info, let part) = result else {
+      return try await respondWithoutContent(key, ReadResult(withoutContent: result), &context)
     }
-    let (head, range) = describe(info, part, &visit)
-    try visit.exchange.begin(head, length: range.count)
-    try await visit.exchange.finish()
+    let (head, range) = makeHead(info, part, &context)
+    try context.exchange.begin(head, length: range.count)
+    try await context.exchange.finish()
   }
 
   /// The head of an answer about a value, and the bytes of it that are meant.
-  private func describe(
-    _ info: ObjectInfo, _ part: ReadPart, _ visit: inout Visit
+  private func makeHead(
+    _ info: ObjectInfo, _ part: ReadPart, _ context: inout RequestContext
   ) -> (HTTPAnswerHead, Range<Int>) {
     var head: HTTPAnswerHead
     let range = part.range(of: info)
     switch part {
-    case .whole: head = visit.makeHead(.ok)
+    case .whole: head = context.makeHead(.ok)
     case .range:
-      head = visit.makeHead(.partialContent)
+      head = context.makeHead(.partialContent)
       head.add("content-range", "bytes \(range.lowerBound)-\(range.upperBound - 1)/\(info.size)")
     }
     head.add("content-type", info.contentType ?? "application/octet-stream")
@@ -59,32 +59,34 @@ struct ReadHandler {
     // A browser remembers credentials, so a stored page could use those of its reader (XSS).
     if !access.isOpen { head.add("content-security-policy", "sandbox") }
     head.add("accept-ranges", "bytes")
-    addVersion(of: info, to: &head)
+    addValidators(of: info, to: &head)
     return (head, range)
   }
 
-  private func addVersion(of info: ObjectInfo, to head: inout HTTPAnswerHead) {
+  private func addValidators(of info: ObjectInfo, to head: inout HTTPAnswerHead) {
     head.add("etag", info.etag.description)
     head.add("last-modified", HTTPDate.text(info.modified))
     if let expires = info.expires { head.add("x-kvs-ttl", Int(max(0, expires - clock.now))) }
   }
 
-  private func respondWithoutContent(_ key: ObjectKey, _ answer: ReadAnswer, _ visit: inout Visit)
+  private func respondWithoutContent(
+    _ key: ObjectKey, _ result: ReadResult, _ context: inout RequestContext
+  )
     async throws
   {
-    switch answer {
+    switch result {
     case .notModified(let info):
-      var head = visit.makeHead(.notModified)
-      addVersion(of: info, to: &head)
-      try await visit.exchange.answer(head)
-    case .conditionFailed: try await visit.send(.preconditionFailed)
+      var head = context.makeHead(.notModified)
+      addValidators(of: info, to: &head)
+      try await context.exchange.answer(head)
+    case .conditionFailed: try await context.send(.preconditionFailed)
     case .unsatisfiable(let info):
-      var refusal = Refusal(.rangeNotSatisfiable, "the value has \(info.size) bytes")
-      refusal.contentRange = "bytes */\(info.size)"
-      try await visit.send(refusal)
+      var response = ErrorResponse(.rangeNotSatisfiable, "the value has \(info.size) bytes")
+      response.contentRange = "bytes */\(info.size)"
+      try await context.send(response)
     case .missing, .content:
-      guard let directoryIndex else { return try await visit.send(.missing) }
-      try await directoryIndex.index(key.text, &visit)
+      guard let directoryIndex else { return try await context.send(.notFound) }
+      try await directoryIndex.index(key.text, &context)
     }
   }
 }

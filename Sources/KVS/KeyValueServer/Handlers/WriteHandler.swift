@@ -11,27 +11,27 @@ struct WriteHandler {
   let maximumValueBytes: Int
   let lockHandler: LockHandler
 
-  func put(_ key: ObjectKey, _ visit: inout Visit) async throws {
-    let fields = visit.fields
-    try access.check(.write, key.text, for: visit)
-    try fields.checkContent()
+  func put(_ key: ObjectKey, _ context: inout RequestContext) async throws {
+    let headers = context.headers
+    try access.check(.write, key.text, for: context)
+    try headers.checkContent()
     var request = WriteRequest(length: nil, maximumLength: maximumValueBytes)
-    request.condition = try fields.writeCondition()
-    request.expires = try fields.expires(now: clock.now)
-    request.contentType = try fields.chosenContentType()
-    request.length = try length(visit)
-    let lockID = try RequestTarget.lockID(in: visit.exchange.request.uri)
-    if fields.expectsContinue { try await checkEarly(key, request.condition) }
-    let body = RequestBody(visit.exchange)
-    defer { visit.bytesReceived = body.received }
-    if try await lockHandler.respondIfLockRequest(key, body, &visit) { return }
+    request.condition = try headers.writeCondition()
+    request.expires = try headers.expires(now: clock.now)
+    request.contentType = try headers.explicitContentType()
+    request.length = try length(context)
+    let lockID = try RequestTarget.lockID(in: context.exchange.request.uri)
+    if headers.expectsContinue { try await checkConditionBeforeBody(key, request.condition) }
+    let body = RequestBody(context.exchange)
+    defer { context.bytesReceived = body.received }
+    if try await lockHandler.respondIfLockRequest(key, body, &context) { return }
     // The lock is checked last, because it can be lost during a slow upload.
-    let source = try VerifiedBody(body, contentMD5: fields.contentMD5) {
+    let source = try VerifiedBody(body, contentMD5: headers.contentMD5) {
       try await lockHandler.locks.checkChange(of: key, id: lockID)
     }
     if request.contentType == nil {
       request.contentType = ContentSniffer.contentType(
-        of: try await body.start(ContentSniffer.length))
+        of: try await body.peek(ContentSniffer.length))
     }
     let info: ObjectInfo
     do {
@@ -40,29 +40,30 @@ struct WriteHandler {
       if let rejection = source.rejection { throw rejection }
       throw error
     }
-    try await visit.send(text: "OK", etag: info.etag)
+    try await context.send(text: "OK", etag: info.etag)
   }
 
-  func delete(_ key: ObjectKey, _ visit: inout Visit) async throws {
-    try access.check(.write, key.text, for: visit)
-    let condition = try visit.fields.writeCondition()
+  func delete(_ key: ObjectKey, _ context: inout RequestContext) async throws {
+    try access.check(.write, key.text, for: context)
+    let condition = try context.headers.writeCondition()
     if case .isMissing = condition {
-      throw Refusal.badRequest("to delete only what is not there makes no sense: use If-Match")
+      throw ErrorResponse.badRequest(
+        "to delete only what is not there makes no sense: use If-Match")
     }
-    if try await lockHandler.respondIfLockRequest(key, RequestBody(visit.exchange), &visit) {
+    if try await lockHandler.respondIfLockRequest(key, RequestBody(context.exchange), &context) {
       return
     }
     try await lockHandler.locks.checkChange(
-      of: key, id: RequestTarget.lockID(in: visit.exchange.request.uri))
+      of: key, id: RequestTarget.lockID(in: context.exchange.request.uri))
     try await store.delete(key, if: condition)
-    try await visit.send(text: "OK")
+    try await context.send(text: "OK")
   }
 
   /// The number of bytes that the body has, nil if it comes in chunks.
-  private func length(_ visit: Visit) throws(Refusal) -> Int? {
-    if visit.exchange.request.headers.contains(name: "transfer-encoding") { return nil }
+  private func length(_ context: RequestContext) throws(ErrorResponse) -> Int? {
+    if context.exchange.request.headers.contains(name: "transfer-encoding") { return nil }
     // Without either, there is no body (RFC 9112, section 6.3).
-    guard let text = visit.fields.contentLength else { return 0 }
+    guard let text = context.headers.contentLength else { return 0 }
     // The parser has made sure that it is a number; one that is no Int is too large.
     guard let length = Int(text), length <= maximumValueBytes else {
       throw .tooLarge(limit: maximumValueBytes)
@@ -72,13 +73,14 @@ struct WriteHandler {
 
   /// Spares a client that waits for a word (`Expect: 100-continue`) the way of a body that will not
   /// be stored. Whether the condition holds when it counts, the store says.
-  private func checkEarly(_ key: ObjectKey, _ condition: WriteCondition) async throws {
+  private func checkConditionBeforeBody(_ key: ObjectKey, _ condition: WriteCondition) async throws
+  {
     if case .none = condition { return }
     let info: ObjectInfo? =
       switch try await store.head(key, ReadRequest()) {
       case .content(let info, _), .notModified(let info), .unsatisfiable(let info): info
       case .missing, .conditionFailed: nil
       }
-    if !condition.holds(for: info) { throw Refusal.preconditionFailed }
+    if !condition.holds(for: info) { throw ErrorResponse.preconditionFailed }
   }
 }

@@ -25,11 +25,11 @@ struct StateLocks: Sendable {
 
   /// Locks a key. The holder may repeat the call, as it does after a lost response.
   ///
-  /// - Throws: A ``Refusal`` (423) if another client holds the lock.
+  /// - Throws: A ``ErrorResponse`` (423) if another client holds the lock.
   func acquire(_ key: ObjectKey, for info: LockInfo) async throws {
     try await replaceRecord(of: key) { holder in
       guard let holder else { return info.json }
-      guard holder.id == info.id else { throw Refusal.locked(by: holder) }
+      guard holder.id == info.id else { throw ErrorResponse.locked(by: holder) }
       return nil
     }
     // If one ID locks several keys, the record stays with the first.
@@ -39,11 +39,11 @@ struct StateLocks: Sendable {
 
   /// Unlocks a key. Succeeds if the key is not locked.
   ///
-  /// - Throws: A ``Refusal`` (423) if the lock has another ID.
+  /// - Throws: A ``ErrorResponse`` (423) if the lock has another ID.
   func release(_ key: ObjectKey, id: String) async throws {
     try await replaceRecord(of: key) { holder in
       guard let holder else { return nil }
-      guard holder.id == id else { throw Refusal.locked(by: holder) }
+      guard holder.id == id else { throw ErrorResponse.locked(by: holder) }
       return Self.releaseMarker()
     }
     try await forget(id: id)
@@ -71,7 +71,7 @@ struct StateLocks: Sendable {
   /// Checks that a client may write or delete a key.
   ///
   /// - Parameter id: The ID of the lock that the client believes it holds, if any.
-  /// - Throws: A ``Refusal``: 423 if another client holds the lock, 409 if `id` holds no lock.
+  /// - Throws: A ``ErrorResponse``: 423 if another client holds the lock, 409 if `id` holds no lock.
   func checkChange(of key: ObjectKey, id: String?) async throws {
     let current: LockInfo?
     do {
@@ -81,9 +81,9 @@ struct StateLocks: Sendable {
       return
     }
     if let current {
-      guard current.id == id else { throw Refusal.locked(by: current) }
+      guard current.id == id else { throw ErrorResponse.locked(by: current) }
     } else if let id, try await lockedKey(id: id) == nil {
-      throw Refusal(.conflict, "the lock with this ID is no longer held: nothing was changed")
+      throw ErrorResponse(.conflict, "the lock with this ID is no longer held: nothing was changed")
     }
   }
 
@@ -167,11 +167,11 @@ private final class RecordSource: ObjectSource {
   }
 }
 
-extension Refusal {
+extension ErrorResponse {
   /// OpenTofu reads the holder from the body of this response.
-  fileprivate static func locked(by holder: LockInfo) -> Refusal {
-    var refusal = Refusal(.locked, "the key is locked")
-    refusal.json = holder.json
-    return refusal
+  fileprivate static func locked(by holder: LockInfo) -> ErrorResponse {
+    var response = ErrorResponse(.locked, "the key is locked")
+    response.json = holder.json
+    return response
   }
 }

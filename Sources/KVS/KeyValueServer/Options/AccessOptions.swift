@@ -30,7 +30,7 @@ package struct AccessOptions: ParsableArguments {
 
   func resolve(_ reader: inout OptionReader, _ configuration: inout KeyValueConfiguration) {
     configuration.tokensFile = reader.string("tokens-file", flag: tokensFile)
-    configuration.trustedField = reader.value(
+    configuration.trustedHeader = reader.value(
       "trust-header", flag: trustHeader, allowed: "the name of a header"
     ) { text in
       let isName = text.utf8.allSatisfy {
@@ -44,13 +44,14 @@ package struct AccessOptions: ParsableArguments {
       "cors-origins", flag: corsOrigins, default: [],
       of: "origins such as https://example.com, or *"
     ) { $0 == "*" || $0.contains("://") ? $0 : nil }
-    configuration.crossOrigin = CrossOrigin(
+    configuration.cors = CORSPolicy(
       origins: Set(origins.filter { $0 != "*" }), allowsAll: origins.contains("*"))
-    let isGuarded = configuration.tokensFile != nil || configuration.trustedField != nil
+    let requiresAuthentication =
+      configuration.tokensFile != nil || configuration.trustedHeader != nil
     let prefix = reader.string("anonymous-read-prefix", flag: anonymousReadPrefix)
     if reader.bool("allow-anonymous-reads", flag: allowAnonymousReads, default: false) {
       configuration.anonymousReadPrefix = prefix ?? ""
-      if !isGuarded {
+      if !requiresAuthentication {
         reader.reject(
           "allow-anonymous-reads", value: "true",
           allowed: "only together with --tokens-file or --trust-header, which say who may write")
@@ -60,7 +61,7 @@ package struct AccessOptions: ParsableArguments {
         "anonymous-read-prefix", value: prefix,
         allowed: "only together with --allow-anonymous-reads")
     }
-    if !isGuarded, !isOpen, !configuration.address.isLoopback {
+    if !requiresAuthentication, !isOpen, !configuration.address.isLoopback {
       reader.reject(
         "address", value: "\(configuration.address)",
         allowed: "a loopback address, as nothing says who may do what: set --tokens-file or "

@@ -12,20 +12,20 @@ package struct KeyValueConfiguration: Sendable {
   var idleTimeout = Duration.seconds(120)
   var maximumConnections = 16_384
   var maximumValueBytes = 5 << 30
-  var isEveryRequestLogged = false
+  var logsEveryRequest = false
   var servesDirectoryIndex = false
   var anonymousReadPrefix: String?
   var tokensFile: String?
-  var trustedField: String?
-  var crossOrigin = CrossOrigin()
+  var trustedHeader: String?
+  var cors = CORSPolicy()
 
   init(store: StoreConfiguration) { self.store = store }
 
   /// Says at start what people should know.
-  package func warn(_ logger: Logger) {
-    store.warn(logger)
-    let isGuarded = tokensFile != nil || trustedField != nil
-    if !isGuarded, !address.isLoopback {
+  package func logWarnings(to logger: Logger) {
+    store.logWarnings(to: logger)
+    let requiresAuthentication = tokensFile != nil || trustedHeader != nil
+    if !requiresAuthentication, !address.isLoopback {
       logger.warning(
         "everybody who can connect may do everything", metadata: ["address": "\(address)"])
     }

@@ -72,7 +72,7 @@ package struct ServingOptions: ParsableArguments {
     }
     configuration.servesDirectoryIndex = reader.bool(
       "directory-index", flag: directoryIndex, default: false)
-    configuration.isEveryRequestLogged = reader.bool("access-log", flag: accessLog, default: false)
+    configuration.logsEveryRequest = reader.bool("access-log", flag: accessLog, default: false)
     access.resolve(&reader, &configuration)
     return configuration
   }

@@ -7,7 +7,7 @@ package import ServiceKit
 
 /// Where the values live.
 package struct StoreConfiguration: Sendable, CustomStringConvertible {
-  enum Place: Hashable, Sendable {
+  enum Location: Hashable, Sendable {
     /// A directory; it is made if it is not there.
     case directory(String)
     case bucket(String)
@@ -16,7 +16,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     var bucket: String? { if case .bucket(let name) = self { name } else { nil } }
   }
 
-  let place: Place
+  let location: Location
   /// How to reach the bucket, if it is one.
   var s3: S3Configuration?
   /// What the names of objects in the bucket begin with: empty, or a path that ends in a slash.
@@ -35,7 +35,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
 
   /// As `--store` takes it.
   package var description: String {
-    switch place {
+    switch location {
     case .directory(let path): path.hasPrefix("/") ? "file://\(path)" : path
     case .bucket(let name):
       "s3://\(name)\(prefix.isEmpty ? "" : "/")\(prefix)" + (s3?.endpoint.map { " at \($0)" } ?? "")
@@ -48,7 +48,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     eventLoopGroup: any EventLoopGroup, logger: Logger
   ) throws(FatalError) -> any ObjectStore {
     do throws(ObjectStoreError) {
-      switch place {
+      switch location {
       case .memory: return MemoryObjectStore()
       case .directory(let path):
         var files = FileObjectStore.Configuration(directory: path)
@@ -69,8 +69,8 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   }
 
   /// Says at start what people should know.
-  package func warn(_ logger: Logger) {
-    if case .memory = place {
+  package func logWarnings(to logger: Logger) {
+    if case .memory = location {
       logger.warning("values live in this process only: they end with it")
     }
   }

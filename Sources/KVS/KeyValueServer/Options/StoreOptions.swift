@@ -40,7 +40,7 @@ package struct StoreOptions: ParsableArguments {
     let named = reader.value(
       "store", flag: store,
       allowed: "s3://bucket[/prefix], file:///path, a path that begins with / or ., or memory:",
-      parse: Self.location)
+      parse: Self.store)
     let endpoint = reader.value(
       "s3-endpoint-url", flag: s3EndpointURL, allowed: "http://host:port or https://host:port"
     ) { $0.hasPrefix("http://") || $0.hasPrefix("https://") ? $0 : nil }
@@ -51,18 +51,18 @@ package struct StoreOptions: ParsableArguments {
       allowed: "a number of bytes from 5MiB to 64GiB, such as 64MiB"
     ) { ByteCount.parse($0).flatMap { (5 << 20...64 << 30).contains($0) ? $0 : nil } }
     var configuration =
-      named ?? StoreConfiguration(place: bucket.map { .bucket($0) } ?? .directory("./data"))
+      named ?? StoreConfiguration(location: bucket.map { .bucket($0) } ?? .directory("./data"))
     let limit = reader.value(
       "max-store-bytes", flag: maxStoreBytes, allowed: "a size of at least 64KiB, such as 20GiB"
     ) { ByteCount.parse($0).flatMap { $0 >= 64 << 10 ? $0 : nil } }
-    if case .directory = configuration.place {
+    if case .directory = configuration.location {
       configuration.maximumBytes = limit
     } else if let limit {
       reader.reject(
         "max-store-bytes", value: "\(limit)",
         allowed: "only with a directory as the store; give a bucket a lifecycle rule instead")
     }
-    guard let name = configuration.place.bucket else { return configuration }
+    guard let name = configuration.location.bucket else { return configuration }
     var s3 = S3Configuration(bucket: name)
     s3.endpoint = endpoint
     s3.region = region
@@ -72,8 +72,10 @@ package struct StoreOptions: ParsableArguments {
     return configuration
   }
 
-  private static func location(_ text: String) -> StoreConfiguration? {
-    guard text.hasPrefix("s3://") else { return place(text).map { StoreConfiguration(place: $0) } }
+  private static func store(_ text: String) -> StoreConfiguration? {
+    guard text.hasPrefix("s3://") else {
+      return location(text).map { StoreConfiguration(location: $0) }
+    }
     var segments = text.dropFirst("s3://".count)
       .split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
     if segments.count > 1, segments.last == "" { segments.removeLast() }
@@ -82,10 +84,10 @@ package struct StoreOptions: ParsableArguments {
     guard !segments.contains(where: { ["", ".", ".."].contains($0) }),
       prefix.utf8.count <= ObjectKey.maximumLength / 4
     else { return nil }
-    return StoreConfiguration(place: .bucket(name), prefix: prefix)
+    return StoreConfiguration(location: .bucket(name), prefix: prefix)
   }
 
-  private static func place(_ text: String) -> StoreConfiguration.Place? {
+  private static func location(_ text: String) -> StoreConfiguration.Location? {
     if text == "memory:" || text == "memory" { return .memory }
     if text.hasPrefix("file://") {
       let path = text.dropFirst("file://".count)

@@ -27,7 +27,7 @@ package struct KeyValueProcess: Sendable {
     let tokens = try configuration.tokensFile.map { path throws(FatalError) in
       try TokenFile(path: path, logger: logger)
     }
-    let check = StoreCheck(logger: logger) { () throws(ObjectStoreError) in
+    let check = StoreHealthCheck(logger: logger) { () throws(ObjectStoreError) in
       try await store.check()
     }
     let readiness = Readiness(checks: [
@@ -51,7 +51,7 @@ package struct KeyValueProcess: Sendable {
       descriptor: try Self.descriptor(of: socket), limits: Self.limits(configuration),
       eventLoopGroup: eventLoopGroup, logger: logger,
       onConnections: { metrics.connectionsChanged(by: $0) },
-      onRefusal: { metrics.countRefusal($0) },
+      onRefusal: { metrics.countMalformedRequest($0) },
       respond: { exchange in
         try await tracing.run(exchange.request.method, exchange.request.headers) {
           try await service.respond(to: exchange).map { Int($0.code) }

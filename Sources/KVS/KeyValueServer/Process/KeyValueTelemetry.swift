@@ -15,7 +15,7 @@ package struct KeyValueTelemetry: Sendable {
   package init(bootstrap level: Logger.Level, traces: OTLPConfiguration?) {
     JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
     registry = PrometheusRegistry(component: "http-kvs")
-    for (name, help) in Self.helps { registry.describe(name, help: help) }
+    for (name, help) in Self.descriptions { registry.describe(name, help: help) }
     MetricsSystem.bootstrap(registry)
     let logger = Logger(label: "http-kvs")
     self.logger = logger
@@ -23,7 +23,7 @@ package struct KeyValueTelemetry: Sendable {
     tracer = OTLPTracer(exporter: exporter)
   }
 
-  private static let helps = [
+  private static let descriptions = [
     "kvs_requests_total":
       "Requests by method and class of their status; none: it broke off; other: also what is no request.",
     "kvs_request_duration_seconds": "Time from the head of a request to the end of its answer.",

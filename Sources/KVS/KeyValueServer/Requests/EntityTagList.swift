@@ -5,12 +5,12 @@ enum EntityTagList {
   /// - Parameter keepsWeak: for the weak comparison of `If-None-Match`; the strong one never holds
   ///   for a weak tag.
   /// - Returns: nil if the text is neither `*` nor a list of quoted tags.
-  static func condition(_ text: String, keepsWeak: Bool) -> ETagCondition? {
+  static func condition(_ text: String, allowsWeak: Bool) -> ETagCondition? {
     var rest = Array(text.utf8)[...]
-    skipBlanks(&rest)
+    skipWhitespace(&rest)
     if rest.first == UInt8(ascii: "*") {
       rest.removeFirst()
-      skipBlanks(&rest)
+      skipWhitespace(&rest)
       return rest.isEmpty ? .any : nil
     }
     var tags: [ETag] = []
@@ -19,13 +19,13 @@ enum EntityTagList {
       // Empty elements of lists are to be read over (section 5.6.1.2).
       while rest.first == UInt8(ascii: ",") {
         rest.removeFirst()
-        skipBlanks(&rest)
+        skipWhitespace(&rest)
       }
       if rest.isEmpty { return count > 0 ? .oneOf(tags) : nil }
       guard let (tag, isWeak) = tag(&rest) else { return nil }
       count += 1
-      if keepsWeak || !isWeak { tags.append(tag) }
-      skipBlanks(&rest)
+      if allowsWeak || !isWeak { tags.append(tag) }
+      skipWhitespace(&rest)
       guard rest.isEmpty || rest.first == UInt8(ascii: ",") else { return nil }
     }
   }
@@ -48,7 +48,7 @@ enum EntityTagList {
     return (tag, isWeak)
   }
 
-  private static func skipBlanks(_ rest: inout ArraySlice<UInt8>) {
+  private static func skipWhitespace(_ rest: inout ArraySlice<UInt8>) {
     rest = rest.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
   }
 }

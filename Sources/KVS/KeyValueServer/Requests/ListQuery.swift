@@ -6,18 +6,18 @@ enum ListQuery {
   private static let names = ["prefix", "limit", "after", "delimiter"]
 
   /// - Parameter query: `name=value` pairs by `&`, encoded as those of forms: a plus is a space.
-  static func request(_ query: String) throws(Refusal) -> ListRequest {
+  static func request(_ query: String) throws(ErrorResponse) -> ListRequest {
     var request = ListRequest()
     var seen: Set<String> = []
     for pair in query.utf8.split(separator: UInt8(ascii: "&")) {
-      let halves = pair.split(
+      let parts = pair.split(
         separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
-      let name = try text(Substring(halves[0]), of: "the query")
+      let name = try text(Substring(parts[0]), of: "the query")
       // Only these names are repeated in an answer.
       guard names.contains(name) else {
         throw .badRequest("unknown parameter; allowed are prefix, limit, after and delimiter")
       }
-      let value = try halves.count > 1 ? text(Substring(halves[1]), of: name) : ""
+      let value = try parts.count > 1 ? text(Substring(parts[1]), of: name) : ""
       guard seen.insert(name).inserted else {
         throw .badRequest("the parameter \(name) is there more than once")
       }
@@ -37,7 +37,7 @@ enum ListQuery {
     return request
   }
 
-  private static func text(_ encoded: Substring, of name: String) throws(Refusal) -> String {
+  private static func text(_ encoded: Substring, of name: String) throws(ErrorResponse) -> String {
     guard let bytes = PercentEncoding.decode(encoded.utf8, plusIsSpace: true) else {
       throw .badRequest("\(name) has a % that is not followed by two hexadecimal digits")
     }
@@ -49,7 +49,7 @@ enum ListQuery {
     return text
   }
 
-  private static func bounded(_ value: String, of name: String) throws(Refusal) -> String {
+  private static func bounded(_ value: String, of name: String) throws(ErrorResponse) -> String {
     guard value.utf8.count <= ObjectKey.maximumLength, !value.utf8.contains(0) else {
       throw .badRequest(
         "\(name) has to be part of a key: at most \(ObjectKey.maximumLength) bytes, without NUL")

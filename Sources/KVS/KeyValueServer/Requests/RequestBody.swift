@@ -8,7 +8,7 @@ import ObjectStore
 final class RequestBody: ObjectSource {
   private let exchange: HTTPExchange
   /// What was looked at already.
-  private var ahead = CircularBuffer<ByteBuffer>()
+  private var peeked = CircularBuffer<ByteBuffer>()
   private var isAtEnd = false
   /// In bytes.
   private(set) var received = 0
@@ -16,7 +16,7 @@ final class RequestBody: ObjectSource {
   init(_ exchange: HTTPExchange) { self.exchange = exchange }
 
   func next() async throws -> ByteBuffer? {
-    if let bytes = ahead.popFirst() { return bytes }
+    if let bytes = peeked.popFirst() { return bytes }
     if isAtEnd { return nil }
     return try await receive()
   }
@@ -24,7 +24,7 @@ final class RequestBody: ObjectSource {
   /// The first bytes, which ``next()`` still gives.
   ///
   /// - Parameter count: fewer come if the body is shorter.
-  func start(_ count: Int) async throws -> [UInt8] {
+  func peek(_ count: Int) async throws -> [UInt8] {
     var bytes: [UInt8] = []
     while bytes.count < count {
       guard let part = try await receive() else {
@@ -32,7 +32,7 @@ final class RequestBody: ObjectSource {
         break
       }
       bytes.append(contentsOf: part.readableBytesView.prefix(count - bytes.count))
-      ahead.append(part)
+      peeked.append(part)
     }
     return bytes
   }
@@ -58,7 +58,7 @@ final class VerifiedBody: ObjectSource {
   ///   - finalCheck: Runs after the last byte, and rejects the body by throwing.
   init(
     _ body: RequestBody, contentMD5: String?, finalCheck: @escaping () async throws -> Void
-  ) throws(Refusal) {
+  ) throws(ErrorResponse) {
     let digest = contentMD5.flatMap { Data(base64Encoded: $0) }.map { [UInt8]($0) }
     guard contentMD5 == nil || digest?.count == 16 else {
       throw .badRequest("Content-MD5 must be the Base64 encoding of a 16-byte MD5 digest")
@@ -76,7 +76,8 @@ final class VerifiedBody: ObjectSource {
     }
     do {
       if let md5, let expectedMD5, !md5.finalize().elementsEqual(expectedMD5) {
-        throw Refusal.badRequest("the body does not match its Content-MD5: nothing was stored")
+        throw ErrorResponse.badRequest(
+          "the body does not match its Content-MD5: nothing was stored")
       }
       try await finalCheck()
     } catch {

@@ -15,7 +15,7 @@ enum RequestTarget: Hashable {
 
   /// - Parameter text: as it stands in the request line, in origin or absolute form (RFC 9112,
   ///   section 3.2).
-  init(parsing text: String) throws(Refusal) {
+  init(parsing text: String) throws(ErrorResponse) {
     if text == "*" {
       self = .server
       return
@@ -46,7 +46,7 @@ enum RequestTarget: Hashable {
 
   /// Returns the `ID` parameter of a request target: the lock that the client holds. Other
   /// parameters of a key are ignored.
-  static func lockID(in target: String) throws(Refusal) -> String? {
+  static func lockID(in target: String) throws(ErrorResponse) -> String? {
     let query = target.utf8.drop { $0 != UInt8(ascii: "?") }.dropFirst()
     let pairs = query.split(separator: UInt8(ascii: "&")).filter { $0.starts(with: "ID=".utf8) }
     guard let pair = pairs.first else { return nil }
@@ -57,14 +57,14 @@ enum RequestTarget: Hashable {
   }
 
   /// What follows the first slash of the path.
-  private static func path(of text: String) throws(Refusal) -> Substring {
+  private static func path(of text: String) throws(ErrorResponse) -> Substring {
     // Byte by byte: a combining letter behind a slash would be one character with it.
     let bytes = text.utf8
     let slash = UInt8(ascii: "/")
     if bytes.first == slash { return Substring(bytes.dropFirst()) }
     // As proxies are asked; the authority is whatever the connection led to.
     for scheme in ["http://", "https://"]
-    where scheme.isSameIgnoringCase(Substring(bytes.prefix(scheme.utf8.count))) {
+    where scheme.equalsIgnoringCase(Substring(bytes.prefix(scheme.utf8.count))) {
       let rest = bytes.dropFirst(scheme.utf8.count)
       guard let end = rest.firstIndex(where: { $0 == slash || $0 == UInt8(ascii: "?") }) else {
         return ""
@@ -74,7 +74,7 @@ enum RequestTarget: Hashable {
     throw .badRequest("the target of the request is not a path")
   }
 
-  private static func key(_ path: Substring) throws(Refusal) -> ObjectKey {
+  private static func key(_ path: Substring) throws(ErrorResponse) -> ObjectKey {
     var bytes = Array(path.utf8)
     if bytes.contains(UInt8(ascii: "#")) {
       throw .badRequest("as part of a key, # is written %23")

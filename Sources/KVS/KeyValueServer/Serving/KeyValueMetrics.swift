@@ -50,20 +50,20 @@ struct KeyValueMetrics: Sendable {
     return .now
   }
 
-  func end(_ visit: borrowing Visit, since start: ContinuousClock.Instant) {
+  func end(_ context: borrowing RequestContext, since start: ContinuousClock.Instant) {
     inFlight.decrement()
-    let method = visit.exchange.request.method
+    let method = context.exchange.request.method
     let series = series[Self.methods.firstIndex(of: method) ?? Self.methods.count]
     // An answer that broke off is no answer.
-    let status = visit.fault == nil ? visit.status?.code ?? 0 : 0
+    let status = context.failure == nil ? context.status?.code ?? 0 : 0
     series.requests[min(Int(status / 100), 5)].increment()
     series.duration.record(duration: .now - start)
-    if visit.bytesReceived > 0 { received.increment(by: visit.bytesReceived) }
-    if visit.bytesSent > 0 { sent.increment(by: visit.bytesSent) }
+    if context.bytesReceived > 0 { received.increment(by: context.bytesReceived) }
+    if context.bytesSent > 0 { sent.increment(by: context.bytesSent) }
   }
 
   /// A request without a head that can be read has its answer.
-  func countRefusal(_ status: HTTPResponseStatus) {
+  func countMalformedRequest(_ status: HTTPResponseStatus) {
     series[Self.methods.count].requests[min(Int(status.code / 100), 5)].increment()
   }
 

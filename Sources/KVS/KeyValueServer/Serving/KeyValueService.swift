@@ -15,17 +15,17 @@ final class KeyValueService: Sendable {
   private let listings: ListHandler
   private let locks: LockHandler
   private let directories: DirectoryHandler
-  private let crossOrigin: CrossOrigin
+  private let cors: CORSPolicy
   private let readiness: Readiness
   private let metrics: KeyValueMetrics
-  private let journal: Journal
+  private let accessLog: AccessLog
 
   init(
     configuration: KeyValueConfiguration, store: any ObjectStore, tokens: TokenFile?,
     readiness: Readiness, clock: WallClock, metrics: KeyValueMetrics, logger: Logger
   ) {
     let access = AccessControl(
-      tokens: tokens, trustedField: configuration.trustedField,
+      tokens: tokens, trustedHeader: configuration.trustedHeader,
       anonymousReadPrefix: configuration.anonymousReadPrefix)
     let listing = KeyListing(store: store)
     listings = ListHandler(listing: listing, access: access)
@@ -37,8 +37,8 @@ final class KeyValueService: Sendable {
     writes = WriteHandler(
       store: store, access: access, clock: clock,
       maximumValueBytes: configuration.maximumValueBytes, lockHandler: locks)
-    crossOrigin = configuration.crossOrigin
-    journal = Journal(logger: logger, isComplete: configuration.isEveryRequestLogged)
+    cors = configuration.cors
+    accessLog = AccessLog(logger: logger, isComplete: configuration.logsEveryRequest)
     self.readiness = readiness
     self.metrics = metrics
   }
@@ -48,101 +48,101 @@ final class KeyValueService: Sendable {
   /// - Returns: the status of the answer.
   /// - Throws: if the answer broke off, so that the connection has to end.
   func respond(to exchange: HTTPExchange) async throws -> HTTPResponseStatus? {
-    var visit = Visit(exchange, crossOrigin: crossOrigin)
+    var context = RequestContext(exchange, cors: cors)
     let start = metrics.begin()
     defer {
-      journal.note(visit, since: start)
-      metrics.end(visit, since: start)
+      accessLog.log(context, since: start)
+      metrics.end(context, since: start)
     }
     do {
-      try await route(&visit)
-      return visit.status
+      try await route(&context)
+      return context.status
     } catch {
-      visit.fault = error
+      context.failure = error
       throw error
     }
   }
 
-  private func route(_ visit: inout Visit) async throws {
-    do throws(Refusal) {
-      visit.fields = try RequestFields(visit.exchange.request.headers)
-      visit.target = try RequestTarget(parsing: visit.exchange.request.uri)
+  private func route(_ context: inout RequestContext) async throws {
+    do throws(ErrorResponse) {
+      context.headers = try RequestHeaders(context.exchange.request.headers)
+      context.target = try RequestTarget(parsing: context.exchange.request.uri)
     } catch {
-      return try await visit.send(error)
+      return try await context.send(error)
     }
     do {
-      switch (visit.target, visit.exchange.request.method) {
-      case (_, .OPTIONS): try await options(&visit)
-      case (.key(let key), .GET): try await reads.get(key, &visit)
-      case (.key(let key), .HEAD): try await reads.head(key, &visit)
-      case (.key(let key), .PUT), (.key(let key), .POST): try await writes.put(key, &visit)
-      case (.key(let key), .DELETE): try await writes.delete(key, &visit)
+      switch (context.target, context.exchange.request.method) {
+      case (_, .OPTIONS): try await options(&context)
+      case (.key(let key), .GET): try await reads.get(key, &context)
+      case (.key(let key), .HEAD): try await reads.head(key, &context)
+      case (.key(let key), .PUT), (.key(let key), .POST): try await writes.put(key, &context)
+      case (.key(let key), .DELETE): try await writes.delete(key, &context)
       case (.root(let query?), .GET), (.root(let query?), .HEAD):
-        try await listings.list(query, &visit)
+        try await listings.list(query, &context)
       case (.key(let key), .LOCK), (.key(let key), .UNLOCK):
-        try await locks.respond(key, &visit)
-      case (.key(let key), .PROPFIND): try await directories.findProperties(key, &visit)
-      case (.root, .PROPFIND): try await directories.findProperties(nil, &visit)
-      case (.key(let key), .MKCOL): try await directories.makeCollection(key.text, &visit)
-      case (.root, .MKCOL): try await directories.makeCollection("", &visit)
+        try await locks.respond(key, &context)
+      case (.key(let key), .PROPFIND): try await directories.findProperties(key, &context)
+      case (.root, .PROPFIND): try await directories.findProperties(nil, &context)
+      case (.key(let key), .MKCOL): try await directories.makeCollection(key.text, &context)
+      case (.root, .MKCOL): try await directories.makeCollection("", &context)
       case (.root(nil), .GET), (.root(nil), .HEAD):
-        guard reads.directoryIndex != nil else { throw Refusal.badRequest("missing key") }
-        try await directories.index("", &visit)
+        guard reads.directoryIndex != nil else { throw ErrorResponse.badRequest("missing key") }
+        try await directories.index("", &context)
       case (.root, .PUT), (.root, .POST), (.root, .DELETE), (.root, .LOCK), (.root, .UNLOCK):
-        throw Refusal.badRequest("missing key")
-      case (.health, .GET), (.health, .HEAD): try await visit.send(text: "OK")
-      case (.readiness, .GET), (.readiness, .HEAD): try await ready(&visit)
-      case (.health, _), (.readiness, _): throw Refusal.methodNotAllowed(Self.readMethods)
-      default: throw Refusal.methodNotAllowed(Self.keyMethods)
+        throw ErrorResponse.badRequest("missing key")
+      case (.health, .GET), (.health, .HEAD): try await context.send(text: "OK")
+      case (.readiness, .GET), (.readiness, .HEAD): try await ready(&context)
+      case (.health, _), (.readiness, _): throw ErrorResponse.methodNotAllowed(Self.readMethods)
+      default: throw ErrorResponse.methodNotAllowed(Self.keyMethods)
       }
-    } catch let refusal as Refusal {
-      try await visit.send(refusal)
+    } catch let response as ErrorResponse {
+      try await context.send(response)
     } catch let error as ObjectStoreError {
-      try await handle(error, &visit)
-    } catch let fault as HTTPFault {
-      try await handle(fault, &visit)
+      try await handle(error, &context)
+    } catch let error as HTTPFault {
+      try await handle(error, &context)
     }
   }
 
-  private func options(_ visit: inout Visit) async throws {
-    var head = visit.makeHead(.noContent)
-    switch visit.target {
+  private func options(_ context: inout RequestContext) async throws {
+    var head = context.makeHead(.noContent)
+    switch context.target {
     case .key, .root, .server: head.add("allow", Self.keyMethods)
     case .health, .readiness: head.add("allow", Self.readMethods)
     }
-    crossOrigin.addPreflight(to: &head, origin: visit.fields.origin)
-    try await visit.exchange.answer(head)
+    cors.addPreflight(to: &head, origin: context.headers.origin)
+    try await context.exchange.answer(head)
   }
 
-  private func ready(_ visit: inout Visit) async throws {
+  private func ready(_ context: inout RequestContext) async throws {
     switch await readiness.health() {
-    case .healthy: try await visit.send(text: "OK")
-    case .unhealthy(let reason): throw Refusal(.serviceUnavailable, reason)
+    case .healthy: try await context.send(text: "OK")
+    case .unhealthy(let reason): throw ErrorResponse(.serviceUnavailable, reason)
     }
   }
 
   /// The store did not do it. After the head of an answer there is nothing left but to break off:
   /// no client takes a part for the whole.
-  private func handle(_ error: ObjectStoreError, _ visit: inout Visit) async throws {
-    if case .sourceFailed = error.kind, let fault = error.cause as? HTTPFault {
-      return try await handle(fault, &visit)
+  private func handle(_ error: ObjectStoreError, _ context: inout RequestContext) async throws {
+    if case .sourceFailed = error.kind, let cause = error.cause as? HTTPFault {
+      return try await handle(cause, &context)
     }
     metrics.count(error.kind)
-    journal.note(error, visit)
-    guard visit.exchange.takeBack() else { throw error }
-    visit.bytesSent = 0
-    try await visit.send(Refusal(error, maximumValueBytes: writes.maximumValueBytes))
+    accessLog.log(error, context)
+    guard context.exchange.takeBack() else { throw error }
+    context.bytesSent = 0
+    try await context.send(ErrorResponse(error, maximumValueBytes: writes.maximumValueBytes))
   }
 
   /// The request did not come to its end, or the answer did not get through.
-  private func handle(_ fault: HTTPFault, _ visit: inout Visit) async throws {
-    guard visit.exchange.takeBack() else { throw fault }
-    let refusal: Refusal =
-      switch fault {
-      case .closed, .wrongLength: throw fault
+  private func handle(_ error: HTTPFault, _ context: inout RequestContext) async throws {
+    guard context.exchange.takeBack() else { throw error }
+    let response: ErrorResponse =
+      switch error {
+      case .closed, .wrongLength: throw error
       case .brokenOff, .malformed: .badRequest("the body is not whole: nothing was stored")
-      case .timedOut: Refusal(.requestTimeout, "the body did not come: nothing was stored")
+      case .timedOut: ErrorResponse(.requestTimeout, "the body did not come: nothing was stored")
       }
-    try await visit.send(refusal)
+    try await context.send(response)
   }
 }

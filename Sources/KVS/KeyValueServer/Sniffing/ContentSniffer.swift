@@ -13,7 +13,7 @@ enum ContentSniffer {
     if let type = firstMatch(SniffPattern.markup, bytes) {
       return type == "text/xml" || type == "text/html" ? text(type, bytes) : type
     }
-    if let type = firstMatch(SniffPattern.marks, bytes) { return type }
+    if let type = firstMatch(SniffPattern.byteOrderMarks, bytes) { return type }
     if let type = firstMatch(SniffPattern.media, bytes) { return type }
     if MediaContainers.isMP4(bytes) { return "video/mp4" }
     if MediaContainers.isWebM(bytes) { return "video/webm" }

@@ -4,7 +4,7 @@ struct SniffPattern {
   private let bytes: [UInt8]
   /// Which bits count.
   private let mask: [UInt8]
-  private let skipsBlanks: Bool
+  private let skipsWhitespace: Bool
   /// Markup: capital or not, and a blank or `>` follows.
   private let isTag: Bool
 
@@ -12,26 +12,26 @@ struct SniffPattern {
     self.init(type, bytes: Array(text.utf8), mask: mask)
   }
 
-  init(_ type: String, bytes: [UInt8], mask: [UInt8]? = nil, skipsBlanks: Bool = false) {
+  init(_ type: String, bytes: [UInt8], mask: [UInt8]? = nil, skipsWhitespace: Bool = false) {
     self.type = type
     self.bytes = bytes
     self.mask = mask ?? Array(repeating: 0xff, count: bytes.count)
-    self.skipsBlanks = skipsBlanks
+    self.skipsWhitespace = skipsWhitespace
     isTag = false
   }
 
   /// A tag of HTML, written in capitals.
-  init(tag: String, isEnded: Bool = true) {
+  init(tag: String, isTerminated: Bool = true) {
     type = "text/html"
     bytes = Array(tag.utf8)
     mask = tag.utf8.map { (0x41...0x5a).contains($0) ? 0xdf : 0xff }
-    skipsBlanks = true
-    isTag = isEnded
+    skipsWhitespace = true
+    isTag = isTerminated
   }
 
   func matches(_ value: [UInt8]) -> Bool {
     var start = 0
-    if skipsBlanks {
+    if skipsWhitespace {
       start = value.firstIndex { ![0x09, 0x0a, 0x0c, 0x0d, 0x20].contains($0) } ?? value.count
     }
     let end = start + bytes.count
@@ -50,13 +50,13 @@ extension SniffPattern {
       "<A", "<STYLE", "<TITLE", "<B", "<BODY", "<BR", "<P",
     ].map { SniffPattern(tag: $0) } + [
       SniffPattern(tag: "<!--"),
-      SniffPattern("text/xml", bytes: Array("<?xml".utf8), skipsBlanks: true),
+      SniffPattern("text/xml", bytes: Array("<?xml".utf8), skipsWhitespace: true),
       SniffPattern("application/pdf", "%PDF-"),
       SniffPattern("application/postscript", "%!PS-Adobe-"),
     ]
 
   /// Byte order marks, which need a byte or two behind them.
-  static let marks = [
+  static let byteOrderMarks = [
     SniffPattern(
       "text/plain; charset=utf-16be", bytes: [0xfe, 0xff, 0, 0], mask: [0xff, 0xff, 0, 0]),
     SniffPattern(

@@ -48,7 +48,7 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
   package var description: String { message }
 
   /// The task was cancelled before anything was changed.
-  package static var givenUp: ObjectStoreError {
+  package static var cancelled: ObjectStoreError {
     ObjectStoreError(.cancelled, "given up by the caller")
   }
 

@@ -16,25 +16,25 @@ package struct ReadRequest: Sendable, Hashable {
   }
 
   /// The part of this value that is asked for.
-  package func range(of info: ObjectInfo) -> RangeChoice {
+  package func range(of info: ObjectInfo) -> RangeSelection {
     guard let range, rangeValidator?.isValid(for: info) ?? true else { return .whole }
     guard let bytes = range.bytes(of: info.size) else { return .unsatisfiable }
     return .part(bytes)
   }
 
-  package enum RangeChoice: Sendable, Hashable {
+  package enum RangeSelection: Sendable, Hashable {
     case whole
     case part(Range<Int>)
     case unsatisfiable
   }
 
   /// How a store that knows the value answers.
-  package func answer(to info: ObjectInfo?) -> HeadAnswer {
-    guard let info else { return conditions.needsValue ? .conditionFailed : .missing }
-    switch conditions.verdict(on: info) {
+  package func evaluate(against info: ObjectInfo?) -> HeadResult {
+    guard let info else { return conditions.requiresValue ? .conditionFailed : .missing }
+    switch conditions.evaluate(against: info) {
     case .failed: return .conditionFailed
     case .notModified: return .notModified(info)
-    case .holds: break
+    case .satisfied: break
     }
     switch range(of: info) {
     case .whole: return .content(info, .whole)
@@ -98,14 +98,14 @@ package struct ReadConditions: Sendable, Hashable {
     self.ifUnmodifiedSince = ifUnmodifiedSince
   }
 
-  package enum Verdict: Sendable, Hashable {
-    case holds
+  package enum Outcome: Sendable, Hashable {
+    case satisfied
     case notModified
     case failed
   }
 
   /// In the order of RFC 9110, section 13.2.2.
-  package func verdict(on info: ObjectInfo) -> Verdict {
+  package func evaluate(against info: ObjectInfo) -> Outcome {
     if let ifMatch {
       if !ifMatch.matches(info.etag) { return .failed }
     } else if let ifUnmodifiedSince, info.modified > ifUnmodifiedSince {
@@ -116,9 +116,9 @@ package struct ReadConditions: Sendable, Hashable {
     } else if let ifModifiedSince, info.modified <= ifModifiedSince {
       return .notModified
     }
-    return .holds
+    return .satisfied
   }
 
   /// Whether a key without a value is a failed condition, and not just missing.
-  package var needsValue: Bool { ifMatch != nil }
+  package var requiresValue: Bool { ifMatch != nil }
 }

@@ -18,9 +18,10 @@ import Testing
       """)
     #expect(
       table.grants(of: "reader") == [
-        .init(prefix: "a/", rights: [.read, .list]), .init(prefix: "b/", rights: [.write]),
+        .init(prefix: "a/", permissions: [.read, .list]),
+        .init(prefix: "b/", permissions: [.write]),
       ])
-    #expect(table.grants(of: "writer") == [.init(prefix: "", rights: [.write])])
+    #expect(table.grants(of: "writer") == [.init(prefix: "", permissions: [.write])])
     for unknown in ["", "reade", "readers", "READER"] {
       #expect(table.grants(of: unknown).isEmpty)
     }
@@ -36,7 +37,7 @@ import Testing
   }
 
   @Test func aGrantIsForItsPrefixOnly() {
-    let grant = TokenTable.Grant(prefix: "a/", rights: [.read])
+    let grant = TokenTable.Grant(prefix: "a/", permissions: [.read])
     #expect(grant.allows(.read, "a/b"))
     #expect(grant.allows(.read, "a/"))
     #expect(!grant.allows(.read, "a"))
@@ -57,7 +58,7 @@ import Testing
     #"{"tokens": [{"token": "a", "rights": ["read"], "rights": ["write"]}]}"#,
   ])
   func aFileWithAFaultIsRefused(_ text: String) {
-    #expect(throws: TokenTable.Fault.self) { try table(text) }
+    #expect(throws: TokenTable.ParseError.self) { try table(text) }
   }
 
   @Test func aFaultNamesItsEntryAndNoToken() {

@@ -24,7 +24,7 @@ import Testing
   @Test func itServesThisMachineFromADirectoryByDefault() throws {
     let configuration = try read()
     #expect("\(configuration.address)" == "127.0.0.1:8080")
-    #expect(configuration.store.place == .directory("./data"))
+    #expect(configuration.store.location == .directory("./data"))
     #expect(configuration.gracePeriod == .seconds(10))
     #expect(configuration.lameDuck == .seconds(1))
     #expect(configuration.maximumValueBytes == 5 << 30)
@@ -39,32 +39,32 @@ import Testing
       "CORS_ORIGINS": "https://a.example, https://b.example", "ACCESS_LOG": "1",
     ])
     #expect("\(configuration.address)" == "0.0.0.0:80")
-    #expect(configuration.store.place == .directory("/srv/values"))
+    #expect(configuration.store.location == .directory("/srv/values"))
     #expect(configuration.gracePeriod == .seconds(90))
     #expect(configuration.lameDuck == .milliseconds(500))
     #expect(!configuration.keepsAlive)
     #expect(configuration.maximumValueBytes == 64 << 20)
     #expect(configuration.idleTimeout == .seconds(5))
     #expect("\(configuration.monitorAddress)" == ":9090")
-    #expect(configuration.crossOrigin.origins == ["https://a.example", "https://b.example"])
-    #expect(configuration.isEveryRequestLogged)
+    #expect(configuration.cors.origins == ["https://a.example", "https://b.example"])
+    #expect(configuration.logsEveryRequest)
   }
 
   @Test func stores() throws {
-    #expect(try read("--store", "memory:").store.place == .memory)
-    #expect(try read("--store", "/srv").store.place == .directory("/srv"))
-    #expect(try read("--store", "./x").store.place == .directory("./x"))
+    #expect(try read("--store", "memory:").store.location == .memory)
+    #expect(try read("--store", "/srv").store.location == .directory("/srv"))
+    #expect(try read("--store", "./x").store.location == .directory("./x"))
     for store in ["file://relative", "ftp://x", "values", ""] {
       #expect(throws: UsageError.self, "\(store)") { try read("--store", store) }
     }
   }
 
   @Test func buckets() throws {
-    #expect(try read("--store", "s3://values").store.place == .bucket("values"))
-    #expect(try read(environment: ["S3_BUCKET": "values"]).store.place == .bucket("values"))
+    #expect(try read("--store", "s3://values").store.location == .bucket("values"))
+    #expect(try read(environment: ["S3_BUCKET": "values"]).store.location == .bucket("values"))
     // The more special word wins.
     let both = ["S3_BUCKET": "values", "STORE": "memory:"]
-    #expect(try read(environment: both).store.place == .memory)
+    #expect(try read(environment: both).store.location == .memory)
     let configured = try read(
       "--store", "s3://values/", "--part-memory", "8MiB",
       environment: ["S3_ENDPOINT_URL": "http://127.0.0.1:9000", "AWS_REGION": "eu-west-1"])
@@ -83,7 +83,7 @@ import Testing
   @Test(arguments: ["s3://values/team/a", "s3://values/team/a/"])
   func aBucketCanHaveAPrefix(_ text: String) throws {
     let store = try read("--store", text).store
-    #expect(store.place == .bucket("values"))
+    #expect(store.location == .bucket("values"))
     #expect(store.description == "s3://values/team/a/")
   }
 

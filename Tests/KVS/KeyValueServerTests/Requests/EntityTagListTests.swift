@@ -9,15 +9,15 @@ import Testing
   }
 
   @Test func tagsAreReadInAllTheirForms() throws {
-    let list = EntityTagList.condition(#""a", W/"b" ,"c,d",,"" "#, keepsWeak: true)
+    let list = EntityTagList.condition(#""a", W/"b" ,"c,d",,"" "#, allowsWeak: true)
     #expect(try list == tags("a", "b", "c,d", ""))
-    #expect(EntityTagList.condition(" * ", keepsWeak: true) == .any)
-    #expect(try EntityTagList.condition(#","a","#, keepsWeak: true) == tags("a"))
+    #expect(EntityTagList.condition(" * ", allowsWeak: true) == .any)
+    #expect(try EntityTagList.condition(#","a","#, allowsWeak: true) == tags("a"))
   }
 
   @Test func aStrongComparisonNeverHoldsForWeakTags() throws {
-    #expect(try EntityTagList.condition(#"W/"a", "b""#, keepsWeak: false) == tags("b"))
-    #expect(EntityTagList.condition(#"W/"a""#, keepsWeak: false) == .oneOf([]))
+    #expect(try EntityTagList.condition(#"W/"a", "b""#, allowsWeak: false) == tags("b"))
+    #expect(EntityTagList.condition(#"W/"a""#, allowsWeak: false) == .oneOf([]))
   }
 
   @Test(arguments: [
@@ -25,6 +25,6 @@ import Testing
     #""a", *"#, "\"a\u{7f}\"",
   ])
   func whatIsNoListIsNone(_ text: String) {
-    #expect(EntityTagList.condition(text, keepsWeak: true) == nil)
+    #expect(EntityTagList.condition(text, allowsWeak: true) == nil)
   }
 }

@@ -20,7 +20,7 @@ import Testing
   ])
   func othersAreRefused(_ query: String) {
     #expect { try ListQuery.request(query) } throws: { error in
-      (error as? Refusal)?.status == .badRequest
+      (error as? ErrorResponse)?.status == .badRequest
     }
   }
 
@@ -36,14 +36,14 @@ import Testing
   @Test func noAnswerRepeatsWhatIsNoName() {
     for query in ["a%0d%0ab=1", "a%0d%0ab=%", "a%0a=1&a%0a=2"] {
       #expect { try ListQuery.request(query) } throws: { error in
-        (error as? Refusal)?.message.contains("\n") == false
+        (error as? ErrorResponse)?.message.contains("\n") == false
       }
     }
   }
 
   @Test func anUnknownParameterNamesThoseThatThereAre() {
     #expect { try ListQuery.request("marker=a") } throws: { error in
-      (error as? Refusal)?.message
+      (error as? ErrorResponse)?.message
         == "unknown parameter; allowed are prefix, limit, after and delimiter"
     }
   }

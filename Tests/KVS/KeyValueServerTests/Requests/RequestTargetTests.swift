@@ -32,7 +32,7 @@ import Testing
   ])
   func whatIsNoKeyIsRefused(_ target: String) {
     #expect { try RequestTarget(parsing: target) } throws: { error in
-      (error as? Refusal)?.status == .badRequest
+      (error as? ErrorResponse)?.status == .badRequest
     }
   }
 
@@ -42,7 +42,7 @@ import Testing
       #expect(try RequestTarget.lockID(in: target) == nil, "\(target)")
     }
     for target in ["/a?ID=1&ID=2", "/a?ID=%", "/a?ID=%FF"] {
-      #expect(throws: Refusal.self, "\(target)") { try RequestTarget.lockID(in: target) }
+      #expect(throws: ErrorResponse.self, "\(target)") { try RequestTarget.lockID(in: target) }
     }
   }
 

@@ -22,13 +22,13 @@ struct ScriptedStore: ObjectStore {
   }
 
   func read<Result: Sendable>(
-    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadAnswer) async throws -> Result
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
     let info = try info
     return try await use(.content(info, .whole, Content(left: size, ends: contentEnds ?? .max)))
   }
 
-  func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadAnswer {
+  func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult {
     .content(try info, .whole)
   }
 

@@ -12,14 +12,14 @@ import ServiceKit
 /// - Parameters:
 ///   - logger: gets what is said of requests and of failures.
 ///   - isComplete: every request is a line of the log.
-func answer(
+func response(
   to request: String, from store: any ObjectStore,
   logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
-  isComplete: Bool = false, tokens: TokenFile? = nil
+  logsEveryRequest: Bool = false, tokens: TokenFile? = nil
 ) async throws -> String {
-  var configuration = KeyValueConfiguration(store: StoreConfiguration(place: .memory))
+  var configuration = KeyValueConfiguration(store: StoreConfiguration(location: .memory))
   configuration.maximumValueBytes = 1 << 20
-  configuration.isEveryRequestLogged = isComplete
+  configuration.logsEveryRequest = logsEveryRequest
   let service = KeyValueService(
     configuration: configuration, store: store, tokens: tokens, readiness: Readiness(),
     clock: .system, metrics: KeyValueMetrics(), logger: logger)

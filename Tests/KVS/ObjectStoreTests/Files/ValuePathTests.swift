@@ -45,8 +45,8 @@ struct ValuePathTests {
     for name in [
       "", "a b", "a%2", "a%zz=", "%41", "%2e", "é", "a%", "==", "a=b", "%%", "%-%",
     ] {
-      var piece: [UInt8] = []
-      #expect(Self.decode(name, to: &piece) == nil, "\(name)")
+      var chunk: [UInt8] = []
+      #expect(Self.decode(name, to: &chunk) == nil, "\(name)")
     }
   }
 
@@ -73,8 +73,8 @@ struct ValuePathTests {
     return Bytes(String(decoding: key, as: UTF8.self))
   }
 
-  private static func decode(_ name: String, to piece: inout [UInt8]) -> FileName.Kind? {
-    Array(name.utf8).withUnsafeBytes { FileName.decode($0, to: &piece) }
+  private static func decode(_ name: String, to chunk: inout [UInt8]) -> FileName.Kind? {
+    Array(name.utf8).withUnsafeBytes { FileName.decode($0, to: &chunk) }
   }
 
   private static func randomBytes(using generator: inout SeededRandom) -> String {

@@ -49,7 +49,7 @@ struct RemovalTests {
       let store = try #require(opened as? S3ObjectStore)
       let key = try ObjectKey("key")
       try await store.put("key", "old", expires: clock.now)
-      let expired = try #require(try await store.sweeper.metadata.record(key))
+      let expired = try #require(try await store.sweeper.metadata.find(key))
       try await store.put("key", "new")
       #expect(try await store.sweeper.deleter.removeExpired(key, expired) == false)
       #expect(try await store.text("key") == "new")

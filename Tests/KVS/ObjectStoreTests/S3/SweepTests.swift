@@ -10,7 +10,7 @@ import Testing
 struct SweepTests {
   /// Returns the names in the bucket, including those of expired objects.
   private func objects(_ store: S3ObjectStore) async throws -> [String] {
-    try await store.bucket.page(ListRequest(), nil, limit: 100).entries.map(\.name)
+    try await store.bucket.listPage(ListRequest(), nil, limit: 100).entries.map(\.name)
   }
 
   @Test("A round removes what has expired, and nothing else", arguments: S3Server.Kind.allCases)

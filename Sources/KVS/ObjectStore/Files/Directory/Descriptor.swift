@@ -9,23 +9,23 @@ final class Descriptor: Sendable {
   let number: CInt
   private let isLarge = Atomic(false)
 
-  /// - Throws: ``FileFault``.
+  /// - Throws: ``FileError``.
   init(
     in directory: CInt = AT_FDCWD, _ path: String, _ flags: CInt, mode: mode_t = 0o600
-  ) throws(FileFault) {
+  ) throws(FileError) {
     number = try retryingInterrupts { openat(directory, path, flags | O_CLOEXEC, mode) }
   }
 
   deinit {
     let number = number
     if isLarge.load(ordering: .relaxed) {
-      FileThreads.single.submit { _ = close(number) }
+      FileThreadPool.io.submit { _ = close(number) }
     } else {
       close(number)
     }
   }
 
-  func status() throws(FileFault) -> stat {
+  func status() throws(FileError) -> stat {
     var status = stat()
     try retryingInterrupts { fstat(number, &status) }
     if status.st_size >= Self.largeSize { isLarge.store(true, ordering: .relaxed) }
@@ -33,13 +33,13 @@ final class Descriptor: Sendable {
   }
 
   /// Returns when what was written is on the disk.
-  func sync() throws(FileFault) { try retryingInterrupts { fsync(number) } }
+  func sync() throws(FileError) { try retryingInterrupts { fsync(number) } }
 
   /// Takes the lock of `flock(2)`, which ends with the descriptor.
   ///
   /// - Returns: false if another one has it.
-  func tryLock() throws(FileFault) -> Bool {
-    do throws(FileFault) {
+  func tryLock() throws(FileError) -> Bool {
+    do throws(FileError) {
       try retryingInterrupts { flock(number, LOCK_EX | LOCK_NB) }
       return true
     } catch {

@@ -8,7 +8,7 @@ import Glibc
 /// it was synced; who has seen to that sets its sticky bit, since others may find the directory
 /// before and must not rely on it.
 struct ValueTree: Sendable {
-  private static let maximumTurns = 1000
+  private static let maximumAttempts = 1000
 
   /// Of `values/`.
   let root: Descriptor
@@ -16,9 +16,9 @@ struct ValueTree: Sendable {
   /// Moves a file to its place, over what is there. Readers see it from now on; it lasts after
   /// ``sync(_:)``.
   ///
-  /// - Throws: ``FileFault``. The file is where it was then.
-  func place(_ name: String, in directory: Descriptor, at path: ValuePath) throws(FileFault) {
-    do throws(FileFault) {
+  /// - Throws: ``FileError``. The file is where it was then.
+  func place(_ name: String, in directory: Descriptor, at path: ValuePath) throws(FileError) {
+    do throws(FileError) {
       try rename(name, in: directory, to: path)
     } catch {
       // Directories may have been made for it.
@@ -29,14 +29,14 @@ struct ValueTree: Sendable {
 
   private func rename(
     _ name: String, in directory: Descriptor, to path: ValuePath
-  ) throws(FileFault) {
+  ) throws(FileError) {
     // Each turn is lost only to another process that emptied a directory right then.
-    for turn in 0... {
-      do throws(FileFault) {
+    for attempt in 0... {
+      do throws(FileError) {
         try retryingInterrupts { renameat(directory.number, name, root.number, path.text) }
         return
       } catch {
-        if error.code != ENOENT || turn == Self.maximumTurns { throw error }
+        if error.code != ENOENT || attempt == Self.maximumAttempts { throw error }
       }
       // The file itself is missing: someone removed what is not theirs.
       try retryingInterrupts { faccessat(directory.number, name, F_OK, 0) }
@@ -46,9 +46,9 @@ struct ValueTree: Sendable {
 
   /// Removes a file if it is there, and the directories that are empty without it.
   ///
-  /// - Throws: ``FileFault``.
-  func remove(_ path: ValuePath) throws(FileFault) {
-    do throws(FileFault) {
+  /// - Throws: ``FileError``.
+  func remove(_ path: ValuePath) throws(FileError) {
+    do throws(FileError) {
       try retryingInterrupts { unlinkat(root.number, path.text, 0) }
     } catch {
       if !error.isMissing { throw error }
@@ -68,19 +68,19 @@ struct ValueTree: Sendable {
 
   /// Makes the presence or absence of a file last.
   ///
-  /// - Throws: ``FileFault``.
-  func sync(_ path: ValuePath) throws(FileFault) {
+  /// - Throws: ``FileError``.
+  func sync(_ path: ValuePath) throws(FileError) {
     let directories = path.directories
     var hasSynced = false
     for (index, name) in directories.enumerated() {
       // Gone again with all that was in it: the one above counts.
-      guard let directory = try openIfThere(name) else { continue }
+      guard let directory = try openIfExists(name) else { continue }
       if !hasSynced { try directory.sync() }
       hasSynced = true
       let mode = try directory.status().st_mode
       if mode & S_ISVTX != 0 { continue }
-      let above = index + 1 < directories.count ? try openIfThere(directories[index + 1]) : root
-      try above?.sync()
+      let parent = index + 1 < directories.count ? try openIfExists(directories[index + 1]) : root
+      try parent?.sync()
       // By its descriptor, as another one may have its name by now. Whoever may not do it syncs
       // the next time too.
       _ = fchmod(directory.number, mode & 0o7777 | S_ISVTX)
@@ -88,8 +88,8 @@ struct ValueTree: Sendable {
     if !hasSynced { try root.sync() }
   }
 
-  private func openIfThere(_ directory: String) throws(FileFault) -> Descriptor? {
-    do throws(FileFault) {
+  private func openIfExists(_ directory: String) throws(FileError) -> Descriptor? {
+    do throws(FileError) {
       return try Descriptor(in: root.number, directory, O_RDONLY | O_DIRECTORY)
     } catch {
       if error.isMissing { return nil }
@@ -97,8 +97,8 @@ struct ValueTree: Sendable {
     }
   }
 
-  private func makeDirectory(_ directory: String) throws(FileFault) {
-    do throws(FileFault) {
+  private func makeDirectory(_ directory: String) throws(FileError) {
+    do throws(FileError) {
       try retryingInterrupts { mkdirat(root.number, directory, 0o700) }
     } catch {
       // The one above may be gone again, which the caller's next turn mends.

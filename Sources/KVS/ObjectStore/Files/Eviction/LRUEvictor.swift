@@ -14,7 +14,7 @@ final class LRUEvictor: Sendable {
   /// grow, so every other file is newer than these.
   private let candidates = Mutex<ArraySlice<FileUsage>?>(nil)
 
-  init(_ limit: SizeLimit, directory: StoreDirectory, timeout: Duration) throws(FileFault) {
+  init(_ limit: SizeLimit, directory: StoreDirectory, timeout: Duration) throws(FileError) {
     self.limit = limit
     tree = ValueTree(root: directory.values)
     ledger = try UsageLedger(in: directory.root, timeout: timeout)
@@ -44,16 +44,16 @@ final class LRUEvictor: Sendable {
   }
 
   /// Evicts the least recently used values until the rest is within the limit.
-  func trim(_ givingUp: GivingUp) throws(ObjectStoreError) {
+  func trim(_ cancellation: CancellationFlag) throws(ObjectStoreError) {
     try candidates.withLock { (candidates) throws(ObjectStoreError) -> Void in
       // The ledger may be out of date after a crash, or after a run without a limit.
-      if candidates == nil { candidates = try scan(givingUp) }
+      if candidates == nil { candidates = try scan(cancellation) }
       while try totals().used > limit.bytes {
-        try givingUp.check()
+        try cancellation.check()
         if let oldest = candidates?.first {
           if try evict(oldest) { candidates?.removeFirst() }
         } else {
-          candidates = try scan(givingUp)
+          candidates = try scan(cancellation)
           if candidates?.isEmpty == true { return }
         }
       }
@@ -64,9 +64,11 @@ final class LRUEvictor: Sendable {
     try ledger.update { (totals) throws(ObjectStoreError) -> UsageLedger.Totals in totals }
   }
 
-  private func scan(_ givingUp: GivingUp) throws(ObjectStoreError) -> ArraySlice<FileUsage> {
+  private func scan(_ cancellation: CancellationFlag) throws(ObjectStoreError) -> ArraySlice<
+    FileUsage
+  > {
     let start = try totals()
-    let found = try UsageScan(of: tree.root, exempt: limit.exemptDirectory, givingUp)
+    let found = try UsageScan(of: tree.root, exempt: limit.exemptDirectory, cancellation)
     try ledger.update { (totals) throws(ObjectStoreError) -> Void in
       totals.correct(scanned: found.total, since: start)
     }
@@ -85,7 +87,7 @@ final class LRUEvictor: Sendable {
       guard let current = FileUsage(file.path, in: tree.root), current.lastUse == file.lastUse
       else { return true }
       guard unlinkat(tree.root.number, file.path, 0) == 0 else {
-        throw FileFault(code: errno).error("cannot evict a value")
+        throw FileError(code: errno).storeError("cannot evict a value")
       }
       tree.prune(ValuePath.directories(of: file.path))
       totals.record(old: current.size, new: 0)

@@ -35,7 +35,7 @@ final class UsageLedger: Sendable {
   private let timeout: Duration
 
   /// - Parameter timeout: How long to wait for another process that has locked the ledger.
-  init(in root: Descriptor, timeout: Duration) throws(FileFault) {
+  init(in root: Descriptor, timeout: Duration) throws(FileError) {
     file = Mutex(try Descriptor(in: root.number, "usage", O_RDWR | O_CREAT))
     self.timeout = timeout
   }
@@ -65,7 +65,7 @@ final class UsageLedger: Sendable {
     _ file: Descriptor, until deadline: ContinuousClock.Instant
   ) throws(ObjectStoreError) {
     while true {
-      let isLocked = try explaining("cannot lock the usage file") { () throws(FileFault) in
+      let isLocked = try withStoreError("cannot lock the usage file") { () throws(FileError) in
         try file.tryLock()
       }
       if isLocked { return }

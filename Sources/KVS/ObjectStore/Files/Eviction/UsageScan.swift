@@ -37,21 +37,23 @@ struct UsageScan {
   /// Scans the tree. Blocks.
   ///
   /// - Parameter exempt: A directory to leave out.
-  init(of root: Descriptor, exempt: String?, _ givingUp: GivingUp) throws(ObjectStoreError) {
-    try visit("", in: root, exempt: exempt, givingUp)
+  init(of root: Descriptor, exempt: String?, _ cancellation: CancellationFlag)
+    throws(ObjectStoreError)
+  {
+    try visit("", in: root, exempt: exempt, cancellation)
     keepOldest()
   }
 
   private mutating func visit(
-    _ directory: String, in root: Descriptor, exempt: String?, _ givingUp: GivingUp
+    _ directory: String, in root: Descriptor, exempt: String?, _ cancellation: CancellationFlag
   ) throws(ObjectStoreError) {
-    try DirectoryNames.forEach(in: root, directory) { bytes throws(ObjectStoreError) in
-      try givingUp.check()
+    try DirectoryStream.forEach(in: root, directory) { bytes throws(ObjectStoreError) in
+      try cancellation.check()
       let name = String(decoding: bytes, as: UTF8.self)
       let path = directory.isEmpty ? name : "\(directory)/\(name)"
       guard path != exempt, let file = FileUsage(path, in: root) else { return }
       if file.isDirectory {
-        try visit(path, in: root, exempt: exempt, givingUp)
+        try visit(path, in: root, exempt: exempt, cancellation)
       } else {
         total += file.size
         oldest.append(file)

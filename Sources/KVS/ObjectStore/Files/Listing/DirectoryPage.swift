@@ -30,10 +30,10 @@ struct DirectoryPage {
   /// Reads the children behind those that ``next()`` gave, as far as they are wanted. A directory
   /// that is gone has none.
   mutating func read(
-    from root: Descriptor, _ givingUp: GivingUp,
-    wanted: (FileName.Kind, _ beginning: [UInt8]) -> Bool
+    from root: Descriptor, _ cancellation: CancellationFlag,
+    wanted: (FileName.Kind, _ keyPrefix: [UInt8]) -> Bool
   ) throws(ObjectStoreError) {
-    let last = children.last?.rank
+    let last = children.last?.sortKey
     // Beyond this rank nothing fits in any more.
     var bound: [UInt8]?
     var found: [DirectoryChild] = []
@@ -41,21 +41,21 @@ struct DirectoryPage {
     children = []
     nextIndex = 0
     hasMore = false
-    try DirectoryNames.forEach(in: root, path) { name throws(ObjectStoreError) in
-      try givingUp.check()
+    try DirectoryStream.forEach(in: root, path) { name throws(ObjectStoreError) in
+      try cancellation.check()
       guard let kind = DirectoryChild.kind(of: name, below: prefix, &scratch),
         wanted(kind, scratch)
       else { return }
       if last != nil || bound != nil {
-        let rank = DirectoryChild.rank(kind, scratch)
-        if let last, !last.lexicographicallyPrecedes(rank) { return }
-        if let bound, !rank.lexicographicallyPrecedes(bound) { return }
+        let sortKey = DirectoryChild.sortKey(kind, scratch)
+        if let last, !last.lexicographicallyPrecedes(sortKey) { return }
+        if let bound, !sortKey.lexicographicallyPrecedes(bound) { return }
       }
       found.append(DirectoryChild(name, kind, scratch))
       if found.count == 2 * size {
         Self.sort(&found)
         found.removeLast(size)
-        bound = found.last?.rank
+        bound = found.last?.sortKey
         hasMore = true
       }
     }
@@ -68,7 +68,7 @@ struct DirectoryPage {
   }
 
   private static func sort(_ children: inout [DirectoryChild]) {
-    children.sort { $0.rank.lexicographicallyPrecedes($1.rank) }
+    children.sort { $0.sortKey.lexicographicallyPrecedes($1.sortKey) }
   }
 }
 
@@ -77,10 +77,10 @@ struct DirectoryChild: Sendable {
   let name: String
   let kind: FileName.Kind
   /// The key of a value; what all keys below a directory begin with.
-  let beginning: [UInt8]
+  let keyPrefix: [UInt8]
   /// Puts the children of a directory in the order of their keys, none of which lie between two
   /// below another child.
-  let rank: [UInt8]
+  let sortKey: [UInt8]
 
   /// - Parameters:
   ///   - prefix: what all keys of the directory begin with.
@@ -97,19 +97,19 @@ struct DirectoryChild: Sendable {
   }
 
   /// - Parameter beginning: as ``kind(of:below:_:)`` leaves it.
-  init(_ name: UnsafeRawBufferPointer, _ kind: FileName.Kind, _ beginning: [UInt8]) {
+  init(_ name: UnsafeRawBufferPointer, _ kind: FileName.Kind, _ keyPrefix: [UInt8]) {
     self.name = String(decoding: name, as: UTF8.self)
     self.kind = kind
-    self.beginning = beginning
-    rank = Self.rank(kind, beginning)
+    self.keyPrefix = keyPrefix
+    sortKey = Self.sortKey(kind, keyPrefix)
   }
 
-  static func rank(_ kind: FileName.Kind, _ beginning: [UInt8]) -> [UInt8] {
+  static func sortKey(_ kind: FileName.Kind, _ keyPrefix: [UInt8]) -> [UInt8] {
     switch kind {
-    case .value, .directory: beginning
+    case .value, .directory: keyPrefix
     // Its keys go on with a byte before the slash, or after.
-    case .continuation(low: true): beginning + [0]
-    case .continuation(low: false): beginning + [UInt8(ascii: "/") + 1]
+    case .continuation(low: true): keyPrefix + [0]
+    case .continuation(low: false): keyPrefix + [UInt8(ascii: "/") + 1]
     }
   }
 }

@@ -1,20 +1,20 @@
 /// Walks the directories of values in the order of keys, as far as a page needs. Blocks.
 struct FileListing {
-  private let files: StoreFiles
-  private let givingUp: GivingUp
+  private let files: BlockingFileStore
+  private let cancellation: CancellationFlag
   private let prefix: [UInt8]
-  private var builder: PageBuilder
+  private var builder: ListPageBuilder
   private let levelSize: Int
   /// The directories from the topmost that is looked at down to where the walk is.
   private var levels: [DirectoryPage] = []
   /// Keys whose files are no values.
   private(set) var damaged: [ObjectKey] = []
 
-  init(_ files: StoreFiles, _ request: ListRequest, _ givingUp: GivingUp) {
+  init(_ files: BlockingFileStore, _ request: ListRequest, _ cancellation: CancellationFlag) {
     self.files = files
-    self.givingUp = givingUp
+    self.cancellation = cancellation
     prefix = Array(request.prefix.utf8)
-    builder = PageBuilder(request)
+    builder = ListPageBuilder(request)
     // Enough for a page and one more, without reading the directory again.
     levelSize = min(max(request.limit, 64), ListRequest.maximumLimit) + 1
   }
@@ -26,7 +26,7 @@ struct FileListing {
     while let child = try nextChild() {
       if child.kind != .value {
         let path = levels.last.map(\.path) ?? ""
-        try enter(path.isEmpty ? child.name : "\(path)/\(child.name)", below: child.beginning)
+        try enter(path.isEmpty ? child.name : "\(path)/\(child.name)", below: child.keyPrefix)
       } else if let object = try object(child) {
         guard builder.add(object) else { break }
       }
@@ -43,11 +43,11 @@ struct FileListing {
   /// The next child that may have something for the page.
   private mutating func nextChild() throws(ObjectStoreError) -> DirectoryChild? {
     while var level = levels.popLast() {
-      try givingUp.check()
+      try cancellation.check()
       if let child = level.next() {
         levels.append(level)
         // Since it was read, a fold may have jumped over it.
-        if isWanted(child.kind, child.beginning) { return child }
+        if isWanted(child.kind, child.keyPrefix) { return child }
       } else if level.hasMore {
         try read(&level)
         levels.append(level)
@@ -57,22 +57,22 @@ struct FileListing {
   }
 
   private func read(_ level: inout DirectoryPage) throws(ObjectStoreError) {
-    try level.read(from: files.directory.values, givingUp) { isWanted($0, $1) }
+    try level.read(from: files.directory.values, cancellation) { isWanted($0, $1) }
   }
 
-  private func isWanted(_ kind: FileName.Kind, _ beginning: [UInt8]) -> Bool {
+  private func isWanted(_ kind: FileName.Kind, _ keyPrefix: [UInt8]) -> Bool {
     switch kind {
-    case .value: beginning.starts(with: prefix) && builder.position.isBefore(beginning)
+    case .value: keyPrefix.starts(with: prefix) && builder.position.isBefore(keyPrefix)
     case .directory, .continuation:
-      (beginning.starts(with: prefix) || prefix.starts(with: beginning))
-        && builder.position.mayBeBefore(keysWith: beginning)
+      (keyPrefix.starts(with: prefix) || prefix.starts(with: keyPrefix))
+        && builder.position.mayBeBefore(keysWith: keyPrefix)
     }
   }
 
   /// Nil for what is no value any more, or has expired.
   private mutating func object(_ child: DirectoryChild) throws(ObjectStoreError) -> ListedObject? {
     let key: ObjectKey
-    do { key = try ObjectKey(child.beginning) } catch { return nil }
+    do { key = try ObjectKey(child.keyPrefix) } catch { return nil }
     do throws(ObjectStoreError) {
       return try files.info(key).map { ListedObject(key, $0) }
     } catch {

@@ -34,7 +34,7 @@ package final class FileObjectStore: ObjectStore {
   private let configuration: Configuration
   private let clock: WallClock
   private let logger: Logger
-  private let files: StoreFiles
+  private let files: BlockingFileStore
 
   /// Opens the directory, and removes what processes left in it that were killed. Blocks.
   ///
@@ -45,59 +45,61 @@ package final class FileObjectStore: ObjectStore {
     self.configuration = configuration
     self.clock = clock
     self.logger = logger
-    do throws(FileFault) {
+    do throws(FileError) {
       let directory = try StoreDirectory(configuration.directory)
       var evictor: LRUEvictor?
       if let limit = configuration.sizeLimit {
         evictor = try LRUEvictor(limit, directory: directory, timeout: configuration.lockTimeout)
       }
-      files = try StoreFiles(directory, evictor: evictor, clock: clock)
+      files = try BlockingFileStore(directory, evictor: evictor, clock: clock)
     } catch {
-      throw error.error("cannot use the directory \(configuration.directory)")
+      throw error.storeError("cannot use the directory \(configuration.directory)")
     }
   }
 
   // MARK: Reading
 
   package func read<Result: Sendable>(
-    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadAnswer) async throws -> Result
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
-    if Task.isCancelled { throw ObjectStoreError.givenUp }
-    let answer: FileAnswer
-    if let here = try FileAnswer(key, request, from: files, waiting: !files.tellsWaiting) {
-      answer = here
+    if Task.isCancelled { throw ObjectStoreError.cancelled }
+    let result: FileReadResult
+    if let immediate = try FileReadResult(
+      key, request, from: files, blocking: !files.supportsNonblockingReads)
+    {
+      result = immediate
     } else {
-      answer = try await FileThreads.single.run { [files] () throws(ObjectStoreError) in
-        try FileAnswer(key, request, from: files, waiting: true) ?? .other(.missing)
+      result = try await FileThreadPool.io.run { [files] () throws(ObjectStoreError) in
+        try FileReadResult(key, request, from: files, blocking: true) ?? .other(.missing)
       }
     }
-    if files.evictor != nil, answer.hasValue { await recordUse(of: key) }
-    return try await use(answer.forReader(of: key))
+    if files.evictor != nil, result.hasValue { await recordUse(of: key) }
+    return try await use(result.readResult(of: key))
   }
 
   package func head(
     _ key: ObjectKey, _ request: ReadRequest
-  ) async throws(ObjectStoreError) -> HeadAnswer {
-    if Task.isCancelled { throw .givenUp }
+  ) async throws(ObjectStoreError) -> HeadResult {
+    if Task.isCancelled { throw .cancelled }
     let now = clock.now
     let file: ValueFile?
-    switch try files.open(key, waiting: false) {
+    switch try files.open(key, blocking: false) {
     case .missing: file = nil
     case .value(let open): file = open
-    case .wouldWait:
-      file = try await FileThreads.single.run { [files] () throws(ObjectStoreError) in
-        if case .value(let open) = try files.open(key, waiting: true) { open } else { nil }
+    case .wouldBlock:
+      file = try await FileThreadPool.io.run { [files] () throws(ObjectStoreError) in
+        if case .value(let open) = try files.open(key, blocking: true) { open } else { nil }
       }
     }
     if file != nil { await recordUse(of: key) }
     let info = file?.header.info
-    return request.answer(to: info.flatMap { $0.isExpired(at: now) ? nil : $0 })
+    return request.evaluate(against: info.flatMap { $0.isExpired(at: now) ? nil : $0 })
   }
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
-    let (page, damaged) = try await FileThreads.scans.runCancellable {
-      [files] (givingUp) throws(ObjectStoreError) in
-      var listing = FileListing(files, request, givingUp)
+    let (page, damaged) = try await FileThreadPool.scans.runCancellable {
+      [files] (cancellation) throws(ObjectStoreError) in
+      var listing = FileListing(files, request, cancellation)
       return (try listing.page(), listing.damaged)
     }
     if !damaged.isEmpty {
@@ -109,8 +111,8 @@ package final class FileObjectStore: ObjectStore {
   }
 
   package func check() async throws(ObjectStoreError) {
-    try await FileThreads.single.runCancellable { [files] (_) throws(ObjectStoreError) in
-      let file = try TemporaryFile(in: files.directory.own)
+    try await FileThreadPool.io.runCancellable { [files] (_) throws(ObjectStoreError) in
+      let file = try TemporaryFile(in: files.directory.processDirectory)
       defer { file.discard() }
       try file.write(ByteBuffer(string: "check"), at: 0)
     }
@@ -121,7 +123,7 @@ package final class FileObjectStore: ObjectStore {
   package func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     if let type = request.contentType, type.utf8.count > ValueHeader.maximumContentTypeLength {
       throw ObjectStoreError(
         .tooLarge,
@@ -136,15 +138,15 @@ package final class FileObjectStore: ObjectStore {
     }
     // What holds not even now needs no upload. It counts again when the value takes its place.
     if request.condition != .none {
-      try await FileThreads.single.run { [files, request] () throws(ObjectStoreError) in
+      try await FileThreadPool.io.run { [files, request] () throws(ObjectStoreError) in
         try files.check(request.condition, for: key)
       }
     }
-    let write = FileWrite(in: files.directory.own)
+    let write = FileWrite(in: files.directory.processDirectory)
     do throws(ObjectStoreError) {
       return try await self.write(key, request, from: source, by: write)
     } catch {
-      await FileThreads.single.attempt { write.file?.discard() }
+      await FileThreadPool.io.runForResult { write.file?.discard() }
       throw error
     }
   }
@@ -152,8 +154,8 @@ package final class FileObjectStore: ObjectStore {
   package func delete(
     _ key: ObjectKey, if condition: WriteCondition
   ) async throws(ObjectStoreError) {
-    if Task.isCancelled { throw .givenUp }
-    try await untilDone { [files] () throws(ObjectStoreError) in
+    if Task.isCancelled { throw .cancelled }
+    try await retryWhileLocked { [files] () throws(ObjectStoreError) in
       try files.remove(key, if: condition)
     }
   }
@@ -166,18 +168,18 @@ package final class FileObjectStore: ObjectStore {
       key: key, etag: (generator.next(), generator.next()), expires: request.expires,
       contentType: request.contentType)
     header.size = try await write.fill(
-      from: MeasuredSource(source, request), behind: header.length,
-      expecting: request.length)
+      from: LengthCheckedSource(source, request), headerLength: header.length,
+      length: request.length)
     header.modified = clock.now
-    if Task.isCancelled { throw .givenUp }
-    let (file, isPublished) = try await FileThreads.single.run {
+    if Task.isCancelled { throw .cancelled }
+    let (file, isPublished) = try await FileThreadPool.io.run {
       [files, header] () throws(ObjectStoreError) in
       let file = try write.finish(header)
-      if header.expires != nil { try files.expectExpiry() }
+      if header.expires != nil { try files.markExpiring() }
       return (file, try files.publish(file, as: key, if: request.condition))
     }
     if !isPublished {
-      try await untilDone { [files] () throws(ObjectStoreError) in
+      try await retryWhileLocked { [files] () throws(ObjectStoreError) in
         try files.publish(file, as: key, if: request.condition)
       }
     }
@@ -188,11 +190,11 @@ package final class FileObjectStore: ObjectStore {
   /// Tries again, off and on, as long as another process has the lock of the key.
   ///
   /// - Throws: `busy` after the configured time, or what `change` throws.
-  private func untilDone(
+  private func retryWhileLocked(
     _ change: @escaping @Sendable () throws(ObjectStoreError) -> Bool
   ) async throws(ObjectStoreError) {
     let deadline = ContinuousClock.now + configuration.lockTimeout
-    while try await !FileThreads.single.run(change) {
+    while try await !FileThreadPool.io.run(change) {
       if ContinuousClock.now >= deadline {
         throw ObjectStoreError(
           .busy, "another process kept the key locked for \(configuration.lockTimeout)")
@@ -200,7 +202,7 @@ package final class FileObjectStore: ObjectStore {
       do {
         try await Task.sleep(for: .milliseconds(Int.random(in: 1...8)))
       } catch {
-        throw .givenUp
+        throw .cancelled
       }
     }
   }
@@ -222,14 +224,14 @@ package final class FileObjectStore: ObjectStore {
   /// - Returns: how many it removed.
   @discardableResult
   package func sweep() async throws(ObjectStoreError) -> Int {
-    let outcome = try await FileThreads.scans.runCancellable {
-      [files] (givingUp) throws(ObjectStoreError) in
-      try explaining("cannot remove what was left") { () throws(FileFault) in
-        try files.directory.removeLeftovers()
+    let outcome = try await FileThreadPool.scans.runCancellable {
+      [files] (cancellation) throws(ObjectStoreError) in
+      try withStoreError("cannot remove what was left") { () throws(FileError) in
+        try files.directory.removeOrphanedFiles()
       }
       // A store that never had a value that expires is not read for nothing.
       guard files.mayExpire else { return FileSweep.Outcome() }
-      var sweep = FileSweep(files, givingUp)
+      var sweep = FileSweep(files, cancellation)
       return try sweep.run()
     }
     if outcome.damaged > 0 {
@@ -261,7 +263,7 @@ package final class FileObjectStore: ObjectStore {
   /// Marks a value as recently used, if the store has a size limit.
   private func recordUse(of key: ObjectKey) async {
     guard let evictor = files.evictor else { return }
-    await FileThreads.single.attempt { () throws(ObjectStoreError) in
+    await FileThreadPool.io.runForResult { () throws(ObjectStoreError) in
       evictor.touch(ValuePath(key))
     }
   }
@@ -271,8 +273,8 @@ package final class FileObjectStore: ObjectStore {
   private func enforceSizeLimit() async {
     guard let evictor = files.evictor else { return }
     do throws(ObjectStoreError) {
-      try await FileThreads.eviction.runCancellable { (givingUp) throws(ObjectStoreError) in
-        try evictor.trim(givingUp)
+      try await FileThreadPool.eviction.runCancellable { (cancellation) throws(ObjectStoreError) in
+        try evictor.trim(cancellation)
       }
     } catch {
       if error.kind == .cancelled { return }
@@ -282,25 +284,25 @@ package final class FileObjectStore: ObjectStore {
 }
 
 /// What a file gives to a reader; may cross threads, unlike the content.
-private enum FileAnswer: Sendable {
+private enum FileReadResult: Sendable {
   /// The bytes of a part that is read already.
   case small(ObjectInfo, ReadPart, ByteBuffer)
   case large(ObjectInfo, ReadPart, ValueFile)
-  case other(HeadAnswer)
+  case other(HeadResult)
 
   /// Nil if the disk would have to be waited for.
   init?(
-    _ key: ObjectKey, _ request: ReadRequest, from files: StoreFiles, waiting: Bool
+    _ key: ObjectKey, _ request: ReadRequest, from files: BlockingFileStore, blocking: Bool
   ) throws(ObjectStoreError) {
     let file: ValueFile?
-    switch try files.open(key, waiting: waiting) {
-    case .wouldWait: return nil
+    switch try files.open(key, blocking: blocking) {
+    case .wouldBlock: return nil
     case .missing: file = nil
     case .value(let open): file = open.header.isExpired(at: files.clock.now) ? nil : open
     }
-    let answer = request.answer(to: file?.header.info)
-    guard let file, case .content(let info, let part) = answer else {
-      self = .other(answer)
+    let result = request.evaluate(against: file?.header.info)
+    guard let file, case .content(let info, let part) = result else {
+      self = .other(result)
       return
     }
     let range = part.range(of: info)
@@ -308,7 +310,7 @@ private enum FileAnswer: Sendable {
       self = .large(info, part, file)
       return
     }
-    guard let bytes = try file.read(range, waiting: waiting) else { return nil }
+    guard let bytes = try file.read(range, blocking: blocking) else { return nil }
     self = .small(info, part, bytes)
   }
 
@@ -316,13 +318,13 @@ private enum FileAnswer: Sendable {
     if case .other(.missing) = self { false } else { true }
   }
 
-  func forReader(of key: ObjectKey) -> ReadAnswer {
+  func readResult(of key: ObjectKey) -> ReadResult {
     switch self {
     case .small(let info, let part, let bytes):
       .content(info, part, FileContent(key, first: bytes))
     case .large(let info, let part, let file):
       .content(info, part, file.content(part.range(of: info)))
-    case .other(let answer): ReadAnswer(withoutContent: answer)
+    case .other(let result): ReadResult(withoutContent: result)
     }
   }
 }

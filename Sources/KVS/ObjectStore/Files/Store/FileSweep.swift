@@ -13,17 +13,17 @@ struct FileSweep {
   /// How many directories of one level are kept in memory at a time.
   private static let levelSize = 4096
 
-  private let files: StoreFiles
-  private let givingUp: GivingUp
+  private let files: BlockingFileStore
+  private let cancellation: CancellationFlag
   private var outcome = Outcome()
 
-  init(_ files: StoreFiles, _ givingUp: GivingUp) {
+  init(_ files: BlockingFileStore, _ cancellation: CancellationFlag) {
     self.files = files
-    self.givingUp = givingUp
+    self.cancellation = cancellation
   }
 
   mutating func run() throws(ObjectStoreError) -> Outcome {
-    var levels = [try look(at: "", below: [])]
+    var levels = [try scan(at: "", below: [])]
     while var level = levels.popLast() {
       var next = level.next()
       if next == nil, level.hasMore {
@@ -38,32 +38,32 @@ struct FileSweep {
       }
       levels.append(level)
       levels.append(
-        try look(
+        try scan(
           at: level.path.isEmpty ? child.name : "\(level.path)/\(child.name)",
-          below: child.beginning))
+          below: child.keyPrefix))
     }
     return outcome
   }
 
   /// Looks at the values of a directory, and returns the directories in it.
-  private mutating func look(
+  private mutating func scan(
     at path: String, below prefix: [UInt8]
   ) throws(ObjectStoreError) -> DirectoryPage {
     var level = DirectoryPage(path, below: prefix, size: Self.levelSize)
     var hasDirectories = false
     var scratch: [UInt8] = []
     do throws(ObjectStoreError) {
-      try DirectoryNames.forEach(in: files.directory.values, path) {
+      try DirectoryStream.forEach(in: files.directory.values, path) {
         name throws(ObjectStoreError) in
-        try givingUp.check()
+        try cancellation.check()
         switch DirectoryChild.kind(of: name, below: prefix, &scratch) {
-        case .value: look(atValue: scratch)
+        case .value: removeIfExpired(scratch)
         case .directory, .continuation: hasDirectories = true
         case nil: break
         }
       }
     } catch {
-      try passOver(error)
+      try recordUnreadable(error)
     }
     if hasDirectories { try read(&level) }
     return level
@@ -71,24 +71,24 @@ struct FileSweep {
 
   private mutating func read(_ level: inout DirectoryPage) throws(ObjectStoreError) {
     do throws(ObjectStoreError) {
-      try level.read(from: files.directory.values, givingUp) { kind, _ in kind != .value }
+      try level.read(from: files.directory.values, cancellation) { kind, _ in kind != .value }
     } catch {
-      try passOver(error)
+      try recordUnreadable(error)
     }
   }
 
   /// One that cannot be read is no reason to leave all others where they are.
-  private mutating func passOver(_ error: ObjectStoreError) throws(ObjectStoreError) {
+  private mutating func recordUnreadable(_ error: ObjectStoreError) throws(ObjectStoreError) {
     if error.kind == .cancelled { throw error }
     outcome.unreadable += 1
     outcome.reason = outcome.reason ?? error
   }
 
-  private mutating func look(atValue bytes: [UInt8]) {
+  private mutating func removeIfExpired(_ bytes: [UInt8]) {
     let key: ObjectKey
     do { key = try ObjectKey(bytes) } catch { return }
     do throws(ObjectStoreError) {
-      guard case .value(let file) = try files.open(key, waiting: true),
+      guard case .value(let file) = try files.open(key, blocking: true),
         file.header.isExpired(at: files.clock.now)
       else { return }
       if try files.removeExpired(key) { outcome.removed += 1 }

@@ -27,7 +27,7 @@ final class FileContent: ObjectContent {
   }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     if first.readableBytes > 0 {
       defer { first = ByteBuffer() }
       return first
@@ -35,26 +35,26 @@ final class FileContent: ObjectContent {
     guard let reader, !rest.isEmpty else { return nil }
     let offset = rest.lowerBound
     let count = min(rest.count, Self.chunkSize)
-    var buffer = try Self.read(reader, of: key, at: offset, count: count, waiting: false)
+    var buffer = try Self.read(reader, of: key, at: offset, count: count, blocking: false)
     if buffer == nil {
-      buffer = try await FileThreads.single.run { [key] () throws(ObjectStoreError) in
-        try Self.read(reader, of: key, at: offset, count: count, waiting: true)
+      buffer = try await FileThreadPool.io.run { [key] () throws(ObjectStoreError) in
+        try Self.read(reader, of: key, at: offset, count: count, blocking: true)
       }
     }
     guard let buffer, buffer.readableBytes > 0 else {
-      throw FileFault.damaged.readingError(of: key)
+      throw FileError.damaged.readError(of: key)
     }
     rest = (offset + buffer.readableBytes)..<rest.upperBound
     return buffer
   }
 
   private static func read(
-    _ reader: FileReader, of key: ObjectKey, at offset: Int, count: Int, waiting: Bool
+    _ reader: FileReader, of key: ObjectKey, at offset: Int, count: Int, blocking: Bool
   ) throws(ObjectStoreError) -> ByteBuffer? {
-    do throws(FileFault) {
-      return try reader.read(at: offset, count: count, waiting: waiting)
+    do throws(FileError) {
+      return try reader.read(at: offset, count: count, blocking: blocking)
     } catch {
-      throw error.readingError(of: key)
+      throw error.readError(of: key)
     }
   }
 }

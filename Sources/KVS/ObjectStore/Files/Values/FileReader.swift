@@ -6,49 +6,53 @@ import Synchronization
 /// Reads an open file, into the same memory again when its last reader has let go of it.
 final class FileReader: Sendable {
   private let descriptor: Descriptor
-  private let spent = Mutex(ByteBuffer())
+  private let reusableBuffer = Mutex(ByteBuffer())
 
   init(_ descriptor: Descriptor) { self.descriptor = descriptor }
 
-  func size() throws(FileFault) -> Int { Int(try descriptor.status().st_size) }
+  func size() throws(FileError) -> Int { Int(try descriptor.status().st_size) }
 
   /// Tells the operating system to read ahead.
-  func expectSequence() { _ = posix_fadvise(descriptor.number, 0, 0, POSIX_FADV_SEQUENTIAL) }
+  func adviseSequentialAccess() {
+    _ = posix_fadvise(descriptor.number, 0, 0, POSIX_FADV_SEQUENTIAL)
+  }
 
   /// - Parameter waiting: whether it may wait for the disk.
   /// - Returns: what is there, at most `count` bytes and none only at the end; nil if the disk would
   ///   have to be waited for, or might.
-  func read(at offset: Int, count: Int, waiting: Bool) throws(FileFault) -> ByteBuffer? {
-    var buffer = spent.withLock { spent in
-      let buffer = spent
-      spent = ByteBuffer()
+  func read(at offset: Int, count: Int, blocking: Bool) throws(FileError) -> ByteBuffer? {
+    var buffer = reusableBuffer.withLock { reusableBuffer in
+      let buffer = reusableBuffer
+      reusableBuffer = ByteBuffer()
       return buffer
     }
     buffer.clear(minimumCapacity: count)
     let number = descriptor.number
-    do throws(FileFault) {
+    do throws(FileError) {
       try buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count) {
-        bytes throws(FileFault) in
+        bytes throws(FileError) in
         try retryingInterrupts {
-          waiting
+          blocking
             ? pread(number, bytes.baseAddress, count, off_t(offset))
             : linux_pread_nowait(number, bytes.baseAddress, count, Int64(offset))
         }
       }
     } catch {
-      if !waiting && (error.code == EAGAIN || Self.cannotTell.contains(error.code)) { return nil }
+      if !blocking && (error.code == EAGAIN || Self.unsupportedCodes.contains(error.code)) {
+        return nil
+      }
       throw error
     }
-    spent.withLock { $0 = buffer }
+    reusableBuffer.withLock { $0 = buffer }
     return buffer
   }
 
   /// Whether the file system says what is in memory. Those that don't mostly have everything there.
-  var tellsWaiting: Bool {
+  var supportsNonblockingReads: Bool {
     var byte: UInt8 = 0
     return linux_pread_nowait(descriptor.number, &byte, 1, 0) >= 0
-      || !Self.cannotTell.contains(errno)
+      || !Self.unsupportedCodes.contains(errno)
   }
 
-  private static let cannotTell: Set<CInt> = [EOPNOTSUPP, ENOSYS, EPERM]
+  private static let unsupportedCodes: Set<CInt> = [EOPNOTSUPP, ENOSYS, EPERM]
 }

@@ -24,14 +24,14 @@ final class FileWrite: Sendable {
   init(in directory: Descriptor) { self.directory = directory }
 
   /// Takes a block over, and gives the memory of the one before.
-  private func take(_ block: inout ByteBuffer) {
+  private func swapBlock(_ block: inout ByteBuffer) {
     state.withLock { swap(&$0.block, &block) }
     block.clear()
   }
 
   /// Writes the block that was taken. Blocks.
-  private func writeOut() throws(ObjectStoreError) {
-    try state.withLock { (state) throws(ObjectStoreError) in _ = try writeOut(&state) }
+  private func flush() throws(ObjectStoreError) {
+    try state.withLock { (state) throws(ObjectStoreError) in _ = try flush(&state) }
   }
 
   /// Writes the last block and the header, and syncs. Blocks.
@@ -42,7 +42,7 @@ final class FileWrite: Sendable {
       let bytes = header.bytes
       let isFirst = state.size == 0
       if isFirst { state.block.setBuffer(bytes, at: state.block.readerIndex) }
-      let file = try writeOut(&state)
+      let file = try flush(&state)
       state.block = ByteBuffer()
       if !isFirst { try file.write(bytes, at: 0) }
       try file.sync()
@@ -53,9 +53,13 @@ final class FileWrite: Sendable {
   /// What was written, if anything.
   var file: TemporaryFile? { state.withLock { $0.file } }
 
-  private func writeOut(_ state: inout State) throws(ObjectStoreError) -> TemporaryFile {
+  private func flush(_ state: inout State) throws(ObjectStoreError) -> TemporaryFile {
     let file: TemporaryFile
-    if let begun = state.file { file = begun } else { file = try TemporaryFile(in: directory) }
+    if let existing = state.file {
+      file = existing
+    } else {
+      file = try TemporaryFile(in: directory)
+    }
     state.file = file
     try file.write(state.block, at: state.size)
     state.size += state.block.readableBytes
@@ -74,8 +78,8 @@ final class FileWrite: Sendable {
   ///   - length: of the body, if it is known.
   /// - Returns: the number of its bytes.
   func fill(
-    from source: consuming MeasuredSource, behind headerLength: Int,
-    expecting length: Int?
+    from source: consuming LengthCheckedSource, headerLength: Int,
+    length: Int?
   ) async throws(ObjectStoreError) -> Int {
     var block = ByteBuffer()
     block.reserveCapacity(headerLength + min(length ?? 0, Self.blockSize))
@@ -84,15 +88,15 @@ final class FileWrite: Sendable {
     var hasMore = try await source.fill(&block, upTo: Self.blockSize)
     while hasMore {
       size += block.readableBytes
-      take(&block)
-      async let written = FileThreads.single.attempt { () throws(ObjectStoreError) in
-        try self.writeOut()
+      swapBlock(&block)
+      async let written = FileThreadPool.io.runForResult { () throws(ObjectStoreError) in
+        try self.flush()
       }
       hasMore = try await source.fill(&block, upTo: Self.blockSize)
       try await written.get()
     }
     size += block.readableBytes
-    take(&block)
+    swapBlock(&block)
     return size
   }
 }

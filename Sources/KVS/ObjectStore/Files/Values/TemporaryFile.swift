@@ -12,15 +12,15 @@ final class TemporaryFile: Sendable {
   init(in directory: Descriptor) throws(ObjectStoreError) {
     name = ETag.random().text
     self.directory = directory
-    descriptor = try explaining("cannot make a file for a value") {
-      [name] () throws(FileFault) in
+    descriptor = try withStoreError("cannot make a file for a value") {
+      [name] () throws(FileError) in
       try Descriptor(in: directory.number, name, O_WRONLY | O_CREAT | O_EXCL)
     }
   }
 
   func write(_ buffer: ByteBuffer, at offset: Int) throws(ObjectStoreError) {
-    try explaining("cannot write a value") { () throws(FileFault) in
-      try buffer.withUnsafeReadableBytes { bytes throws(FileFault) in
+    try withStoreError("cannot write a value") { () throws(FileError) in
+      try buffer.withUnsafeReadableBytes { bytes throws(FileError) in
         var written = 0
         while written < bytes.count {
           let rest = UnsafeRawBufferPointer(rebasing: bytes[written...])
@@ -38,7 +38,7 @@ final class TemporaryFile: Sendable {
   }
 
   func sync() throws(ObjectStoreError) {
-    try explaining("cannot write a value") { () throws(FileFault) in try descriptor.sync() }
+    try withStoreError("cannot write a value") { () throws(FileError) in try descriptor.sync() }
   }
 
   /// Harmless after it was renamed.

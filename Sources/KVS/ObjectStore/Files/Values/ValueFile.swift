@@ -10,11 +10,11 @@ struct ValueFile: Sendable {
   let first: ByteBuffer
   let reader: FileReader
 
-  enum Opening: Sendable {
+  enum OpenResult: Sendable {
     case missing
     case value(ValueFile)
     /// The disk would have to be waited for.
-    case wouldWait
+    case wouldBlock
   }
 
   /// Opens what a key has, and reads as much as is needed to know of it.
@@ -22,68 +22,69 @@ struct ValueFile: Sendable {
   /// - Parameter waiting: whether it may wait for the disk. Finding the file may in any case.
   /// - Throws: `corrupt` for a file that is not a whole value of this key.
   static func open(
-    _ key: ObjectKey, at path: ValuePath, in root: Descriptor, waiting: Bool
-  ) throws(ObjectStoreError) -> Opening {
-    do throws(FileFault) {
+    _ key: ObjectKey, at path: ValuePath, in root: Descriptor, blocking: Bool
+  ) throws(ObjectStoreError) -> OpenResult {
+    do throws(FileError) {
       let descriptor = try Descriptor(in: root.number, path.text, O_RDONLY)
-      return try open(key, FileReader(descriptor), waiting: waiting)
+      return try open(key, FileReader(descriptor), blocking: blocking)
     } catch {
       if error.isMissing { return .missing }
-      throw error.readingError(of: key)
+      throw error.readError(of: key)
     }
   }
 
   private static func open(
-    _ key: ObjectKey, _ reader: FileReader, waiting: Bool
-  ) throws(FileFault) -> Opening {
-    guard var buffer = try reader.read(at: 0, count: firstSize, waiting: waiting) else {
-      return .wouldWait
+    _ key: ObjectKey, _ reader: FileReader, blocking: Bool
+  ) throws(FileError) -> OpenResult {
+    guard var buffer = try reader.read(at: 0, count: initialReadSize, blocking: blocking) else {
+      return .wouldBlock
     }
     let count = buffer.readableBytes
     let header: ValueHeader
     switch ValueHeader.read(from: &buffer) {
     case .damaged: throw .damaged
     // Less than a header is in memory; or in the file.
-    case .incomplete: if waiting { throw .damaged } else { return .wouldWait }
+    case .incomplete: if blocking { throw .damaged } else { return .wouldBlock }
     case .header(let whole): header = whole
     }
     let start = count - buffer.readableBytes
     let (fileSize, overflow) = start.addingReportingOverflow(header.size)
     // Who has all of a small value needs not ask for its length.
-    let isWhole = fileSize == count && count < firstSize ? true : try reader.size() == fileSize
-    guard isWhole, !overflow, header.key == key else { throw .damaged }
+    let isComplete =
+      fileSize == count && count < initialReadSize ? true : try reader.size() == fileSize
+    guard isComplete, !overflow, header.key == key else { throw .damaged }
     return .value(ValueFile(header: header, contentStart: start, first: buffer, reader: reader))
   }
 
   /// The first read: any header, and small values whole.
-  private static let firstSize = 8 << 10
+  private static let initialReadSize = 8 << 10
 
   /// Parts up to this are read at once, and the file closed before anybody sees the answer.
   static let smallSize = 64 << 10
 
   /// The bytes of a part, if it is small; nil if it would have to be waited for.
-  func read(_ part: Range<Int>, waiting: Bool) throws(ObjectStoreError) -> ByteBuffer? {
+  func read(_ part: Range<Int>, blocking: Bool) throws(ObjectStoreError) -> ByteBuffer? {
     if let slice = prefix(of: part), slice.readableBytes == part.count { return slice }
     var bytes = ByteBuffer()
-    do throws(FileFault) {
+    do throws(FileError) {
       while bytes.readableBytes < part.count {
         let offset = contentStart + part.lowerBound + bytes.readableBytes
         guard
           var next = try reader.read(
-            at: offset, count: part.count - bytes.readableBytes, waiting: waiting)
+            at: offset, count: part.count - bytes.readableBytes, blocking: blocking)
         else { return nil }
         if next.readableBytes == 0 { throw .damaged }
         bytes.writeBuffer(&next)
       }
     } catch {
-      throw error.readingError(of: header.key)
+      throw error.readError(of: header.key)
     }
     return bytes
   }
 
   /// A part that is read bit by bit.
   func content(_ part: Range<Int>) -> FileContent {
-    reader.expectSequence()
+    reader.adviseSequentialAccess()
     let first = prefix(of: part) ?? ByteBuffer()
     let start = contentStart + part.lowerBound + first.readableBytes
     return FileContent(

@@ -54,12 +54,12 @@ struct ValueHeader: Sendable {
       endianness: .little)
     buffer.writeString(key.text)
     if let contentType { buffer.writeString(contentType) }
-    let sum = buffer.withUnsafeReadableBytes { StableHash.of($0[16..<length]) }
-    buffer.setInteger(sum, at: 8, endianness: .little)
+    let checksum = buffer.withUnsafeReadableBytes { StableHash.of($0[16..<length]) }
+    buffer.setInteger(checksum, at: 8, endianness: .little)
     return buffer
   }
 
-  enum Reading {
+  enum ParseResult {
     case header(ValueHeader)
     /// The header is longer than what is given.
     case incomplete
@@ -67,11 +67,11 @@ struct ValueHeader: Sendable {
   }
 
   /// - Parameter buffer: the first bytes of a file; read up to the content.
-  static func read(from buffer: inout ByteBuffer) -> Reading {
+  static func read(from buffer: inout ByteBuffer) -> ParseResult {
     guard buffer.readableBytes >= fixedLength else { return .incomplete }
     let start = buffer.readerIndex
     guard
-      let (magic, sum, size) = buffer.getMultipleIntegers(
+      let (magic, checksum, size) = buffer.getMultipleIntegers(
         at: start, endianness: .little, as: (UInt64, UInt64, UInt64).self),
       let (high, low, modified, expires) = buffer.getMultipleIntegers(
         at: start + 24, endianness: .little, as: (UInt64, UInt64, Int64, Int64).self),
@@ -83,8 +83,8 @@ struct ValueHeader: Sendable {
     let typeCount = typeLength == noContentType ? 0 : Int(typeLength)
     let length = fixedLength + Int(keyLength) + typeCount
     guard buffer.readableBytes >= length else { return .incomplete }
-    let realSum = buffer.withUnsafeReadableBytes { StableHash.of($0[16..<length]) }
-    guard sum == realSum,
+    let actualChecksum = buffer.withUnsafeReadableBytes { StableHash.of($0[16..<length]) }
+    guard checksum == actualChecksum,
       let keyBytes = buffer.getBytes(at: start + fixedLength, length: Int(keyLength)),
       let type = buffer.getString(at: start + fixedLength + Int(keyLength), length: typeCount)
     else { return .damaged }

@@ -5,26 +5,26 @@ import Synchronization
 /// Holds a server's capabilities, and runs one probe at a time until they are known.
 final class S3CapabilityCache: Sendable {
   private struct State {
-    var findings: S3Capabilities?
+    var capabilities: S3Capabilities?
     /// The error of the last probe, and when it ended.
     var failure: (error: ObjectStoreError, time: ContinuousClock.Instant)?
   }
 
   private let state: Mutex<State>
-  private let lock: KeyTurns
+  private let lock: KeyedLock
 
   /// - Parameters:
   ///   - known: The capabilities, if no probe is needed.
   ///   - timeout: How long a request waits for a probe that another task runs.
   init(known: S3Capabilities?, timeout: Duration) {
-    state = Mutex(State(findings: known))
-    lock = KeyTurns(timeout: timeout)
+    state = Mutex(State(capabilities: known))
+    lock = KeyedLock(timeout: timeout)
   }
 
   /// Returns capabilities that are safe to read with. Reads continue on a server that fails writes.
   func forReading(_ bucket: S3Bucket) async -> S3Capabilities {
-    let (findings, hasFailed) = state.withLock { ($0.findings, $0.failure != nil) }
-    if let findings { return findings }
+    let (capabilities, hasFailed) = state.withLock { ($0.capabilities, $0.failure != nil) }
+    if let capabilities { return capabilities }
     if hasFailed { return .unverified }
     return (try? await probe(bucket, repeatsUnverified: false)) ?? .unverified
   }
@@ -33,7 +33,7 @@ final class S3CapabilityCache: Sendable {
   ///
   /// - Throws: The error of the probe.
   func forWriting(_ bucket: S3Bucket) async throws(ObjectStoreError) -> S3Capabilities {
-    if let findings = state.withLock({ $0.findings }) { return findings }
+    if let capabilities = state.withLock({ $0.capabilities }) { return capabilities }
     return try await probe(bucket, repeatsUnverified: false)
   }
 
@@ -48,23 +48,25 @@ final class S3CapabilityCache: Sendable {
   private func probe(
     _ bucket: S3Bucket, repeatsUnverified: Bool
   ) async throws(ObjectStoreError) -> S3Capabilities {
-    guard let key = try? ObjectKey("probe") else { throw .givenUp }
+    guard let key = try? ObjectKey("probe") else { throw .cancelled }
     let start = ContinuousClock.now
-    return try await lock.withTurn(key, .conditionalWrite) {
+    return try await lock.withLock(key, .conditionalWrite) {
       () async throws(ObjectStoreError) -> S3Capabilities in
       let before = state.withLock { $0 }
-      if let findings = before.findings, findings.isVerified || !repeatsUnverified {
-        return findings
+      if let capabilities = before.capabilities, capabilities.isVerified || !repeatsUnverified {
+        return capabilities
       }
       // Requests that waited for a probe share its error.
       if let failure = before.failure, failure.time > start { throw failure.error }
       do throws(ObjectStoreError) {
-        let findings = try await S3Probe(bucket).run()
-        state.withLock { $0.findings = findings }
-        if findings.isVerified || before.findings == nil { log(findings, to: bucket.logger) }
-        return findings
+        let capabilities = try await S3Probe(bucket).run()
+        state.withLock { $0.capabilities = capabilities }
+        if capabilities.isVerified || before.capabilities == nil {
+          log(capabilities, to: bucket.logger)
+        }
+        return capabilities
       } catch {
-        if error.kind == .cancelled { throw .givenUp }
+        if error.kind == .cancelled { throw .cancelled }
         // The client's own request has not been sent.
         let failure = ObjectStoreError(error.kind, error.message, cause: error.cause)
         state.withLock { $0.failure = (failure, ContinuousClock.now) }
@@ -73,10 +75,10 @@ final class S3CapabilityCache: Sendable {
     }
   }
 
-  private func log(_ findings: S3Capabilities, to logger: Logger) {
-    let limits = findings.limits
+  private func log(_ capabilities: S3Capabilities, to logger: Logger) {
+    let limits = capabilities.limits
     let message: Logger.Message =
-      findings.isVerified
+      capabilities.isVerified
       ? "probed the S3 server"
       : "the credentials may not write probe objects; assuming the limits of all known S3 servers"
     let unsupported = limits.isEmpty ? "none" : limits.joined(separator: "; ")

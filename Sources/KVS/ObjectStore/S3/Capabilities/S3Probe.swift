@@ -12,7 +12,7 @@ struct S3Probe {
     ["value", "parent", "parent/child"] + S3KeyRestriction.allCases.map(\.sample) + [
       "order/1", "order-1",
     ]
-  private static let otherVersion = S3Pin.version(ETag(high: 0, low: 0))
+  private static let otherVersion = S3Precondition.version(ETag(high: 0, low: 0))
 
   private let bucket: S3Bucket
   private let directory: String
@@ -35,7 +35,7 @@ struct S3Probe {
       found.hasDirectories = response.header("server")?.hasPrefix("SeaweedFS") ?? false
       return found
     }
-    guard response.isSuccess else { throw bucket.refusal(first, response) }
+    guard response.isSuccess else { throw bucket.storeError(for: first, response) }
     do throws(ObjectStoreError) {
       try await probeConditions(&found)
       try await probeNames(&found)
@@ -51,21 +51,24 @@ struct S3Probe {
   private func probeConditions(_ found: inout S3Capabilities) async throws(ObjectStoreError) {
     found.conditionalWrites = true
     found.conditionalUploads = true
-    for pin in [S3Pin.absent, Self.otherVersion] {
-      if try await !isRejected(put("value"), by: pin) { found.conditionalWrites = false }
-      if try await !rejectsUpload(by: pin) { found.conditionalUploads = false }
+    for precondition in [S3Precondition.absent, Self.otherVersion] {
+      if try await !isRejected(put("value"), by: precondition) { found.conditionalWrites = false }
+      if try await !rejectsUpload(by: precondition) { found.conditionalUploads = false }
     }
     found.conditionalDeletes = try await isRejected(call(.DELETE, "value"), by: Self.otherVersion)
   }
 
   /// Whether the server rejects a request because of a condition that does not hold.
-  private func isRejected(_ call: S3Call, by pin: S3Pin) async throws(ObjectStoreError) -> Bool {
+  private func isRejected(_ call: S3Call, by precondition: S3Precondition)
+    async throws(ObjectStoreError) -> Bool
+  {
     var call = call
-    call.headers += pin.headers
+    call.headers += precondition.headers
     return try await bucket.client.perform(call).status == 412
   }
 
-  private func rejectsUpload(by pin: S3Pin) async throws(ObjectStoreError) -> Bool {
+  private func rejectsUpload(by precondition: S3Precondition) async throws(ObjectStoreError) -> Bool
+  {
     var begin = try put("value")
     (begin.method, begin.body) = (.POST, nil)
     begin.query = [("uploads", "")]
@@ -78,7 +81,7 @@ struct S3Probe {
     var complete = S3MultipartUpload.completion(
       of: try key("value"), upload, [S3MultipartUpload.Part(number: 1, etag: etag)])
     complete.attempts = part.attempts
-    let isHonored = try await isRejected(complete, by: pin)
+    let isHonored = try await isRejected(complete, by: precondition)
     var abort = try call(.DELETE, "value")
     abort.query = [("uploadId", upload)]
     _ = try? await bucket.client.perform(abort)
@@ -116,7 +119,7 @@ struct S3Probe {
 
   /// Returns the names of the probe's objects that were stored with their content.
   private func list(_ prefix: String, limit: Int) async throws(ObjectStoreError) -> [String] {
-    let page = try await bucket.page(
+    let page = try await bucket.listPage(
       ListRequest(prefix: "\(directory)/\(prefix)"), nil, limit: limit)
     return page.entries.compactMap { entry in
       guard case .object(let object) = entry, object.size == Self.body.utf8.count else {
@@ -145,7 +148,7 @@ struct S3Probe {
     var call = try self.call(.PUT, name)
     call.body = ByteBuffer(string: Self.body)
     // Expired despite clock skew, but too recently for another replica's sweep.
-    call.headers = [(S3Record.expiresField, String(bucket.clock.now - 60))]
+    call.headers = [(S3ObjectRecord.expiresHeader, String(bucket.clock.now - 60))]
     return call
   }
 

@@ -12,12 +12,12 @@ struct S3Call: Sendable {
   var headers: [(name: String, value: String)] = []
   var body: ByteBuffer?
   /// Whether the body of a good answer is left to the caller to read.
-  var streams = false
+  var streamsResponse = false
   /// Whether a 200 may have an error in its body: what takes long begins to answer before it knows.
-  var mayFailLate = false
+  var mayFailInBody = false
   /// In place of the configuration's.
   var attempts: Int?
-  var answerTimeout: Duration?
+  var responseTimeout: Duration?
 
   init(_ method: HTTPMethod, _ key: ObjectKey? = nil) {
     self.method = method
@@ -26,7 +26,7 @@ struct S3Call: Sendable {
 
   /// What a connection that was just closing may have carried out is repeated quietly only where
   /// nobody asks whether it had been.
-  var isSafeToRepeat: Bool {
+  var isIdempotent: Bool {
     let isConditional = headers.contains { $0.name == "if-match" || $0.name == "if-none-match" }
     return switch method {
     case .GET, .HEAD: true
@@ -50,13 +50,13 @@ struct S3Call: Sendable {
 }
 
 /// What S3 said to a call: success, or what sending it again does not change.
-struct S3Answer {
+struct S3Response {
   var status: Int
   var headers: HTTPHeaders
   /// Empty where the body is left to the caller.
   var body: [UInt8]
   /// With the body that the caller reads; nil if there is none left.
-  var response: HTTPUpstreamResponse?
+  var stream: HTTPUpstreamResponse?
   /// What a refusal says. Empty for a HEAD, which says nothing.
   var error: S3ErrorDocument
   /// Whether an earlier attempt, that got another answer or none, may have been carried out.

@@ -28,7 +28,7 @@ final class S3Client: Sendable {
       authorityFile: configuration.authorityFile ?? environment["AWS_CA_BUNDLE"])
     settings.maximumConnections = configuration.maximumConnections
     settings.connectTimeout = configuration.connectTimeout
-    settings.answerTimeout = configuration.answerTimeout
+    settings.answerTimeout = configuration.responseTimeout
     settings.bodyIdleTimeout = configuration.bodyIdleTimeout
     settings.pauseLimit = configuration.pauseLimit
     do throws(HTTPUpstreamError) {
@@ -49,35 +49,36 @@ final class S3Client: Sendable {
   /// - Returns: an answer that is final: also refusals (`404`, `412`, `403`), which the caller
   ///   understands.
   /// - Throws: `unavailable`, `busy`, `denied` (no credentials), `cancelled`.
-  func perform(_ call: S3Call) async throws(ObjectStoreError) -> S3Answer {
+  func perform(_ call: S3Call) async throws(ObjectStoreError) -> S3Response {
     let policy = configuration.retries
     let attempts = call.attempts ?? policy.attempts
     let start = NIODeadline.now()
-    let limit = start + TimeAmount(policy.timeout)
+    let deadline = start + TimeAmount(policy.timeout)
     var mayHaveRun = false
     var hasNewCredentials = false
     var attempt = 0
     while true {
       if Task.isCancelled { throw cancelled(call, mayHaveRun) }
-      let trouble: S3Trouble
-      do throws(S3Trouble) {
-        var answer = try await send(call, limit: limit)
-        answer.mayHaveRunBefore = mayHaveRun
-        return answer
+      let failure: S3AttemptError
+      do throws(S3AttemptError) {
+        var response = try await attemptOnce(call, deadline: deadline)
+        response.mayHaveRunBefore = mayHaveRun
+        return response
       } catch {
-        trouble = error
+        failure = error
       }
-      mayHaveRun = mayHaveRun || trouble.mayHaveRun
-      if trouble.kind == .cancelled { throw cancelled(call, mayHaveRun) }
-      var isLast = !trouble.isTemporary || attempt + 1 >= attempts || NIODeadline.now() >= limit
-      if trouble.wantsNewCredentials {
-        isLast = hasNewCredentials
+      mayHaveRun = mayHaveRun || failure.mayHaveRun
+      if failure.kind == .cancelled { throw cancelled(call, mayHaveRun) }
+      var isLastAttempt =
+        !failure.isTemporary || attempt + 1 >= attempts || NIODeadline.now() >= deadline
+      if failure.needsNewCredentials {
+        isLastAttempt = hasNewCredentials
         hasNewCredentials = true
       }
-      if isLast {
+      if isLastAttempt {
         throw ObjectStoreError(
-          trouble.kind, "\(call.name) at \(endpoint.origin): \(trouble.message)",
-          mayHaveRun: mayHaveRun, cause: trouble.cause)
+          failure.kind, "\(call.name) at \(endpoint.origin): \(failure.message)",
+          mayHaveRun: mayHaveRun, cause: failure.cause)
       }
       // An error means that the task was cancelled, which the next turn finds.
       try? await Task.sleep(for: policy.backoff.delay(forRetry: attempt))
@@ -92,67 +93,71 @@ final class S3Client: Sendable {
 
   // MARK: One attempt
 
-  private func send(_ call: S3Call, limit: NIODeadline) async throws(S3Trouble) -> S3Answer {
+  private func attemptOnce(_ call: S3Call, deadline: NIODeadline) async throws(S3AttemptError)
+    -> S3Response
+  {
     let credentials = try await currentCredentials()
-    let answer: S3Answer
+    let response: S3Response
     do throws(HTTPUpstreamError) {
-      answer = try await ask(call, credentials, limit: limit)
+      response = try await send(call, credentials, deadline: deadline)
     } catch {
-      throw S3Trouble(error)
+      throw S3AttemptError(error)
     }
-    if let trouble = S3Trouble(answer, region: region) {
-      if trouble.wantsNewCredentials {
-        self.credentials.discard(credentials, since: AWSCredentialError(trouble.message))
+    if let failure = S3AttemptError(response, region: region) {
+      if failure.needsNewCredentials {
+        self.credentials.discard(credentials, errorDocument: AWSCredentialError(failure.message))
       }
-      throw trouble
+      throw failure
     }
-    return answer
+    return response
   }
 
-  private func ask(
-    _ call: S3Call, _ credentials: AWSCredentials, limit: NIODeadline
-  ) async throws(HTTPUpstreamError) -> S3Answer {
-    let response = try await upstream.send(request(for: call, credentials, limit: limit))
-    let isSuccess = (200..<300).contains(response.status)
-    var answer = S3Answer(
-      status: response.status, headers: response.headers, body: [], error: S3ErrorDocument(),
+  private func send(
+    _ call: S3Call, _ credentials: AWSCredentials, deadline: NIODeadline
+  ) async throws(HTTPUpstreamError) -> S3Response {
+    let stream = try await upstream.send(request(for: call, credentials, deadline: deadline))
+    let isSuccess = (200..<300).contains(stream.status)
+    var response = S3Response(
+      status: stream.status, headers: stream.headers, body: [], error: S3ErrorDocument(),
       mayHaveRunBefore: false)
-    if isSuccess, call.streams {
-      answer.response = response
-      return answer
+    if isSuccess, call.streamsResponse {
+      response.stream = stream
+      return response
     }
-    answer.body = Array(try await response.collect(upTo: Self.shortBodyBytes).readableBytesView)
-    if !isSuccess || call.mayFailLate { answer.error = S3ErrorDocument(answer.body) }
-    if call.method == .HEAD, [400, 403].contains(answer.status) {
-      answer.error = try await reason(of: call, answer.status, credentials, limit: limit)
+    response.body = Array(
+      try await stream.collect(upTo: Self.maximumBufferedBodyBytes).readableBytesView)
+    if !isSuccess || call.mayFailInBody { response.error = S3ErrorDocument(response.body) }
+    if call.method == .HEAD, [400, 403].contains(response.status) {
+      response.error = try await errorDocument(
+        of: call, response.status, credentials, deadline: deadline)
     }
-    if isSuccess, !answer.error.code.isEmpty { answer.status = answer.error.likelyStatus }
-    return answer
+    if isSuccess, !response.error.code.isEmpty { response.status = response.error.equivalentStatus }
+    return response
   }
 
   /// Why a HEAD was refused, whose answer has no room for it: says the GET of a byte. Credentials that
   /// have expired and a key that may not be read need different things.
-  private func reason(
-    of call: S3Call, _ status: Int, _ credentials: AWSCredentials, limit: NIODeadline
+  private func errorDocument(
+    of call: S3Call, _ status: Int, _ credentials: AWSCredentials, deadline: NIODeadline
   ) async throws(HTTPUpstreamError) -> S3ErrorDocument {
     var call = call
     call.method = .GET
     call.headers.append(("range", "bytes=0-0"))
     // A value that can be read after all is not.
-    call.streams = true
-    let answer = try await ask(call, credentials, limit: limit)
-    answer.response?.close()
-    return answer.status == status ? answer.error : S3ErrorDocument()
+    call.streamsResponse = true
+    let response = try await send(call, credentials, deadline: deadline)
+    response.stream?.close()
+    return response.status == status ? response.error : S3ErrorDocument()
   }
 
   /// Errors, and what S3 says of uploads.
-  private static let shortBodyBytes = 256 << 10
+  private static let maximumBufferedBodyBytes = 256 << 10
 
-  private func currentCredentials() async throws(S3Trouble) -> AWSCredentials {
+  private func currentCredentials() async throws(S3AttemptError) -> AWSCredentials {
     do throws(AWSCredentialError) {
       return try await credentials.current()
     } catch {
-      throw S3Trouble(.denied, error.description, cause: error)
+      throw S3AttemptError(.denied, error.description, cause: error)
     }
   }
 
@@ -171,7 +176,7 @@ final class S3Client: Sendable {
   }
 
   private func request(
-    for call: S3Call, _ credentials: AWSCredentials, limit: NIODeadline
+    for call: S3Call, _ credentials: AWSCredentials, deadline: NIODeadline
   ) -> HTTPUpstreamRequest {
     let signature = signer(for: credentials)
     let payload =
@@ -189,8 +194,8 @@ final class S3Client: Sendable {
     headers.append(("authorization", authorization))
     return HTTPUpstreamRequest(
       call.method, query.isEmpty ? path : "\(path)?\(query)", headers: HTTPHeaders(headers),
-      body: call.body.map { .bytes([$0]) } ?? .none, isRepeatable: call.isSafeToRepeat,
+      body: call.body.map { .bytes([$0]) } ?? .none, isRepeatable: call.isIdempotent,
       // A body that moves on may take its time.
-      deadline: call.body == nil ? limit : nil, answerTimeout: call.answerTimeout)
+      deadline: call.body == nil ? deadline : nil, answerTimeout: call.responseTimeout)
   }
 }

@@ -32,7 +32,7 @@ package struct S3Configuration: Sendable {
   /// which S3 asks for, and at most ``partMemory``.
   package var partBytes = 8 << 20
   /// The most parts of one value that are on their way at the same time.
-  package var partsAtOnce = 4
+  package var maximumConcurrentParts = 4
 
   package var retries = S3RetryPolicy()
   /// The most connections of each event loop.
@@ -40,7 +40,7 @@ package struct S3Configuration: Sendable {
   package var connectTimeout = Duration.seconds(3)
   /// From the end of a request until the head of its answer. Completing a value of many parts may
   /// take S3 longer: see ``completionTimeout``.
-  package var answerTimeout = Duration.seconds(15)
+  package var responseTimeout = Duration.seconds(15)
   package var completionTimeout = Duration.seconds(120)
   /// How long a body, either way, may stand still while this side is ready for more.
   package var bodyIdleTimeout = Duration.seconds(15)

@@ -9,7 +9,7 @@ import NIOHTTP1
 struct ContainerCredentials: AWSCredentialSource {
   let name = "container"
   let environment: AWSEnvironment
-  let service: CredentialService
+  let service: CredentialHTTPClient
 
   /// Of ECS, and of EKS for both families: other hosts get no token in plain text.
   private static let trustedHosts = [
@@ -21,13 +21,13 @@ struct ContainerCredentials: AWSCredentialSource {
     var headers = HTTPHeaders()
     headers.add(name: "Accept", value: "application/json")
     if let token = try token() { headers.add(name: "Authorization", value: token) }
-    let place = "the credentials service of the container at \(origin)"
-    let answer = try await service.ask(
-      origin, HTTPUpstreamRequest(.GET, target, headers: headers), place: place)
-    guard answer.status == 200 else {
-      throw AWSCredentialError("\(place) refused: status \(answer.status)")
+    let source = "the credentials service of the container at \(origin)"
+    let response = try await service.send(
+      origin, HTTPUpstreamRequest(.GET, target, headers: headers), source: source)
+    guard response.status == 200 else {
+      throw AWSCredentialError("\(source) refused: status \(response.status)")
     }
-    return try CredentialService.parse(answer.body, place: place)
+    return try CredentialHTTPClient.parse(response.body, source: source)
   }
 
   private func address() throws(AWSCredentialError) -> (HTTPOrigin, String)? {
@@ -61,7 +61,7 @@ struct ContainerCredentials: AWSCredentialSource {
   private func token() throws(AWSCredentialError) -> String? {
     var token = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
     if let file = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] {
-      token = try SmallTextFile.read(file)?.trimmingSpace()
+      token = try SmallTextFile.read(file)?.trimmingWhitespace()
       if token == nil { throw AWSCredentialError("the container's token \(file) is not there") }
     }
     if let token, token.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {

@@ -14,7 +14,7 @@ final class CredentialCache: Sendable {
     var nextFetch: Int64 = .min
     var failure: AWSCredentialError?
     /// Why a server did not take the last ones; nil since it had new ones.
-    var refusal: AWSCredentialError?
+    var rejection: AWSCredentialError?
     /// After a refusal that led to a fetch at once: no other one does before this second.
     var nextUrgentFetch: Int64 = .min
   }
@@ -23,7 +23,7 @@ final class CredentialCache: Sendable {
   static let refreshAhead: Int64 = 300
   /// How many seconds before their end they are not used any more: a request takes time.
   private static let margin: Int64 = 15
-  private static let pauseAfterFailure: Int64 = 5
+  private static let refetchDelay: Int64 = 5
 
   private let source: any AWSCredentialSource
   private let clock: WallClock
@@ -34,7 +34,7 @@ final class CredentialCache: Sendable {
     self.clock = clock
   }
 
-  private enum Step {
+  private enum Action {
     case use(AWSCredentials)
     case wait(Task<Outcome, Never>)
     case fail(AWSCredentialError)
@@ -42,7 +42,7 @@ final class CredentialCache: Sendable {
 
   /// Credentials that are good for now.
   func current() async throws(AWSCredentialError) -> AWSCredentials {
-    switch step() {
+    switch nextAction() {
     case .use(let credentials): return credentials
     case .fail(let error): throw error
     case .wait(let task): return try await task.value.get()
@@ -53,30 +53,32 @@ final class CredentialCache: Sendable {
   /// once, but not with every request where the new ones are no better.
   ///
   /// - Parameter refusal: what to say while there are no others.
-  func discard(_ credentials: AWSCredentials, since refusal: AWSCredentialError) {
+  func discard(_ credentials: AWSCredentials, reason rejection: AWSCredentialError) {
     let now = clock.now
     state.withLock { state in
       guard state.credentials == credentials else { return }
       state.credentials = nil
-      state.refusal = refusal
+      state.rejection = rejection
       if now >= state.nextUrgentFetch {
         state.nextFetch = .min
-        state.nextUrgentFetch = now + Self.pauseAfterFailure
+        state.nextUrgentFetch = now + Self.refetchDelay
       }
     }
   }
 
-  private func step() -> Step {
+  private func nextAction() -> Action {
     let now = clock.now
     return state.withLock { state in
-      let rest = state.credentials.map { ($0.expires ?? .max) - now } ?? .min
-      if let credentials = state.credentials, rest > Self.refreshAhead { return .use(credentials) }
-      let isUsable = rest > Self.margin
+      let remaining = state.credentials.map { ($0.expires ?? .max) - now } ?? .min
+      if let credentials = state.credentials, remaining > Self.refreshAhead {
+        return .use(credentials)
+      }
+      let isUsable = remaining > Self.margin
       if state.fetching == nil, now >= state.nextFetch { state.fetching = fetch() }
       if isUsable, let credentials = state.credentials { return .use(credentials) }
       if let task = state.fetching { return .wait(task) }
       return .fail(
-        state.refusal ?? state.failure ?? AWSCredentialError("the credentials have expired"))
+        state.rejection ?? state.failure ?? AWSCredentialError("the credentials have expired"))
     }
   }
 
@@ -91,9 +93,10 @@ final class CredentialCache: Sendable {
         }
         outcome = .success(credentials)
       } catch {
-        let refusal = state.withLock { $0.refusal }
+        let rejection = state.withLock { $0.rejection }
         outcome = .failure(
-          refusal.map { AWSCredentialError("\($0); there are no new ones", cause: error) } ?? error)
+          rejection.map { AWSCredentialError("\($0); there are no new ones", cause: error) }
+            ?? error)
       }
       let now = clock.now
       state.withLock { state in
@@ -102,12 +105,12 @@ final class CredentialCache: Sendable {
         case .success(let credentials):
           state.credentials = credentials
           state.failure = nil
-          state.refusal = nil
+          state.rejection = nil
           // Credentials that end soon as they come are not fetched with every request.
-          state.nextFetch = now + Self.pauseAfterFailure
+          state.nextFetch = now + Self.refetchDelay
         case .failure(let error):
           state.failure = error
-          state.nextFetch = now + Self.pauseAfterFailure
+          state.nextFetch = now + Self.refetchDelay
         }
       }
       return outcome

@@ -9,7 +9,7 @@ package struct CredentialChain: AWSCredentialSource {
   private let sources: [any AWSCredentialSource]
 
   package init(_ environment: AWSEnvironment, eventLoopGroup: any EventLoopGroup) {
-    let service = CredentialService(
+    let service = CredentialHTTPClient(
       eventLoopGroup: eventLoopGroup, authorityFile: environment["AWS_CA_BUNDLE"])
     sources = [
       EnvironmentCredentials(environment: environment),
@@ -24,9 +24,9 @@ package struct CredentialChain: AWSCredentialSource {
     for source in sources {
       if let credentials = try await source.fetch() { return credentials }
     }
-    let places = sources.map(\.name).joined(separator: ", ")
+    let names = sources.map(\.name).joined(separator: ", ")
     throw AWSCredentialError(
-      "no credentials: looked in \(places). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+      "no credentials: looked in \(names). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
         + "give the Pod a role")
   }
 }

@@ -9,7 +9,7 @@ import NIOHTTP1
 struct InstanceCredentials: AWSCredentialSource {
   let name = "instance metadata"
   let environment: AWSEnvironment
-  let service: CredentialService
+  let service: CredentialHTTPClient
 
   private static let path = "/latest/meta-data/iam/security-credentials/"
 
@@ -22,38 +22,38 @@ struct InstanceCredentials: AWSCredentialSource {
     guard let (origin, base) = HTTPOrigin.parse(address) else {
       throw AWSCredentialError("AWS_EC2_METADATA_SERVICE_ENDPOINT is no http(s):// address")
     }
-    let place = "the instance metadata service at \(origin)"
+    let source = "the instance metadata service at \(origin)"
     let token: [UInt8]
     do throws(AWSCredentialError) {
-      let answer = try await service.ask(
+      let response = try await service.send(
         origin,
         HTTPUpstreamRequest(
           .PUT, "\(base)/latest/api/token",
-          headers: ["X-aws-ec2-metadata-token-ttl-seconds": "21600"]), place: place, attempts: 2)
+          headers: ["X-aws-ec2-metadata-token-ttl-seconds": "21600"]), source: source, attempts: 2)
       // Something else lives at that address.
-      guard answer.status == 200 else { return nil }
-      token = answer.body
+      guard response.status == 200 else { return nil }
+      token = response.body
     } catch {
       // Not on such a machine.
       return nil
     }
-    let field = String(decoding: token.filter { $0 > 0x20 && $0 < 0x7f }, as: UTF8.self)
-    let headers: HTTPHeaders = ["X-aws-ec2-metadata-token": field]
-    let roles = try await service.ask(
-      origin, HTTPUpstreamRequest(.GET, base + Self.path, headers: headers), place: place)
+    let sessionToken = String(decoding: token.filter { $0 > 0x20 && $0 < 0x7f }, as: UTF8.self)
+    let headers: HTTPHeaders = ["X-aws-ec2-metadata-token": sessionToken]
+    let roles = try await service.send(
+      origin, HTTPUpstreamRequest(.GET, base + Self.path, headers: headers), source: source)
     // The machine has no role.
     if roles.status == 404 { return nil }
     guard roles.status == 200,
       let role = String(decoding: roles.body, as: UTF8.self)
-        .split(whereSeparator: \.isNewline).first.map({ String($0).trimmingSpace() })
-    else { throw AWSCredentialError("\(place) names no role: status \(roles.status)") }
-    let answer = try await service.ask(
+        .split(whereSeparator: \.isNewline).first.map({ String($0).trimmingWhitespace() })
+    else { throw AWSCredentialError("\(source) names no role: status \(roles.status)") }
+    let response = try await service.send(
       origin,
       HTTPUpstreamRequest(
-        .GET, base + Self.path + PercentEncoding.encode(role), headers: headers), place: place)
-    guard answer.status == 200 else {
-      throw AWSCredentialError("\(place) refused the role \(role): status \(answer.status)")
+        .GET, base + Self.path + PercentEncoding.encode(role), headers: headers), source: source)
+    guard response.status == 200 else {
+      throw AWSCredentialError("\(source) refused the role \(role): status \(response.status)")
     }
-    return try CredentialService.parse(answer.body, place: place)
+    return try CredentialHTTPClient.parse(response.body, source: source)
   }
 }

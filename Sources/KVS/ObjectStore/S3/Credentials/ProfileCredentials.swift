@@ -1,7 +1,7 @@
 /// A profile of the shared files: keys, or a role to take with a web identity.
 struct ProfileCredentials: AWSCredentialSource {
   let environment: AWSEnvironment
-  let service: CredentialService
+  let service: CredentialHTTPClient
 
   var name: String { "profile" }
 
@@ -46,7 +46,7 @@ struct AWSProfileFile {
   init(_ text: String, isConfiguration: Bool) {
     var profile: String?
     for line in text.split(whereSeparator: \.isNewline) {
-      let trimmed = String(line).trimmingSpace()
+      let trimmed = String(line).trimmingWhitespace()
       if trimmed.isEmpty || trimmed.hasPrefix("#") || trimmed.hasPrefix(";") { continue }
       if trimmed.hasPrefix("[") {
         profile = Self.name(of: trimmed, isConfiguration: isConfiguration)
@@ -57,19 +57,19 @@ struct AWSProfileFile {
       guard let profile, line.first?.isWhitespace == false,
         let separator = trimmed.firstIndex(of: "=")
       else { continue }
-      let key = String(trimmed[..<separator]).trimmingSpace().lowercased()
+      let key = String(trimmed[..<separator]).trimmingWhitespace().lowercased()
       let value = String(trimmed[trimmed.index(after: separator)...])
-      profiles[profile]?[key] = Self.withoutComment(value).trimmingSpace()
+      profiles[profile]?[key] = Self.withoutComment(value).trimmingWhitespace()
     }
   }
 
   private static func name(of header: String, isConfiguration: Bool) -> String? {
     guard let end = header.firstIndex(of: "]") else { return nil }
-    let name = String(header[header.index(after: header.startIndex)..<end]).trimmingSpace()
+    let name = String(header[header.index(after: header.startIndex)..<end]).trimmingWhitespace()
     guard isConfiguration, name != "default" else { return name }
     let words = name.split(maxSplits: 1, whereSeparator: \.isWhitespace)
     guard words.count == 2, words[0] == "profile" else { return nil }
-    return String(words[1]).trimmingSpace()
+    return String(words[1]).trimmingWhitespace()
   }
 
   /// A comment in a line of a setting begins behind white space.

@@ -7,14 +7,14 @@ enum SmallTextFile {
   /// Returns the content of a UTF-8 file, or nil if the file does not exist. Blocks.
   static func read(_ path: String) throws(AWSCredentialError) -> String? {
     var bytes: [UInt8] = []
-    do throws(FileFault) {
+    do throws(FileError) {
       let file = try Descriptor(path, O_RDONLY)
       var buffer = [UInt8](repeating: 0, count: 16 << 10)
       while true {
         let count = try retryingInterrupts { Glibc.read(file.number, &buffer, buffer.count) }
         if count == 0 { break }
         bytes += buffer[..<count]
-        if bytes.count > limit { throw FileFault(code: EFBIG) }
+        if bytes.count > limit { throw FileError(code: EFBIG) }
       }
       withExtendedLifetime(file) {}
     } catch {
@@ -29,7 +29,7 @@ enum SmallTextFile {
 }
 
 extension String {
-  func trimmingSpace() -> String {
+  func trimmingWhitespace() -> String {
     var rest = self[...]
     while rest.first?.isWhitespace == true { rest.removeFirst() }
     while rest.last?.isWhitespace == true { rest.removeLast() }

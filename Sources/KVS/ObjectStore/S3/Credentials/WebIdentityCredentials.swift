@@ -10,7 +10,7 @@ import NIOHTTP1
 struct WebIdentityCredentials: AWSCredentialSource {
   let name = "web identity"
   let environment: AWSEnvironment
-  let service: CredentialService
+  let service: CredentialHTTPClient
 
   func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
     guard let file = environment["AWS_WEB_IDENTITY_TOKEN_FILE"] else { return nil }
@@ -25,9 +25,9 @@ struct WebIdentityCredentials: AWSCredentialSource {
   /// - Parameter tokenFile: read each time, since the kubelet replaces it.
   static func fetch(
     role: String, tokenFile: String, session: String?, environment: AWSEnvironment,
-    service: CredentialService
+    service: CredentialHTTPClient
   ) async throws(AWSCredentialError) -> AWSCredentials {
-    guard let token = try SmallTextFile.read(tokenFile)?.trimmingSpace() else {
+    guard let token = try SmallTextFile.read(tokenFile)?.trimmingWhitespace() else {
       throw AWSCredentialError("the web identity token \(tokenFile) is not there")
     }
     let (origin, path) = try endpoint(environment)
@@ -36,13 +36,13 @@ struct WebIdentityCredentials: AWSCredentialSource {
       ("RoleSessionName", session ?? "http-kvs"), ("WebIdentityToken", token),
     ]
     let form = fields.map { "\($0)=\(PercentEncoding.encode($1))" }.joined(separator: "&")
-    let answer = try await service.ask(
+    let response = try await service.send(
       origin,
       HTTPUpstreamRequest(
         .POST, path + "/",
         headers: ["Content-Type": "application/x-www-form-urlencoded", "Accept": "text/xml"],
-        body: .bytes([ByteBuffer(string: form)]), isRepeatable: true), place: "STS at \(origin)")
-    return try read(answer.body, status: answer.status, origin: origin, role: role)
+        body: .bytes([ByteBuffer(string: form)]), isRepeatable: true), source: "STS at \(origin)")
+    return try read(response.body, status: response.status, origin: origin, role: role)
   }
 
   private static func endpoint(

@@ -17,7 +17,7 @@ struct S3ErrorDocument: Sendable, Hashable {
   init() {}
 
   /// The status that this error has where it is not found out too late to say so.
-  var likelyStatus: Int {
+  var equivalentStatus: Int {
     switch code {
     case "PreconditionFailed": 412
     case "ConditionalRequestConflict", "OperationAborted": 409

@@ -55,23 +55,24 @@ final class S3Bucket: Sendable {
   // MARK: Operations
 
   /// Sends one `HeadObject` request.
-  func headObject(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Look {
+  func headObject(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Lookup
+  {
     var call = S3Call(.HEAD, key)
     call.attempts = attempts
-    let answer = try await client.perform(call)
-    if answer.isSuccess {
-      let record = try S3Record(answer)
+    let response = try await client.perform(call)
+    if response.isSuccess {
+      let record = try S3ObjectRecord(response)
       return record.info.etag.text.isEmpty ? .directory(nil) : .found(record)
     }
-    switch (answer.status, answer.error.code) {
+    switch (response.status, response.error.code) {
     case (404, _): return .missing
     case (403, ""), (403, "AccessDenied"): return .hidden
-    default: throw refusal(call, answer)
+    default: throw storeError(for: call, response)
     }
   }
 
   /// One page of S3.
-  func page(
+  func listPage(
     _ request: ListRequest, _ continuation: String?, limit: Int
   ) async throws(ObjectStoreError) -> Page {
     var call = S3Call(.GET)
@@ -86,8 +87,8 @@ final class S3Bucket: Sendable {
     } else if let after = request.after, !after.isEmpty {
       call.query.append(("start-after", after))
     }
-    call.streams = true
-    let document = try await document(call)
+    call.streamsResponse = true
+    let document = try await readListing(call)
     let entries =
       document.objects.map { ListPage.Entry.object($0) }
       + document.prefixes.map { ListPage.Entry.prefix($0) }
@@ -98,23 +99,23 @@ final class S3Bucket: Sendable {
   }
 
   /// Reads a list; one that breaks off is asked for again.
-  private func document(_ call: S3Call) async throws(ObjectStoreError) -> S3ListDocument {
+  private func readListing(_ call: S3Call) async throws(ObjectStoreError) -> S3ListDocument {
     var attempt = 0
     while true {
-      let answer = try await client.perform(call)
-      guard let response = answer.response else { throw refusal(call, answer) }
+      let response = try await client.perform(call)
+      guard let stream = response.stream else { throw storeError(for: call, response) }
       do {
         var document = S3ListDocument()
-        while let part = try await response.next() { try document.append(part.readableBytesView) }
+        while let part = try await stream.next() { try document.append(part.readableBytesView) }
         try document.finish()
         return document
       } catch let error as XMLError {
-        response.close()
+        stream.close()
         throw ObjectStoreError(
           .corrupt, "S3 answered with a list that cannot be read", cause: error)
       } catch {
-        response.close()
-        if Task.isCancelled { throw .givenUp }
+        stream.close()
+        if Task.isCancelled { throw .cancelled }
         attempt += 1
         guard attempt < configuration.retries.attempts else {
           throw ObjectStoreError(.unavailable, "listing: \(error)", cause: error)
@@ -132,14 +133,16 @@ final class S3Bucket: Sendable {
     call.query = [("list-type", "2"), ("max-keys", "1")]
     if !configuration.keyPrefix.isEmpty { call.query.append(("prefix", configuration.keyPrefix)) }
     call.attempts = attempts
-    let answer = try await client.perform(call)
-    if answer.isSuccess || answer.status == 403 {
-      if answer.status == 403, answer.error.code != "AccessDenied" { throw refusal(call, answer) }
-      let permission = (answer.isSuccess, clock.now + Self.permissionLifetime)
+    let response = try await client.perform(call)
+    if response.isSuccess || response.status == 403 {
+      if response.status == 403, response.error.code != "AccessDenied" {
+        throw storeError(for: call, response)
+      }
+      let permission = (response.isSuccess, clock.now + Self.permissionLifetime)
       listPermission.withLock { $0 = permission }
-      return answer.isSuccess
+      return response.isSuccess
     }
-    throw refusal(call, answer)
+    throw storeError(for: call, response)
   }
 
   /// As ``mayList(attempts:)``, without a request while the last result is remembered.
@@ -154,23 +157,23 @@ final class S3Bucket: Sendable {
   ///
   /// S3 says 403 and not 404 to those who may not list the bucket. So where they may, a 403 is a
   /// refusal; where they may not, it is taken for a missing key.
-  func isMissing(_ call: S3Call, _ answer: S3Answer) async throws(ObjectStoreError) -> Bool {
-    guard answer.status == 403 else { return answer.status == 404 }
-    if !answer.error.code.isEmpty, answer.error.code != "AccessDenied" {
-      throw refusal(call, answer)
+  func isMissing(_ call: S3Call, _ response: S3Response) async throws(ObjectStoreError) -> Bool {
+    guard response.status == 403 else { return response.status == 404 }
+    if !response.error.code.isEmpty, response.error.code != "AccessDenied" {
+      throw storeError(for: call, response)
     }
-    if try await isListingAllowed() { throw refusal(call, answer) }
+    if try await isListingAllowed() { throw storeError(for: call, response) }
     logger.debug("S3 refuses a read and a list: taken for a missing key")
     return true
   }
 
   /// What to say of an answer that nobody wanted.
-  func refusal(_ call: S3Call, _ answer: S3Answer) -> ObjectStoreError {
-    switch (answer.status, answer.error.code) {
+  func storeError(for call: S3Call, _ response: S3Response) -> ObjectStoreError {
+    switch (response.status, response.error.code) {
     case (400, "XMinioInvalidObjectName"), (400, "XMinioInvalidResourceName"),
       (400, "KeyTooLongError"), (400, "InvalidObjectName"), (400, "InvalidURI"):
       return ObjectStoreError(
-        .invalidKey, "this S3 server does not accept the key as a name (\(answer.error.code))")
+        .invalidKey, "this S3 server does not accept the key as a name (\(response.error.code))")
     case (_, "XMinioObjectExistsAsDirectory"), (_, "XMinioParentIsObject"),
       (_, "ExistingObjectIsDirectory"), (_, "ExistingObjectIsFile"):
       return .nestedKey
@@ -178,17 +181,17 @@ final class S3Bucket: Sendable {
       return ObjectStoreError(.unsupported, "this S3 server does not implement the request")
     default: break
     }
-    let code = answer.error.code.isEmpty ? "" : ", \(answer.error.code)"
-    let message = answer.error.message.isEmpty ? "" : ": \(answer.error.message)"
+    let code = response.error.code.isEmpty ? "" : ", \(response.error.code)"
+    let message = response.error.message.isEmpty ? "" : ": \(response.error.message)"
     let text =
-      "\(call.name) at \(client.endpoint.origin) was refused (status \(answer.status)\(code))"
+      "\(call.name) at \(client.endpoint.origin) was refused (status \(response.status)\(code))"
     let kind: ObjectStoreError.Kind =
-      switch (answer.status, answer.error.code) {
+      switch (response.status, response.error.code) {
       case (_, "EntityTooLarge"): .tooLarge
       case (_, "QuotaExceeded"), (_, "XMinioAdminBucketQuotaExceeded"), (507, _): .full
       case (400, _), (403, _), (405, _): .denied
       default: .unavailable
       }
-    return ObjectStoreError(kind, text + message, mayHaveRun: answer.mayHaveRunBefore)
+    return ObjectStoreError(kind, text + message, mayHaveRun: response.mayHaveRunBefore)
   }
 }

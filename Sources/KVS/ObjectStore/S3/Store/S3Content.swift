@@ -6,33 +6,33 @@ final class S3Content: ObjectContent {
   private let key: ObjectKey
   private let etag: ETag
   private let reader: S3Reader
-  private var response: HTTPUpstreamResponse
+  private var stream: HTTPUpstreamResponse
   /// What is still to come.
-  private var rest: Range<Int>
+  private var remaining: Range<Int>
   private var resumes = 0
   /// What came since the last resume.
   private var received = 0
   /// A resume that brings so much was worth it.
-  private static let progressBytes = 16 << 10
+  private static let minimumProgressBytes = 16 << 10
 
   init(
-    _ response: HTTPUpstreamResponse, of key: ObjectKey, etag: ETag, bytes: Range<Int>,
+    _ stream: HTTPUpstreamResponse, of key: ObjectKey, etag: ETag, bytes: Range<Int>,
     from reader: S3Reader
   ) {
-    self.response = response
+    self.stream = stream
     self.key = key
     self.etag = etag
-    rest = bytes
+    remaining = bytes
     self.reader = reader
   }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
-    while !rest.isEmpty {
+    while !remaining.isEmpty {
       let part: ByteBuffer?
       do throws(HTTPUpstreamError) {
-        part = try await response.next()
+        part = try await stream.next()
       } catch {
-        if error.kind == .cancelled { throw .givenUp }
+        if error.kind == .cancelled { throw .cancelled }
         try await resume(after: error)
         continue
       }
@@ -42,23 +42,23 @@ final class S3Content: ObjectContent {
         continue
       }
       if part.readableBytes == 0 { continue }
-      guard part.readableBytes <= rest.count else {
+      guard part.readableBytes <= remaining.count else {
         throw corrupt("S3 sent more of a value than it has")
       }
-      rest = (rest.lowerBound + part.readableBytes)..<rest.upperBound
+      remaining = (remaining.lowerBound + part.readableBytes)..<remaining.upperBound
       received += part.readableBytes
       return part
     }
     return nil
   }
 
-  func close() { response.close() }
+  func close() { stream.close() }
 
   private func resume(after error: HTTPUpstreamError?) async throws(ObjectStoreError) {
-    response.close()
+    stream.close()
     // It was dropped from this side: the reader had stopped, and others waited for a connection.
     if error?.kind != .gaveWay {
-      resumes = received >= Self.progressBytes ? 1 : resumes + 1
+      resumes = received >= Self.minimumProgressBytes ? 1 : resumes + 1
       received = 0
     }
     guard resumes <= reader.bucket.configuration.maximumResumes else {
@@ -67,14 +67,14 @@ final class S3Content: ObjectContent {
         "the connection to S3 broke \(resumes) times in a row in the middle of a value",
         cause: error)
     }
-    guard let next = try await reader.resume(key, rest, of: etag).response else {
+    guard let next = try await reader.resume(key, remaining, of: etag).stream else {
       throw corrupt("S3 sent no more of a value")
     }
-    response = next
+    stream = next
   }
 
   private func corrupt(_ message: String) -> ObjectStoreError {
-    response.close()
+    stream.close()
     return ObjectStoreError(.corrupt, message)
   }
 }

@@ -3,7 +3,7 @@ import NIOHTTP1
 
 /// Deletes values and expired objects, with or without server support for conditional deletes.
 struct S3Deleter: Sendable {
-  private static let maximumTurns = 8
+  private static let maximumAttempts = 8
   /// The seconds for which a removal marker holds off writers if its process fails.
   private static let removalSeconds: Int64 = 40
   /// The seconds that a delete request may take to reach the server.
@@ -11,7 +11,7 @@ struct S3Deleter: Sendable {
 
   let bucket: S3Bucket
   let metadata: S3MetadataReader
-  let turns: KeyTurns
+  let locks: KeyedLock
   let cleanups: DirectoryCleanups
 
   func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError) {
@@ -23,8 +23,8 @@ struct S3Deleter: Sendable {
         "this S3 server does not support If-Match on deletes: delete without it, or write a value "
           + "with If-Match and x-kvs-ttl")
     }
-    for _ in 0..<Self.maximumTurns {
-      let record = try await metadata.live(key)
+    for _ in 0..<Self.maximumAttempts {
+      let record = try await metadata.findLive(key)
       guard condition.holds(for: record?.info) else { throw .conditionFailed(condition) }
       guard let record else { return }
       if try await remove(key, record.info.etag) { return }
@@ -38,9 +38,9 @@ struct S3Deleter: Sendable {
       return try await deleteObject(key)
     }
     // MinIO accepts a write with `If-Match` if the key is missing, so those must not overlap this.
-    try await turns.withTurn(key, .conditionalWrite) { () async throws(ObjectStoreError) -> Void in
+    try await locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) -> Void in
       // A directory, and the removal marker of another process, are not this key's value.
-      switch try await metadata.lookAfterRemoval(key) {
+      switch try await metadata.lookUpAfterRemoval(key) {
       case .missing, .directory(nil): return
       case .found, .directory, .hidden: try await deleteObject(key)
       }
@@ -51,8 +51,10 @@ struct S3Deleter: Sendable {
     if await bucket.readCapabilities.hasDirectories { cleanups.recordDelete(of: key) }
     var call = S3Call(.DELETE, key)
     call.attempts = attempts
-    let answer = try await bucket.client.perform(call)
-    guard answer.isSuccess || answer.status == 404 else { throw bucket.refusal(call, answer) }
+    let response = try await bucket.client.perform(call)
+    guard response.isSuccess || response.status == 404 else {
+      throw bucket.storeError(for: call, response)
+    }
   }
 
   /// Removes an expired object, but never a value that replaces it meanwhile.
@@ -61,7 +63,9 @@ struct S3Deleter: Sendable {
   /// Writers wait while they see the marker, so the delete that follows can only hit the marker.
   ///
   /// - Returns: Whether the object is gone.
-  func removeExpired(_ key: ObjectKey, _ record: S3Record) async throws(ObjectStoreError) -> Bool {
+  func removeExpired(_ key: ObjectKey, _ record: S3ObjectRecord) async throws(ObjectStoreError)
+    -> Bool
+  {
     let capabilities = try await bucket.writeCapabilities()
     if capabilities.conditionalDeletes {
       return try await remove(key, record.info.etag, attempts: 1)
@@ -72,11 +76,11 @@ struct S3Deleter: Sendable {
     var call = S3Call(.PUT, key)
     call.attempts = 1
     call.body = ByteBuffer(string: marker.id)
-    call.headers = marker.headers + S3Pin.version(record.info.etag).headers
-    call.headers.append((S3Record.removalDeadlineHeader, String(deadline)))
-    let answer = try await bucket.client.perform(call)
-    if answer.status == 412 || answer.status == 404 { return false }
-    guard answer.isSuccess else { throw bucket.refusal(call, answer) }
+    call.headers = marker.headers + S3Precondition.version(record.info.etag).headers
+    call.headers.append((S3ObjectRecord.removalDeadlineHeader, String(deadline)))
+    let response = try await bucket.client.perform(call)
+    if response.status == 412 || response.status == 404 { return false }
+    guard response.isSuccess else { throw bucket.storeError(for: call, response) }
     guard bucket.clock.now + Self.deleteSeconds <= deadline else { return false }
     try await deleteObject(key, attempts: 1)
     return true
@@ -92,12 +96,14 @@ struct S3Deleter: Sendable {
     if await bucket.readCapabilities.hasDirectories { cleanups.recordDelete(of: key) }
     var call = S3Call(.DELETE, key)
     call.attempts = attempts
-    call.headers = S3Pin.version(etag).headers
-    let answer = try await bucket.client.perform(call)
-    if answer.isSuccess { return true }
-    guard answer.status == 412 || answer.status == 404 else { throw bucket.refusal(call, answer) }
+    call.headers = S3Precondition.version(etag).headers
+    let response = try await bucket.client.perform(call)
+    if response.isSuccess { return true }
+    guard response.status == 412 || response.status == 404 else {
+      throw bucket.storeError(for: call, response)
+    }
     // Gone by an attempt of ours whose answer was lost.
-    if answer.mayHaveRunBefore { return try await metadata.record(key)?.info.etag != etag }
+    if response.mayHaveRunBefore { return try await metadata.find(key)?.info.etag != etag }
     return false
   }
 }

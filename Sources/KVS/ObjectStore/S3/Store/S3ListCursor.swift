@@ -79,14 +79,14 @@ struct S3ListCursor {
         if prefix.lexicographicallyPrecedes(name) { levels = [] }
         continue
       }
-      let fold = PageBuilder.fold(name, after: prefix, at: delimiter)
-      guard position.isBefore(fold ?? name) else { continue }
-      guard let fold else {
+      let commonPrefix = ListPageBuilder.commonPrefix(name, after: prefix, at: delimiter)
+      guard position.isBefore(commonPrefix ?? name) else { continue }
+      guard let commonPrefix else {
         position = .after(name)
         return candidate
       }
-      position = .past(fold)
-      return .prefix(String(decoding: fold, as: UTF8.self))
+      position = .past(commonPrefix)
+      return .prefix(String(decoding: commonPrefix, as: UTF8.self))
     }
     return nil
   }
@@ -111,8 +111,8 @@ struct S3ListCursor {
     else { return }
     var level = Level(request: ListRequest(prefix: String(decoding: start, as: UTF8.self)))
     // With a delimiter other than a slash, MinIO can return the same page forever.
-    let isFoldedByServer = capabilities == .standard || delimiter == "/"
-    level.request.delimiter = isFoldedByServer ? delimiter : nil
+    let isGroupedByServer = capabilities == .standard || delimiter == "/"
+    level.request.delimiter = isGroupedByServer ? delimiter : nil
     if !capabilities.sortedListings { level.request.delimiter = "/" }
     defer { levels.append(level) }
     guard after.starts(with: start) else { return }
@@ -145,7 +145,7 @@ struct S3ListCursor {
         upcoming.map({ directory.lexicographicallyPrecedes($0) }) ?? true
       {
         levels[top].directories.removeLast()
-        if PageBuilder.fold(directory, after: prefix, at: delimiter) != nil {
+        if ListPageBuilder.commonPrefix(directory, after: prefix, at: delimiter) != nil {
           return .prefix(String(decoding: directory, as: UTF8.self))
         }
         if directory.starts(with: prefix) { open(directory, delimiter: nil) }
@@ -169,7 +169,7 @@ struct S3ListCursor {
     var level = levels[index]
     var page: S3Bucket.Page = ([], nil)
     do throws(ObjectStoreError) {
-      page = try await bucket.page(level.request, level.continuation, limit: pageSize)
+      page = try await bucket.listPage(level.request, level.continuation, limit: pageSize)
       if level.continuation == nil, page.continuation == nil,
         let longer = try await repeatWithoutScanLimit(level.request),
         longer.continuation != nil || longer.entries.count > page.entries.count
@@ -219,7 +219,7 @@ struct S3ListCursor {
     var request = request
     request.after = after + "[minio_cache:v2,return:]"
     do throws(ObjectStoreError) {
-      return try await bucket.page(request, nil, limit: pageSize)
+      return try await bucket.listPage(request, nil, limit: pageSize)
     } catch {
       guard error.kind == .invalidKey else { throw error }
       return nil

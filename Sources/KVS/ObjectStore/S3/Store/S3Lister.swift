@@ -7,7 +7,7 @@ struct S3Lister: Sendable {
   let metadata: S3MetadataReader
 
   func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     let limit = min(max(request.limit, 1), ListRequest.maximumLimit)
     let capabilities = await bucket.readCapabilities
     var cursor = S3ListCursor(request, of: bucket, capabilities)
@@ -76,7 +76,7 @@ struct S3Lister: Sendable {
       unchecked = .object(object)
     }
     guard let key = try? ObjectKey(name) else { return unchecked }
-    let found = try await metadata.look(key)
+    let found = try await metadata.lookUp(key)
     if case .hidden = found { return unchecked }
     guard let record = found.record, metadata.isLive(record, key) else { return nil }
     return .object(ListedObject(key, record.info))

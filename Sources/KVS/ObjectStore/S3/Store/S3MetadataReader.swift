@@ -9,54 +9,58 @@ struct S3MetadataReader: Sendable {
   /// The object of a key, expired or not; nil if there is none.
   ///
   /// - Parameter attempts: in place of the configuration's.
-  func record(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Record? {
-    let look = try await self.look(key, attempts: attempts)
-    if case .hidden = look, try await bucket.isListingAllowed() {
+  func find(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError)
+    -> S3ObjectRecord?
+  {
+    let lookup = try await self.lookUp(key, attempts: attempts)
+    if case .hidden = lookup, try await bucket.isListingAllowed() {
       throw ObjectStoreError(
         .denied, "HEAD at \(bucket.client.endpoint.origin) was refused (status 403)")
     }
-    return look.record
+    return lookup.record
   }
 
-  /// As ``record(_:attempts:)``, where a refusal need not be the end.
-  func look(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Look {
-    let look = try await bucket.headObject(key, attempts: attempts)
-    guard await bucket.readCapabilities.hasDirectories else { return look }
+  /// As ``find(_:attempts:)``, where a refusal need not be the end.
+  func lookUp(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Lookup {
+    let lookup = try await bucket.headObject(key, attempts: attempts)
+    guard await bucket.readCapabilities.hasDirectories else { return lookup }
     // If a key has keys below it, SeaweedFS reports its metadata under the name with a slash.
     if key.text.utf8.last == UInt8(ascii: "/") {
-      return look.record?.isCertainlyValue == true ? .missing : look
+      return lookup.record?.isCertainlyValue == true ? .missing : lookup
     }
-    guard case .missing = look, let name = try? ObjectKey(key.text + "/"),
+    guard case .missing = lookup, let name = try? ObjectKey(key.text + "/"),
       let directory = try await bucket.headObject(name, attempts: attempts).record
-    else { return look }
+    else { return lookup }
     return .directory(directory.isCertainlyValue ? directory : nil)
   }
 
   /// The object of a key that has not expired.
-  func live(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Record? {
-    guard let record = try await record(key) else { return nil }
+  func findLive(_ key: ObjectKey) async throws(ObjectStoreError) -> S3ObjectRecord? {
+    guard let record = try await find(key) else { return nil }
     return isLive(record, key) ? record : nil
   }
 
-  func isLive(_ record: S3Record, _ key: ObjectKey) -> Bool {
+  func isLive(_ record: S3ObjectRecord, _ key: ObjectKey) -> Bool {
     guard record.info.isExpired(at: bucket.clock.now) else { return true }
-    if let object = S3ExpiredObject(key, record), mayRemove(object) { expiredObjects.yield(object) }
+    if let object = S3ExpiredObject(key, record), isDueForRemoval(object) {
+      expiredObjects.yield(object)
+    }
     return false
   }
 
   /// Whether its end is long enough ago: who writes it again usually does so soon.
-  func mayRemove(_ object: S3ExpiredObject) -> Bool {
+  func isDueForRemoval(_ object: S3ExpiredObject) -> Bool {
     let (time, overflows) = object.expires.addingReportingOverflow(bucket.configuration.sweepDelay)
     return !overflows && bucket.clock.now >= time
   }
 
-  /// As ``look(_:attempts:)``, after a removal in progress has ended.
-  func lookAfterRemoval(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Look {
+  /// As ``lookUp(_:attempts:)``, after a removal in progress has ended.
+  func lookUpAfterRemoval(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Lookup {
     let policy = bucket.configuration.retries
     let limit = ContinuousClock.now + policy.timeout
     var backoff = policy.backoff
     while true {
-      let found = try await look(key)
+      let found = try await lookUp(key)
       guard let record = found.record, isBeingRemoved(record) else { return found }
       guard ContinuousClock.now < limit else {
         throw ObjectStoreError(.busy, "another process is still removing the expired value")
@@ -66,7 +70,7 @@ struct S3MetadataReader: Sendable {
     }
   }
 
-  func isBeingRemoved(_ record: S3Record) -> Bool {
+  func isBeingRemoved(_ record: S3ObjectRecord) -> Bool {
     record.removalDeadline.map { bucket.clock.now < $0 } ?? false
   }
 
@@ -82,8 +86,9 @@ struct S3MetadataReader: Sendable {
     else { return nil }
     do throws(ObjectStoreError) {
       // With a limit of 1, MinIO resolves the prefix as a key and repeats it.
-      let first = try await bucket.page(ListRequest(prefix: key.text), nil, limit: 2).entries.first
-      if let first, first.name.utf8.elementsEqual(key.text.utf8), try await record(key) != nil {
+      let first = try await bucket.listPage(ListRequest(prefix: key.text), nil, limit: 2).entries
+        .first
+      if let first, first.name.utf8.elementsEqual(key.text.utf8), try await find(key) != nil {
         return nil
       }
     } catch {

@@ -36,7 +36,7 @@ struct S3MultipartUpload {
 
   /// - Parameter first: the first part, which this closes.
   func run(
-    _ first: PartRoom, _ source: inout MeasuredSource
+    _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
     let upload = try await begin()
     do throws(ObjectStoreError) {
@@ -64,12 +64,12 @@ struct S3MultipartUpload {
   /// Whoever is cancelled meanwhile still waits for the id, though not for long: without it nobody
   /// could abort what S3 has begun.
   private func begin() async throws(ObjectStoreError) -> String {
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     try await bucket.writeCapabilities().check(write, isMultipart: true)
     // Tasks of their own, since this one may be cancelled; both end by themselves.
     let beginning = Task { () async -> Result<String, ObjectStoreError> in
       do throws(ObjectStoreError) {
-        return .success(try await newUpload())
+        return .success(try await createUpload())
       } catch {
         return .failure(error)
       }
@@ -85,13 +85,13 @@ struct S3MultipartUpload {
   }
 
   /// - Returns: its id.
-  private func newUpload() async throws(ObjectStoreError) -> String {
+  private func createUpload() async throws(ObjectStoreError) -> String {
     var call = S3Call(.POST, write.key)
     call.query = [("uploads", "")]
     call.headers = write.headers
-    let answer = try await bucket.client.perform(call)
-    guard answer.isSuccess else { throw bucket.refusal(call, answer) }
-    guard let upload = (try? XMLFields(answer.body))?["UploadId"], !upload.isEmpty else {
+    let response = try await bucket.client.perform(call)
+    guard response.isSuccess else { throw bucket.storeError(for: call, response) }
+    guard let upload = (try? XMLFields(response.body))?["UploadId"], !upload.isEmpty else {
       throw ObjectStoreError(.corrupt, "S3 began an upload without saying its id")
     }
     return upload
@@ -103,9 +103,9 @@ struct S3MultipartUpload {
     var call = S3Call(.PUT, write.key)
     call.query = [("partNumber", String(number)), ("uploadId", upload)]
     call.body = body
-    let answer = try await bucket.client.perform(call)
-    guard answer.isSuccess else { throw bucket.refusal(call, answer) }
-    guard let etag = answer.header("etag") else {
+    let response = try await bucket.client.perform(call)
+    guard response.isSuccess else { throw bucket.storeError(for: call, response) }
+    guard let etag = response.header("etag") else {
       throw ObjectStoreError(.corrupt, "S3 took a part without saying its ETag")
     }
     return Part(number: number, etag: etag)
@@ -123,7 +123,7 @@ struct S3MultipartUpload {
     call.query = [("uploadId", upload)]
     call.headers = [("content-type", "application/xml")]
     call.body = ByteBuffer(string: xml)
-    call.mayFailLate = true
+    call.mayFailInBody = true
     return call
   }
 
@@ -131,13 +131,13 @@ struct S3MultipartUpload {
     _ upload: String, _ parts: [Part], _ size: Int
   ) async throws(ObjectStoreError) -> ObjectInfo {
     var call = Self.completion(of: write.key, upload, parts)
-    call.answerTimeout = bucket.configuration.completionTimeout
-    let stored = try await uploader.committer.store(write, by: call)
+    call.responseTimeout = bucket.configuration.completionTimeout
+    let stored = try await uploader.committer.commit(write, by: call)
     var etag: ETag?
-    if case .answer(let answer) = stored {
-      etag = (try? XMLFields(answer.body))?["ETag"].flatMap { ETag(header: $0) }
+    if case .response(let response) = stored {
+      etag = (try? XMLFields(response.body))?["ETag"].flatMap { ETag(header: $0) }
       // Ceph's gateway leaves it empty.
-      if etag == nil, let found = try await uploader.metadata.record(write.key),
+      if etag == nil, let found = try await uploader.metadata.find(write.key),
         found.writeID == write.id
       {
         return found.info
@@ -151,16 +151,16 @@ struct S3MultipartUpload {
     var call = S3Call(.DELETE, write.key)
     call.query = [("uploadId", upload)]
     call.attempts = 3
-    call.answerTimeout = .seconds(5)
+    call.responseTimeout = .seconds(5)
     let (client, logger) = (bucket.client, bucket.logger)
     // A task of its own, since this one may be cancelled; it is awaited, and ends by itself.
     await Task { [call] in
       do throws(ObjectStoreError) {
-        let answer = try await client.perform(call)
-        if answer.isSuccess || answer.status == 404 { return }
+        let response = try await client.perform(call)
+        if response.isSuccess || response.status == 404 { return }
         logger.warning(
           "an upload to S3 was not aborted: its parts stay",
-          metadata: ["status": "\(answer.status)"])
+          metadata: ["status": "\(response.status)"])
       } catch {
         logger.warning(
           "an upload to S3 was not aborted: its parts stay", metadata: ["error": "\(error)"])
@@ -172,7 +172,7 @@ struct S3MultipartUpload {
 
   /// Sends all parts, as many at a time as are allowed and as memory is there for.
   private func send(
-    _ upload: String, _ first: PartRoom, _ source: inout MeasuredSource
+    _ upload: String, _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ([Part], size: Int) {
     var parts: [Part] = []
     var size = 0
@@ -197,7 +197,7 @@ struct S3MultipartUpload {
               return .failure(error)
             }
           }
-          while number - parts.count >= bucket.configuration.partsAtOnce {
+          while number - parts.count >= bucket.configuration.maximumConcurrentParts {
             guard let part = try await group.next()?.get() else { break }
             parts.append(part)
           }

@@ -41,31 +41,31 @@ package final class S3ObjectStore: ObjectStore {
     let expired = AsyncStream.makeStream(
       of: S3ExpiredObject.self, bufferingPolicy: .bufferingNewest(256))
     let metadata = S3MetadataReader(bucket: bucket, expiredObjects: expired.continuation)
-    let turns = KeyTurns(timeout: configuration.retries.timeout)
+    let locks = KeyedLock(timeout: configuration.retries.timeout)
     reader = S3Reader(bucket: bucket, metadata: metadata)
     lister = S3Lister(bucket: bucket, metadata: metadata)
     deleter = S3Deleter(
-      bucket: bucket, metadata: metadata, turns: turns, cleanups: DirectoryCleanups())
+      bucket: bucket, metadata: metadata, locks: locks, cleanups: DirectoryCleanups())
     sweeper = S3Sweeper(
-      bucket: bucket, metadata: metadata, deleter: deleter, turns: turns,
+      bucket: bucket, metadata: metadata, deleter: deleter, locks: locks,
       expiredObjects: expired.stream)
     let committer = S3Committer(
-      bucket: bucket, metadata: metadata, turns: turns, paths: S3PathGuard(deleter: deleter))
-    let memory = PartMemory(
+      bucket: bucket, metadata: metadata, locks: locks, paths: S3PathGuard(deleter: deleter))
+    let memory = PartMemoryPool(
       size: configuration.partMemory, partBytes: configuration.partBytes,
       timeout: configuration.memoryTimeout)
     uploader = S3Uploader(bucket: bucket, metadata: metadata, committer: committer, memory: memory)
   }
 
   package func read<Result: Sendable>(
-    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadAnswer) async throws -> Result
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
     try await reader.read(key, request, use)
   }
 
   package func head(
     _ key: ObjectKey, _ request: ReadRequest
-  ) async throws(ObjectStoreError) -> HeadAnswer {
+  ) async throws(ObjectStoreError) -> HeadResult {
     try await reader.head(key, request)
   }
 

@@ -49,7 +49,7 @@ final class S3PathGuard: Sendable {
       try await clear(below: key)
       // SeaweedFS removes an empty directory later, by name. Removing it here and storing a value in
       // its place would let the server delete that value.
-      if try await deleter.metadata.look(key).isDirectory { throw .nestedKey }
+      if try await deleter.metadata.lookUp(key).isDirectory { throw .nestedKey }
     }
     if deleter.cleanups.isPending(for: key) { throw .nestedKey }
     return try await body()
@@ -62,7 +62,7 @@ final class S3PathGuard: Sendable {
     repeat {
       let page: S3Bucket.Page
       do throws(ObjectStoreError) {
-        page = try await deleter.bucket.page(request, continuation, limit: 100)
+        page = try await deleter.bucket.listPage(request, continuation, limit: 100)
       } catch {
         // Credentials that may not list cannot be checked, and never see a listing.
         guard error.kind == .denied || error.kind == .invalidKey else { throw error }
@@ -86,11 +86,11 @@ final class S3PathGuard: Sendable {
   private func removeIfExpired(
     _ key: ObjectKey
   ) async throws(ObjectStoreError) {
-    try await deleter.turns.withTurn(key, .conditionalWrite) { () async throws(ObjectStoreError) in
+    try await deleter.locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) in
       for _ in 0..<Self.maximumAttempts {
-        let look = try await deleter.metadata.lookAfterRemoval(key)
-        if case .hidden = look { throw ObjectStoreError.nestedKey }
-        guard let record = look.record else { return }
+        let lookup = try await deleter.metadata.lookUpAfterRemoval(key)
+        if case .hidden = lookup { throw ObjectStoreError.nestedKey }
+        guard let record = lookup.record else { return }
         guard record.info.isExpired(at: deleter.bucket.clock.now) else { break }
         if try await deleter.removeExpired(key, record) { return }
       }

@@ -5,7 +5,7 @@ struct S3Sweeper: Sendable {
   let bucket: S3Bucket
   let metadata: S3MetadataReader
   let deleter: S3Deleter
-  let turns: KeyTurns
+  let locks: KeyedLock
   /// Expired objects that reads and listings have found.
   let expiredObjects: AsyncStream<S3ExpiredObject>
 
@@ -16,10 +16,10 @@ struct S3Sweeper: Sendable {
       if let interval = bucket.configuration.sweepInterval {
         group.addTask {
           // Several processes on one bucket do not all begin at once.
-          var pause = interval * Double.random(in: 0.5...1)
-          while (try? await Task.sleep(for: pause)) != nil {
+          var delay = interval * Double.random(in: 0.5...1)
+          while (try? await Task.sleep(for: delay)) != nil {
             await self.sweepOnce()
-            pause = interval
+            delay = interval
           }
         }
       }
@@ -28,19 +28,19 @@ struct S3Sweeper: Sendable {
 
   /// Looks at every object once, slowly.
   func sweepOnce() async {
-    let pause = Duration.seconds(1) / max(1, bucket.configuration.sweepRate)
+    let delay = Duration.seconds(1) / max(1, bucket.configuration.sweepRate)
     var continuation: String?
     var removed = 0
     repeat {
       do throws(ObjectStoreError) {
-        let page = try await bucket.page(
+        let page = try await bucket.listPage(
           ListRequest(prefix: bucket.configuration.keyPrefix), continuation,
           limit: ListRequest.maximumLimit)
         continuation = page.continuation
         for case .object(let object) in page.entries {
-          if await hasExpired(object.key) { removed += 1 }
+          if await removeIfExpired(object.key) { removed += 1 }
           // An error means that the task was cancelled.
-          guard (try? await Task.sleep(for: pause)) != nil else { return }
+          guard (try? await Task.sleep(for: delay)) != nil else { return }
         }
       } catch {
         if error.kind == .cancelled { return }
@@ -54,10 +54,10 @@ struct S3Sweeper: Sendable {
   }
 
   /// Whether a value had expired and was removed.
-  private func hasExpired(_ text: String) async -> Bool {
+  private func removeIfExpired(_ text: String) async -> Bool {
     // Others may have stored what is no key here.
-    guard let key = try? ObjectKey(text), let record = try? await metadata.record(key),
-      let object = S3ExpiredObject(key, record), metadata.mayRemove(object)
+    guard let key = try? ObjectKey(text), let record = try? await metadata.find(key),
+      let object = S3ExpiredObject(key, record), metadata.isDueForRemoval(object)
     else { return false }
     return await remove(object)
   }
@@ -65,11 +65,11 @@ struct S3Sweeper: Sendable {
   @discardableResult
   func remove(_ object: S3ExpiredObject) async -> Bool {
     // Writes of this process wait meanwhile: one attempt only.
-    await turns.withSweepLock(object.key) {
+    await locks.withSweepLock(object.key) {
       do throws(ObjectStoreError) {
         // It may have waited to be removed for long, and have been written anew with the same bytes,
         // which the condition of the removal does not tell apart.
-        guard let record = try await metadata.record(object.key, attempts: 1),
+        guard let record = try await metadata.find(object.key, attempts: 1),
           object.isSame(as: record)
         else { return false }
         return try await deleter.removeExpired(object.key, record)
@@ -92,7 +92,7 @@ struct S3ExpiredObject: Sendable {
   let expires: Int64
 
   /// Nil for a value that stays.
-  init?(_ key: ObjectKey, _ record: S3Record) {
+  init?(_ key: ObjectKey, _ record: S3ObjectRecord) {
     guard let expires = record.info.expires else { return nil }
     self.key = key
     self.expires = expires
@@ -100,7 +100,7 @@ struct S3ExpiredObject: Sendable {
     writeID = record.writeID
   }
 
-  func isSame(as record: S3Record) -> Bool {
+  func isSame(as record: S3ObjectRecord) -> Bool {
     record.info.etag == etag && record.info.expires == expires && record.writeID == writeID
   }
 }

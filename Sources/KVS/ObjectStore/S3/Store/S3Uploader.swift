@@ -8,12 +8,12 @@ struct S3Uploader: Sendable {
   let bucket: S3Bucket
   let metadata: S3MetadataReader
   let committer: S3Committer
-  let memory: PartMemory
+  let memory: PartMemoryPool
 
   func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
-    var source = MeasuredSource(source, request)
+    var source = LengthCheckedSource(source, request)
     let write = S3Write(key, request)
     try await bucket.writeCapabilities().check(write, isMultipart: false)
     let upload = try S3MultipartUpload(write, uploader: self)
@@ -41,8 +41,8 @@ struct S3Uploader: Sendable {
     var call = S3Call(.PUT, write.key)
     call.body = value
     call.headers = write.headers
-    let stored = try await committer.store(write, by: call)
-    if case .sameBytes = stored {
+    let stored = try await committer.commit(write, by: call)
+    if case .sameETag = stored {
       // As an upload of one part it has another ETag.
       return try await S3MultipartUpload(write, uploader: self).run(value)
     }
@@ -67,28 +67,28 @@ struct S3Write: Sendable {
 
   /// What is stored beside the value.
   var headers: [(name: String, value: String)] {
-    var headers: [(name: String, value: String)] = [(S3Record.writeIDField, id)]
+    var headers: [(name: String, value: String)] = [(S3ObjectRecord.writeIDHeader, id)]
     // Without a type, SeaweedFS would guess one.
-    headers.append(("content-type", request.contentType ?? S3Record.untyped))
+    headers.append(("content-type", request.contentType ?? S3ObjectRecord.defaultContentType))
     if let expires = request.expires {
-      headers.append((S3Record.expiresField, String(expires)))
+      headers.append((S3ObjectRecord.expiresHeader, String(expires)))
     }
     return headers
   }
 
   /// - Parameter etag: where it is not in the answer's head.
   func info(
-    of stored: S3Stored, size: Int, etag: ETag?, at now: Int64
+    of stored: S3CommitResult, size: Int, etag: ETag?, at now: Int64
   ) throws(ObjectStoreError) -> ObjectInfo {
     switch stored {
     case .found(let record): return record.info
-    case .sameBytes: throw ObjectStoreError(.busy, "the value expires just now")
-    case .answer(let answer):
-      guard let etag = etag ?? answer.header("etag").flatMap({ ETag(header: $0) }) else {
+    case .sameETag: throw ObjectStoreError(.busy, "the value expires just now")
+    case .response(let response):
+      guard let etag = etag ?? response.header("etag").flatMap({ ETag(header: $0) }) else {
         throw ObjectStoreError(
           .corrupt, "S3 stored a value without saying its ETag", mayHaveRun: true)
       }
-      let date = answer.header("date").flatMap(AWSTime.seconds(httpDate:))
+      let date = response.header("date").flatMap(AWSTime.seconds(httpDate:))
       return ObjectInfo(
         size: size, etag: etag, modified: date ?? now, contentType: request.contentType,
         expires: request.expires)

@@ -77,10 +77,10 @@ struct CredentialCacheTests {
     let cache = CredentialCache(source, clock: clock.wallClock)
     let first = try await cache.current()
     clock.advance(by: 10)
-    cache.discard(first, since: AWSCredentialError("refused"))
+    cache.discard(first, reason: AWSCredentialError("refused"))
     let second = try await cache.current()
     #expect(second.accessKeyID == "2")
-    cache.discard(first, since: AWSCredentialError("refused"))
+    cache.discard(first, reason: AWSCredentialError("refused"))
     #expect(try await id(cache) == "2")
   }
 
@@ -92,7 +92,7 @@ struct CredentialCacheTests {
     for number in 1...2 {
       let credentials = try await cache.current()
       #expect(credentials.accessKeyID == "\(number)")
-      cache.discard(credentials, since: AWSCredentialError("InvalidAccessKeyId"))
+      cache.discard(credentials, reason: AWSCredentialError("InvalidAccessKeyId"))
     }
     do {
       _ = try await cache.current()

@@ -21,7 +21,7 @@ struct SameBytesTests {
       let (store, other) = (stores[0], stores[1])
       let key = try ObjectKey("key")
       try await store.put("key", "same", expires: clock.now + 1)
-      let record = try #require(try await store.sweeper.metadata.record(key))
+      let record = try #require(try await store.sweeper.metadata.find(key))
       let seen = try #require(S3ExpiredObject(key, record))
       clock.advance(by: 10_000)
       try await other.put("key", "same")
@@ -30,7 +30,7 @@ struct SameBytesTests {
       // Also if it is going to end at the same time.
       try await other.put("key", "same", expires: seen.expires)
       #expect(await store.sweeper.remove(seen) == false)
-      #expect(try await store.sweeper.metadata.record(key) != nil)
+      #expect(try await store.sweeper.metadata.find(key) != nil)
     }
   }
 
@@ -44,16 +44,16 @@ struct SameBytesTests {
       try await store.put("stays", "value")
       clock.advance(by: 2)
       await store.sweeper.sweepOnce()
-      #expect(try await store.sweeper.metadata.record(key) != nil)
+      #expect(try await store.sweeper.metadata.find(key) != nil)
       clock.advance(by: store.bucket.configuration.sweepDelay)
-      let record = try #require(try await store.sweeper.metadata.record(key))
+      let record = try #require(try await store.sweeper.metadata.find(key))
       let seen = try #require(S3ExpiredObject(key, record))
-      let isRemoved = try await store.sweeper.turns.withTurn(key, .write) {
+      let isRemoved = try await store.sweeper.locks.withLock(key, .write) {
         () async throws(ObjectStoreError) in await store.sweeper.remove(seen)
       }
       #expect(!isRemoved)
       await store.sweeper.sweepOnce()
-      #expect(try await store.sweeper.metadata.record(key) == nil)
+      #expect(try await store.sweeper.metadata.find(key) == nil)
       #expect(try await store.text("stays") == "value")
     }
   }

@@ -81,7 +81,7 @@ func s3Store(
   configuration.retries.backoff = Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
   // A timeout fires only in a test that shortens it.
   configuration.connectTimeout = .seconds(120)
-  configuration.answerTimeout = .seconds(120)
+  configuration.responseTimeout = .seconds(120)
   configuration.bodyIdleTimeout = .seconds(120)
   configuration.memoryTimeout = .seconds(120)
   configuration.retries.timeout = .seconds(120)

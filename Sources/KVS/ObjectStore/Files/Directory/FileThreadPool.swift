@@ -5,14 +5,14 @@ import Synchronization
 /// Threads that may wait for the disk, so that no event loop does.
 ///
 /// Each request has one call here at a time, so there are never more than requests.
-struct FileThreads: Sendable {
+struct FileThreadPool: Sendable {
   /// As many reads and writes wait for the disk at the same time; those that sync together share
   /// the trouble. NIO's own pool has a thread for each core, too few for calls that use no core.
-  static let single = FileThreads(count: 16)
+  static let io = FileThreadPool(count: 16)
   /// For what looks through directories: it takes long, some memory, and no thread of others.
-  static let scans = FileThreads(count: 2)
+  static let scans = FileThreadPool(count: 2)
   /// For evictions, which writes wait for and which must not queue behind listings.
-  static let eviction = FileThreads(count: 1)
+  static let eviction = FileThreadPool(count: 1)
 
   // Lasts as long as the process.
   private let pool: NIOThreadPool
@@ -26,12 +26,12 @@ struct FileThreads: Sendable {
   func run<Value: Sendable>(
     _ call: @escaping @Sendable () throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
-    try await attempt(call).get()
+    try await runForResult(call).get()
   }
 
   /// As ``run(_:)``.
   @discardableResult
-  func attempt<Value: Sendable>(
+  func runForResult<Value: Sendable>(
     _ call: @escaping @Sendable () throws(ObjectStoreError) -> Value
   ) async -> Result<Value, ObjectStoreError> {
     await withCheckedContinuation { continuation in
@@ -44,29 +44,29 @@ struct FileThreads: Sendable {
 
   /// Runs a call that looks now and then whether it was given up.
   func runCancellable<Value: Sendable>(
-    _ call: @escaping @Sendable (GivingUp) throws(ObjectStoreError) -> Value
+    _ call: @escaping @Sendable (CancellationFlag) throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
-    let givingUp = GivingUp()
+    let cancellation = CancellationFlag()
     let result: Result<Value, ObjectStoreError> = await withTaskCancellationHandler {
-      await attempt { () throws(ObjectStoreError) in
-        try givingUp.check()
-        return try call(givingUp)
+      await runForResult { () throws(ObjectStoreError) in
+        try cancellation.check()
+        return try call(cancellation)
       }
     } onCancel: {
-      givingUp.giveUp()
+      cancellation.cancel()
     }
     return try result.get()
   }
 }
 
 /// Says to a thread that nobody waits for it any more.
-final class GivingUp: Sendable {
-  private let isGivenUp = Atomic(false)
+final class CancellationFlag: Sendable {
+  private let isCancelled = Atomic(false)
 
-  func giveUp() { isGivenUp.store(true, ordering: .relaxed) }
+  func cancel() { isCancelled.store(true, ordering: .relaxed) }
 
   /// - Throws: `cancelled`.
   func check() throws(ObjectStoreError) {
-    if isGivenUp.load(ordering: .relaxed) { throw .givenUp }
+    if isCancelled.load(ordering: .relaxed) { throw .cancelled }
   }
 }

@@ -6,17 +6,17 @@ import Testing
 
 @testable import KeyValueServer
 
-@Suite struct StoreCheckTests {
+@Suite struct StoreHealthCheckTests {
   private let lines = Observed<[String]>([])
   private let failure = Observed<ObjectStoreError?>(nil)
 
-  private func makeCheck() -> StoreCheck {
+  private func makeCheck() -> StoreHealthCheck {
     let logger = Logger(label: "test") { label in
       JSONLogHandler(
         label: label, level: .info,
         sink: LogSink { line in lines.update { $0.append(String(decoding: line, as: UTF8.self)) } })
     }
-    return StoreCheck(logger: logger) { () throws(ObjectStoreError) in
+    return StoreHealthCheck(logger: logger) { () throws(ObjectStoreError) in
       if let failure = failure.current { throw failure }
     }
   }

@@ -3,7 +3,7 @@ package import NIOCore
 /// The body of a write, held to what the request says of its length.
 ///
 /// Belongs to the task that writes.
-package struct MeasuredSource {
+package struct LengthCheckedSource {
   private let source: any ObjectSource
   private let request: WriteRequest
   private var rest = ByteBuffer()
@@ -40,20 +40,20 @@ package struct MeasuredSource {
   ///
   /// - Throws: as ``fill(_:upTo:)`` does.
   package mutating func next() async throws(ObjectStoreError) -> ByteBuffer? {
-    while let bytes = try await nextPiece() {
+    while let bytes = try await nextChunk() {
       if bytes.readableBytes > 0 { return bytes }
     }
     return nil
   }
 
-  private mutating func nextPiece() async throws(ObjectStoreError) -> ByteBuffer? {
+  private mutating func nextChunk() async throws(ObjectStoreError) -> ByteBuffer? {
     if hasEnded { return nil }
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     let buffer: ByteBuffer?
     do {
       buffer = try await source.next()
     } catch {
-      if Task.isCancelled { throw .givenUp }
+      if Task.isCancelled { throw .cancelled }
       throw ObjectStoreError(
         .sourceFailed, "the body broke off after \(received) bytes", cause: error)
     }

@@ -1,13 +1,13 @@
 import ObjectStore
 
 /// What `Range` and `If-Range` hold (RFC 9110, sections 14.2 and 13.1.5).
-enum RangeField {
+enum RangeHeader {
   /// - Returns: nil if the whole value is to be sent: for several ranges, other units, and what is
   ///   no range, as the RFC allows.
   static func range(_ text: String) -> ByteRangeRequest? {
-    let halves = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-    guard halves.count == 2, "bytes".isSameIgnoringCase(trimmed(halves[0])) else { return nil }
-    let ends = trimmed(halves[1]).split(
+    let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
+    guard parts.count == 2, "bytes".equalsIgnoringCase(trimmed(parts[0])) else { return nil }
+    let ends = trimmed(parts[1]).split(
       separator: "-", maxSplits: 1, omittingEmptySubsequences: false)
     guard ends.count == 2 else { return nil }
     if ends[0].isEmpty { return number(ends[1]).map { .suffix($0) } }

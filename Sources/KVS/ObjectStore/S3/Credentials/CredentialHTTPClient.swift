@@ -6,7 +6,7 @@ import NIOHTTP1
 import Synchronization
 
 /// The small services that hand out credentials, over HTTP.
-final class CredentialService: Sendable {
+final class CredentialHTTPClient: Sendable {
   private let eventLoopGroup: any EventLoopGroup
   private let authorityFile: String?
   private let clients = Mutex<[HTTPOrigin: HTTPUpstream]>([:])
@@ -19,8 +19,8 @@ final class CredentialService: Sendable {
   /// Asks a service, a few times if it does not answer, and returns a short body.
   ///
   /// - Parameter place: for messages.
-  func ask(
-    _ origin: HTTPOrigin, _ request: HTTPUpstreamRequest, place: String, attempts: Int = 3
+  func send(
+    _ origin: HTTPOrigin, _ request: HTTPUpstreamRequest, source: String, attempts: Int = 3
   ) async throws(AWSCredentialError) -> (status: Int, body: [UInt8]) {
     var backoff = Backoff(.milliseconds(200) ... .seconds(1))
     var failure: HTTPUpstreamError?
@@ -37,7 +37,7 @@ final class CredentialService: Sendable {
         failure = error
       }
     }
-    throw AWSCredentialError("\(place) does not answer", cause: failure)
+    throw AWSCredentialError("\(source) does not answer", cause: failure)
   }
 
   private func client(for origin: HTTPOrigin) throws(HTTPUpstreamError) -> HTTPUpstream {
@@ -55,22 +55,22 @@ final class CredentialService: Sendable {
 
   /// Reads credentials as containers and machines get them.
   static func parse(
-    _ body: [UInt8], place: String
+    _ body: [UInt8], source: String
   ) throws(AWSCredentialError) -> AWSCredentials {
     do {
       let root = try JSONDocument(
         parsing: body, limits: JSONDocument.Limits(bytes: 256 << 10, depth: 8, values: 256)
       ).root
       if let code = try root.field("Code")?.string, code != "Success" {
-        throw AWSCredentialError("\(place) has no credentials: it says \(code.prefix(100))")
+        throw AWSCredentialError("\(source) has no credentials: it says \(code.prefix(100))")
       }
       guard let id = try root.field("AccessKeyId")?.string,
         let secret = try root.field("SecretAccessKey")?.string
-      else { throw AWSCredentialError("\(place) answered without keys") }
+      else { throw AWSCredentialError("\(source) answered without keys") }
       let expiration = try root.field("Expiration")?.string
       let expires = expiration.flatMap(AWSTime.seconds(iso8601:))
       if expiration != nil, expires == nil {
-        throw AWSCredentialError("\(place) gave an Expiration that is no time")
+        throw AWSCredentialError("\(source) gave an Expiration that is no time")
       }
       return AWSCredentials(
         accessKeyID: id, secretAccessKey: secret, sessionToken: try root.field("Token")?.string,
@@ -78,7 +78,7 @@ final class CredentialService: Sendable {
     } catch let error as AWSCredentialError {
       throw error
     } catch {
-      throw AWSCredentialError("\(place) answered with what is no JSON of credentials")
+      throw AWSCredentialError("\(source) answered with what is no JSON of credentials")
     }
   }
 }

@@ -9,7 +9,7 @@ import Testing
 @testable import KeyValueServer
 
 /// What the log says of requests.
-@Suite struct JournalTests {
+@Suite struct AccessLogTests {
   private let lines = Observed("")
 
   private func logger(_ level: Logger.Level) -> Logger {
@@ -23,7 +23,7 @@ import Testing
   }
 
   @Test func aReadThatBreaksOffIsInTheLog() async throws {
-    _ = try await answer(
+    _ = try await response(
       to: "GET /the-key HTTP/1.1\r\nhost: x\r\n\r\n", from: ScriptedStore(contentEnds: 300_000),
       logger: logger(.warning))
     #expect(lines.current.contains("the store failed"))
@@ -39,10 +39,10 @@ import Testing
     let logger = logger(.info)
     let tokens = try TokenFile(path: path, logger: logger)
     for token in ["geheim", "unbekannt"] {
-      _ = try await answer(
+      _ = try await response(
         to: "PUT /the-key HTTP/1.1\r\nhost: x\r\nconnection: close\r\ncontent-length: 7\r\n"
           + "authorization: Bearer \(token)\r\n\r\nvaluable",
-        from: MemoryObjectStore(), logger: logger, isComplete: true, tokens: tokens)
+        from: MemoryObjectStore(), logger: logger, logsEveryRequest: true, tokens: tokens)
     }
     #expect(lines.current.contains("the-key"))
     #expect(lines.current.contains("200") && lines.current.contains("401"))

@@ -1,6 +1,6 @@
 /// Makes a page of the keys that a store finds in order: folds them, counts them, and says where to
 /// look on.
-package struct PageBuilder {
+package struct ListPageBuilder {
   private let prefix: [UInt8]
   private let delimiter: [UInt8]
   private let limit: Int
@@ -24,15 +24,15 @@ package struct PageBuilder {
   /// - Returns: whether there is room for more.
   package mutating func add(_ object: ListedObject) -> Bool {
     let key = Array(object.key.utf8)
-    let fold = Self.fold(key, after: prefix, at: delimiter)
-    let isShown = fold.map { start.isBefore($0) } ?? true
-    if isShown && entries.count == limit {
+    let commonPrefix = Self.commonPrefix(key, after: prefix, at: delimiter)
+    let isListed = commonPrefix.map { start.isBefore($0) } ?? true
+    if isListed && entries.count == limit {
       hasMore = true
       return false
     }
-    if let fold {
-      position = .past(fold)
-      if isShown { entries.append(.prefix(String(decoding: fold, as: UTF8.self))) }
+    if let commonPrefix {
+      position = .past(commonPrefix)
+      if isListed { entries.append(.prefix(String(decoding: commonPrefix, as: UTF8.self))) }
     } else {
       position = .after(key)
       entries.append(.object(object))
@@ -45,7 +45,8 @@ package struct PageBuilder {
   }
 
   /// Returns `key` through the first delimiter after the prefix, or nil if it has none there.
-  static func fold(_ key: [UInt8], after prefix: [UInt8], at delimiter: [UInt8]) -> [UInt8]? {
+  static func commonPrefix(_ key: [UInt8], after prefix: [UInt8], at delimiter: [UInt8]) -> [UInt8]?
+  {
     guard !delimiter.isEmpty, key.count >= prefix.count + delimiter.count else { return nil }
     for start in prefix.count...(key.count - delimiter.count)
     where key[start...].starts(with: delimiter) {

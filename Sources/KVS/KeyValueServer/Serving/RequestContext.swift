@@ -5,28 +5,28 @@ import NIOHTTP1
 import ObjectStore
 
 /// One request on its way through the service, and what became of it.
-struct Visit {
+struct RequestContext {
   let exchange: HTTPExchange
-  private let crossOrigin: CrossOrigin
-  var fields = RequestFields()
+  private let cors: CORSPolicy
+  var headers = RequestHeaders()
   var target = RequestTarget.server
   /// Nil: there was no answer.
   private(set) var status: HTTPResponseStatus?
   var bytesReceived = 0
   var bytesSent = 0
   /// What ended the answer early.
-  var fault: (any Error)?
+  var failure: (any Error)?
 
-  init(_ exchange: HTTPExchange, crossOrigin: CrossOrigin) {
+  init(_ exchange: HTTPExchange, cors: CORSPolicy) {
     self.exchange = exchange
-    self.crossOrigin = crossOrigin
+    self.cors = cors
   }
 
   /// The head of an answer with what all of them have.
   mutating func makeHead(_ status: HTTPResponseStatus) -> HTTPAnswerHead {
     self.status = status
     var head = HTTPAnswerHead(status)
-    crossOrigin.add(to: &head, origin: fields.origin)
+    cors.add(to: &head, origin: headers.origin)
     return head
   }
 
@@ -46,30 +46,30 @@ struct Visit {
 
   /// Answers with what went wrong: one line of text, or a JSON object if the client asks for JSON.
   mutating func send(
-    _ refusal: Refusal
+    _ response: ErrorResponse
   ) async throws {
-    var head = makeHead(refusal.status)
-    if let range = refusal.contentRange { head.add("content-range", range) }
-    for challenge in refusal.challenges { head.add("www-authenticate", challenge) }
-    if let allow = refusal.allow { head.add("allow", allow) }
-    if let encoding = refusal.acceptEncoding { head.add("accept-encoding", encoding) }
-    if let seconds = refusal.retryAfter { head.add("retry-after", seconds) }
+    var head = makeHead(response.status)
+    if let range = response.contentRange { head.add("content-range", range) }
+    for challenge in response.challenges { head.add("www-authenticate", challenge) }
+    if let allow = response.allow { head.add("allow", allow) }
+    if let encoding = response.acceptEncoding { head.add("accept-encoding", encoding) }
+    if let seconds = response.retryAfter { head.add("retry-after", seconds) }
     head.add("x-content-type-options", "nosniff")
     let content: ByteBuffer
-    if let json = refusal.json {
+    if let json = response.json {
       head.add("content-type", "application/json")
       content = ByteBuffer(bytes: json)
-    } else if fields.wantsJSON {
+    } else if headers.acceptsJSON {
       head.add("content-type", "application/json")
       var writer = JSONWriter()
       writer.object { writer in
-        writer.field("status", refusal.status.code)
-        writer.field("error", refusal.message)
+        writer.field("status", response.status.code)
+        writer.field("error", response.message)
       }
       content = ByteBuffer(bytes: writer.bytes)
     } else {
       head.add("content-type", "text/plain; charset=utf-8")
-      content = ByteBuffer(string: refusal.message)
+      content = ByteBuffer(string: response.message)
     }
     try await send(head, content)
   }

@@ -1,13 +1,13 @@
 import Glibc
 
 /// What the operating system answered.
-struct FileFault: Error, Hashable {
+struct FileError: Error, Hashable {
   let code: CInt
 
   var isMissing: Bool { code == ENOENT || code == ENOTDIR || code == ENAMETOOLONG }
 
   /// - Parameter attempt: what was tried, as in "cannot read a value".
-  func error(_ attempt: String, mayHaveRun: Bool = false) -> ObjectStoreError {
+  func storeError(_ operation: String, mayHaveRun: Bool = false) -> ObjectStoreError {
     let reason = String(cString: strerror(code))
     let (kind, advice): (ObjectStoreError.Kind, String) =
       switch code {
@@ -17,14 +17,14 @@ struct FileFault: Error, Hashable {
       default: (.unavailable, "look at the disk")
       }
     return ObjectStoreError(
-      kind, "\(attempt): \(reason); \(advice)", mayHaveRun: mayHaveRun, cause: self)
+      kind, "\(operation): \(reason); \(advice)", mayHaveRun: mayHaveRun, cause: self)
   }
 
   /// Not of the operating system: what is in the file is not what was written.
-  static let damaged = FileFault(code: EBADMSG)
+  static let damaged = FileError(code: EBADMSG)
 
-  func readingError(of key: ObjectKey) -> ObjectStoreError {
-    if self != .damaged { return error("cannot read a value") }
+  func readError(of key: ObjectKey) -> ObjectStoreError {
+    if self != .damaged { return storeError("cannot read a value") }
     // One line, whatever the key has.
     let name = key.text.debugDescription
     return ObjectStoreError(
@@ -32,28 +32,28 @@ struct FileFault: Error, Hashable {
   }
 }
 
-/// - Throws: ``FileFault`` with `errno` when the call returns -1.
+/// - Throws: ``FileError`` with `errno` when the call returns -1.
 @discardableResult
 func retryingInterrupts<Number: SignedInteger>(
   _ call: () -> Number
-) throws(FileFault) -> Number {
+) throws(FileError) -> Number {
   while true {
     let result = call()
     if result != -1 { return result }
     let code = errno
-    if code != EINTR { throw FileFault(code: code) }
+    if code != EINTR { throw FileError(code: code) }
   }
 }
 
 /// Says what was tried when a call of the operating system fails.
 ///
 /// - Parameter attempt: as in "cannot read a value".
-func explaining<Value>(
-  _ attempt: String, mayHaveRun: Bool = false, _ call: () throws(FileFault) -> Value
+func withStoreError<Value>(
+  _ operation: String, mayHaveRun: Bool = false, _ call: () throws(FileError) -> Value
 ) throws(ObjectStoreError) -> Value {
-  do throws(FileFault) {
+  do throws(FileError) {
     return try call()
   } catch {
-    throw error.error(attempt, mayHaveRun: mayHaveRun)
+    throw error.storeError(operation, mayHaveRun: mayHaveRun)
   }
 }

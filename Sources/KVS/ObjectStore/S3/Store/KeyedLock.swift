@@ -4,7 +4,7 @@ import Synchronization
 ///
 /// Conditional writes of a key run one at a time, because all but the first of a race would only
 /// fail. Unconditional writes run concurrently. The sweep of a key excludes all writes.
-final class KeyTurns: Sendable {
+final class KeyedLock: Sendable {
   enum Mode: Sendable {
     case write, conditionalWrite
   }
@@ -86,7 +86,7 @@ final class KeyTurns: Sendable {
       entries[key]?.waiters.remove(at: index)
       return false
     }
-    if !isGranted { throw Task.isCancelled ? .givenUp : Self.busy }
+    if !isGranted { throw Task.isCancelled ? .cancelled : Self.busy }
   }
 
   private func release(_ key: ObjectKey, _ change: (inout sending Entry) -> Void) {

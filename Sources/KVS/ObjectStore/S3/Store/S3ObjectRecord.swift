@@ -6,12 +6,12 @@ import NIOHTTP1
 /// - `x-amz-meta-kvs-expires`: the second since 1970 from which on the value is not there;
 /// - `x-amz-meta-kvs-write-id`: which write it was, so that one whose answer was lost is known again;
 /// - `x-amz-meta-kvs-removal-deadline`: marks an expired object that a process is about to delete.
-struct S3Record: Sendable {
-  static let expiresField = "x-amz-meta-kvs-expires"
-  static let writeIDField = "x-amz-meta-kvs-write-id"
+struct S3ObjectRecord: Sendable {
+  static let expiresHeader = "x-amz-meta-kvs-expires"
+  static let writeIDHeader = "x-amz-meta-kvs-write-id"
   static let removalDeadlineHeader = "x-amz-meta-kvs-removal-deadline"
   /// What S3 says of an object that was stored without a type.
-  static let untyped = "binary/octet-stream"
+  static let defaultContentType = "binary/octet-stream"
 
   var info: ObjectInfo
   var writeID: String?
@@ -22,34 +22,34 @@ struct S3Record: Sendable {
   var isCertainlyValue: Bool { info.size > 0 || writeID != nil }
 
   /// - Throws: `corrupt` if the answer lacks what an object has.
-  init(_ answer: S3Answer, size: Int? = nil) throws(ObjectStoreError) {
-    guard let size = size ?? answer.header("content-length").flatMap({ Int($0) }), size >= 0,
-      let etag = answer.header("etag").flatMap({ ETag(header: $0) }),
-      let modified = answer.header("last-modified").flatMap(AWSTime.seconds(httpDate:))
+  init(_ response: S3Response, size: Int? = nil) throws(ObjectStoreError) {
+    guard let size = size ?? response.header("content-length").flatMap({ Int($0) }), size >= 0,
+      let etag = response.header("etag").flatMap({ ETag(header: $0) }),
+      let modified = response.header("last-modified").flatMap(AWSTime.seconds(httpDate:))
     else {
       throw ObjectStoreError(
-        .corrupt, "S3 answered without the object's size, ETag or time (status \(answer.status))")
+        .corrupt, "S3 answered without the object's size, ETag or time (status \(response.status))")
     }
-    let type = answer.header("content-type")
+    let type = response.header("content-type")
     info = ObjectInfo(
       size: size, etag: etag, modified: modified,
-      contentType: type == Self.untyped ? nil : type,
-      expires: answer.header(Self.expiresField).flatMap { Int64($0) })
-    writeID = answer.header(Self.writeIDField)
-    removalDeadline = answer.header(Self.removalDeadlineHeader).flatMap { Int64($0) }
+      contentType: type == Self.defaultContentType ? nil : type,
+      expires: response.header(Self.expiresHeader).flatMap { Int64($0) })
+    writeID = response.header(Self.writeIDHeader)
+    removalDeadline = response.header(Self.removalDeadlineHeader).flatMap { Int64($0) }
   }
 }
 
 /// What a look at a key shows.
-enum S3Look: Sendable {
-  case found(S3Record)
+enum S3Lookup: Sendable {
+  case found(S3ObjectRecord)
   case missing
   /// The server has a directory of this name, which may hold the key's value.
-  case directory(S3Record?)
+  case directory(S3ObjectRecord?)
   /// Refused, which hides whether something is there.
   case hidden
 
-  var record: S3Record? {
+  var record: S3ObjectRecord? {
     switch self {
     case .found(let record): record
     case .directory(let record): record

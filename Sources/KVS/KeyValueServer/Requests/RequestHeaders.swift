@@ -3,7 +3,7 @@ import NIOHTTP1
 import ObjectStore
 
 /// The fields of a request that mean something here, looked up in one pass.
-struct RequestFields: Hashable {
+struct RequestHeaders: Hashable {
   var accept: String?
   var authorization: String?
   var contentEncoding: String?
@@ -23,55 +23,55 @@ struct RequestFields: Hashable {
 
   init() {}
 
-  init(_ headers: HTTPHeaders) throws(Refusal) {
+  init(_ headers: HTTPHeaders) throws(ErrorResponse) {
     for (name, value) in headers {
-      guard let field = Self.field(named: name) else { continue }
-      let path = field.path
+      guard let header = Self.header(named: name) else { continue }
+      let path = header.path
       guard let known = self[keyPath: path] else {
         self[keyPath: path] = value
         continue
       }
       // Of others, a proxy may have read the first and this program the last.
-      guard field.isList else { throw .badRequest("the field \(name) is there more than once") }
+      guard header.isList else { throw .badRequest("the field \(name) is there more than once") }
       self[keyPath: path] = "\(known), \(value)"
     }
   }
 
-  private struct Field {
+  private struct Header {
     let name: String
-    let path: any WritableKeyPath<RequestFields, String?> & Sendable
+    let path: any WritableKeyPath<RequestHeaders, String?> & Sendable
     /// Whether several fields are one, with commas between.
     var isList = false
   }
 
   /// By length: most fields of a request are told from these without reading them.
-  private static let fields: [[Field]] = {
+  private static let knownByLength: [[Header]] = {
     let all = [
-      Field(name: "accept", path: \.accept, isList: true),
-      Field(name: "authorization", path: \.authorization),
-      Field(name: "content-encoding", path: \.contentEncoding, isList: true),
-      Field(name: "content-length", path: \.contentLength),
-      Field(name: "content-md5", path: \.contentMD5),
-      Field(name: "content-range", path: \.contentRange, isList: true),
-      Field(name: "content-type", path: \.contentType),
-      Field(name: "if-match", path: \.ifMatch, isList: true),
-      Field(name: "if-none-match", path: \.ifNoneMatch, isList: true),
-      Field(name: "if-modified-since", path: \.ifModifiedSince),
-      Field(name: "if-unmodified-since", path: \.ifUnmodifiedSince),
-      Field(name: "if-range", path: \.ifRange),
-      Field(name: "range", path: \.range, isList: true),
-      Field(name: "origin", path: \.origin),
-      Field(name: "expect", path: \.expect),
-      Field(name: "x-kvs-ttl", path: \.timeToLive),
+      Header(name: "accept", path: \.accept, isList: true),
+      Header(name: "authorization", path: \.authorization),
+      Header(name: "content-encoding", path: \.contentEncoding, isList: true),
+      Header(name: "content-length", path: \.contentLength),
+      Header(name: "content-md5", path: \.contentMD5),
+      Header(name: "content-range", path: \.contentRange, isList: true),
+      Header(name: "content-type", path: \.contentType),
+      Header(name: "if-match", path: \.ifMatch, isList: true),
+      Header(name: "if-none-match", path: \.ifNoneMatch, isList: true),
+      Header(name: "if-modified-since", path: \.ifModifiedSince),
+      Header(name: "if-unmodified-since", path: \.ifUnmodifiedSince),
+      Header(name: "if-range", path: \.ifRange),
+      Header(name: "range", path: \.range, isList: true),
+      Header(name: "origin", path: \.origin),
+      Header(name: "expect", path: \.expect),
+      Header(name: "x-kvs-ttl", path: \.timeToLive),
     ]
     let longest = all.map(\.name.utf8.count).max() ?? 0
     return (0...longest).map { length in all.filter { $0.name.utf8.count == length } }
   }()
 
-  private static func field(named name: String) -> Field? {
+  private static func header(named name: String) -> Header? {
     let length = name.utf8.count
-    guard length < fields.count else { return nil }
-    return fields[length].first { $0.name.isSameIgnoringCase(name) }
+    guard length < knownByLength.count else { return nil }
+    return knownByLength[length].first { $0.name.equalsIgnoringCase(name) }
   }
 
   /// What a GET or HEAD asks of a value.
@@ -79,13 +79,13 @@ struct RequestFields: Hashable {
   /// - Parameters:
   ///   - hasRange: a range means something for GET only (RFC 9110, section 14.2).
   ///   - now: in seconds since 1970.
-  func readRequest(hasRange: Bool, now: Int64) throws(Refusal) -> ReadRequest {
+  func readRequest(hasRange: Bool, now: Int64) throws(ErrorResponse) -> ReadRequest {
     var request = ReadRequest()
     if let ifMatch {
-      request.conditions.ifMatch = try Self.tags("If-Match", ifMatch, keepsWeak: false)
+      request.conditions.ifMatch = try Self.tags("If-Match", ifMatch, allowsWeak: false)
     }
     if let ifNoneMatch {
-      request.conditions.ifNoneMatch = try Self.tags("If-None-Match", ifNoneMatch, keepsWeak: true)
+      request.conditions.ifNoneMatch = try Self.tags("If-None-Match", ifNoneMatch, allowsWeak: true)
     }
     // Dates that are none are ignored (sections 13.1.3 and 13.1.4).
     request.conditions.ifModifiedSince = ifModifiedSince.flatMap {
@@ -95,23 +95,23 @@ struct RequestFields: Hashable {
       HTTPDate.seconds(parsing: $0, now: now)
     }
     if hasRange, let range {
-      request.range = RangeField.range(range)
-      request.rangeValidator = ifRange.map { RangeField.validator($0) }
+      request.range = RangeHeader.range(range)
+      request.rangeValidator = ifRange.map { RangeHeader.validator($0) }
     }
     return request
   }
 
   /// What must hold for a write. A condition that stores cannot check is refused: to ignore it
   /// would lose somebody's value.
-  func writeCondition() throws(Refusal) -> WriteCondition {
+  func writeCondition() throws(ErrorResponse) -> WriteCondition {
     guard ifUnmodifiedSince == nil else {
       throw .badRequest("If-Unmodified-Since is not supported for changes: use If-Match")
     }
     switch (ifMatch, ifNoneMatch) {
     case (nil, nil): return .none
-    case (let text?, nil): return .matches(try Self.tags("If-Match", text, keepsWeak: false))
+    case (let text?, nil): return .matches(try Self.tags("If-Match", text, allowsWeak: false))
     case (nil, let text?):
-      guard try Self.tags("If-None-Match", text, keepsWeak: true) == .any else {
+      guard try Self.tags("If-None-Match", text, allowsWeak: true) == .any else {
         throw .badRequest("for changes, If-None-Match can only be *")
       }
       return .isMissing
@@ -120,54 +120,56 @@ struct RequestFields: Hashable {
   }
 
   private static func tags(
-    _ name: String, _ text: String, keepsWeak: Bool
-  ) throws(Refusal) -> ETagCondition {
-    guard let condition = EntityTagList.condition(text, keepsWeak: keepsWeak) else {
+    _ name: String, _ text: String, allowsWeak: Bool
+  ) throws(ErrorResponse) -> ETagCondition {
+    guard let condition = EntityTagList.condition(text, allowsWeak: allowsWeak) else {
       throw .badRequest(#"\#(name) has to be * or tags in quotation marks: "abc", "def""#)
     }
     return condition
   }
 
   /// The longest time that a value can be given, in seconds: ten years.
-  static let longestTimeToLive = 315_360_000
+  static let maximumTimeToLive = 315_360_000
   /// The longest content type that is kept, in bytes.
-  static let longestContentType = 256
+  static let maximumContentTypeLength = 256
 
   /// When the value ends, in seconds since 1970; nil: never.
-  func expires(now: Int64) throws(Refusal) -> Int64? {
+  func expires(now: Int64) throws(ErrorResponse) -> Int64? {
     guard let timeToLive else { return nil }
     guard let seconds = Int(timeToLive), timeToLive.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
-      (1...Self.longestTimeToLive).contains(seconds)
+      (1...Self.maximumTimeToLive).contains(seconds)
     else {
-      throw .badRequest("x-kvs-ttl has to be seconds from 1 to \(Self.longestTimeToLive)")
+      throw .badRequest("x-kvs-ttl has to be seconds from 1 to \(Self.maximumTimeToLive)")
     }
     return now + Int64(seconds)
   }
 
   /// Refuses a body that is not the value: a part of it would replace the whole (RFC 9110, section
   /// 14.5), and an encoded one would come back without the word for it.
-  func checkContent() throws(Refusal) {
+  func checkContent() throws(ErrorResponse) {
     if contentRange != nil {
       throw .badRequest("a value can only be replaced as a whole: content-range is not supported")
     }
-    if let contentEncoding, !"identity".isSameIgnoringCase(contentEncoding) { throw .encoded }
+    if let contentEncoding, !"identity".equalsIgnoringCase(contentEncoding) {
+      throw .unsupportedEncoding
+    }
   }
 
   /// The content type that the client chose; nil if it only sent what clients send by themselves.
-  func chosenContentType() throws(Refusal) -> String? {
+  func explicitContentType() throws(ErrorResponse) -> String? {
     guard let contentType else { return nil }
     let essence = contentType.prefix { $0 != ";" && $0 != " " }.lowercased()
     switch essence {
     case "", "application/x-www-form-urlencoded", "application/octet-stream": return nil
     default: break
     }
-    guard contentType.utf8.count <= Self.longestContentType,
+    guard contentType.utf8.count <= Self.maximumContentTypeLength,
       contentType.utf8.allSatisfy({ (0x20...0x7e).contains($0) }),
       Self.isTypeAndSubtype(essence)
     else {
       throw .badRequest(
         "content-type has to be a type such as text/plain; charset=utf-8, "
-          + "in at most \(Self.longestContentType) ASCII characters")
+          + "in at most \(Self.maximumContentTypeLength) ASCII characters")
     }
     return contentType
   }
@@ -189,7 +191,7 @@ struct RequestFields: Hashable {
   }
 
   /// Whether the client prefers its errors as JSON.
-  var wantsJSON: Bool {
+  var acceptsJSON: Bool {
     guard let accept else { return false }
     return accept.lowercased().split(separator: ",").contains { range in
       let type = range.prefix { $0 != ";" }.filter { $0 != " " }
@@ -198,12 +200,12 @@ struct RequestFields: Hashable {
   }
 
   /// Whether the client waits for a word before it sends the body.
-  var expectsContinue: Bool { expect.map { "100-continue".isSameIgnoringCase($0) } ?? false }
+  var expectsContinue: Bool { expect.map { "100-continue".equalsIgnoringCase($0) } ?? false }
 }
 
 extension String {
   /// Whether two texts of ASCII are the same but for capital letters; this one has none.
-  func isSameIgnoringCase(_ other: some StringProtocol) -> Bool {
+  func equalsIgnoringCase(_ other: some StringProtocol) -> Bool {
     utf8.elementsEqual(other.utf8) { own, byte in
       own == byte || (own == byte | 0x20 && byte >= 0x41 && byte <= 0x5a)
     }

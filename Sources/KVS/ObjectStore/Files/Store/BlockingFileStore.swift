@@ -2,42 +2,43 @@ import Glibc
 import Synchronization
 
 /// The directory of a store with all that is done to it by calls that block.
-final class StoreFiles: Sendable {
+final class BlockingFileStore: Sendable {
   let directory: StoreDirectory
-  let locks: KeyLocks
+  let locks: KeyFileLocks
   let tree: ValueTree
   let clock: WallClock
   /// Nil if the store has no size limit.
   let evictor: LRUEvictor?
   /// Whether the file system says which reads would wait. If not, small values are read at once
   /// nevertheless, and large ones on a thread.
-  let tellsWaiting: Bool
+  let supportsNonblockingReads: Bool
   private let expiring: Atomic<Bool>
 
-  /// - Throws: ``FileFault``.
-  init(_ directory: StoreDirectory, evictor: LRUEvictor?, clock: WallClock) throws(FileFault) {
+  /// - Throws: ``FileError``.
+  init(_ directory: StoreDirectory, evictor: LRUEvictor?, clock: WallClock) throws(FileError) {
     self.evictor = evictor
     self.directory = directory
     self.clock = clock
-    locks = try KeyLocks(directory.locks)
+    locks = try KeyFileLocks(directory.locks)
     tree = ValueTree(root: directory.values)
-    tellsWaiting = try directory.tellsWaiting()
-    expiring = Atomic(directory.mayHaveExpiring)
+    supportsNonblockingReads = try directory.supportsNonblockingReads()
+    expiring = Atomic(directory.hasExpiryMarker)
   }
 
   /// What a key has, expired or not.
   ///
   /// - Throws: `corrupt`, or what the disk gives.
   func open(
-    _ key: ObjectKey, waiting: Bool
-  ) throws(ObjectStoreError) -> ValueFile.Opening {
+    _ key: ObjectKey, blocking: Bool
+  ) throws(ObjectStoreError) -> ValueFile.OpenResult {
     try ValueFile.open(
-      key, at: ValuePath(key), in: directory.values, waiting: waiting || !tellsWaiting)
+      key, at: ValuePath(key), in: directory.values, blocking: blocking || !supportsNonblockingReads
+    )
   }
 
   /// What a key has that has not expired.
   func info(_ key: ObjectKey) throws(ObjectStoreError) -> ObjectInfo? {
-    guard case .value(let file) = try open(key, waiting: true) else { return nil }
+    guard case .value(let file) = try open(key, blocking: true) else { return nil }
     let info = file.header.info
     return info.isExpired(at: clock.now) ? nil : info
   }
@@ -57,8 +58,8 @@ final class StoreFiles: Sendable {
     try change(key, "cannot put a value in its place") {
       path throws(ObjectStoreError) in
       try check(condition, for: key)
-      try changeFile(at: path, "cannot put a value in its place") { () throws(FileFault) in
-        try tree.place(file.name, in: directory.own, at: path)
+      try changeFile(at: path, "cannot put a value in its place") { () throws(FileError) in
+        try tree.place(file.name, in: directory.processDirectory, at: path)
       }
     }
   }
@@ -69,7 +70,7 @@ final class StoreFiles: Sendable {
   ) throws(ObjectStoreError) -> Bool {
     try change(key, "cannot delete a value") { path throws(ObjectStoreError) in
       try check(condition, for: key)
-      try changeFile(at: path, "cannot delete a value") { () throws(FileFault) in
+      try changeFile(at: path, "cannot delete a value") { () throws(FileError) in
         try tree.remove(path)
       }
     }
@@ -79,10 +80,10 @@ final class StoreFiles: Sendable {
   func removeExpired(_ key: ObjectKey) throws(ObjectStoreError) -> Bool {
     let path = ValuePath(key)
     let isRemoved = try locks.tryWithLock(key) { () throws(ObjectStoreError) in
-      guard case .value(let file) = try open(key, waiting: true),
+      guard case .value(let file) = try open(key, blocking: true),
         file.header.info.isExpired(at: clock.now)
       else { return false }
-      try changeFile(at: path, "cannot remove an expired value") { () throws(FileFault) in
+      try changeFile(at: path, "cannot remove an expired value") { () throws(FileError) in
         try tree.remove(path)
       }
       return true
@@ -91,12 +92,12 @@ final class StoreFiles: Sendable {
   }
 
   /// Whether there may be a value that expires; another process may have stored it.
-  var mayExpire: Bool { expiring.load(ordering: .relaxed) || directory.mayHaveExpiring }
+  var mayExpire: Bool { expiring.load(ordering: .relaxed) || directory.hasExpiryMarker }
 
   /// To be called before a value that expires is put in its place.
-  func expectExpiry() throws(ObjectStoreError) {
+  func markExpiring() throws(ObjectStoreError) {
     if expiring.load(ordering: .relaxed) { return }
-    try explaining("cannot note that values expire") { () throws(FileFault) in
+    try withStoreError("cannot note that values expire") { () throws(FileError) in
       try directory.markExpiring()
     }
     expiring.store(true, ordering: .relaxed)
@@ -104,14 +105,16 @@ final class StoreFiles: Sendable {
 
   /// Places or removes a file, and accounts for it if the store has a size limit.
   private func changeFile(
-    at path: ValuePath, _ attempt: String, _ body: () throws(FileFault) -> Void
+    at path: ValuePath, _ operation: String, _ body: () throws(FileError) -> Void
   ) throws(ObjectStoreError) {
-    guard let evictor else { return try explaining(attempt, body) }
-    try evictor.record(at: path) { () throws(ObjectStoreError) in try explaining(attempt, body) }
+    guard let evictor else { return try withStoreError(operation, body) }
+    try evictor.record(at: path) { () throws(ObjectStoreError) in
+      try withStoreError(operation, body)
+    }
   }
 
   private func change(
-    _ key: ObjectKey, _ attempt: String,
+    _ key: ObjectKey, _ operation: String,
     _ body: (ValuePath) throws(ObjectStoreError) -> Void
   ) throws(ObjectStoreError) -> Bool {
     let path = ValuePath(key)
@@ -125,7 +128,7 @@ final class StoreFiles: Sendable {
     }
     guard done == true else { return false }
     // Who comes next sees the change already, and syncs it too.
-    try explaining(attempt, mayHaveRun: true) { () throws(FileFault) in
+    try withStoreError(operation, mayHaveRun: true) { () throws(FileError) in
       try tree.sync(path)
     }
     return true

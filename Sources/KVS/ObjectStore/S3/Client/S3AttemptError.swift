@@ -1,7 +1,7 @@
 import HTTPClient
 
 /// An attempt that did not get an answer that counts.
-struct S3Trouble: Error {
+struct S3AttemptError: Error {
   /// As what it is reported if it stays.
   let kind: ObjectStoreError.Kind
   let message: String
@@ -9,7 +9,7 @@ struct S3Trouble: Error {
   var isTemporary = false
   /// Whether the server may have done what was asked.
   var mayHaveRun = false
-  var wantsNewCredentials = false
+  var needsNewCredentials = false
   var cause: (any Error)?
 
   init(_ kind: ObjectStoreError.Kind, _ message: String, cause: (any Error)? = nil) {
@@ -31,26 +31,26 @@ struct S3Trouble: Error {
   }
 
   /// With these S3 says that it did not begin.
-  private static let refusalsToBegin: Set<String> = [
+  private static let notStartedCodes: Set<String> = [
     "SlowDown", "ServiceUnavailable", "Throttling", "ThrottlingException", "TooManyRequests",
     "TooManyRequestsException", "RequestLimitExceeded", "ReduceYourRequestRate",
   ]
 
   /// Nil if the answer counts.
-  init?(_ answer: S3Answer, region: String) {
-    let code = answer.error.code
-    let text = "status \(answer.status)\(code.isEmpty ? "" : ", \(code)")"
-    switch (answer.status, code) {
+  init?(_ response: S3Response, region: String) {
+    let code = response.error.code
+    let text = "status \(response.status)\(code.isEmpty ? "" : ", \(code)")"
+    switch (response.status, code) {
     case (503, _), (429, _), (_, "SlowDown"), (_, "ServiceUnavailable"), (_, "Throttling"):
       self.init(.busy, "the server asks for a pause (\(text))")
       isTemporary = true
       // A balancer may say so of a server that went away in the middle of its work.
-      mayHaveRun = !Self.refusalsToBegin.contains(code)
+      mayHaveRun = !Self.notStartedCodes.contains(code)
     case (501, _), (507, _): return nil
     case (500..., _), (408, _), (_, "RequestTimeout"), (_, "InternalError"):
       self.init(.unavailable, "the server is in trouble (\(text))")
       isTemporary = true
-      mayHaveRun = answer.status != 408
+      mayHaveRun = response.status != 408
     case (409, "ConditionalRequestConflict"), (409, "OperationAborted"):
       self.init(.busy, "somebody else writes the same object (\(text))")
       isTemporary = true
@@ -58,17 +58,18 @@ struct S3Trouble: Error {
       (403, "InvalidAccessKeyId"):
       self.init(.denied, "the server does not take the credentials (\(text))")
       isTemporary = true
-      wantsNewCredentials = true
+      needsNewCredentials = true
     case (_, "SignatureDoesNotMatch"), (_, "AuthorizationHeaderMalformed"), (401, _):
       self.init(
         .denied,
         "the server does not take the signature (\(text)): check the secret key and the "
-          + "region, now \(region). \(answer.error.message)")
+          + "region, now \(region). \(response.error.message)")
     case (_, "RequestTimeTooSkewed"):
       self.init(.denied, "this machine's clock and the server's differ too much (\(text))")
     case (301, _), (307, _):
-      let home = answer.header("x-amz-bucket-region") ?? "another region"
-      self.init(.unavailable, "the bucket is in \(home), and not in \(region): set AWS_REGION")
+      let bucketRegion = response.header("x-amz-bucket-region") ?? "another region"
+      self.init(
+        .unavailable, "the bucket is in \(bucketRegion), and not in \(region): set AWS_REGION")
     case (404, "NoSuchBucket"):
       self.init(.unavailable, "there is no such bucket (\(text))")
     default: return nil

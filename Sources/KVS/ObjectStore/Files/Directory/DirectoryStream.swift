@@ -1,18 +1,18 @@
 import Glibc
 
 /// The names in a directory, in no order, as the file system gives them.
-final class DirectoryNames {
+final class DirectoryStream {
   private let stream: OpaquePointer
 
-  /// - Throws: ``FileFault``.
-  init(_ parent: Descriptor, _ path: String) throws(FileFault) {
+  /// - Throws: ``FileError``.
+  init(_ parent: Descriptor, _ path: String) throws(FileError) {
     let number = try retryingInterrupts {
       openat(parent.number, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
     }
     guard let stream = fdopendir(number) else {
-      let fault = FileFault(code: errno)
+      let error = FileError(code: errno)
       close(number)
-      throw fault
+      throw error
     }
     self.stream = stream
   }
@@ -22,12 +22,12 @@ final class DirectoryNames {
   /// The next name, without `.` and `..`; nil after the last one. Its memory lasts until the next
   /// call.
   ///
-  /// - Throws: ``FileFault``.
-  func next() throws(FileFault) -> UnsafeRawBufferPointer? {
+  /// - Throws: ``FileError``.
+  func next() throws(FileError) -> UnsafeRawBufferPointer? {
     while true {
       errno = 0
       guard let entry = readdir(stream) else {
-        if errno != 0 { throw FileFault(code: errno) }
+        if errno != 0 { throw FileError(code: errno) }
         return nil
       }
       // The name ends where it ends: the structure may be shorter than its type says.
@@ -38,8 +38,8 @@ final class DirectoryNames {
     }
   }
 
-  /// - Throws: ``FileFault``.
-  func all() throws(FileFault) -> [String] {
+  /// - Throws: ``FileError``.
+  func all() throws(FileError) -> [String] {
     var names: [String] = []
     while let name = try next() { names.append(String(decoding: name, as: UTF8.self)) }
     return names
@@ -50,15 +50,15 @@ final class DirectoryNames {
     in parent: Descriptor, _ path: String,
     _ body: (UnsafeRawBufferPointer) throws(ObjectStoreError) -> Void
   ) throws(ObjectStoreError) {
-    let names: DirectoryNames
-    do throws(FileFault) {
-      names = try DirectoryNames(parent, path.isEmpty ? "." : path)
+    let names: DirectoryStream
+    do throws(FileError) {
+      names = try DirectoryStream(parent, path.isEmpty ? "." : path)
     } catch {
       if error.isMissing { return }
-      throw error.error("cannot list a directory")
+      throw error.storeError("cannot list a directory")
     }
     while true {
-      let name = try explaining("cannot list a directory") { () throws(FileFault) in
+      let name = try withStoreError("cannot list a directory") { () throws(FileError) in
         try names.next()
       }
       guard let name else { return }

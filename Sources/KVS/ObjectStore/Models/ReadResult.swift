@@ -1,5 +1,5 @@
 /// What became of a read.
-package enum ReadAnswer {
+package enum ReadResult {
   case content(ObjectInfo, ReadPart, any ObjectContent)
   case notModified(ObjectInfo)
   /// `If-Match` or `If-Unmodified-Since` does not hold; also `If-Match` on a key without a value.
@@ -9,9 +9,9 @@ package enum ReadAnswer {
   case missing
 
   /// - Parameter answer: any but `content`.
-  package init(withoutContent answer: HeadAnswer) {
+  package init(withoutContent result: HeadResult) {
     self =
-      switch answer {
+      switch result {
       case .notModified(let info): .notModified(info)
       case .conditionFailed: .conditionFailed
       case .unsatisfiable(let info): .unsatisfiable(info)
@@ -21,7 +21,7 @@ package enum ReadAnswer {
 }
 
 /// What became of the question what a read would give.
-package enum HeadAnswer: Sendable, Hashable {
+package enum HeadResult: Sendable, Hashable {
   case content(ObjectInfo, ReadPart)
   case notModified(ObjectInfo)
   case conditionFailed

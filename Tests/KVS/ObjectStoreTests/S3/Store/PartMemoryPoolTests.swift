@@ -4,10 +4,10 @@ import Testing
 @testable import ObjectStore
 
 @Suite("S3: memory of parts")
-struct PartMemoryTests {
+struct PartMemoryPoolTests {
   @Test("Parts that hold some and want more come to their end, one after the other")
   func noDeadlock() async throws {
-    let memory = PartMemory(size: 1000, partBytes: 300, timeout: .seconds(600))
+    let memory = PartMemoryPool(size: 1000, partBytes: 300, timeout: .seconds(600))
     try await withThrowingTaskGroup(of: Void.self) { group in
       for _ in 0..<50 {
         group.addTask {
@@ -27,8 +27,8 @@ struct PartMemoryTests {
   /// Also those of a part whose task is over, and is still held by its group.
   @Test("Bytes go when their memory is given back")
   func bytes() async throws {
-    let memory = PartMemory(size: 1000, partBytes: 300, timeout: .seconds(600))
-    var source = MeasuredSource(PatternSource(size: 500), WriteRequest(length: nil))
+    let memory = PartMemoryPool(size: 1000, partBytes: 300, timeout: .seconds(600))
+    var source = LengthCheckedSource(PatternSource(size: 500), WriteRequest(length: nil))
     let part = memory.makeBuffer(ByteBuffer(string: "0123456789"))
     #expect(try await part.fill(upTo: 300, from: &source))
     #expect(part.bytes.readableBytes == 300)
@@ -44,8 +44,8 @@ struct PartMemoryTests {
 
   @Test("Parts of which little has come leave room for others")
   func slowParts() async throws {
-    let memory = PartMemory(size: 1000, partBytes: 300, timeout: .seconds(600))
-    var slow: [PartRoom] = []
+    let memory = PartMemoryPool(size: 1000, partBytes: 300, timeout: .seconds(600))
+    var slow: [PartBuffer] = []
     for _ in 0..<10 {
       let room = memory.makeBuffer()
       try await room.grow(to: 10)
@@ -55,7 +55,7 @@ struct PartMemoryTests {
     try await fast.grow(to: 300)
     #expect(memory.free == 600)
     // The rest of one part stays free for the first.
-    let late = PartMemory(size: 300, partBytes: 300, timeout: .milliseconds(10))
+    let late = PartMemoryPool(size: 300, partBytes: 300, timeout: .milliseconds(10))
     let (first, second) = (late.makeBuffer(), late.makeBuffer())
     try await first.grow(to: 10)
     #expect(try await failure { try await second.grow(to: 10) } == .busy)
@@ -72,7 +72,7 @@ struct PartMemoryTests {
 
   @Test("Who is cancelled while it waits takes nothing")
   func cancellation() async throws {
-    let memory = PartMemory(size: 100, partBytes: 100, timeout: .seconds(600))
+    let memory = PartMemoryPool(size: 100, partBytes: 100, timeout: .seconds(600))
     let holder = memory.makeBuffer()
     try await holder.grow(to: 100)
     let kind = try await withThrowingTaskGroup(of: ObjectStoreError.Kind?.self) { group in

@@ -7,7 +7,7 @@ import Synchronization
 /// sent. Parts that hold some memory and wait for more could deadlock. To prevent that, one part
 /// has priority: enough memory always stays free for it to grow to its full size. When it is
 /// released, the next part that reserves memory gets the priority.
-final class PartMemory: Sendable {
+final class PartMemoryPool: Sendable {
   private struct State {
     let partBytes: Int
     var free: Int
@@ -59,7 +59,7 @@ final class PartMemory: Sendable {
   var free: Int { state.withLock { $0.free } }
 
   /// Returns a buffer for one part. Its initial `bytes` need no reservation.
-  func makeBuffer(_ bytes: ByteBuffer = ByteBuffer()) -> PartRoom { PartRoom(self, bytes) }
+  func makeBuffer(_ bytes: ByteBuffer = ByteBuffer()) -> PartBuffer { PartBuffer(self, bytes) }
 
   fileprivate func grow(_ part: ObjectIdentifier, to bytes: Int) async throws(ObjectStoreError) {
     let wakeup = state.withLock { state -> WakeupSignal? in
@@ -77,7 +77,7 @@ final class PartMemory: Sendable {
       return false
     }
     if isGranted { return }
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     throw ObjectStoreError(.busy, "too many concurrent uploads to S3: no part memory is free")
   }
 
@@ -95,11 +95,11 @@ final class PartMemory: Sendable {
 ///
 /// Bytes and memory go together: whoever is done with a part closes it, and nothing that is left of
 /// the part, such as a finished task whose result nobody has taken yet, keeps the bytes.
-final class PartRoom: Sendable {
-  private let memory: PartMemory
+final class PartBuffer: Sendable {
+  private let memory: PartMemoryPool
   private let state: Mutex<ByteBuffer>
 
-  fileprivate init(_ memory: PartMemory, _ bytes: ByteBuffer) {
+  fileprivate init(_ memory: PartMemoryPool, _ bytes: ByteBuffer) {
     self.memory = memory
     state = Mutex(bytes)
   }
@@ -126,7 +126,7 @@ final class PartRoom: Sendable {
   /// memory for them as they come.
   ///
   /// - Returns: whether more may follow.
-  func fill(upTo size: Int, from source: inout MeasuredSource) async throws(ObjectStoreError)
+  func fill(upTo size: Int, from source: inout LengthCheckedSource) async throws(ObjectStoreError)
     -> Bool
   {
     var buffer = state.withLock { state in

@@ -2,7 +2,7 @@ import NIOHTTP1
 import ObjectStore
 
 /// An answer that is no success, and why.
-struct Refusal: Error, Sendable, Hashable {
+struct ErrorResponse: Error, Sendable, Hashable {
   let status: HTTPResponseStatus
   /// One line for whoever asked: what is wrong and what is allowed.
   var message: String
@@ -24,33 +24,33 @@ struct Refusal: Error, Sendable, Hashable {
     self.message = message
   }
 
-  static func badRequest(_ message: String) -> Refusal { Refusal(.badRequest, message) }
-  static let missing = Refusal(.notFound, "Not Found")
-  static let preconditionFailed = Refusal(.preconditionFailed, "Precondition Failed")
+  static func badRequest(_ message: String) -> ErrorResponse { ErrorResponse(.badRequest, message) }
+  static let notFound = ErrorResponse(.notFound, "Not Found")
+  static let preconditionFailed = ErrorResponse(.preconditionFailed, "Precondition Failed")
 
-  static func tooLarge(limit: Int) -> Refusal {
-    Refusal(.payloadTooLarge, "the value is larger than \(limit) bytes")
+  static func tooLarge(limit: Int) -> ErrorResponse {
+    ErrorResponse(.payloadTooLarge, "the value is larger than \(limit) bytes")
   }
 
-  static func methodNotAllowed(_ allow: String) -> Refusal {
-    var refusal = Refusal(.methodNotAllowed, "only \(allow) are allowed here")
-    refusal.allow = allow
-    return refusal
+  static func methodNotAllowed(_ allow: String) -> ErrorResponse {
+    var response = ErrorResponse(.methodNotAllowed, "only \(allow) are allowed here")
+    response.allow = allow
+    return response
   }
 
-  static let encoded: Refusal = {
-    var refusal = Refusal(
+  static let unsupportedEncoding: ErrorResponse = {
+    var response = ErrorResponse(
       .unsupportedMediaType, "values are kept as they are sent, without their content-encoding")
-    refusal.acceptEncoding = "identity"
-    return refusal
+    response.acceptEncoding = "identity"
+    return response
   }()
 
   /// - Parameter error: of RFC 6750, section 3.1; nil if there was no token at all.
-  static func unauthorized(_ message: String, error: String? = nil) -> Refusal {
-    var refusal = Refusal(.unauthorized, message)
+  static func unauthorized(_ message: String, error: String? = nil) -> ErrorResponse {
+    var response = ErrorResponse(.unauthorized, message)
     let bearer = #"Bearer realm="http-kvs""# + (error.map { #", error="\#($0)""# } ?? "")
-    refusal.challenges = [bearer, #"Basic realm="http-kvs""#]
-    return refusal
+    response.challenges = [bearer, #"Basic realm="http-kvs""#]
+    return response
   }
 
   /// What a failure of the store is to a client. Names of servers, paths and accounts are for the
@@ -62,15 +62,15 @@ struct Refusal: Error, Sendable, Hashable {
       case .tooLarge: .tooLarge(limit: maximumValueBytes)
       case .sourceFailed: .badRequest("the body is not whole: nothing was stored")
       case .invalidKey: .badRequest(error.message)
-      case .conflict: Refusal(.conflict, error.message)
-      case .unsupported: Refusal(.notImplemented, error.message)
-      case .full: Refusal(.insufficientStorage, "the store is full: nothing was stored")
+      case .conflict: ErrorResponse(.conflict, error.message)
+      case .unsupported: ErrorResponse(.notImplemented, error.message)
+      case .full: ErrorResponse(.insufficientStorage, "the store is full: nothing was stored")
       // The credentials are this program's, not the client's: no 401 or 403.
-      case .denied: Refusal(.badGateway, "the store refuses this service: see its log")
-      case .unavailable: Refusal(.serviceUnavailable, "the store does not answer")
-      case .busy: Refusal(.serviceUnavailable, "the store is busy")
-      case .cancelled: Refusal(.serviceUnavailable, "the service is stopping")
-      case .corrupt: Refusal(.internalServerError, "the value is damaged")
+      case .denied: ErrorResponse(.badGateway, "the store refuses this service: see its log")
+      case .unavailable: ErrorResponse(.serviceUnavailable, "the store does not answer")
+      case .busy: ErrorResponse(.serviceUnavailable, "the store is busy")
+      case .cancelled: ErrorResponse(.serviceUnavailable, "the service is stopping")
+      case .corrupt: ErrorResponse(.internalServerError, "the value is damaged")
       }
     if status == .serviceUnavailable { retryAfter = 1 }
     if error.mayHaveRun { message += "; the change may have been made, or may yet be" }

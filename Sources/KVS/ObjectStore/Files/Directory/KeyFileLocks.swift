@@ -5,7 +5,7 @@ import Synchronization
 ///
 /// Keys share a fixed number of locks. Each is a file that is locked with `flock(2)`, which the
 /// operating system releases when a process ends in whatever way, and within this process a mutex.
-final class KeyLocks: Sendable {
+final class KeyFileLocks: Sendable {
   // Part of the format: processes with different numbers would not exclude each other.
   private static let count = 64
 
@@ -19,8 +19,8 @@ final class KeyLocks: Sendable {
 
   /// Makes all files at once: a value can be deleted when there is no room for a file any more.
   ///
-  /// - Throws: ``FileFault``.
-  init(_ directory: Descriptor) throws(FileFault) {
+  /// - Throws: ``FileError``.
+  init(_ directory: Descriptor) throws(FileError) {
     var locks: [Lock] = []
     for number in 0..<Self.count {
       locks.append(Lock(try Descriptor(in: directory.number, "\(number)", O_RDWR | O_CREAT)))
@@ -38,7 +38,7 @@ final class KeyLocks: Sendable {
     let number = StableHash.of(key.text.utf8) % UInt64(Self.count)
     let lock = locks[Int(number)]
     return try lock.file.withLock { (file) throws(ObjectStoreError) -> Value? in
-      let isLocked = try explaining("cannot lock a key") { () throws(FileFault) in
+      let isLocked = try withStoreError("cannot lock a key") { () throws(FileError) in
         try file.tryLock()
       }
       if !isLocked { return nil }

@@ -1,0 +1,47 @@
+import HTTPServer
+import Logging
+import NIOHTTP1
+import ObjectStore
+import ServiceKit
+
+/// What the log says of requests: failures always, the others if asked for. Never values, tokens or
+/// fields.
+struct AccessLog: Sendable {
+  let logger: Logger
+  /// Whether each request is a line.
+  let logsEveryRequest: Bool
+
+  /// A request has its answer, or never gets one.
+  func log(_ context: borrowing RequestContext, since start: ContinuousClock.Instant) {
+    guard logsEveryRequest || logger.logLevel <= .debug else { return }
+    var metadata = Self.metadata(context)
+    metadata["status"] = "\(context.status?.code ?? 0)"
+    metadata["seconds"] = "\((.now - start).seconds)"
+    metadata["bytes_in"] = "\(context.bytesReceived)"
+    metadata["bytes_out"] = "\(context.bytesSent)"
+    if let failure = context.failure { metadata["fault"] = "\(failure)" }
+    logger.log(level: logsEveryRequest ? .info : .debug, "request", metadata: metadata)
+  }
+
+  /// The store failed.
+  func log(_ error: ObjectStoreError, _ context: borrowing RequestContext) {
+    let level: Logger.Level =
+      switch error.kind {
+      case .conditionFailed, .sourceFailed, .tooLarge, .cancelled: .debug
+      case .invalidKey, .conflict, .unsupported: .debug
+      case .unavailable, .busy: .warning
+      case .full, .denied, .corrupt: .error
+      }
+    guard level >= logger.logLevel else { return }
+    var metadata = Self.metadata(context)
+    metadata["kind"] = "\(error.kind)"
+    metadata["reason"] = "\(error.message)"
+    logger.log(level: level, "the store failed", metadata: metadata)
+  }
+
+  private static func metadata(_ context: borrowing RequestContext) -> Logger.Metadata {
+    var metadata: Logger.Metadata = ["method": "\(context.exchange.request.method.rawValue)"]
+    if case .key(let key) = context.target { metadata["key"] = "\(key)" }
+    return metadata
+  }
+}
