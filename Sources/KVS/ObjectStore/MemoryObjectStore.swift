@@ -2,8 +2,7 @@ import NIOCore
 import ServiceLifecycle
 import Synchronization
 
-/// Values in this process's memory, by the same rules as the lasting stores: for tests, and for
-/// trying the server without leaving anything behind.
+/// An in-memory store with the same semantics as the persistent ones, for tests and experiments.
 package final class MemoryObjectStore: ObjectStore {
   private struct Value {
     var info: ObjectInfo
@@ -12,7 +11,7 @@ package final class MemoryObjectStore: ObjectStore {
 
   private struct State {
     var values: [ObjectKey: Value] = [:]
-    /// Of all values, and of what is being written.
+    /// The total size of all values and of the writes in progress.
     var bytes = 0
 
     func info(_ key: ObjectKey, at now: Int64) -> ObjectInfo? {
@@ -30,12 +29,12 @@ package final class MemoryObjectStore: ObjectStore {
   private let state = Mutex(State())
 
   /// - Parameters:
-  ///   - maximumBytes: of all values together; more is `full`. 2 GiB at most.
-  ///   - sweepInterval: how often expired values are removed.
+  ///   - maximumBytes: The capacity, which is capped at 2 GiB. A write beyond it throws `full`.
+  ///   - sweepInterval: The interval between removals of expired values.
   package init(
     maximumBytes: Int = 1 << 30, sweepInterval: Duration = .seconds(30), clock: WallClock = .system
   ) {
-    // A buffer holds less than 4 GiB.
+    // A `ByteBuffer` holds less than 4 GiB.
     self.maximumBytes = min(maximumBytes, 2 << 30)
     self.sweepInterval = sweepInterval
     self.clock = clock
@@ -86,7 +85,7 @@ package final class MemoryObjectStore: ObjectStore {
       expires: request.expires)
     let value = Value(info: info, bytes: bytes)
     isStored = state.withLock { state in
-      guard request.condition.isSatisfied(for: state.info(key, at: now)) else { return false }
+      guard request.condition.holds(for: state.info(key, at: now)) else { return false }
       state.remove(key)
       state.values[key] = value
       return true
@@ -101,7 +100,7 @@ package final class MemoryObjectStore: ObjectStore {
     if Task.isCancelled { throw .cancelled }
     let now = clock.now
     let isSatisfied = state.withLock { state in
-      guard condition.isSatisfied(for: state.info(key, at: now)) else { return false }
+      guard condition.holds(for: state.info(key, at: now)) else { return false }
       state.remove(key)
       return true
     }
@@ -134,7 +133,7 @@ package final class MemoryObjectStore: ObjectStore {
     }
   }
 
-  /// Removes what has expired.
+  /// Removes expired values.
   func sweep() {
     let now = clock.now
     state.withLock { state in
@@ -144,7 +143,7 @@ package final class MemoryObjectStore: ObjectStore {
 
   private func check(_ condition: WriteCondition, for key: ObjectKey) throws(ObjectStoreError) {
     let now = clock.now
-    let isSatisfied = state.withLock { condition.isSatisfied(for: $0.info(key, at: now)) }
+    let isSatisfied = state.withLock { condition.holds(for: $0.info(key, at: now)) }
     if !isSatisfied { throw .conditionFailed(condition) }
   }
 
@@ -162,7 +161,7 @@ package final class MemoryObjectStore: ObjectStore {
   private func release(_ count: Int) { state.withLock { $0.bytes -= count } }
 }
 
-/// A value in memory, some bytes at a time as from a disk.
+/// Streams a value in chunks, as the other stores do.
 private final class Content: ObjectContent {
   private static let chunkSize = 64 << 10
   private var rest: ByteBuffer

@@ -1,58 +1,57 @@
 package import NIOCore
 package import ServiceLifecycle
 
-/// Values under keys: each is replaced as a whole, and read as it was at one moment.
+/// A key-value store with atomic writes and consistent reads.
 ///
-/// Values stream both ways: a store holds no more of one than a few buffers. Each wait on disk or
-/// network ends by itself, within times that the store is made with; bodies may take as long as
-/// they move on. All methods end early when the task is cancelled, and then throw `cancelled`
-/// (or, out of a closure of the caller, what that throws).
+/// Values are streamed in both directions, with only a few buffers in memory. Every wait for the
+/// disk or the network has a timeout, but a transfer may take any time while it makes progress. If
+/// the task is cancelled, methods throw `cancelled`, or the error of the caller's closure.
 ///
-/// A value whose time has run out is not there: for reads, listings, and conditions of writes.
+/// An expired value counts as missing for reads, listings and preconditions.
 ///
-/// Running it keeps it in order (expired values, credentials); it must run while it is used, and
-/// ends at graceful shutdown after what is in flight.
+/// The store must run as a service while it is in use, for background work such as removing expired
+/// values. On graceful shutdown, stop it after the requests in flight have finished.
 package protocol ObjectStore: Service {
-  /// Reads a value, or part of it.
+  /// Reads a value, or a range of it.
   ///
-  /// - Parameter use: gets the answer while the value is open: its content ends with the closure,
-  ///   and need not be read.
-  /// - Throws: ``ObjectStoreError`` before `use` is called, else what `use` throws.
+  /// - Parameters:
+  ///   - key: The key to read.
+  ///   - request: The range and the preconditions.
+  ///   - use: Receives the result. The content is valid only inside the closure, and need not be
+  ///     read.
+  /// - Throws: ``ObjectStoreError`` before `use` is called, or the error of `use`.
   func read<Result: Sendable>(
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result
 
-  /// What ``read(_:_:_:)`` would give, without content.
+  /// Returns the result of ``read(_:_:_:)`` without the content.
   func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult
 
-  /// Stores the whole of a body under a key, or nothing.
-  ///
-  /// - Returns: after the value is durable, and seen by every reader.
+  /// Stores a value atomically. Returns once the value is durable and visible to all readers.
   func write(
     _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
   ) async throws(ObjectStoreError) -> ObjectInfo
 
-  /// Removes a value. It need not be there unless `condition` says so.
+  /// Deletes a value. A missing key is not an error unless `condition` requires a value.
   func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError)
 
-  /// Keys in the order of their bytes.
+  /// Returns one page of keys, in byte order.
   func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage
 
-  /// Returns if reads and writes would find the store at work.
+  /// Checks the store's health, and throws if it is not usable.
   func check() async throws(ObjectStoreError)
 }
 
-/// The content of a value that is open.
+/// The streamed content of a value.
 package protocol ObjectContent: AnyObject {
-  /// The next bytes, some at a time and never none; nil at the end, after as many as the answer
-  /// promised.
+  /// Returns the next non-empty chunk, or nil after the whole requested range.
   ///
-  /// - Throws: if the rest cannot be had, or is not of the same version any more.
+  /// - Throws: If the remaining bytes of this version cannot be read.
   func next() async throws(ObjectStoreError) -> ByteBuffer?
 }
 
-/// Where a value that is written comes from.
+/// The streamed body of a write.
 package protocol ObjectSource: AnyObject {
-  /// The next bytes; nil at the end of a body that is whole. An error means that it broke off.
+  /// Returns the next chunk, or nil at the end. Throwing aborts the write.
   func next() async throws -> ByteBuffer?
 }

@@ -24,7 +24,7 @@ struct HTTPKVS: AsyncParsableCommand {
 
   func run() async throws {
     LargeAllocations.returnToSystem()
-    // A write beyond the limit for file sizes is an error of that write (`EFBIG`), not the end.
+    // A write beyond `RLIMIT_FSIZE` should fail with `EFBIG` instead of killing the process.
     signal(SIGXFSZ, SIG_IGN)
     var reader = OptionReader()
     let configuration = serving.resolve(&reader, store: store.resolve(&reader))

@@ -1,21 +1,21 @@
 import HTTPServer
 import NIOHTTP1
 
-/// Who may do what.
+/// Authorizes requests by token, by a trusted proxy's header, or as anonymous reads.
 struct AccessControl: Sendable {
-  /// Nil: there are no tokens.
+  /// Nil if token authentication is off.
   var tokens: TokenFile?
-  /// A field that a proxy in front sets on requests that it has authenticated. Nil: there is none.
+  /// The name of a header that a reverse proxy sets on requests that it has authenticated.
   var trustedHeader: String?
   /// Keys with this prefix can be read without credentials; nil if none can.
   var anonymousReadPrefix: String?
 
   private static let tokenRequired = "a token is needed, as a Bearer token or as a Basic password"
 
-  /// Whether everybody may do everything.
+  /// Whether authentication is off, so that every client has full access.
   var isOpen: Bool { tokens == nil && trustedHeader == nil }
 
-  /// - Parameter key: of the value; of a listing, the prefix.
+  /// Throws a 401 or 403 unless the request has a permission for a key, or for a listing's prefix.
   func check(_ permission: Permission, _ key: String, for context: borrowing RequestContext)
     throws(ErrorResponse)
   {
@@ -28,7 +28,7 @@ struct AccessControl: Sendable {
     }
     let isPublic =
       permission == .read && anonymousReadPrefix.map { key.utf8.starts(with: $0.utf8) } == true
-    // A wrong token is reported even where none is needed, so that its owner notices.
+    // An invalid token is rejected even for a public key, so that its owner notices.
     if isPublic, tokens == nil || headers.authorization == nil { return }
     guard let tokens else {
       throw .unauthorized("the request was not authenticated by the proxy in front")
@@ -53,12 +53,12 @@ struct AccessControl: Sendable {
   }
 }
 
-/// What a token may allow.
+/// A class of operations that a token can allow. The raw values appear in the tokens file.
 enum Permission: String, CaseIterable, Sendable, Hashable {
   /// GET and HEAD of values.
   case read
   /// POST, PUT, DELETE, MKCOL, LOCK and UNLOCK.
   case write
-  /// Listings of keys.
+  /// Listing keys.
   case list
 }

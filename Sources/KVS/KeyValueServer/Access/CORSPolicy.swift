@@ -1,9 +1,11 @@
 import HTTPServer
 import NIOHTTP1
 
-/// Which pages of other origins may call from a browser (https://fetch.spec.whatwg.org/#http-cors-protocol).
+/// Decides which origins may call the server from a browser.
+///
+/// See https://fetch.spec.whatwg.org/#http-cors-protocol.
 struct CORSPolicy: Sendable, Hashable {
-  /// `https://example.com` each; empty: none.
+  /// The allowed origins, such as `https://example.com`.
   var origins: Set<String> = []
   var allowsAll = false
 
@@ -16,7 +18,7 @@ struct CORSPolicy: Sendable, Hashable {
 
   private var isEnabled: Bool { allowsAll || !origins.isEmpty }
 
-  /// Adds what a browser needs to show the answer to a page.
+  /// Adds the headers that let a page from `origin` read the response.
   func add(to head: inout HTTPAnswerHead, origin: String?) {
     guard isEnabled else { return }
     if !allowsAll { head.add("vary", "origin") }
@@ -25,7 +27,7 @@ struct CORSPolicy: Sendable, Hashable {
     head.add("access-control-expose-headers", Self.responseHeaders)
   }
 
-  /// Adds what a browser asks for before it sends a request.
+  /// Adds the headers of a preflight response.
   func addPreflight(to head: inout HTTPAnswerHead, origin: String?) {
     guard isEnabled, allowed(origin) != nil else { return }
     head.add("access-control-allow-methods", Self.methods)

@@ -3,12 +3,11 @@ import Metrics
 package import ServiceKit
 import ServiceLifecycle
 
-/// The tokens of a file, read again when the file changes, and when somebody shows a token that is
-/// not known.
+/// The tokens file. It is reloaded when it changes, and when a client presents an unknown token.
 package final class TokenFile: Service, CustomStringConvertible {
   private let file: ReloadingFile<TokenTable>
 
-  /// - Throws: if the file cannot be used.
+  /// Loads the file, and throws if it is unreadable or invalid.
   package init(
     path: String, interval: Duration = .milliseconds(500), logger: Logger
   ) throws(FatalError) {
@@ -22,7 +21,7 @@ package final class TokenFile: Service, CustomStringConvertible {
 
   package func run() async throws { try await file.run() }
 
-  /// What a token allows; empty: it is unknown, also to the file as it is now.
+  /// Returns a token's grants. They are empty if the token is still unknown after a reload.
   func grants(of token: String) -> [TokenTable.Grant] {
     let grants = file.value.grants(of: token)
     guard grants.isEmpty else { return grants }

@@ -1,14 +1,14 @@
 import Crypto
 import JSON
 
-/// The tokens of a file, and what each of them allows.
+/// The parsed tokens file, which maps each token to its permissions.
 struct TokenTable: Sendable {
-  /// The most bytes and entries of a file.
   static let maximumBytes = 1 << 20
   static let maximumEntries = 1000
 
+  /// The permissions that one entry of the file gives to a token.
   struct Grant: Sendable, Hashable {
-    /// Of the keys that are meant.
+    /// The grant applies to keys with this prefix.
     let prefix: String
     let permissions: Set<Permission>
 
@@ -17,7 +17,7 @@ struct TokenTable: Sendable {
     }
   }
 
-  /// Why a file cannot be used; names the entry, never a token.
+  /// The reason why a file is invalid. It names the entry, but never contains a token.
   struct ParseError: Error, Hashable, CustomStringConvertible {
     let description: String
 
@@ -28,10 +28,11 @@ struct TokenTable: Sendable {
 
   init() { entries = [] }
 
-  /// Reads a JSON object with a list `tokens`. Each entry has a `token`, or its `sha256` in
-  /// hexadecimal digits so that the file holds no secret; `permissions`, a list of `read`, `write` and
-  /// `list`; and a `prefix` of the keys that they hold for (default: all keys). A token may have
-  /// several entries.
+  /// Parses a JSON object with a `tokens` array.
+  ///
+  /// Each entry has a `token`, or its hexadecimal `sha256` so that the file holds no secret. It
+  /// also has `rights`, an array of `read`, `write` and `list`, and an optional key `prefix`. A
+  /// token may have several entries.
   init(parsing bytes: [UInt8]) throws(ParseError) {
     let root: JSONNode
     let list: JSONNode?
@@ -101,9 +102,9 @@ struct TokenTable: Sendable {
     return (digest, Grant(prefix: prefix, permissions: permissions))
   }
 
-  /// What a token allows; empty: it is unknown.
+  /// Returns a token's grants, which are empty if it is unknown.
   ///
-  /// Compares digests, all of them and to their ends: time tells nothing about a token.
+  /// The token's digest is compared with every entry in constant time, to prevent timing attacks.
   func grants(of token: String) -> [Grant] {
     let digest = Self.digest(token)
     var grants: [Grant] = []

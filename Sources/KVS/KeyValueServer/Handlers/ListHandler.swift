@@ -10,6 +10,7 @@ struct ListHandler {
   let listing: KeyListing
   let access: AccessControl
 
+  /// Responds with one page of the listing that `query` describes.
   func list(_ query: String, _ context: inout RequestContext) async throws {
     let request = try ListQuery.request(query)
     try access.check(.list, request.prefix, for: context)
@@ -19,8 +20,9 @@ struct ListHandler {
     try await context.send(head, ByteBuffer(bytes: Self.encode(page)))
   }
 
-  /// `{"keys": […], "prefixes": […], "next": …}`: objects and what was folded, each in the order of
-  /// bytes; `next` is the `after` of the next page, or null.
+  /// Encodes a page as `{"keys": […], "prefixes": […], "next": …}`.
+  ///
+  /// Both arrays are in byte order. `next` is the `after` parameter of the next page, or null.
   static func encode(_ page: ListPage) -> [UInt8] {
     var writer = JSONWriter(reserving: 128 * page.entries.count + 64)
     writer.beginObject()
@@ -29,7 +31,7 @@ struct ListHandler {
         writer.object { writer in
           writer.field("key", object.key)
           writer.field("size", object.size)
-          // As `If-Match` takes it.
+          // Quoted, so that clients can pass it to `If-Match` unchanged.
           writer.field("etag", object.etag.description)
           writer.field("modified", time(object.modified))
         }
@@ -44,7 +46,7 @@ struct ListHandler {
     return writer.bytes
   }
 
-  /// RFC 3339, to the second.
+  /// Formats a time as RFC 3339, without fractional seconds.
   private static func time(_ seconds: Int64) -> String {
     LogTimestamp.text(seconds: Int(seconds), milliseconds: 0).prefix(19) + "Z"
   }

@@ -41,7 +41,7 @@ struct ReadHandler {
     try await context.exchange.finish()
   }
 
-  /// The head of an answer about a value, and the bytes of it that are meant.
+  /// Returns the response head for a value, and the byte range that the body contains.
   private func makeHead(
     _ info: ObjectInfo, _ part: ReadPart, _ context: inout RequestContext
   ) -> (HTTPAnswerHead, Range<Int>) {
@@ -54,7 +54,7 @@ struct ReadHandler {
       head.add("content-range", "bytes \(range.lowerBound)-\(range.upperBound - 1)/\(info.size)")
     }
     head.add("content-type", info.contentType ?? "application/octet-stream")
-    // The type is known: nothing is left to guess.
+    // Browsers must not second-guess the stored content type.
     head.add("x-content-type-options", "nosniff")
     // A browser remembers credentials, so a stored page could use those of its reader (XSS).
     if !access.isOpen { head.add("content-security-policy", "sandbox") }

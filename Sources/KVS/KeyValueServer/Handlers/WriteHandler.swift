@@ -59,20 +59,20 @@ struct WriteHandler {
     try await context.send(text: "OK")
   }
 
-  /// The number of bytes that the body has, nil if it comes in chunks.
+  /// Returns the length of the request body in bytes, or nil if it is chunked.
   private func length(_ context: RequestContext) throws(ErrorResponse) -> Int? {
     if context.exchange.request.headers.contains(name: "transfer-encoding") { return nil }
-    // Without either, there is no body (RFC 9112, section 6.3).
+    // A request with neither header has no body (RFC 9112, section 6.3).
     guard let text = context.headers.contentLength else { return 0 }
-    // The parser has made sure that it is a number; one that is no Int is too large.
+    // The HTTP parser has validated the digits, so a failed conversion means an overflow.
     guard let length = Int(text), length <= maximumValueBytes else {
       throw .tooLarge(limit: maximumValueBytes)
     }
     return length
   }
 
-  /// Spares a client that waits for a word (`Expect: 100-continue`) the way of a body that will not
-  /// be stored. Whether the condition holds when it counts, the store says.
+  /// Fails a request with `Expect: 100-continue` before the client uploads a body in vain. The
+  /// store checks the condition again when it commits the value.
   private func checkConditionBeforeBody(_ key: ObjectKey, _ condition: WriteCondition) async throws
   {
     if case .none = condition { return }

@@ -2,7 +2,7 @@ package import ArgumentParser
 import NIOHTTP1
 import ServiceKit
 
-/// Who may do what.
+/// The command-line options for authentication and CORS.
 package struct AccessOptions: ParsableArguments {
   @Option(
     help: "JSON file with tokens, their prefixes and rights; read again on change.",

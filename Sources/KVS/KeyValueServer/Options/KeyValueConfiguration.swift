@@ -1,7 +1,7 @@
 package import Logging
 import ServiceKit
 
-/// How http-kvs serves.
+/// The validated settings of the server.
 package struct KeyValueConfiguration: Sendable {
   package var store: StoreConfiguration
   var address = ListenAddress.tcp(host: "127.0.0.1", port: 8080)
@@ -21,7 +21,7 @@ package struct KeyValueConfiguration: Sendable {
 
   init(store: StoreConfiguration) { self.store = store }
 
-  /// Says at start what people should know.
+  /// Logs a warning for each setting that risks data or access.
   package func logWarnings(to logger: Logger) {
     store.logWarnings(to: logger)
     let requiresAuthentication = tokensFile != nil || trustedHeader != nil

@@ -2,7 +2,7 @@ package import ArgumentParser
 import ObjectStore
 package import ServiceKit
 
-/// How http-kvs serves, apart from store and access.
+/// The command-line options for listeners, limits and logging.
 package struct ServingOptions: ParsableArguments {
   @Option(help: "The address to serve on (default: 127.0.0.1:8080).")
   package var address: String?
@@ -41,7 +41,7 @@ package struct ServingOptions: ParsableArguments {
 
   package init() {}
 
-  /// Notes every fault in `reader`; the result counts only if there was none.
+  /// Validates the options. Errors are recorded in `reader`, and invalidate the result.
   package func resolve(
     _ reader: inout OptionReader, store: StoreConfiguration
   ) -> KeyValueConfiguration {
@@ -78,9 +78,9 @@ package struct ServingOptions: ParsableArguments {
   }
 }
 
-/// A number of bytes as people write it.
+/// Parses sizes with binary units.
 enum ByteCount {
-  /// Reads `1024`, `64KiB`, `5GiB`; nil: the text is no such number. The `iB` may be missing.
+  /// Returns the bytes in a size such as `1024`, `64KiB`, `64Ki` or `64K`, or nil if it is invalid.
   static func parse(_ text: String) -> Int? {
     let digits = text.prefix { ("0"..."9").contains($0) }
     guard let number = Int(digits) else { return nil }

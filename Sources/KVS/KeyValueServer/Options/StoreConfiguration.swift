@@ -5,10 +5,10 @@ package import NIOCore
 package import ObjectStore
 package import ServiceKit
 
-/// Where the values live.
+/// The validated settings of the storage backend.
 package struct StoreConfiguration: Sendable, CustomStringConvertible {
   enum Location: Hashable, Sendable {
-    /// A directory; it is made if it is not there.
+    /// A directory, which is created if it does not exist.
     case directory(String)
     case bucket(String)
     case memory
@@ -17,9 +17,9 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   }
 
   let location: Location
-  /// How to reach the bucket, if it is one.
+  /// The S3 settings, if the location is a bucket.
   var s3: S3Configuration?
-  /// What the names of objects in the bucket begin with: empty, or a path that ends in a slash.
+  /// The prefix of all object names in the bucket: empty, or a path that ends in a slash.
   var prefix = ""
   /// The size limit of a directory, in bytes.
   var maximumBytes: Int?
@@ -33,7 +33,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
 
   private static let evictions = Counter(label: "kvs_evictions_total")
 
-  /// As `--store` takes it.
+  /// The location in the syntax of `--store`, followed by a custom S3 endpoint.
   package var description: String {
     switch location {
     case .directory(let path): path.hasPrefix("/") ? "file://\(path)" : path
@@ -43,7 +43,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     }
   }
 
-  /// Opens the store. Blocks: once, at start.
+  /// Opens the store. Blocks, so call it only at startup.
   package func makeStore(
     eventLoopGroup: any EventLoopGroup, logger: Logger
   ) throws(FatalError) -> any ObjectStore {
@@ -68,7 +68,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
     }
   }
 
-  /// Says at start what people should know.
+  /// Logs a warning if the store is not persistent.
   package func logWarnings(to logger: Logger) {
     if case .memory = location {
       logger.warning("values live in this process only: they end with it")

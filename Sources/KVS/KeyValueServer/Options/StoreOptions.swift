@@ -2,7 +2,7 @@ package import ArgumentParser
 import ObjectStore
 package import ServiceKit
 
-/// Where the values live.
+/// The command-line options for the storage backend.
 package struct StoreOptions: ParsableArguments {
   @Option(help: "s3://bucket[/prefix], file:///path or a path, or memory: (default: ./data).")
   package var store: String?
@@ -33,7 +33,7 @@ package struct StoreOptions: ParsableArguments {
 
   package init() {}
 
-  /// Notes every fault in `reader`; the result counts only if there was none.
+  /// Validates the options. Errors are recorded in `reader`, and invalidate the result.
   package func resolve(_ reader: inout OptionReader) -> StoreConfiguration {
     let bucket = reader.value(
       "s3-bucket", flag: s3Bucket, allowed: "the name of a bucket", parse: Self.bucket)
@@ -96,7 +96,7 @@ package struct StoreOptions: ParsableArguments {
     return text.hasPrefix("/") || text.hasPrefix(".") ? .directory(text) : nil
   }
 
-  /// Letters, digits, dots, hyphens and, of old ones, underscores; a slash may follow.
+  /// Validates a bucket name and drops a trailing slash. Legacy names may contain underscores.
   private static func bucket(_ text: String) -> String? {
     let name = text.hasSuffix("/") ? String(text.dropLast()) : text
     let isName = name.utf8.allSatisfy {

@@ -8,9 +8,9 @@ package import ObjectStore
 package import ServiceKit
 import ServiceLifecycle
 
-/// http-kvs, assembled: the store, the server in front of it, metrics and probes beside.
+/// Runs all services of http-kvs: the store, the HTTP server, and the metrics and health endpoints.
 package struct KeyValueProcess: Sendable {
-  /// Where it serves; port 0 has become the port that the kernel chose.
+  /// The bound address. A configured port 0 is replaced by the port that the kernel chose.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
   private let parts: [ServiceRunner.Part]
@@ -18,7 +18,8 @@ package struct KeyValueProcess: Sendable {
   private let configuration: KeyValueConfiguration
   private let logger: Logger
 
-  /// Binds the addresses and reads the tokens: what cannot work is said here.
+  /// Binds the addresses and loads the tokens file, so that configuration errors surface at
+  /// startup.
   package init(
     configuration: KeyValueConfiguration, store: any ObjectStore, clock: WallClock = .system,
     eventLoopGroup: any EventLoopGroup, telemetry: KeyValueTelemetry
@@ -69,7 +70,7 @@ package struct KeyValueProcess: Sendable {
     self.logger = logger
   }
 
-  /// Runs until SIGTERM or until a part fails.
+  /// Runs until SIGTERM or until a service fails.
   package func run() async throws {
     logger.notice(
       "Serving",
@@ -96,8 +97,8 @@ package struct KeyValueProcess: Sendable {
     limits.keepsAlive = configuration.keepsAlive
     limits.idleTimeout = .nanoseconds(Int64(configuration.idleTimeout / .nanoseconds(1)))
     limits.allowedMethods = KeyValueService.keyMethods
-    // Every second connection may have a file open besides; most are idle. What is left is for the
-    // store itself.
+    // Most connections are idle, so allow for one open file per two connections. The store gets the
+    // remaining 512 descriptors.
     limits.connections = min(
       configuration.maximumConnections, max(16, (OpenFiles.raiseLimit() - 512) * 2 / 3))
     return limits

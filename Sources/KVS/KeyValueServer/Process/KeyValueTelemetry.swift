@@ -8,10 +8,10 @@ package struct KeyValueTelemetry: Sendable {
   package let logger: Logger
   let registry: PrometheusRegistry
   let tracer: OTLPTracer
-  /// Nil unless the environment says where traces go.
+  /// Nil unless the environment configures an OTLP endpoint.
   let exporter: OTLPExporter?
 
-  /// Sets logs and metrics up for the whole process. Call once, first of all.
+  /// Bootstraps logging and metrics for the process. Call it once, before anything logs or counts.
   package init(bootstrap level: Logger.Level, traces: OTLPConfiguration?) {
     JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
     registry = PrometheusRegistry(component: "http-kvs")

@@ -3,10 +3,10 @@ import ObjectStore
 import ServiceKit
 import Synchronization
 
-/// Whether the store can be used.
+/// The readiness check of the store.
 ///
-/// Everybody may ask that, and hears what kind of fault it is. The log has the reason, once: while
-/// the store is away no request comes that would tell it.
+/// The readiness endpoint is unauthenticated, so it reports only the kind of error. The full
+/// message is logged once per change, because an unready Pod gets no requests that would log it.
 final class StoreHealthCheck: Sendable {
   private let logger: Logger
   private let check: @Sendable () async throws(ObjectStoreError) -> Void
@@ -23,7 +23,7 @@ final class StoreHealthCheck: Sendable {
       logIfChanged(nil, "the store can be used again")
       return .healthy
     } catch {
-      // It still gives values, and deletes them, which is how clients make room.
+      // A full store stays ready: clients can still read, and free space by deleting.
       let isFull = error.kind == .full
       if error.kind != .cancelled {
         logIfChanged(
@@ -33,7 +33,7 @@ final class StoreHealthCheck: Sendable {
     }
   }
 
-  /// - Parameter new: nil: all is well.
+  /// Logs a change of state. A nil `failure` means that the store is healthy.
   private func logIfChanged(_ failure: String?, _ message: Logger.Message) {
     let previous = lastFailure.withLock { lastFailure in
       defer { lastFailure = failure }

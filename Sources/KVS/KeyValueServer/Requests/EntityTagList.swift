@@ -1,10 +1,11 @@
 import ObjectStore
 
-/// What `If-Match` and `If-None-Match` hold (RFC 9110, section 13.1).
+/// Parses the values of `If-Match` and `If-None-Match` (RFC 9110, section 13.1).
 enum EntityTagList {
-  /// - Parameter keepsWeak: for the weak comparison of `If-None-Match`; the strong one never holds
-  ///   for a weak tag.
-  /// - Returns: nil if the text is neither `*` nor a list of quoted tags.
+  /// Parses `*` or a list of quoted tags, and returns nil for anything else.
+  ///
+  /// - Parameter allowsWeak: True for the weak comparison of `If-None-Match`. If false, weak tags
+  ///   are dropped, because they never match in a strong comparison.
   static func condition(_ text: String, allowsWeak: Bool) -> ETagCondition? {
     var rest = Array(text.utf8)[...]
     skipWhitespace(&rest)
@@ -16,7 +17,7 @@ enum EntityTagList {
     var tags: [ETag] = []
     var count = 0
     while true {
-      // Empty elements of lists are to be read over (section 5.6.1.2).
+      // Empty list elements must be ignored (section 5.6.1.2).
       while rest.first == UInt8(ascii: ",") {
         rest.removeFirst()
         skipWhitespace(&rest)
@@ -30,7 +31,7 @@ enum EntityTagList {
     }
   }
 
-  /// A single tag; nil: the text is none.
+  /// Parses exactly one tag, or returns nil.
   static func tag(_ text: String) -> (tag: ETag, isWeak: Bool)? {
     var rest = Array(text.utf8)[...]
     guard let tag = tag(&rest), rest.isEmpty else { return nil }

@@ -1,20 +1,20 @@
 import NIOHTTP1
 import ObjectStore
 
-/// An answer that is no success, and why.
+/// An HTTP error response. Handlers throw it, and ``KeyValueService`` sends it.
 struct ErrorResponse: Error, Sendable, Hashable {
   let status: HTTPResponseStatus
-  /// One line for whoever asked: what is wrong and what is allowed.
+  /// One line that tells the client what is wrong and what is allowed.
   var message: String
   /// A JSON document to send instead of the message.
   var json: [UInt8]?
   /// The `WWW-Authenticate` headers of a 401.
   var challenges: [String] = []
-  /// `Allow`, with a 405.
+  /// The `Allow` header of a 405.
   var allow: String?
-  /// `Accept-Encoding`, with a 415.
+  /// The `Accept-Encoding` header of a 415.
   var acceptEncoding: String?
-  /// `Retry-After` in seconds, with a 503.
+  /// The `Retry-After` header of a 503, in seconds.
   var retryAfter: Int?
   /// The `Content-Range` header of a 416.
   var contentRange: String?
@@ -45,7 +45,7 @@ struct ErrorResponse: Error, Sendable, Hashable {
     return response
   }()
 
-  /// - Parameter error: of RFC 6750, section 3.1; nil if there was no token at all.
+  /// Returns a 401. `error` is a code from RFC 6750, section 3.1, or nil if no token was sent.
   static func unauthorized(_ message: String, error: String? = nil) -> ErrorResponse {
     var response = ErrorResponse(.unauthorized, message)
     let bearer = #"Bearer realm="http-kvs""# + (error.map { #", error="\#($0)""# } ?? "")
@@ -53,8 +53,7 @@ struct ErrorResponse: Error, Sendable, Hashable {
     return response
   }
 
-  /// What a failure of the store is to a client. Names of servers, paths and accounts are for the
-  /// log.
+  /// Maps a store error to a response. Server names, paths and accounts go only to the log.
   init(_ error: ObjectStoreError, maximumValueBytes: Int) {
     self =
       switch error.kind {
@@ -65,7 +64,7 @@ struct ErrorResponse: Error, Sendable, Hashable {
       case .conflict: ErrorResponse(.conflict, error.message)
       case .unsupported: ErrorResponse(.notImplemented, error.message)
       case .full: ErrorResponse(.insufficientStorage, "the store is full: nothing was stored")
-      // The credentials are this program's, not the client's: no 401 or 403.
+      // Not a 401 or 403: the rejected credentials are the server's, not the client's.
       case .denied: ErrorResponse(.badGateway, "the store refuses this service: see its log")
       case .unavailable: ErrorResponse(.serviceUnavailable, "the store does not answer")
       case .busy: ErrorResponse(.serviceUnavailable, "the store is busy")

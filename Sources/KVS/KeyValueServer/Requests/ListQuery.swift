@@ -1,11 +1,11 @@
 import Core
 import ObjectStore
 
-/// Reads the query of a listing.
+/// Parses the query string of a listing.
 enum ListQuery {
   private static let names = ["prefix", "limit", "after", "delimiter"]
 
-  /// - Parameter query: `name=value` pairs by `&`, encoded as those of forms: a plus is a space.
+  /// Parses form-encoded `name=value` pairs, in which a plus stands for a space.
   static func request(_ query: String) throws(ErrorResponse) -> ListRequest {
     var request = ListRequest()
     var seen: Set<String> = []
@@ -13,7 +13,7 @@ enum ListQuery {
       let parts = pair.split(
         separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
       let name = try text(Substring(parts[0]), of: "the query")
-      // Only these names are repeated in an answer.
+      // Error messages echo only these known names, never arbitrary input.
       guard names.contains(name) else {
         throw .badRequest("unknown parameter; allowed are prefix, limit, after and delimiter")
       }

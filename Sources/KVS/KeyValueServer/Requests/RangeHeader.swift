@@ -1,9 +1,9 @@
 import ObjectStore
 
-/// What `Range` and `If-Range` hold (RFC 9110, sections 14.2 and 13.1.5).
+/// Parses the values of `Range` and `If-Range` (RFC 9110, sections 14.2 and 13.1.5).
 enum RangeHeader {
-  /// - Returns: nil if the whole value is to be sent: for several ranges, other units, and what is
-  ///   no range, as the RFC allows.
+  /// Returns a single byte range. For multiple ranges, other units and invalid syntax it returns
+  /// nil, and the whole value is sent, as the RFC allows.
   static func range(_ text: String) -> ByteRangeRequest? {
     let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
     guard parts.count == 2, "bytes".equalsIgnoringCase(trimmed(parts[0])) else { return nil }
@@ -17,14 +17,14 @@ enum RangeHeader {
     return .closed(first...last)
   }
 
-  /// Dates never hold: a value may be replaced twice in a second, and nothing here tells which of
-  /// the two the client has a part of (RFC 9110, sections 8.8.2.2 and 13.1.5). It gets all of it.
+  /// Parses `If-Range`. A date never matches, so the client gets the whole value: a value can
+  /// change twice in one second, which makes a date a weak validator (RFC 9110, section 8.8.2.2).
   static func validator(_ text: String) -> RangeValidator {
     guard let (tag, isWeak) = EntityTagList.tag(text), !isWeak else { return .never }
     return .etag(tag)
   }
 
-  /// Digits only; what is too large for a number is more than any value has.
+  /// Parses decimal digits. An overflow gives `Int.max`, which exceeds the size of any value.
   private static func number(_ text: Substring) -> Int? {
     guard !text.isEmpty, text.utf8.allSatisfy({ (0x30...0x39).contains($0) }) else { return nil }
     return Int(text) ?? .max

@@ -4,13 +4,13 @@ import HTTPServer
 import NIOCore
 import ObjectStore
 
-/// The body of a request, as what a store writes from.
+/// A request body as the source of a write, with lookahead.
 final class RequestBody: ObjectSource {
   private let exchange: HTTPExchange
-  /// What was looked at already.
+  /// The chunks that ``peek(_:)`` has read and ``next()`` has not yet returned.
   private var peeked = CircularBuffer<ByteBuffer>()
   private var isAtEnd = false
-  /// In bytes.
+  /// The number of bytes read from the connection.
   private(set) var received = 0
 
   init(_ exchange: HTTPExchange) { self.exchange = exchange }
@@ -21,9 +21,7 @@ final class RequestBody: ObjectSource {
     return try await receive()
   }
 
-  /// The first bytes, which ``next()`` still gives.
-  ///
-  /// - Parameter count: fewer come if the body is shorter.
+  /// Returns the first `count` bytes, or fewer if the body is shorter, without consuming them.
   func peek(_ count: Int) async throws -> [UInt8] {
     var bytes: [UInt8] = []
     while bytes.count < count {

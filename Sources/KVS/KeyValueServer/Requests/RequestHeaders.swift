@@ -2,7 +2,7 @@ import Core
 import NIOHTTP1
 import ObjectStore
 
-/// The fields of a request that mean something here, looked up in one pass.
+/// The request headers that the server uses, extracted in one pass, and their interpretation.
 struct RequestHeaders: Hashable {
   var accept: String?
   var authorization: String?
@@ -31,7 +31,7 @@ struct RequestHeaders: Hashable {
         self[keyPath: path] = value
         continue
       }
-      // Of others, a proxy may have read the first and this program the last.
+      // Duplicates are ambiguous: a proxy may have used a different one than this server would.
       guard header.isList else { throw .badRequest("the field \(name) is there more than once") }
       self[keyPath: path] = "\(known), \(value)"
     }
@@ -40,11 +40,11 @@ struct RequestHeaders: Hashable {
   private struct Header {
     let name: String
     let path: any WritableKeyPath<RequestHeaders, String?> & Sendable
-    /// Whether several fields are one, with commas between.
+    /// Whether repeated headers are combined with commas.
     var isList = false
   }
 
-  /// By length: most fields of a request are told from these without reading them.
+  /// Indexed by the length of the name, which rules out most other headers without a comparison.
   private static let knownByLength: [[Header]] = {
     let all = [
       Header(name: "accept", path: \.accept, isList: true),
@@ -74,11 +74,11 @@ struct RequestHeaders: Hashable {
     return knownByLength[length].first { $0.name.equalsIgnoringCase(name) }
   }
 
-  /// What a GET or HEAD asks of a value.
+  /// Returns the preconditions and the range of a `GET` or `HEAD`.
   ///
   /// - Parameters:
-  ///   - hasRange: a range means something for GET only (RFC 9110, section 14.2).
-  ///   - now: in seconds since 1970.
+  ///   - hasRange: Whether `Range` applies, which it does only to `GET` (RFC 9110, section 14.2).
+  ///   - now: In seconds since 1970.
   func readRequest(hasRange: Bool, now: Int64) throws(ErrorResponse) -> ReadRequest {
     var request = ReadRequest()
     if let ifMatch {
@@ -87,7 +87,7 @@ struct RequestHeaders: Hashable {
     if let ifNoneMatch {
       request.conditions.ifNoneMatch = try Self.tags("If-None-Match", ifNoneMatch, allowsWeak: true)
     }
-    // Dates that are none are ignored (sections 13.1.3 and 13.1.4).
+    // Invalid dates are ignored (sections 13.1.3 and 13.1.4).
     request.conditions.ifModifiedSince = ifModifiedSince.flatMap {
       HTTPDate.seconds(parsing: $0, now: now)
     }
@@ -101,8 +101,8 @@ struct RequestHeaders: Hashable {
     return request
   }
 
-  /// What must hold for a write. A condition that stores cannot check is refused: to ignore it
-  /// would lose somebody's value.
+  /// Returns the precondition of a write or delete. One that stores cannot check is rejected,
+  /// because ignoring it could overwrite another client's value.
   func writeCondition() throws(ErrorResponse) -> WriteCondition {
     guard ifUnmodifiedSince == nil else {
       throw .badRequest("If-Unmodified-Since is not supported for changes: use If-Match")
@@ -128,12 +128,12 @@ struct RequestHeaders: Hashable {
     return condition
   }
 
-  /// The longest time that a value can be given, in seconds: ten years.
+  /// Ten years, in seconds.
   static let maximumTimeToLive = 315_360_000
-  /// The longest content type that is kept, in bytes.
+  /// In bytes.
   static let maximumContentTypeLength = 256
 
-  /// When the value ends, in seconds since 1970; nil: never.
+  /// Returns the expiry that `x-kvs-ttl` sets, in seconds since 1970, or nil without that header.
   func expires(now: Int64) throws(ErrorResponse) -> Int64? {
     guard let timeToLive else { return nil }
     guard let seconds = Int(timeToLive), timeToLive.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
@@ -144,8 +144,8 @@ struct RequestHeaders: Hashable {
     return now + Int64(seconds)
   }
 
-  /// Refuses a body that is not the value: a part of it would replace the whole (RFC 9110, section
-  /// 14.5), and an encoded one would come back without the word for it.
+  /// Rejects partial and encoded bodies. A partial body would replace the whole value (RFC 9110,
+  /// section 14.5), and an encoded one would be served without its `Content-Encoding`.
   func checkContent() throws(ErrorResponse) {
     if contentRange != nil {
       throw .badRequest("a value can only be replaced as a whole: content-range is not supported")
@@ -155,7 +155,7 @@ struct RequestHeaders: Hashable {
     }
   }
 
-  /// The content type that the client chose; nil if it only sent what clients send by themselves.
+  /// Returns the content type, or nil if it is missing or a default that HTTP clients send.
   func explicitContentType() throws(ErrorResponse) -> String? {
     guard let contentType else { return nil }
     let essence = contentType.prefix { $0 != ";" && $0 != " " }.lowercased()
@@ -190,7 +190,7 @@ struct RequestHeaders: Hashable {
     }
   }
 
-  /// Whether the client prefers its errors as JSON.
+  /// Whether the client accepts errors as JSON.
   var acceptsJSON: Bool {
     guard let accept else { return false }
     return accept.lowercased().split(separator: ",").contains { range in
@@ -199,12 +199,12 @@ struct RequestHeaders: Hashable {
     }
   }
 
-  /// Whether the client waits for a word before it sends the body.
+  /// Whether the client waits for `100 Continue` before it sends the body.
   var expectsContinue: Bool { expect.map { "100-continue".equalsIgnoringCase($0) } ?? false }
 }
 
 extension String {
-  /// Whether two texts of ASCII are the same but for capital letters; this one has none.
+  /// Compares ASCII strings case-insensitively. The receiver must be in lower case.
   func equalsIgnoringCase(_ other: some StringProtocol) -> Bool {
     utf8.elementsEqual(other.utf8) { own, byte in
       own == byte || (own == byte | 0x20 && byte >= 0x41 && byte <= 0x5a)

@@ -1,10 +1,10 @@
 import Core
 import ObjectStore
 
-/// What a request is about.
+/// The resource that a request addresses.
 enum RequestTarget: Hashable {
   case key(ObjectKey)
-  /// `/` and its query, if it has one.
+  /// `/`, with its query string if there is one.
   case root(query: String?)
   /// `/healthz`
   case health
@@ -13,8 +13,7 @@ enum RequestTarget: Hashable {
   /// `*`: the server itself, for OPTIONS.
   case server
 
-  /// - Parameter text: as it stands in the request line, in origin or absolute form (RFC 9112,
-  ///   section 3.2).
+  /// Parses the target of a request line, in origin or absolute form (RFC 9112, section 3.2).
   init(parsing text: String) throws(ErrorResponse) {
     if text == "*" {
       self = .server
@@ -56,13 +55,13 @@ enum RequestTarget: Hashable {
     return id.isEmpty ? nil : id
   }
 
-  /// What follows the first slash of the path.
+  /// Returns the path and query, without the leading slash.
   private static func path(of text: String) throws(ErrorResponse) -> Substring {
-    // Byte by byte: a combining letter behind a slash would be one character with it.
+    // Work on bytes, because a slash and a combining mark would form a single `Character`.
     let bytes = text.utf8
     let slash = UInt8(ascii: "/")
     if bytes.first == slash { return Substring(bytes.dropFirst()) }
-    // As proxies are asked; the authority is whatever the connection led to.
+    // In the absolute form, which clients send to proxies, the authority is ignored.
     for scheme in ["http://", "https://"]
     where scheme.equalsIgnoringCase(Substring(bytes.prefix(scheme.utf8.count))) {
       let rest = bytes.dropFirst(scheme.utf8.count)
@@ -79,7 +78,7 @@ enum RequestTarget: Hashable {
     if bytes.contains(UInt8(ascii: "#")) {
       throw .badRequest("as part of a key, # is written %23")
     }
-    // What is no UTF-8 has become U+FFFD on the way here: a key that holds one has to escape it.
+    // The HTTP parser replaces invalid UTF-8 with U+FFFD, so a real one must be percent-encoded.
     if bytes.contains(0xef), path.unicodeScalars.contains("\u{FFFD}") {
       throw .badRequest("the key is not UTF-8, or holds U+FFFD without an escape")
     }

@@ -4,14 +4,13 @@ import NIOHTTP1
 import ObjectStore
 import ServiceKit
 
-/// What the log says of requests: failures always, the others if asked for. Never values, tokens or
-/// fields.
+/// Logs store errors and, optionally, every request. It never logs values, tokens or headers.
 struct AccessLog: Sendable {
   let logger: Logger
-  /// Whether each request is a line.
+  /// Whether requests are logged at info level instead of debug level.
   let logsEveryRequest: Bool
 
-  /// A request has its answer, or never gets one.
+  /// Logs a request that has completed or failed.
   func log(_ context: borrowing RequestContext, since start: ContinuousClock.Instant) {
     guard logsEveryRequest || logger.logLevel <= .debug else { return }
     var metadata = Self.metadata(context)
@@ -23,7 +22,7 @@ struct AccessLog: Sendable {
     logger.log(level: logsEveryRequest ? .info : .debug, "request", metadata: metadata)
   }
 
-  /// The store failed.
+  /// Logs a store error, at a level that depends on its kind.
   func log(_ error: ObjectStoreError, _ context: borrowing RequestContext) {
     let level: Logger.Level =
       switch error.kind {

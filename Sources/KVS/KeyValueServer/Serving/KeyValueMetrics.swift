@@ -5,13 +5,13 @@ import NIOHTTP1
 import ObjectStore
 import Synchronization
 
-/// What http-kvs counts. The handles are made once: a request only adds to them.
+/// The metrics of the server. All handles are created up front, so a request only increments them.
 struct KeyValueMetrics: Sendable {
   private static let methods: [HTTPMethod] = [.GET, .HEAD, .POST, .PUT, .DELETE, .OPTIONS]
 
-  /// Of one method.
+  /// The metrics of one HTTP method.
   private struct Series: Sendable {
-    /// By the first digit of the status; 0: there was no answer.
+    /// Indexed by the first digit of the status. Index 0 counts requests without a response.
     let requests: [Counter]
     let duration: Timer
 
@@ -39,12 +39,12 @@ struct KeyValueMetrics: Sendable {
     self.storeErrors = storeErrors
   }
 
-  /// Those that are faults of the store; a condition that does not hold is none.
+  /// The kinds that are failures of the store, unlike a failed precondition, for example.
   private static let kinds: [ObjectStoreError.Kind] = [
     .full, .denied, .unavailable, .busy, .corrupt, .cancelled,
   ]
 
-  /// A request came.
+  /// Records the start of a request, and returns its start time.
   func begin() -> ContinuousClock.Instant {
     inFlight.increment()
     return .now
@@ -54,7 +54,7 @@ struct KeyValueMetrics: Sendable {
     inFlight.decrement()
     let method = context.exchange.request.method
     let series = series[Self.methods.firstIndex(of: method) ?? Self.methods.count]
-    // An answer that broke off is no answer.
+    // An incomplete response counts as no response.
     let status = context.failure == nil ? context.status?.code ?? 0 : 0
     series.requests[min(Int(status / 100), 5)].increment()
     series.duration.record(duration: .now - start)
@@ -62,7 +62,7 @@ struct KeyValueMetrics: Sendable {
     if context.bytesSent > 0 { sent.increment(by: context.bytesSent) }
   }
 
-  /// A request without a head that can be read has its answer.
+  /// Counts a request that the HTTP server rejected before it reached the service.
   func countMalformedRequest(_ status: HTTPResponseStatus) {
     series[Self.methods.count].requests[min(Int(status.code / 100), 5)].increment()
   }

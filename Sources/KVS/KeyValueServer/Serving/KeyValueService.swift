@@ -5,7 +5,7 @@ import NIOHTTP1
 import ObjectStore
 import ServiceKit
 
-/// The rules of http-kvs: what each request asks of the store, and how its answer looks.
+/// Routes each request to its handler, turns errors into responses, and records logs and metrics.
 final class KeyValueService: Sendable {
   static let keyMethods = "GET, HEAD, POST, PUT, DELETE, OPTIONS, LOCK, UNLOCK, PROPFIND, MKCOL"
   private static let readMethods = "GET, HEAD, OPTIONS"
@@ -43,10 +43,9 @@ final class KeyValueService: Sendable {
     self.metrics = metrics
   }
 
-  /// Answers one request, all faults included.
+  /// Serves one request and returns the response status.
   ///
-  /// - Returns: the status of the answer.
-  /// - Throws: if the answer broke off, so that the connection has to end.
+  /// - Throws: If the response could not be completed, in which case the connection must close.
   func respond(to exchange: HTTPExchange) async throws -> HTTPResponseStatus? {
     var context = RequestContext(exchange, cors: cors)
     let start = metrics.begin()
@@ -121,8 +120,8 @@ final class KeyValueService: Sendable {
     }
   }
 
-  /// The store did not do it. After the head of an answer there is nothing left but to break off:
-  /// no client takes a part for the whole.
+  /// Responds to a store error. If the response head is already sent, it rethrows to abort the
+  /// connection, so that the client cannot mistake a truncated body for the whole value.
   private func handle(_ error: ObjectStoreError, _ context: inout RequestContext) async throws {
     if case .sourceFailed = error.kind, let cause = error.cause as? HTTPFault {
       return try await handle(cause, &context)
@@ -134,7 +133,7 @@ final class KeyValueService: Sendable {
     try await context.send(ErrorResponse(error, maximumValueBytes: writes.maximumValueBytes))
   }
 
-  /// The request did not come to its end, or the answer did not get through.
+  /// Responds to an incomplete request body. Rethrows if no response can be sent.
   private func handle(_ error: HTTPFault, _ context: inout RequestContext) async throws {
     guard context.exchange.takeBack() else { throw error }
     let response: ErrorResponse =

@@ -4,17 +4,17 @@ import NIOCore
 import NIOHTTP1
 import ObjectStore
 
-/// One request on its way through the service, and what became of it.
+/// The state of one request: its parsed head, and what has been sent in response.
 struct RequestContext {
   let exchange: HTTPExchange
   private let cors: CORSPolicy
   var headers = RequestHeaders()
   var target = RequestTarget.server
-  /// Nil: there was no answer.
+  /// Nil until a response has been started.
   private(set) var status: HTTPResponseStatus?
   var bytesReceived = 0
   var bytesSent = 0
-  /// What ended the answer early.
+  /// The error that aborted the response.
   var failure: (any Error)?
 
   init(_ exchange: HTTPExchange, cors: CORSPolicy) {
@@ -22,7 +22,7 @@ struct RequestContext {
     self.cors = cors
   }
 
-  /// The head of an answer with what all of them have.
+  /// Returns a response head with the CORS headers, and records the status.
   mutating func makeHead(_ status: HTTPResponseStatus) -> HTTPAnswerHead {
     self.status = status
     var head = HTTPAnswerHead(status)
@@ -30,7 +30,7 @@ struct RequestContext {
     return head
   }
 
-  /// Answers with a short text.
+  /// Sends a 200 with a plain-text body.
   mutating func send(text: String, etag: ETag? = nil) async throws {
     var head = makeHead(.ok)
     if let etag { head.add("etag", etag.description) }
@@ -44,7 +44,7 @@ struct RequestContext {
     if exchange.request.method != .HEAD { bytesSent += content.readableBytes }
   }
 
-  /// Answers with what went wrong: one line of text, or a JSON object if the client asks for JSON.
+  /// Sends an error as one line of text, or as a JSON object if the client accepts JSON.
   mutating func send(
     _ response: ErrorResponse
   ) async throws {

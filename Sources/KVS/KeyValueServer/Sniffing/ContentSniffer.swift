@@ -1,13 +1,13 @@
-/// Names the type of a value whose client did not: the rules of WHATWG's MIME sniffing for a
-/// resource of unknown type (https://mimesniff.spec.whatwg.org/#identifying-a-resource-with-an-unknown-mime-type).
+/// Detects the content type of a value that was uploaded without one.
 ///
-/// Texts that are UTF-8 as far as they are seen say so, since a type without a charset is read as
-/// anything but UTF-8 by some. MP3 without ID3 is not told apart from other bytes.
+/// It follows https://mimesniff.spec.whatwg.org/#identifying-a-resource-with-an-unknown-mime-type,
+/// except that MP3 without an ID3 tag is not detected. Text that starts as valid UTF-8 also gets a
+/// charset, because some clients would assume another encoding.
 enum ContentSniffer {
-  /// As many bytes as are looked at.
+  /// The number of leading bytes that are examined.
   static let length = 512
 
-  /// - Parameter bytes: the first ``length`` bytes of a value, or all of it.
+  /// Returns the content type, given the first ``length`` bytes of a value or all of a shorter one.
   static func contentType(of bytes: some Collection<UInt8>) -> String {
     let bytes = Array(bytes.prefix(length))
     if let type = firstMatch(SniffPattern.markup, bytes) {
@@ -29,7 +29,7 @@ enum ContentSniffer {
     isUTF8(bytes) ? "\(type); charset=utf-8" : type
   }
 
-  /// "Binary data byte" of the standard.
+  /// Whether a byte is a "binary data byte" as the standard defines it.
   private static func isBinary(_ byte: UInt8) -> Bool {
     switch byte {
     case 0x00...0x08, 0x0b, 0x0e...0x1a, 0x1c...0x1f: true
@@ -37,7 +37,7 @@ enum ContentSniffer {
     }
   }
 
-  /// Up to a character that the end may have cut.
+  /// Whether the bytes are valid UTF-8, apart from a character that the length limit has split.
   private static func isUTF8(_ bytes: [UInt8]) -> Bool {
     for cut in 0...3 where cut <= bytes.count {
       if cut > 0 {
@@ -49,10 +49,11 @@ enum ContentSniffer {
   }
 }
 
-/// Formats whose signature is more than bytes at the start.
+/// Detects formats whose signature is not a fixed prefix.
 enum MediaContainers {
-  /// https://mimesniff.spec.whatwg.org/#signature-for-mp4: a brand that begins with `mp4` in the
-  /// first box.
+  /// Looks for a brand that starts with `mp4` in the first box.
+  ///
+  /// See https://mimesniff.spec.whatwg.org/#signature-for-mp4.
   static func isMP4(_ bytes: [UInt8]) -> Bool {
     guard bytes.count >= 12, bytes[4..<8].elementsEqual("ftyp".utf8) else { return false }
     let size = bytes[0..<4].reduce(0) { $0 << 8 | Int($1) }
@@ -64,8 +65,9 @@ enum MediaContainers {
     }
   }
 
-  /// https://mimesniff.spec.whatwg.org/#signature-for-webm: a DocType element `webm` early in the
-  /// header of EBML.
+  /// Looks for the DocType `webm` near the start of the EBML header.
+  ///
+  /// See https://mimesniff.spec.whatwg.org/#signature-for-webm.
   static func isWebM(_ bytes: [UInt8]) -> Bool {
     guard bytes.starts(with: [0x1a, 0x45, 0xdf, 0xa3]) else { return false }
     var index = 4
@@ -73,9 +75,9 @@ enum MediaContainers {
       if bytes[index] == 0x42, bytes[index + 1] == 0x82 {
         index += 2
         guard index < bytes.count else { return false }
-        // The length of a number of EBML: as many bytes as its first has leading zeros, and one.
+        // Skip an EBML integer, whose length is its first byte's leading zero bits plus one.
         index += min(bytes[index].leadingZeroBitCount, 7) + 1
-        // Zeros may stand in front of the name.
+        // The name may be padded with leading zeros.
         while index < bytes.count, bytes[index] == 0 { index += 1 }
         return bytes[min(index, bytes.count)...].starts(with: "webm".utf8)
       }

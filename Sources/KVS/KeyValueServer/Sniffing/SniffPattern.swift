@@ -1,11 +1,11 @@
-/// Bytes at the start of a value that tell its type.
+/// A byte prefix that identifies a content type.
 struct SniffPattern {
   let type: String
   private let bytes: [UInt8]
-  /// Which bits count.
+  /// The bits that are compared.
   private let mask: [UInt8]
   private let skipsWhitespace: Bool
-  /// Markup: capital or not, and a blank or `>` follows.
+  /// Whether a space or `>` must follow the pattern.
   private let isTag: Bool
 
   init(_ type: String, _ text: String, mask: [UInt8]? = nil) {
@@ -20,7 +20,7 @@ struct SniffPattern {
     isTag = false
   }
 
-  /// A tag of HTML, written in capitals.
+  /// Creates a case-insensitive pattern for an HTML tag, which must be given in upper case.
   init(tag: String, isTerminated: Bool = true) {
     type = "text/html"
     bytes = Array(tag.utf8)
@@ -55,7 +55,7 @@ extension SniffPattern {
       SniffPattern("application/postscript", "%!PS-Adobe-"),
     ]
 
-  /// Byte order marks, which need a byte or two behind them.
+  /// As in the standard, these patterns match only values of at least four bytes.
   static let byteOrderMarks = [
     SniffPattern(
       "text/plain; charset=utf-16be", bytes: [0xfe, 0xff, 0, 0], mask: [0xff, 0xff, 0, 0]),
@@ -89,7 +89,7 @@ extension SniffPattern {
     SniffPattern("application/x-rar-compressed", bytes: Array("Rar ".utf8) + [0x1a, 0x07, 0x00]),
   ]
 
-  /// A name, a length of four bytes that may be anything, and a second name.
+  /// Returns a RIFF-style pattern: an identifier, any four-byte length, and a second identifier.
   private static func chunk(_ type: String, _ outer: String, _ inner: String) -> SniffPattern {
     SniffPattern(
       type, bytes: Array(outer.utf8) + [0, 0, 0, 0] + Array(inner.utf8),

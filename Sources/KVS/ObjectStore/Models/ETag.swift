@@ -1,9 +1,10 @@
-/// Names one version of a value: without quotation marks, as RFC 9110, section 8.8.3, calls it
-/// opaque. Never weak.
+/// A strong entity tag, which identifies one version of a value (RFC 9110, section 8.8.3).
+///
+/// `text` is the tag without quotes, and `description` is the tag with them.
 package struct ETag: Sendable, Hashable, CustomStringConvertible {
   package let text: String
 
-  /// Nil unless all characters may stand between the quotation marks of a header field.
+  /// Returns nil if the text has a character that is not allowed in an entity tag.
   package init?(_ text: String) {
     guard text.utf8.allSatisfy({ $0 == 0x21 || (0x23...0x7e).contains($0) || $0 >= 0x80 }) else {
       return nil
@@ -11,13 +12,13 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
     self.text = text
   }
 
-  /// - Parameter digits: of letters and digits only.
+  /// Skips validation, for text that has only letters and digits.
   init(digits: String) { text = digits }
 
   package var description: String { "\"\(text)\"" }
 
-  /// A new one of 128 random bits. Unlike a hash of the value, no version has one that an earlier
-  /// one had: who compares and swaps sees that something was there in between.
+  /// Returns a tag of 128 random bits. Unlike a content hash, it is never reused, so
+  /// compare-and-swap also detects a value that was changed and then changed back.
   static func random() -> ETag {
     var generator = SystemRandomNumberGenerator()
     return ETag(high: generator.next(), low: generator.next())
@@ -35,7 +36,7 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
     }
   }
 
-  /// Reads an `ETag` field, with quotation marks or (some servers) without. Nil for weak ones.
+  /// Parses an `ETag` header, which some servers send without quotes. Returns nil for a weak tag.
   init?(header text: String) {
     if text.hasPrefix("\""), text.hasSuffix("\""), text.utf8.count >= 2 {
       self.init(String(text.dropFirst().dropLast()))
@@ -47,11 +48,11 @@ package struct ETag: Sendable, Hashable, CustomStringConvertible {
   }
 }
 
-/// What an `If-Match` or `If-None-Match` names.
+/// The value of an `If-Match` or `If-None-Match` header.
 package enum ETagCondition: Sendable, Hashable {
-  /// `*`: whatever is there.
+  /// `*`, which matches any existing value.
   case any
-  /// One of these. Weak ones of the client are left out where a strong comparison is asked for.
+  /// Matches any of these tags. For a strong comparison, the client's weak tags are left out.
   case oneOf([ETag])
 
   package func matches(_ tag: ETag) -> Bool {

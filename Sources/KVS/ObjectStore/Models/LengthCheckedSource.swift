@@ -1,8 +1,8 @@
 package import NIOCore
 
-/// The body of a write, held to what the request says of its length.
+/// Reads the source of a write, and enforces the declared length or the maximum length.
 ///
-/// Belongs to the task that writes.
+/// Only the writing task may use it.
 package struct LengthCheckedSource {
   private let source: any ObjectSource
   private let request: WriteRequest
@@ -15,16 +15,16 @@ package struct LengthCheckedSource {
     self.request = request
   }
 
-  /// Appends bytes until `buffer` has `size` of them, or the body is at its end.
+  /// Appends to `buffer` until it holds `size` bytes or the source ends.
   ///
-  /// - Returns: whether more may follow.
-  /// - Throws: `sourceFailed`, `tooLarge`, `cancelled`.
+  /// - Returns: Whether more bytes may follow.
+  /// - Throws: `sourceFailed`, `tooLarge` or `cancelled`.
   package mutating func fill(
     _ buffer: inout ByteBuffer, upTo size: Int
   ) async throws(ObjectStoreError) -> Bool {
     while buffer.readableBytes < size {
       if rest.readableBytes == 0 {
-        // The source may use its memory again.
+        // Release the chunk, so that the source can reuse its storage.
         rest = ByteBuffer()
         guard let next = try await next() else { return false }
         rest = next
@@ -36,9 +36,9 @@ package struct LengthCheckedSource {
     return true
   }
 
-  /// The next bytes as the source has them, one at least; nil at the end of a body that is whole.
+  /// Returns the next non-empty chunk, or nil at the end of a complete body.
   ///
-  /// - Throws: as ``fill(_:upTo:)`` does.
+  /// - Throws: `sourceFailed`, `tooLarge` or `cancelled`.
   package mutating func next() async throws(ObjectStoreError) -> ByteBuffer? {
     while let bytes = try await nextChunk() {
       if bytes.readableBytes > 0 { return bytes }

@@ -1,14 +1,13 @@
-/// Makes a page of the keys that a store finds in order: folds them, counts them, and says where to
-/// look on.
+/// Builds a page from keys in byte order: it groups them by the delimiter and applies the limit.
 package struct ListPageBuilder {
   private let prefix: [UInt8]
   private let delimiter: [UInt8]
   private let limit: Int
-  /// What the request comes after.
+  /// The position that the request starts from.
   private let start: ListPosition
   private var entries: [ListPage.Entry] = []
   private var hasMore = false
-  /// Where the next key has to be looked for. What comes before needs no ``add(_:)``.
+  /// The current position. The caller can skip all keys before it.
   package private(set) var position: ListPosition
 
   package init(_ request: ListRequest) {
@@ -19,9 +18,9 @@ package struct ListPageBuilder {
     position = start
   }
 
-  /// Adds a key that has the prefix of the request and comes after ``position``.
+  /// Adds a key that has the request's prefix and sorts after ``position``.
   ///
-  /// - Returns: whether there is room for more.
+  /// - Returns: False if the page is full, in which case the key was not added.
   package mutating func add(_ object: ListedObject) -> Bool {
     let key = Array(object.key.utf8)
     let commonPrefix = Self.commonPrefix(key, after: prefix, at: delimiter)
@@ -56,15 +55,15 @@ package struct ListPageBuilder {
   }
 }
 
-/// How far a listing has come, in the order of bytes.
+/// A position in a listing, in byte order.
 package enum ListPosition: Sendable, Hashable {
   case start
-  /// Behind this, which need not be a key.
+  /// After these bytes, which need not be a key.
   case after([UInt8])
-  /// Behind all that begins with this.
+  /// After all keys with this prefix.
   case past([UInt8])
 
-  /// Whether a key is still to come.
+  /// Whether this position is before a key.
   package func isBefore(_ key: [UInt8]) -> Bool {
     switch self {
     case .start: true
@@ -74,7 +73,7 @@ package enum ListPosition: Sendable, Hashable {
     }
   }
 
-  /// Whether one of the keys that begin with `prefix` may be still to come.
+  /// Whether some key with `prefix` may sort after this position.
   package func mayBeBefore(keysWith prefix: [UInt8]) -> Bool {
     switch self {
     case .start: true

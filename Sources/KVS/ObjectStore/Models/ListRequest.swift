@@ -1,15 +1,16 @@
-/// Which keys are listed.
+/// The parameters of one page of a listing.
 package struct ListRequest: Sendable, Hashable {
-  /// The most entries of one page.
+  /// The maximum number of entries in a page.
   package static let maximumLimit = 1000
 
-  /// Keys that begin with these bytes.
+  /// Only keys with this prefix are listed.
   package var prefix: String
-  /// Only what comes after this, in the order of bytes. It need not be a key.
+  /// Only entries that sort after this, in byte order, are listed. It need not be a key.
   package var after: String?
-  /// 1 to ``maximumLimit``.
+  /// The page size, from 1 to ``maximumLimit``.
   package var limit: Int
-  /// Folds all keys that have it behind the prefix into one entry, up to it and with it. Not empty.
+  /// Groups keys, as in S3: those that are equal through the first delimiter after the prefix
+  /// become one entry. Must not be empty.
   package var delimiter: String?
 
   package init(
@@ -22,10 +23,11 @@ package struct ListRequest: Sendable, Hashable {
   }
 }
 
+/// One page of a listing.
 package struct ListPage: Sendable, Hashable {
   package enum Entry: Sendable, Hashable {
     case object(ListedObject)
-    /// All keys that begin with this.
+    /// A common prefix, which stands for all keys that begin with it.
     case prefix(String)
 
     /// The key or the common prefix.
@@ -37,9 +39,9 @@ package struct ListPage: Sendable, Hashable {
     }
   }
 
-  /// In the order of their bytes.
+  /// In byte order.
   package var entries: [Entry]
-  /// The `after` of the next page; nil if there is none.
+  /// The `after` parameter for the next page, or nil on the last page.
   package var next: String?
 
   package init(entries: [Entry], next: String? = nil) {
@@ -48,6 +50,7 @@ package struct ListPage: Sendable, Hashable {
   }
 }
 
+/// A key in a listing, with its metadata.
 package struct ListedObject: Sendable, Hashable {
   package var key: String
   package var size: Int

@@ -1,13 +1,12 @@
-/// What is known of a value without reading it.
+/// The metadata of a value.
 package struct ObjectInfo: Sendable, Hashable {
   /// In bytes.
   package var size: Int
   package var etag: ETag
-  /// In seconds since 1970, as precise as `Last-Modified` is.
+  /// In seconds since 1970, which is the precision of `Last-Modified`.
   package var modified: Int64
-  /// As it was stored.
   package var contentType: String?
-  /// In seconds since 1970: from that second on the value is not there. Nil: it stays.
+  /// The time from which the value counts as missing, in seconds since 1970. Nil means never.
   package var expires: Int64?
 
   package init(
@@ -20,6 +19,6 @@ package struct ObjectInfo: Sendable, Hashable {
     self.expires = expires
   }
 
-  /// - Parameter now: in seconds since 1970.
+  /// - Parameter now: In seconds since 1970.
   package func isExpired(at now: Int64) -> Bool { expires.map { $0 <= now } ?? false }
 }

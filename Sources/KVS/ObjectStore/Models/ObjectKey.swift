@@ -1,14 +1,14 @@
-/// The name of a value: 1 to 1,024 bytes of UTF-8, any character but NUL.
+/// The name of a value: 1 to 1,024 bytes of UTF-8 without NUL.
 ///
-/// A slash is a character like others, also at an end or twice in a row. Only a segment `.` or `..`
-/// is refused: clients, proxies and file systems resolve it on the way.
+/// Slashes are allowed anywhere, including at either end and in a row. The segments `.` and `..`
+/// are not, because clients, proxies and file systems would resolve them.
 package struct ObjectKey: Sendable, Hashable, Comparable, CustomStringConvertible {
-  /// The most bytes of a key, as in S3.
+  /// In bytes. S3 has the same limit.
   package static let maximumLength = 1024
 
   package let text: String
 
-  /// - Parameter bytes: the key itself, with no escapes.
+  /// Validates a key. The bytes must already be percent-decoded.
   package init(_ bytes: [UInt8]) throws(InvalidKey) {
     if bytes.isEmpty { throw .empty }
     if bytes.count > Self.maximumLength { throw .tooLong(bytes.count) }
@@ -19,7 +19,7 @@ package struct ObjectKey: Sendable, Hashable, Comparable, CustomStringConvertibl
   }
 
   private static func hasDotSegment(_ bytes: [UInt8]) -> Bool {
-    // The length of the segment so far, as long as it consists of dots.
+    // The length of the current segment, or nil once it has a byte other than a dot.
     var dots: Int? = 0
     for byte in bytes {
       switch byte {
@@ -35,7 +35,7 @@ package struct ObjectKey: Sendable, Hashable, Comparable, CustomStringConvertibl
 
   package init(_ text: String) throws(InvalidKey) { try self.init(Array(text.utf8)) }
 
-  /// Byte by byte, as stores compare: letters that look alike may be different keys.
+  /// Compares bytes, as stores do. Canonically equivalent Unicode strings can be different keys.
   package static func == (left: ObjectKey, right: ObjectKey) -> Bool {
     left.text.utf8.elementsEqual(right.text.utf8)
   }
@@ -52,10 +52,10 @@ package struct ObjectKey: Sendable, Hashable, Comparable, CustomStringConvertibl
   package var description: String { text }
 }
 
-/// Why bytes are not a key.
+/// The reason why bytes are not a valid key.
 package enum InvalidKey: Error, Sendable, Hashable, CustomStringConvertible {
   case empty
-  /// The number of its bytes.
+  /// The associated value is the length in bytes.
   case tooLong(Int)
   case containsNUL
   case isNotUTF8

@@ -1,11 +1,11 @@
-/// The store did not do what was asked.
+/// An error of a store operation.
 package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     /// The condition of a write does not hold. Nothing was changed.
     case conditionFailed
-    /// The body that was to be stored broke off: its source threw. Nothing was changed.
+    /// The source of a write threw, or did not have the declared length. Nothing was changed.
     case sourceFailed
-    /// The body that was to be stored is larger than allowed. Nothing was changed.
+    /// The value exceeds a size limit. Nothing was changed.
     case tooLarge
     /// The store cannot hold this key. Nothing was changed. The message is meant for the client.
     case invalidKey
@@ -15,24 +15,24 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
     /// The store cannot perform the operation safely. Nothing was changed. The message is meant for
     /// the client.
     case unsupported
-    /// No room left. Nothing was changed.
+    /// The store has no space left. Nothing was changed.
     case full
-    /// The store knows who asks, and refuses; or it does not know.
+    /// The backend rejected this process's credentials or permissions.
     case denied
-    /// The store did not answer, or not with what it should. Trying again may help.
+    /// The backend did not respond, or responded with an error. A retry may succeed.
     case unavailable
-    /// Too much at once: trying again later helps.
+    /// The store is overloaded, or the key is contended. Retry later.
     case busy
-    /// What is stored is damaged.
+    /// Stored data or a backend's response is malformed.
     case corrupt
-    /// The caller gave up.
+    /// The task was cancelled.
     case cancelled
   }
 
   package let kind: Kind
-  /// One line for people, without secrets: what was tried, who refused, what to do.
+  /// One line without secrets that says what failed, where, and what to do.
   package let message: String
-  /// Whether a write may have been done, or may yet be.
+  /// Whether the change may have been applied, or may still be.
   package let mayHaveRun: Bool
   package let cause: (any Error)?
 

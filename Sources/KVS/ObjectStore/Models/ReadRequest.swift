@@ -1,8 +1,8 @@
-/// What is asked of a value, in the terms of RFC 9110.
+/// The range and the preconditions of a read (RFC 9110).
 package struct ReadRequest: Sendable, Hashable {
-  /// Nil: the whole value.
+  /// Nil requests the whole value.
   package var range: ByteRangeRequest?
-  /// The range holds for this version only; else the whole value is meant (`If-Range`).
+  /// `If-Range`: unless it matches, the range is ignored and the whole value is read.
   package var rangeValidator: RangeValidator?
   package var conditions: ReadConditions
 
@@ -15,7 +15,7 @@ package struct ReadRequest: Sendable, Hashable {
     self.conditions = conditions
   }
 
-  /// The part of this value that is asked for.
+  /// Resolves the requested range for a value.
   package func range(of info: ObjectInfo) -> RangeSelection {
     guard let range, rangeValidator?.isValid(for: info) ?? true else { return .whole }
     guard let bytes = range.bytes(of: info.size) else { return .unsatisfiable }
@@ -28,7 +28,7 @@ package struct ReadRequest: Sendable, Hashable {
     case unsatisfiable
   }
 
-  /// How a store that knows the value answers.
+  /// Applies the preconditions and the range to a value's metadata, which is nil for a missing key.
   package func evaluate(against info: ObjectInfo?) -> HeadResult {
     guard let info else { return conditions.requiresValue ? .conditionFailed : .missing }
     switch conditions.evaluate(against: info) {
@@ -44,15 +44,14 @@ package struct ReadRequest: Sendable, Hashable {
   }
 }
 
-/// `Range: bytes=`, one range (RFC 9110, section 14.1.2).
+/// A single range of a `Range: bytes=` header (RFC 9110, section 14.1.2).
 package enum ByteRangeRequest: Sendable, Hashable {
   case from(Int)
-  /// Both ends belong to it.
   case closed(ClosedRange<Int>)
-  /// The last so many bytes.
+  /// The given number of bytes at the end.
   case suffix(Int)
 
-  /// - Returns: nil if the value has nothing of it.
+  /// Returns the offsets within a value of `size` bytes, or nil if the range is unsatisfiable.
   package func bytes(of size: Int) -> Range<Int>? {
     switch self {
     case .from(let start): start < size ? start..<size : nil
@@ -67,9 +66,9 @@ package enum ByteRangeRequest: Sendable, Hashable {
 /// `If-Range` (RFC 9110, section 13.1.5).
 package enum RangeValidator: Sendable, Hashable {
   case etag(ETag)
-  /// In seconds since 1970, exactly this.
+  /// Matches exactly this modification time, in seconds since 1970.
   case modified(Int64)
-  /// What can match no version: a weak tag, or a date that is none.
+  /// Matches no version, like a weak tag or an invalid date.
   case never
 
   package func isValid(for info: ObjectInfo) -> Bool {
@@ -104,7 +103,7 @@ package struct ReadConditions: Sendable, Hashable {
     case failed
   }
 
-  /// In the order of RFC 9110, section 13.2.2.
+  /// Evaluates the preconditions in the order of RFC 9110, section 13.2.2.
   package func evaluate(against info: ObjectInfo) -> Outcome {
     if let ifMatch {
       if !ifMatch.matches(info.etag) { return .failed }
@@ -119,6 +118,6 @@ package struct ReadConditions: Sendable, Hashable {
     return .satisfied
   }
 
-  /// Whether a key without a value is a failed condition, and not just missing.
+  /// Whether a missing key fails the preconditions.
   package var requiresValue: Bool { ifMatch != nil }
 }

@@ -1,14 +1,14 @@
-/// What became of a read.
+/// The result of a read.
 package enum ReadResult {
   case content(ObjectInfo, ReadPart, any ObjectContent)
   case notModified(ObjectInfo)
-  /// `If-Match` or `If-Unmodified-Since` does not hold; also `If-Match` on a key without a value.
+  /// `If-Match` or `If-Unmodified-Since` failed. `If-Match` also fails for a missing key.
   case conditionFailed
-  /// The value has nothing of the range.
+  /// The range lies outside the value.
   case unsatisfiable(ObjectInfo)
   case missing
 
-  /// - Parameter answer: any but `content`.
+  /// Converts any result other than `content`.
   package init(withoutContent result: HeadResult) {
     self =
       switch result {
@@ -20,7 +20,7 @@ package enum ReadResult {
   }
 }
 
-/// What became of the question what a read would give.
+/// The result of a metadata read: a ``ReadResult`` without the content.
 package enum HeadResult: Sendable, Hashable {
   case content(ObjectInfo, ReadPart)
   case notModified(ObjectInfo)
@@ -29,13 +29,13 @@ package enum HeadResult: Sendable, Hashable {
   case missing
 }
 
-/// How much of a value an answer holds.
+/// The portion of a value that a read returns.
 package enum ReadPart: Sendable, Hashable {
   case whole
-  /// Not empty.
+  /// A non-empty byte range.
   case range(Range<Int>)
 
-  /// The bytes that it stands for.
+  /// Returns the byte offsets within a value.
   package func range(of info: ObjectInfo) -> Range<Int> {
     switch self {
     case .whole: 0..<info.size

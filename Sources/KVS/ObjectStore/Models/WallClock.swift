@@ -1,13 +1,12 @@
 import Glibc
 
-/// What time it is: what expiry and `modified` are counted in. Tests decide it themselves.
+/// The time source for expiry and modification times. Tests replace it.
 package struct WallClock: Sendable {
   private let read: @Sendable () -> Int64
 
-  /// - Parameter read: returns seconds since 1970.
+  /// - Parameter read: Returns seconds since 1970.
   package init(_ read: @escaping @Sendable () -> Int64) { self.read = read }
 
-  /// The machine's.
   package static let system = WallClock { Int64(time(nil)) }
 
   /// In seconds since 1970.

@@ -1,12 +1,11 @@
-/// What a value is stored as, and when.
+/// The length, metadata and precondition of a write.
 package struct WriteRequest: Sendable, Hashable {
-  /// The number of bytes that the source has, if it is known. A source that has fewer or more has
-  /// broken off.
+  /// The length in bytes, if it is known. The write fails if the source has fewer or more.
   package var length: Int?
-  /// The most bytes of a source whose length is not known.
+  /// The limit in bytes for a source of unknown length.
   package var maximumLength: Int
   package var contentType: String?
-  /// In seconds since 1970. Nil: the value stays.
+  /// In seconds since 1970. Nil means never.
   package var expires: Int64?
   package var condition: WriteCondition
 
@@ -22,13 +21,13 @@ package struct WriteRequest: Sendable, Hashable {
   }
 }
 
-/// What must hold at the moment of a write. Of several writers with conditions that exclude each
-/// other, exactly one succeeds.
+/// A precondition that is checked atomically with a write. Of concurrent writers with mutually
+/// exclusive conditions, exactly one succeeds.
 package enum WriteCondition: Sendable, Hashable {
   case none
   /// `If-None-Match: *`: the key has no value.
   case isMissing
-  /// `If-Match`: the key has a value, and of this version.
+  /// `If-Match`: the key has a value with a matching ETag.
   case matches(ETagCondition)
 
   package func holds(for info: ObjectInfo?) -> Bool {

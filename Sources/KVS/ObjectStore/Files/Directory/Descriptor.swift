@@ -1,15 +1,14 @@
 import Glibc
 import Synchronization
 
-/// An open file or directory, closed with the last reference.
+/// An open file descriptor, which is closed when the last reference to it is released.
 final class Descriptor: Sendable {
-  /// Closing a file of this size may take long: if it has no name any more, its blocks are freed.
+  /// Files of this size are closed on a thread, because freeing an unlinked file's blocks is slow.
   private static let largeSize = 8 << 20
 
   let number: CInt
   private let isLarge = Atomic(false)
 
-  /// - Throws: ``FileError``.
   init(
     in directory: CInt = AT_FDCWD, _ path: String, _ flags: CInt, mode: mode_t = 0o600
   ) throws(FileError) {
@@ -32,12 +31,10 @@ final class Descriptor: Sendable {
     return status
   }
 
-  /// Returns when what was written is on the disk.
+  /// Blocks until the file's changes are on disk.
   func sync() throws(FileError) { try retryingInterrupts { fsync(number) } }
 
-  /// Takes the lock of `flock(2)`, which ends with the descriptor.
-  ///
-  /// - Returns: false if another one has it.
+  /// Takes an exclusive `flock(2)` lock, or returns false if it is held. Closing also releases it.
   func tryLock() throws(FileError) -> Bool {
     do throws(FileError) {
       try retryingInterrupts { flock(number, LOCK_EX | LOCK_NB) }

@@ -1,10 +1,9 @@
 import Glibc
 
-/// The names in a directory, in no order, as the file system gives them.
+/// Iterates over the names in a directory with `readdir(3)`, in no particular order.
 final class DirectoryStream {
   private let stream: OpaquePointer
 
-  /// - Throws: ``FileError``.
   init(_ parent: Descriptor, _ path: String) throws(FileError) {
     let number = try retryingInterrupts {
       openat(parent.number, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
@@ -19,10 +18,8 @@ final class DirectoryStream {
 
   deinit { closedir(stream) }
 
-  /// The next name, without `.` and `..`; nil after the last one. Its memory lasts until the next
-  /// call.
-  ///
-  /// - Throws: ``FileError``.
+  /// Returns the next name other than `.` and `..`, or nil at the end. The bytes are valid only
+  /// until the next call.
   func next() throws(FileError) -> UnsafeRawBufferPointer? {
     while true {
       errno = 0
@@ -30,7 +27,7 @@ final class DirectoryStream {
         if errno != 0 { throw FileError(code: errno) }
         return nil
       }
-      // The name ends where it ends: the structure may be shorter than its type says.
+      // Do not copy `d_name`: the entry may be shorter than its declared type.
       let start = UnsafeRawPointer(entry) + nameOffset
       let name = UnsafeRawBufferPointer(
         start: start, count: strlen(start.assumingMemoryBound(to: CChar.self)))
@@ -38,14 +35,13 @@ final class DirectoryStream {
     }
   }
 
-  /// - Throws: ``FileError``.
   func all() throws(FileError) -> [String] {
     var names: [String] = []
     while let name = try next() { names.append(String(decoding: name, as: UTF8.self)) }
     return names
   }
 
-  /// Calls `body` with one name after the other. A directory that is gone has none.
+  /// Calls `body` with each name. A missing directory counts as empty.
   static func forEach(
     in parent: Descriptor, _ path: String,
     _ body: (UnsafeRawBufferPointer) throws(ObjectStoreError) -> Void

@@ -1,12 +1,12 @@
 import Glibc
 
-/// What the operating system answered.
+/// A failed system call, identified by its `errno`.
 struct FileError: Error, Hashable {
   let code: CInt
 
   var isMissing: Bool { code == ENOENT || code == ENOTDIR || code == ENAMETOOLONG }
 
-  /// - Parameter attempt: what was tried, as in "cannot read a value".
+  /// Converts the error. `operation` starts the message, as in "cannot read a value".
   func storeError(_ operation: String, mayHaveRun: Bool = false) -> ObjectStoreError {
     let reason = String(cString: strerror(code))
     let (kind, advice): (ObjectStoreError.Kind, String) =
@@ -20,19 +20,19 @@ struct FileError: Error, Hashable {
       kind, "\(operation): \(reason); \(advice)", mayHaveRun: mayHaveRun, cause: self)
   }
 
-  /// Not of the operating system: what is in the file is not what was written.
+  /// Stands for a corrupt file, and does not come from a system call.
   static let damaged = FileError(code: EBADMSG)
 
   func readError(of key: ObjectKey) -> ObjectStoreError {
     if self != .damaged { return storeError("cannot read a value") }
-    // One line, whatever the key has.
+    // Escaping keeps the message on one line.
     let name = key.text.debugDescription
     return ObjectStoreError(
       .corrupt, "the file of key \(name) is damaged: write it again or delete it")
   }
 }
 
-/// - Throws: ``FileError`` with `errno` when the call returns -1.
+/// Runs a system call, repeats it after `EINTR`, and throws `errno` if it returns -1.
 @discardableResult
 func retryingInterrupts<Number: SignedInteger>(
   _ call: () -> Number
@@ -45,9 +45,7 @@ func retryingInterrupts<Number: SignedInteger>(
   }
 }
 
-/// Says what was tried when a call of the operating system fails.
-///
-/// - Parameter attempt: as in "cannot read a value".
+/// Runs `call` and converts its error. `operation` starts the message, as in "cannot read a value".
 func withStoreError<Value>(
   _ operation: String, mayHaveRun: Bool = false, _ call: () throws(FileError) -> Value
 ) throws(ObjectStoreError) -> Value {

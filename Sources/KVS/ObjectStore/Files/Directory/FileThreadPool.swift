@@ -2,19 +2,19 @@ import NIOCore
 import NIOPosix
 import Synchronization
 
-/// Threads that may wait for the disk, so that no event loop does.
+/// A thread pool for blocking file operations, which must not run on an event loop.
 ///
-/// Each request has one call here at a time, so there are never more than requests.
+/// A request submits one operation at a time, so the number of requests bounds the queue.
 struct FileThreadPool: Sendable {
-  /// As many reads and writes wait for the disk at the same time; those that sync together share
-  /// the trouble. NIO's own pool has a thread for each core, too few for calls that use no core.
+  /// For reads and writes. NIO's shared pool has one thread per core, which is too few for
+  /// operations that only wait for the disk, and concurrent syncs share their cost.
   static let io = FileThreadPool(count: 16)
-  /// For what looks through directories: it takes long, some memory, and no thread of others.
+  /// For directory scans, which are slow and need memory, and must not starve reads and writes.
   static let scans = FileThreadPool(count: 2)
   /// For evictions, which writes wait for and which must not queue behind listings.
   static let eviction = FileThreadPool(count: 1)
 
-  // Lasts as long as the process.
+  // The pool is never shut down.
   private let pool: NIOThreadPool
 
   private init(count: Int) {
@@ -22,14 +22,14 @@ struct FileThreadPool: Sendable {
     pool.start()
   }
 
-  /// Runs a call that may block. It runs to its end even if the task is cancelled.
+  /// Runs a blocking operation. It runs to completion even if the task is cancelled.
   func run<Value: Sendable>(
     _ call: @escaping @Sendable () throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
     try await runForResult(call).get()
   }
 
-  /// As ``run(_:)``.
+  /// Like ``run(_:)``, but returns the error instead of throwing it.
   @discardableResult
   func runForResult<Value: Sendable>(
     _ call: @escaping @Sendable () throws(ObjectStoreError) -> Value
@@ -39,10 +39,10 @@ struct FileThreadPool: Sendable {
     }
   }
 
-  /// Runs a call for which nobody waits.
+  /// Runs a blocking operation without waiting for it.
   func submit(_ call: @escaping @Sendable () -> Void) { pool.submit { _ in call() } }
 
-  /// Runs a call that looks now and then whether it was given up.
+  /// Runs a blocking operation that polls a flag to notice the task's cancellation.
   func runCancellable<Value: Sendable>(
     _ call: @escaping @Sendable (CancellationFlag) throws(ObjectStoreError) -> Value
   ) async throws(ObjectStoreError) -> Value {
@@ -59,13 +59,13 @@ struct FileThreadPool: Sendable {
   }
 }
 
-/// Says to a thread that nobody waits for it any more.
+/// Passes a task's cancellation to code that runs on a pool thread.
 final class CancellationFlag: Sendable {
   private let isCancelled = Atomic(false)
 
   func cancel() { isCancelled.store(true, ordering: .relaxed) }
 
-  /// - Throws: `cancelled`.
+  /// Throws `cancelled` if the flag is set.
   func check() throws(ObjectStoreError) {
     if isCancelled.load(ordering: .relaxed) { throw .cancelled }
   }

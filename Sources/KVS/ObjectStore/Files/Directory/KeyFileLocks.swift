@@ -1,12 +1,12 @@
 import Glibc
 import Synchronization
 
-/// One writer of a key at a time, among all processes that use the directory.
+/// Serializes the writers of each key across all processes that share the directory.
 ///
-/// Keys share a fixed number of locks. Each is a file that is locked with `flock(2)`, which the
-/// operating system releases when a process ends in whatever way, and within this process a mutex.
+/// Keys are hashed onto a fixed number of locks. Each is a mutex within the process, and a
+/// `flock(2)` on a file between processes. The kernel releases the latter if a process dies.
 final class KeyFileLocks: Sendable {
-  // Part of the format: processes with different numbers would not exclude each other.
+  // Part of the on-disk format: processes with different counts would not exclude each other.
   private static let count = 64
 
   private let locks: [Lock]
@@ -17,9 +17,7 @@ final class KeyFileLocks: Sendable {
     init(_ file: Descriptor) { self.file = Mutex(file) }
   }
 
-  /// Makes all files at once: a value can be deleted when there is no room for a file any more.
-  ///
-  /// - Throws: ``FileError``.
+  /// Creates all lock files up front, so that deletes still work on a full disk.
   init(_ directory: Descriptor) throws(FileError) {
     var locks: [Lock] = []
     for number in 0..<Self.count {
@@ -28,10 +26,10 @@ final class KeyFileLocks: Sendable {
     self.locks = locks
   }
 
-  /// Runs `body` while nobody else runs one for this key. Waits only for threads of this process
-  /// that do the same.
+  /// Runs `body` while holding the key's lock. Blocks while another thread of this process holds
+  /// it.
   ///
-  /// - Returns: nil if another process has the lock.
+  /// - Returns: Nil if another process holds the lock.
   func tryWithLock<Value: Sendable>(
     _ key: ObjectKey, _ body: () throws(ObjectStoreError) -> Value
   ) throws(ObjectStoreError) -> Value? {

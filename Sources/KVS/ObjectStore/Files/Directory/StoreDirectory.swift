@@ -1,26 +1,24 @@
 import Glibc
 
-/// The directory of a file store, shared by all processes that use it:
+/// The on-disk layout of a file store, which all its processes share:
 ///
-/// | below it | holds |
+/// | path | content |
 /// | --- | --- |
-/// | `values/` | the tree of ``ValuePath``s |
-/// | `temporary/<process>/` | what a process is writing; it keeps a lock on it while it lives |
-/// | `locks/` | files that writers lock, see ``KeyFileLocks`` |
-/// | `expiring` | there is or was a value that expires |
+/// | `values/` | the values; see ``ValuePath`` |
+/// | `temporary/<process>/` | writes in progress; locked for as long as the process lives |
+/// | `locks/` | lock files; see ``KeyFileLocks`` |
+/// | `expiring` | a marker: a value with an expiry was stored at some time |
 /// | `usage` | the ``UsageLedger`` of a store with a size limit |
 final class StoreDirectory: Sendable {
   let root: Descriptor
   let values: Descriptor
   let locks: Descriptor
   let temporary: Descriptor
-  /// This process's own, which is removed again if it is empty at the end.
+  /// This process's directory in `temporary/`. It is removed on deinitialization if it is empty.
   let processDirectory: Descriptor
   private let processDirectoryName: String
 
-  /// Makes what is missing, and removes what processes left that were killed.
-  ///
-  /// - Throws: ``FileError``.
+  /// Creates missing directories, and removes the temporary files of dead processes.
   init(_ path: String) throws(FileError) {
     try Self.makeDirectories(path)
     root = try Descriptor(path, O_RDONLY | O_DIRECTORY)
@@ -28,21 +26,19 @@ final class StoreDirectory: Sendable {
     locks = try Self.directory("locks", in: root)
     temporary = try Self.directory("temporary", in: root)
     try root.sync()
-    // First, since on a full disk there may be no room for a directory before.
+    // Clean up first, because a full disk may have no room for another directory.
     try Self.removeOrphanedFiles(in: temporary)
     (processDirectory, processDirectoryName) = try Self.makeProcessDirectory(in: temporary)
   }
 
   deinit { unlinkat(temporary.number, processDirectoryName, AT_REMOVEDIR) }
 
-  /// Removes the temporary files of processes that live no more.
-  ///
-  /// - Throws: ``FileError``.
+  /// Removes the temporary files of dead processes.
   func removeOrphanedFiles() throws(FileError) { try Self.removeOrphanedFiles(in: temporary) }
 
   private static func removeOrphanedFiles(in temporary: Descriptor) throws(FileError) {
     for name in try DirectoryStream(temporary, ".").all() {
-      // Another process may remove it at the same time. Those in use are locked, also this one's.
+      // Skip directories that were just removed, and those that a live process has locked.
       guard let directory = try? Descriptor(in: temporary.number, name, O_RDONLY | O_DIRECTORY),
         try directory.tryLock()
       else { continue }
@@ -59,7 +55,7 @@ final class StoreDirectory: Sendable {
     while true {
       let name = ETag.random().text
       try retryingInterrupts { mkdirat(temporary.number, name, 0o700) }
-      // Until it is locked, a process that begins takes it for a leftover.
+      // Until the directory is locked, a starting process may remove it as orphaned.
       do throws(FileError) {
         let directory = try Descriptor(in: temporary.number, name, O_RDONLY | O_DIRECTORY)
         var named = stat()
@@ -81,7 +77,7 @@ final class StoreDirectory: Sendable {
     return try Descriptor(in: root.number, name, O_RDONLY | O_DIRECTORY)
   }
 
-  /// Makes a directory and those above it that are missing, durably.
+  /// Creates a directory and its missing parents, and syncs them.
   private static func makeDirectories(_ path: String) throws(FileError) {
     let parents = ValuePath.directories(of: path).reversed().filter { !$0.isEmpty }
     var parent = path.utf8.first == UInt8(ascii: "/") ? "/" : "."
@@ -93,14 +89,14 @@ final class StoreDirectory: Sendable {
     }
   }
 
-  /// - Returns: whether it was not there.
+  /// Creates a directory, and returns false if it already exists.
   @discardableResult
   private static func makeDirectory(_ path: String, in parent: CInt) throws(FileError) -> Bool {
     do throws(FileError) {
       try retryingInterrupts { mkdirat(parent, path, 0o700) }
       return true
     } catch {
-      // What is there may be a link to a directory, or lie in one that cannot be written.
+      // The path may be a symbolic link to a directory, or be inside a read-only directory.
       var status = stat()
       if fstatat(parent, path, &status, 0) == 0, status.st_mode & S_IFMT == S_IFDIR { return false }
       throw error
@@ -109,18 +105,15 @@ final class StoreDirectory: Sendable {
 
   private static let expiryMarker = "expiring"
 
-  /// Whether a value with an expiry was ever stored. If not, no sweep needs to look at any.
+  /// Whether a value with an expiry was ever stored. If not, the sweep can skip its scan.
   var hasExpiryMarker: Bool { faccessat(root.number, Self.expiryMarker, F_OK, 0) == 0 }
 
-  /// - Throws: ``FileError``.
   func markExpiring() throws(FileError) {
     _ = try Descriptor(in: root.number, Self.expiryMarker, O_WRONLY | O_CREAT)
     try root.sync()
   }
 
-  /// Whether the file system says which reads would wait for the disk.
-  ///
-  /// - Throws: ``FileError``.
+  /// Probes whether the file system supports reads with `RWF_NOWAIT`.
   func supportsNonblockingReads() throws(FileError) -> Bool {
     let name = "probe"
     defer { unlinkat(processDirectory.number, name, 0) }

@@ -1,27 +1,23 @@
 import Glibc
 
-/// The directories and files of values: how a file comes to its place and leaves it, so that both
-/// last.
+/// Places and removes the files of values durably. All methods block.
 ///
-/// A directory without values is removed, at any moment and by any process; who wants to put a file
-/// into one makes it again if it is gone, until it works. A new directory lasts when the one above
-/// it was synced; who has seen to that sets its sticky bit, since others may find the directory
-/// before and must not rely on it.
+/// Any process may remove an empty directory at any time, so a writer recreates missing directories
+/// and retries. A new directory is durable only once its parent is synced. The process that synced
+/// the parent sets the directory's sticky bit, because others can see the directory before that.
 struct ValueTree: Sendable {
   private static let maximumAttempts = 1000
 
-  /// Of `values/`.
+  /// The `values/` directory.
   let root: Descriptor
 
-  /// Moves a file to its place, over what is there. Readers see it from now on; it lasts after
-  /// ``sync(_:)``.
-  ///
-  /// - Throws: ``FileError``. The file is where it was then.
+  /// Renames a file to `path`, replacing any file there. Readers see it immediately, but it is
+  /// durable only after ``sync(_:)``. After an error, the file has not moved.
   func place(_ name: String, in directory: Descriptor, at path: ValuePath) throws(FileError) {
     do throws(FileError) {
       try rename(name, in: directory, to: path)
     } catch {
-      // Directories may have been made for it.
+      // Remove the directories that were created for it.
       prune(path.directories)
       throw error
     }
@@ -30,7 +26,7 @@ struct ValueTree: Sendable {
   private func rename(
     _ name: String, in directory: Descriptor, to path: ValuePath
   ) throws(FileError) {
-    // Each turn is lost only to another process that emptied a directory right then.
+    // A retry fails only if another process has just removed one of the directories.
     for attempt in 0... {
       do throws(FileError) {
         try retryingInterrupts { renameat(directory.number, name, root.number, path.text) }
@@ -38,15 +34,13 @@ struct ValueTree: Sendable {
       } catch {
         if error.code != ENOENT || attempt == Self.maximumAttempts { throw error }
       }
-      // The file itself is missing: someone removed what is not theirs.
+      // Give up if the source file is what is missing.
       try retryingInterrupts { faccessat(directory.number, name, F_OK, 0) }
       for directory in path.directories.reversed() { try makeDirectory(directory) }
     }
   }
 
-  /// Removes a file if it is there, and the directories that are empty without it.
-  ///
-  /// - Throws: ``FileError``.
+  /// Removes a file if it exists, and the directories that this leaves empty.
   func remove(_ path: ValuePath) throws(FileError) {
     do throws(FileError) {
       try retryingInterrupts { unlinkat(root.number, path.text, 0) }
@@ -56,9 +50,7 @@ struct ValueTree: Sendable {
     prune(path.directories)
   }
 
-  /// Removes directories that are empty.
-  ///
-  /// - Parameter directories: the deepest first.
+  /// Removes directories, given deepest first, up to the first that is not empty.
   func prune(_ directories: [String]) {
     for directory in directories {
       let isGone = unlinkat(root.number, directory, AT_REMOVEDIR) == 0 || errno == ENOENT
@@ -66,14 +58,12 @@ struct ValueTree: Sendable {
     }
   }
 
-  /// Makes the presence or absence of a file last.
-  ///
-  /// - Throws: ``FileError``.
+  /// Makes the creation or removal of a file durable.
   func sync(_ path: ValuePath) throws(FileError) {
     let directories = path.directories
     var hasSynced = false
     for (index, name) in directories.enumerated() {
-      // Gone again with all that was in it: the one above counts.
+      // If the directory has been removed, its parent is synced instead.
       guard let directory = try openIfExists(name) else { continue }
       if !hasSynced { try directory.sync() }
       hasSynced = true
@@ -81,8 +71,8 @@ struct ValueTree: Sendable {
       if mode & S_ISVTX != 0 { continue }
       let parent = index + 1 < directories.count ? try openIfExists(directories[index + 1]) : root
       try parent?.sync()
-      // By its descriptor, as another one may have its name by now. Whoever may not do it syncs
-      // the next time too.
+      // Use the descriptor, because the name may have been reused. If this is not permitted, the
+      // next write syncs the parent again.
       _ = fchmod(directory.number, mode & 0o7777 | S_ISVTX)
     }
     if !hasSynced { try root.sync() }
@@ -101,7 +91,7 @@ struct ValueTree: Sendable {
     do throws(FileError) {
       try retryingInterrupts { mkdirat(root.number, directory, 0o700) }
     } catch {
-      // The one above may be gone again, which the caller's next turn mends.
+      // The parent may have been removed again. The caller's next attempt recreates it.
       if error.code != EEXIST && error.code != ENOENT { throw error }
     }
   }

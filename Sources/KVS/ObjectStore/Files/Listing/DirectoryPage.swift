@@ -1,40 +1,37 @@
-/// The first children of a directory behind a position, in order. A directory may have more than
-/// there is memory for: it is read again for the next ones.
+/// Reads the entries of a directory in key order, one batch at a time.
+///
+/// A directory may not fit in memory, so it is scanned again for each batch.
 struct DirectoryPage {
   let path: String
-  /// What all keys of the directory begin with.
+  /// The common prefix of all keys in the directory.
   let prefix: [UInt8]
-  /// The most children that are kept.
+  /// The maximum number of entries in a batch.
   private let size: Int
   private var children: [DirectoryChild] = []
   private var nextIndex = 0
   private(set) var hasMore = false
 
-  /// - Parameters:
-  ///   - path: empty for the topmost.
-  ///   - prefix: what all keys of the directory begin with.
-  ///   - size: the most children that are kept.
+  /// - Parameter path: Relative to `values/`; empty for that directory itself.
   init(_ path: String, below prefix: [UInt8], size: Int) {
     self.size = size
     self.path = path
     self.prefix = prefix
   }
 
-  /// The next child of those that were read.
+  /// Returns the next entry of the current batch.
   mutating func next() -> DirectoryChild? {
     guard nextIndex < children.count else { return nil }
     defer { nextIndex += 1 }
     return children[nextIndex]
   }
 
-  /// Reads the children behind those that ``next()`` gave, as far as they are wanted. A directory
-  /// that is gone has none.
+  /// Reads the next batch of entries that satisfy `wanted`. A missing directory counts as empty.
   mutating func read(
     from root: Descriptor, _ cancellation: CancellationFlag,
     wanted: (FileName.Kind, _ keyPrefix: [UInt8]) -> Bool
   ) throws(ObjectStoreError) {
     let last = children.last?.sortKey
-    // Beyond this rank nothing fits in any more.
+    // Entries from this sort key on cannot be in the batch.
     var bound: [UInt8]?
     var found: [DirectoryChild] = []
     var scratch: [UInt8] = []
@@ -72,20 +69,20 @@ struct DirectoryPage {
   }
 }
 
-/// What stands in a directory of values: one of them, or a directory with more.
+/// An entry in a directory of values: a value's file or a subdirectory.
 struct DirectoryChild: Sendable {
   let name: String
   let kind: FileName.Kind
-  /// The key of a value; what all keys below a directory begin with.
+  /// The key of a value, or the common prefix of all keys in a subdirectory.
   let keyPrefix: [UInt8]
-  /// Puts the children of a directory in the order of their keys, none of which lie between two
-  /// below another child.
+  /// Orders the entries of a directory by their keys. The key ranges of entries never overlap.
   let sortKey: [UInt8]
 
+  /// Decodes a file name and returns its kind, or nil if no key maps to it.
+  ///
   /// - Parameters:
-  ///   - prefix: what all keys of the directory begin with.
-  ///   - scratch: memory to work in.
-  /// - Returns: what the name means for keys; nil if it means nothing.
+  ///   - prefix: The common prefix of all keys in the directory.
+  ///   - scratch: A reusable buffer, which receives the entry's key prefix.
   static func kind(
     of name: UnsafeRawBufferPointer, below prefix: [UInt8], _ scratch: inout [UInt8]
   ) -> FileName.Kind? {
@@ -96,7 +93,7 @@ struct DirectoryChild: Sendable {
     return kind
   }
 
-  /// - Parameter beginning: as ``kind(of:below:_:)`` leaves it.
+  /// - Parameter keyPrefix: The buffer that ``kind(of:below:_:)`` has filled.
   init(_ name: UnsafeRawBufferPointer, _ kind: FileName.Kind, _ keyPrefix: [UInt8]) {
     self.name = String(decoding: name, as: UTF8.self)
     self.kind = kind
@@ -107,7 +104,7 @@ struct DirectoryChild: Sendable {
   static func sortKey(_ kind: FileName.Kind, _ keyPrefix: [UInt8]) -> [UInt8] {
     switch kind {
     case .value, .directory: keyPrefix
-    // Its keys go on with a byte before the slash, or after.
+    // The next byte of these keys sorts either before or after the slash.
     case .continuation(low: true): keyPrefix + [0]
     case .continuation(low: false): keyPrefix + [UInt8(ascii: "/") + 1]
     }

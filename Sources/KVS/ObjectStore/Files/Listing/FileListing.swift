@@ -1,13 +1,13 @@
-/// Walks the directories of values in the order of keys, as far as a page needs. Blocks.
+/// Builds one page of a listing by walking the directory tree in key order. Blocks.
 struct FileListing {
   private let files: BlockingFileStore
   private let cancellation: CancellationFlag
   private let prefix: [UInt8]
   private var builder: ListPageBuilder
   private let levelSize: Int
-  /// The directories from the topmost that is looked at down to where the walk is.
+  /// The stack of directories that the walk is in.
   private var levels: [DirectoryPage] = []
-  /// Keys whose files are no values.
+  /// The keys that were skipped because their files are corrupt.
   private(set) var damaged: [ObjectKey] = []
 
   init(_ files: BlockingFileStore, _ request: ListRequest, _ cancellation: CancellationFlag) {
@@ -15,12 +15,12 @@ struct FileListing {
     self.cancellation = cancellation
     prefix = Array(request.prefix.utf8)
     builder = ListPageBuilder(request)
-    // Enough for a page and one more, without reading the directory again.
+    // One more than a page, so that a directory is usually scanned only once.
     levelSize = min(max(request.limit, 64), ListRequest.maximumLimit) + 1
   }
 
   mutating func page() throws(ObjectStoreError) -> ListPage {
-    // What all keys with the prefix have in common needs no search.
+    // Start in the deepest directory that contains all keys with the prefix.
     let common = prefix.lastIndex(of: UInt8(ascii: "/")).map { prefix[...$0] } ?? []
     try enter(ValuePath.directory(ofKeysWith: common), below: Array(common))
     while let child = try nextChild() {
@@ -40,13 +40,13 @@ struct FileListing {
     levels.append(level)
   }
 
-  /// The next child that may have something for the page.
+  /// Returns the next entry that may contribute to the page.
   private mutating func nextChild() throws(ObjectStoreError) -> DirectoryChild? {
     while var level = levels.popLast() {
       try cancellation.check()
       if let child = level.next() {
         levels.append(level)
-        // Since it was read, a fold may have jumped over it.
+        // A common prefix may have advanced the position since the batch was read.
         if isWanted(child.kind, child.keyPrefix) { return child }
       } else if level.hasMore {
         try read(&level)
@@ -69,7 +69,7 @@ struct FileListing {
     }
   }
 
-  /// Nil for what is no value any more, or has expired.
+  /// Returns nil if the value was deleted, has expired or is corrupt.
   private mutating func object(_ child: DirectoryChild) throws(ObjectStoreError) -> ListedObject? {
     let key: ObjectKey
     do { key = try ObjectKey(child.keyPrefix) } catch { return nil }

@@ -1,22 +1,22 @@
-/// The name of a file or directory: a piece of a key's segment, escaped, with a mark of its kind.
+/// Encodes the segments of keys as file names, and decodes them.
 ///
-/// `=` at the end marks a value. `%` alone is an empty segment. A segment that is too long for one
-/// name goes on in a directory of its own, marked `%-` if its next byte comes before the slash that
-/// would end the segment, and `%+` if after: so all keys below one name stand together in the order
-/// of their bytes.
+/// Unsafe bytes are percent-encoded. A value's file ends in `=`, and `%` alone is an empty segment.
+/// A segment that is too long for one name is split into chunks, and continues in a subdirectory.
+/// That directory's name ends in `%-` if the next byte sorts before a slash, and in `%+` otherwise.
+/// This keeps the keys below each name contiguous in byte order.
 enum FileName {
   enum Kind: Sendable, Hashable {
     case value
     case directory
-    /// Whether its first byte comes before a slash.
+    /// A chunk of a long segment. `low` tells whether the next byte sorts before a slash.
     case continuation(low: Bool)
   }
 
-  /// The most bytes that a piece has before its last one. With that one escaped and a mark it is
-  /// shorter than the 255 bytes that file systems allow.
+  /// A chunk ends once it reaches this length. Even with a final escape and a suffix, it stays
+  /// below the 255 bytes that file systems allow.
   static let maximumChunkLength = 248
 
-  /// Appends the names of a segment to a path, and a slash unless it is the last one.
+  /// Appends the encoded segment to a path, followed by a slash unless it is the last segment.
   static func append(_ segment: some Collection<UInt8>, isLast: Bool, to path: inout [UInt8]) {
     var start = path.count
     for byte in segment {
@@ -28,7 +28,7 @@ enum FileName {
       }
       if isUnescaped(byte) { path.append(byte) } else { appendEscaped(byte, to: &path) }
     }
-    // After a long first piece the second could be a dot.
+    // The last chunk of a split segment could be `.` or `..`.
     let chunk = path[start...]
     if chunk.count <= 2, !chunk.isEmpty, chunk.allSatisfy({ $0 == dot }) {
       let count = chunk.count
@@ -43,9 +43,9 @@ enum FileName {
     }
   }
 
-  /// Appends the piece of a segment that a name stands for.
+  /// Appends the decoded bytes of a name to `chunk`, and returns the name's kind.
   ///
-  /// - Returns: nil, and what is appended has no meaning, for a name that no key has.
+  /// - Returns: Nil if no key maps to the name. The appended bytes are then meaningless.
   static func decode(_ name: UnsafeRawBufferPointer, to chunk: inout [UInt8]) -> Kind? {
     guard let last = name.last else { return nil }
     if last == valueSuffix { return unescape(name.dropLast(), to: &chunk) ? .value : nil }
@@ -85,7 +85,7 @@ enum FileName {
   private static let percent = UInt8(ascii: "%")
   private static let valueSuffix = UInt8(ascii: "=")
 
-  /// Whether a byte stands for itself in names.
+  /// Whether a byte appears in file names without percent-encoding.
   private static func isUnescaped(_ byte: UInt8) -> Bool {
     switch byte {
     case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

@@ -1,19 +1,18 @@
-/// Where the value of a key lies: a relative path of safe file names, a different one for each key.
+/// The path of a value's file, relative to `values/`. Each key has a distinct, safe path.
 ///
-/// Each segment of a key is a directory, the last one the file, so that a listing reads only the
-/// directories that it shows:
+/// The last segment of a key is the file and the others are directories, so a listing reads only
+/// the directories that it returns:
 ///
 /// | key | path |
 /// | --- | --- |
-/// | `a` beside `a/b` and `a/` | `a=`, `a/b=`, `a/=` |
+/// | `a`, `a/b`, `a/` | `a=`, `a/b=`, `a/=` |
 /// | `a//b` | `a/%/b=` |
 /// | `50 %` | `50%20%25=` |
-/// | 600 times `x` | 248 times `x` and `%+`, the same again, the rest and `=` |
+/// | 600 × `x` | two directories of 248 × `x` and `%+`, then 104 × `x` and `=` |
 ///
-/// Segments are escaped byte by byte, so that neither letter case folding nor normalization of a
-/// file system other than Linux's usual ones would be needed to read them back.
+/// Bytes outside ASCII are percent-encoded, so Unicode normalization cannot change a name.
 struct ValuePath: Sendable, Hashable {
-  /// Relative, without a slash at either end.
+  /// The path, without a leading or trailing slash.
   let text: String
 
   init(_ key: ObjectKey) {
@@ -25,8 +24,9 @@ struct ValuePath: Sendable, Hashable {
     text = String(decoding: path, as: UTF8.self)
   }
 
-  /// The directory of all keys that begin with the part of `prefix` up to its last slash; empty for
-  /// the topmost. Also for what cannot be the beginning of a key: such a directory does not exist.
+  /// Returns the directory for the part of `prefix` up to its last slash; empty for the root.
+  ///
+  /// If no valid key has the prefix, the result names a directory that does not exist.
   static func directory(ofKeysWith prefix: ArraySlice<UInt8>) -> String {
     var path: [UInt8] = []
     forEachSegment(of: prefix) { segment, isLast in
@@ -36,7 +36,7 @@ struct ValuePath: Sendable, Hashable {
     return String(decoding: path, as: UTF8.self)
   }
 
-  /// The directories that it lies in, the deepest first, without the topmost.
+  /// The ancestor directories, deepest first, without the root.
   var directories: [String] { Self.directories(of: text) }
 
   static func directories(of path: String) -> [String] {

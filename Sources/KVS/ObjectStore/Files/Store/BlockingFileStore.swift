@@ -1,7 +1,7 @@
 import Glibc
 import Synchronization
 
-/// The directory of a store with all that is done to it by calls that block.
+/// The blocking operations of ``FileObjectStore``, which runs them on a ``FileThreadPool``.
 final class BlockingFileStore: Sendable {
   let directory: StoreDirectory
   let locks: KeyFileLocks
@@ -9,12 +9,11 @@ final class BlockingFileStore: Sendable {
   let clock: WallClock
   /// Nil if the store has no size limit.
   let evictor: LRUEvictor?
-  /// Whether the file system says which reads would wait. If not, small values are read at once
-  /// nevertheless, and large ones on a thread.
+  /// Whether the file system supports `RWF_NOWAIT`. If not, small values are still read on the
+  /// calling thread, and large ones on the pool.
   let supportsNonblockingReads: Bool
   private let expiring: Atomic<Bool>
 
-  /// - Throws: ``FileError``.
   init(_ directory: StoreDirectory, evictor: LRUEvictor?, clock: WallClock) throws(FileError) {
     self.evictor = evictor
     self.directory = directory
@@ -25,9 +24,9 @@ final class BlockingFileStore: Sendable {
     expiring = Atomic(directory.hasExpiryMarker)
   }
 
-  /// What a key has, expired or not.
+  /// Opens a key's file, even if the value has expired.
   ///
-  /// - Throws: `corrupt`, or what the disk gives.
+  /// - Throws: `corrupt`, or an I/O error.
   func open(
     _ key: ObjectKey, blocking: Bool
   ) throws(ObjectStoreError) -> ValueFile.OpenResult {
@@ -36,7 +35,7 @@ final class BlockingFileStore: Sendable {
     )
   }
 
-  /// What a key has that has not expired.
+  /// Returns a value's metadata, or nil if it is missing or has expired.
   func info(_ key: ObjectKey) throws(ObjectStoreError) -> ObjectInfo? {
     guard case .value(let file) = try open(key, blocking: true) else { return nil }
     let info = file.header.info
@@ -44,14 +43,14 @@ final class BlockingFileStore: Sendable {
   }
 
   func check(_ condition: WriteCondition, for key: ObjectKey) throws(ObjectStoreError) {
-    // Without a condition a damaged file is no hindrance.
+    // An unconditional change must be able to replace a corrupt file.
     if condition == .none { return }
     guard condition.holds(for: try info(key)) else { throw .conditionFailed(condition) }
   }
 
-  /// Moves a file that was written into the place of its key, if the condition holds.
+  /// Renames a completed file to its key's path, if the condition holds.
   ///
-  /// - Returns: false if another process is changing the key; nothing was done then.
+  /// - Returns: False, without any change, if another process holds the key's lock.
   func publish(
     _ file: TemporaryFile, as key: ObjectKey, if condition: WriteCondition
   ) throws(ObjectStoreError) -> Bool {
@@ -64,7 +63,7 @@ final class BlockingFileStore: Sendable {
     }
   }
 
-  /// - Returns: false if another process is changing the key; nothing was done then.
+  /// Deletes a value if the condition holds. Returns false if another process holds the key's lock.
   func remove(
     _ key: ObjectKey, if condition: WriteCondition
   ) throws(ObjectStoreError) -> Bool {
@@ -76,7 +75,7 @@ final class BlockingFileStore: Sendable {
     }
   }
 
-  /// Removes a value if it has expired, also in the eyes of those who write it right now.
+  /// Removes a value that is expired when checked under the key's lock. Returns whether it did.
   func removeExpired(_ key: ObjectKey) throws(ObjectStoreError) -> Bool {
     let path = ValuePath(key)
     let isRemoved = try locks.tryWithLock(key) { () throws(ObjectStoreError) in
@@ -91,10 +90,10 @@ final class BlockingFileStore: Sendable {
     return isRemoved ?? false
   }
 
-  /// Whether there may be a value that expires; another process may have stored it.
+  /// Whether this or another process has ever stored a value with an expiry.
   var mayExpire: Bool { expiring.load(ordering: .relaxed) || directory.hasExpiryMarker }
 
-  /// To be called before a value that expires is put in its place.
+  /// Records that the store has values with an expiry. Call it before publishing one.
   func markExpiring() throws(ObjectStoreError) {
     if expiring.load(ordering: .relaxed) { return }
     try withStoreError("cannot note that values expire") { () throws(FileError) in
@@ -118,7 +117,7 @@ final class BlockingFileStore: Sendable {
     _ body: (ValuePath) throws(ObjectStoreError) -> Void
   ) throws(ObjectStoreError) -> Bool {
     let path = ValuePath(key)
-    // While it is open, the blocks of what goes are not freed: that can wait until this is done.
+    // Keeping the old file open defers the slow freeing of its blocks until the lock is released.
     let previous = try? Descriptor(in: directory.values.number, path.text, O_RDONLY)
     _ = try? previous?.status()
     defer { withExtendedLifetime(previous) {} }
@@ -127,7 +126,7 @@ final class BlockingFileStore: Sendable {
       return true
     }
     guard done == true else { return false }
-    // Who comes next sees the change already, and syncs it too.
+    // Syncing outside the lock is safe: the next writer sees this change and syncs it too.
     try withStoreError(operation, mayHaveRun: true) { () throws(FileError) in
       try tree.sync(path)
     }

@@ -2,21 +2,21 @@ package import Logging
 import NIOCore
 import ServiceLifecycle
 
-/// Values in the files of a directory, which several processes on one machine may share.
+/// A store that keeps each value as a file. Several processes on one machine can share it.
 ///
-/// A value is written to a file of its own, synced, and renamed into place: readers see the old
-/// value or the new one, whenever a process or the machine dies. See ``StoreDirectory`` for what
-/// lies where, ``ValuePath`` for names, ``ValueHeader`` for the files.
+/// A value is written to a temporary file, synced, and renamed into place. Readers see the old
+/// value or the new one, even after a crash. `StoreDirectory` describes the layout, `ValuePath` the
+/// file names, and `ValueHeader` the file format.
 ///
-/// What waits for the disk runs on threads of its own. Only finding a file does not: opening one
-/// whose directory entry is not in memory keeps its caller for as long as the disk takes.
+/// Disk I/O runs on a thread pool. The exception is opening a file for a read, which blocks the
+/// caller if the directory entry is not cached.
 package final class FileObjectStore: ObjectStore {
   package struct Configuration: Sendable {
-    /// Made with those above it if it is not there. On a file system of this machine.
+    /// A directory on a local file system. It is created, with its parents, if it does not exist.
     package var directory: String
-    /// How long a write waits for other processes that write keys beside its own.
+    /// How long a write waits for a lock that another process holds.
     package var lockTimeout: Duration
-    /// How often expired values are looked for.
+    /// The interval between scans for expired values.
     package var sweepInterval: Duration
     /// Makes the store a cache. All processes that share the directory need the same limit.
     package var sizeLimit: SizeLimit?
@@ -36,9 +36,9 @@ package final class FileObjectStore: ObjectStore {
   private let logger: Logger
   private let files: BlockingFileStore
 
-  /// Opens the directory, and removes what processes left in it that were killed. Blocks.
+  /// Opens the directory, and removes the temporary files of dead processes. Blocks.
   ///
-  /// - Throws: ``ObjectStoreError`` (`denied`, `full`, `unavailable`).
+  /// - Throws: `denied`, `full` or `unavailable`.
   package init(
     _ configuration: Configuration, clock: WallClock = .system, logger: Logger
   ) throws(ObjectStoreError) {
@@ -136,7 +136,7 @@ package final class FileObjectStore: ObjectStore {
       }
       request.maximumLength = min(request.maximumLength, limit)
     }
-    // What holds not even now needs no upload. It counts again when the value takes its place.
+    // Fail before the upload if possible. The condition is checked again under the key's lock.
     if request.condition != .none {
       try await FileThreadPool.io.run { [files, request] () throws(ObjectStoreError) in
         try files.check(request.condition, for: key)
@@ -187,9 +187,9 @@ package final class FileObjectStore: ObjectStore {
     return header.info
   }
 
-  /// Tries again, off and on, as long as another process has the lock of the key.
+  /// Repeats `change` after short random delays while another process holds the key's lock.
   ///
-  /// - Throws: `busy` after the configured time, or what `change` throws.
+  /// - Throws: `busy` after the lock timeout, or the error of `change`.
   private func retryWhileLocked(
     _ change: @escaping @Sendable () throws(ObjectStoreError) -> Bool
   ) async throws(ObjectStoreError) {
@@ -209,7 +209,7 @@ package final class FileObjectStore: ObjectStore {
 
   // MARK: Expiry and eviction
 
-  /// Removes expired values, and what killed processes left, from time to time.
+  /// Periodically removes expired values and orphaned files, and enforces the size limit.
   package func run() async throws {
     await cancelWhenGracefulShutdown {
       repeat {
@@ -219,9 +219,7 @@ package final class FileObjectStore: ObjectStore {
     }
   }
 
-  /// Removes expired values once.
-  ///
-  /// - Returns: how many it removed.
+  /// Removes expired values and orphaned files once, and returns the number of removed values.
   @discardableResult
   package func sweep() async throws(ObjectStoreError) -> Int {
     let outcome = try await FileThreadPool.scans.runCancellable {
@@ -229,7 +227,7 @@ package final class FileObjectStore: ObjectStore {
       try withStoreError("cannot remove what was left") { () throws(FileError) in
         try files.directory.removeOrphanedFiles()
       }
-      // A store that never had a value that expires is not read for nothing.
+      // Skip the scan if no value ever had an expiry.
       guard files.mayExpire else { return FileSweep.Outcome() }
       var sweep = FileSweep(files, cancellation)
       return try sweep.run()
@@ -252,7 +250,7 @@ package final class FileObjectStore: ObjectStore {
     do throws(ObjectStoreError) {
       try await sweep()
     } catch {
-      // The next round tries again.
+      // The next sweep tries again.
       guard error.kind != .cancelled else { return }
       logger.warning(
         "expired values could not be removed, which is tried again",
@@ -283,14 +281,14 @@ package final class FileObjectStore: ObjectStore {
   }
 }
 
-/// What a file gives to a reader; may cross threads, unlike the content.
+/// The result of reading a file. Unlike ``ReadResult``, it can be returned from a pool thread.
 private enum FileReadResult: Sendable {
-  /// The bytes of a part that is read already.
+  /// A range that has been read completely.
   case small(ObjectInfo, ReadPart, ByteBuffer)
   case large(ObjectInfo, ReadPart, ValueFile)
   case other(HeadResult)
 
-  /// Nil if the disk would have to be waited for.
+  /// Returns nil if `blocking` is false and the read would block.
   init?(
     _ key: ObjectKey, _ request: ReadRequest, from files: BlockingFileStore, blocking: Bool
   ) throws(ObjectStoreError) {

@@ -1,16 +1,16 @@
-/// Looks at all values once, and removes those that have expired. Blocks.
+/// Scans all values once, and removes the expired ones. Blocks.
 struct FileSweep {
   struct Outcome: Sendable {
     var removed = 0
-    /// Files that are no values.
+    /// The number of corrupt files.
     var damaged = 0
-    /// Files and directories that could not be read.
+    /// The number of files and directories that could not be read.
     var unreadable = 0
-    /// What was said of the first of them.
+    /// The error of the first unreadable one.
     var reason: ObjectStoreError?
   }
 
-  /// How many directories of one level are kept in memory at a time.
+  /// The maximum number of subdirectories per level that are held in memory.
   private static let levelSize = 4096
 
   private let files: BlockingFileStore
@@ -31,8 +31,7 @@ struct FileSweep {
         next = level.next()
       }
       guard let child = next else {
-        // A process may have died between making it and putting a value into it. Who is about to
-        // do so makes it again.
+        // A dead process may have left the directory empty. A live writer would recreate it.
         if !level.path.isEmpty { files.tree.prune([level.path]) }
         continue
       }
@@ -45,7 +44,7 @@ struct FileSweep {
     return outcome
   }
 
-  /// Looks at the values of a directory, and returns the directories in it.
+  /// Removes the expired values in a directory, and returns its subdirectories.
   private mutating func scan(
     at path: String, below prefix: [UInt8]
   ) throws(ObjectStoreError) -> DirectoryPage {
@@ -77,7 +76,7 @@ struct FileSweep {
     }
   }
 
-  /// One that cannot be read is no reason to leave all others where they are.
+  /// Counts an unreadable directory, so that the sweep continues with the others.
   private mutating func recordUnreadable(_ error: ObjectStoreError) throws(ObjectStoreError) {
     if error.kind == .cancelled { throw error }
     outcome.unreadable += 1

@@ -1,24 +1,21 @@
 import NIOCore
 
-/// The content of a value in a file, or part of it.
+/// Streams a byte range of a value's file.
 ///
-/// What the operating system has in memory is read where the caller runs; for the rest a thread
-/// waits. Reading ahead is left to the operating system, which does so with files that are read in
-/// sequence.
+/// Data in the page cache is read on the calling thread, and other data on the thread pool.
+/// Read-ahead is left to the kernel.
 final class FileContent: ObjectContent {
-  /// As much is read at a time.
+  /// The maximum size of one read, in bytes.
   static let chunkSize = 256 << 10
 
   private let key: ObjectKey
-  /// Nil if all is in ``first``.
+  /// Nil if `first` holds the whole range.
   private let reader: FileReader?
   private var first: ByteBuffer
-  /// Where the rest of the part lies in the file.
+  /// The file offsets that remain to be read.
   private var rest: Range<Int>
 
-  /// - Parameters:
-  ///   - first: the beginning of the part, not empty unless the part is.
-  ///   - rest: where the rest lies in the file.
+  /// - Parameter first: The leading bytes of the range that have already been read.
   init(_ key: ObjectKey, first: ByteBuffer, rest: Range<Int> = 0..<0, reader: FileReader? = nil) {
     self.key = key
     self.first = first

@@ -3,7 +3,7 @@ import Glibc
 import NIOCore
 import Synchronization
 
-/// Reads an open file, into the same memory again when its last reader has let go of it.
+/// Reads an open file, and reuses its buffer once the caller has released the previous result.
 final class FileReader: Sendable {
   private let descriptor: Descriptor
   private let reusableBuffer = Mutex(ByteBuffer())
@@ -12,14 +12,14 @@ final class FileReader: Sendable {
 
   func size() throws(FileError) -> Int { Int(try descriptor.status().st_size) }
 
-  /// Tells the operating system to read ahead.
+  /// Tells the kernel to read ahead.
   func adviseSequentialAccess() {
     _ = posix_fadvise(descriptor.number, 0, 0, POSIX_FADV_SEQUENTIAL)
   }
 
-  /// - Parameter waiting: whether it may wait for the disk.
-  /// - Returns: what is there, at most `count` bytes and none only at the end; nil if the disk would
-  ///   have to be waited for, or might.
+  /// Reads at most `count` bytes. The result is empty only at the end of the file.
+  ///
+  /// - Returns: Nil if `blocking` is false and the read might block.
   func read(at offset: Int, count: Int, blocking: Bool) throws(FileError) -> ByteBuffer? {
     var buffer = reusableBuffer.withLock { reusableBuffer in
       let buffer = reusableBuffer
@@ -47,7 +47,7 @@ final class FileReader: Sendable {
     return buffer
   }
 
-  /// Whether the file system says what is in memory. Those that don't mostly have everything there.
+  /// Whether the file system supports `RWF_NOWAIT`. Most that do not are in memory anyway.
   var supportsNonblockingReads: Bool {
     var byte: UInt8 = 0
     return linux_pread_nowait(descriptor.number, &byte, 1, 0) >= 0

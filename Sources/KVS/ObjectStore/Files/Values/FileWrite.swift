@@ -1,19 +1,19 @@
 import NIOCore
 import Synchronization
 
-/// A value on its way to the disk, block by block: while one is written, the caller fills the next.
+/// Writes a value to a temporary file. One block is written while the next is received.
 ///
-/// The first block begins with room for the header, which is known last.
+/// The first block reserves space for the header, whose content is known only at the end.
 final class FileWrite: Sendable {
-  /// As much is written at a time.
+  /// The size of one write, in bytes.
   private static let blockSize = 256 << 10
-  /// After as much the disk begins to work.
+  /// Writeback is started each time this many bytes have been written.
   private static let syncSize = 8 << 20
 
   private struct State {
     var file: TemporaryFile?
     var block = ByteBuffer()
-    /// What was written.
+    /// The number of bytes written.
     var size = 0
     var syncedSize = 0
   }
@@ -23,20 +23,18 @@ final class FileWrite: Sendable {
 
   init(in directory: Descriptor) { self.directory = directory }
 
-  /// Takes a block over, and gives the memory of the one before.
+  /// Takes a filled block, and hands back the emptied buffer of the previous one.
   private func swapBlock(_ block: inout ByteBuffer) {
     state.withLock { swap(&$0.block, &block) }
     block.clear()
   }
 
-  /// Writes the block that was taken. Blocks.
+  /// Writes the current block. Blocks.
   private func flush() throws(ObjectStoreError) {
     try state.withLock { (state) throws(ObjectStoreError) in _ = try flush(&state) }
   }
 
-  /// Writes the last block and the header, and syncs. Blocks.
-  ///
-  /// - Returns: the whole file, which lacks only its place.
+  /// Writes the last block and the header, syncs, and returns the file, ready to rename. Blocks.
   func finish(_ header: ValueHeader) throws(ObjectStoreError) -> TemporaryFile {
     try state.withLock { (state) throws(ObjectStoreError) in
       let bytes = header.bytes
@@ -50,7 +48,7 @@ final class FileWrite: Sendable {
     }
   }
 
-  /// What was written, if anything.
+  /// The temporary file, or nil before the first write.
   var file: TemporaryFile? { state.withLock { $0.file } }
 
   private func flush(_ state: inout State) throws(ObjectStoreError) -> TemporaryFile {
@@ -70,13 +68,12 @@ final class FileWrite: Sendable {
     return file
   }
 
-  /// Hands the body over to `write`, all but the last block written: one is on its way to the disk
-  /// while the next one comes in.
+  /// Reads the whole source and writes all blocks but the last, which ``finish(_:)`` writes.
   ///
   /// - Parameters:
-  ///   - headerLength: the room in front of it.
-  ///   - length: of the body, if it is known.
-  /// - Returns: the number of its bytes.
+  ///   - headerLength: The number of bytes to reserve before the content.
+  ///   - length: The length of the content, if it is known.
+  /// - Returns: The actual length of the content, in bytes.
   func fill(
     from source: consuming LengthCheckedSource, headerLength: Int,
     length: Int?

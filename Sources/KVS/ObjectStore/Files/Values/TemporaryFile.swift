@@ -2,8 +2,7 @@ import CLinux
 import Glibc
 import NIOCore
 
-/// A file that a value is written to before it gets its place. Whoever makes one discards it or
-/// sees it renamed.
+/// The file of a value that is being written. Its creator must rename or discard it.
 final class TemporaryFile: Sendable {
   let name: String
   private let directory: Descriptor
@@ -32,7 +31,7 @@ final class TemporaryFile: Sendable {
     }
   }
 
-  /// Begins to move what was written to the disk, so that ``sync()`` has less to wait for.
+  /// Starts writeback of a range, so that ``sync()`` has less to wait for.
   func beginSync(of range: Range<Int>) {
     _ = linux_begin_writing(descriptor.number, Int64(range.lowerBound), Int64(range.count))
   }
@@ -41,6 +40,6 @@ final class TemporaryFile: Sendable {
     try withStoreError("cannot write a value") { () throws(FileError) in try descriptor.sync() }
   }
 
-  /// Harmless after it was renamed.
+  /// Removes the file. Does nothing if it has been renamed.
   func discard() { unlinkat(directory.number, name, 0) }
 }

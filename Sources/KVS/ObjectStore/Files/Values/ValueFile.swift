@@ -1,26 +1,26 @@
 import Glibc
 import NIOCore
 
-/// A value that is open: what is there stays readable, whatever happens to the key.
+/// The open file of a value. It stays readable even if the key is overwritten or deleted.
 struct ValueFile: Sendable {
   let header: ValueHeader
-  /// Where the content begins in the file.
+  /// The file offset of the content.
   let contentStart: Int
-  /// The first bytes of the content, as many as came with the header.
+  /// The leading bytes of the content, which were read together with the header.
   let first: ByteBuffer
   let reader: FileReader
 
   enum OpenResult: Sendable {
     case missing
     case value(ValueFile)
-    /// The disk would have to be waited for.
+    /// The data is not in the page cache.
     case wouldBlock
   }
 
-  /// Opens what a key has, and reads as much as is needed to know of it.
+  /// Opens a key's file and reads its header.
   ///
-  /// - Parameter waiting: whether it may wait for the disk. Finding the file may in any case.
-  /// - Throws: `corrupt` for a file that is not a whole value of this key.
+  /// - Parameter blocking: Whether the read may block. Opening the file can block regardless.
+  /// - Throws: `corrupt` if the file is not a complete value of this key.
   static func open(
     _ key: ObjectKey, at path: ValuePath, in root: Descriptor, blocking: Bool
   ) throws(ObjectStoreError) -> OpenResult {
@@ -43,26 +43,26 @@ struct ValueFile: Sendable {
     let header: ValueHeader
     switch ValueHeader.read(from: &buffer) {
     case .damaged: throw .damaged
-    // Less than a header is in memory; or in the file.
+    // A nonblocking read may be short because only part of the header is cached.
     case .incomplete: if blocking { throw .damaged } else { return .wouldBlock }
     case .header(let whole): header = whole
     }
     let start = count - buffer.readableBytes
     let (fileSize, overflow) = start.addingReportingOverflow(header.size)
-    // Who has all of a small value needs not ask for its length.
+    // If the read returned all of a small file, `fstat` is not needed.
     let isComplete =
       fileSize == count && count < initialReadSize ? true : try reader.size() == fileSize
     guard isComplete, !overflow, header.key == key else { throw .damaged }
     return .value(ValueFile(header: header, contentStart: start, first: buffer, reader: reader))
   }
 
-  /// The first read: any header, and small values whole.
+  /// Large enough for any header, and for small values in full.
   private static let initialReadSize = 8 << 10
 
-  /// Parts up to this are read at once, and the file closed before anybody sees the answer.
+  /// Ranges up to this size are read at once, and the file is closed before the result is returned.
   static let smallSize = 64 << 10
 
-  /// The bytes of a part, if it is small; nil if it would have to be waited for.
+  /// Reads a small range in full. Returns nil if `blocking` is false and the read would block.
   func read(_ part: Range<Int>, blocking: Bool) throws(ObjectStoreError) -> ByteBuffer? {
     if let slice = prefix(of: part), slice.readableBytes == part.count { return slice }
     var bytes = ByteBuffer()
@@ -82,7 +82,7 @@ struct ValueFile: Sendable {
     return bytes
   }
 
-  /// A part that is read bit by bit.
+  /// Returns a stream of a large range.
   func content(_ part: Range<Int>) -> FileContent {
     reader.adviseSequentialAccess()
     let first = prefix(of: part) ?? ByteBuffer()
@@ -91,7 +91,7 @@ struct ValueFile: Sendable {
       header.key, first: first, rest: start..<(contentStart + part.upperBound), reader: reader)
   }
 
-  /// What is known of the part already.
+  /// Returns the leading bytes of a range that have already been read.
   private func prefix(of part: Range<Int>) -> ByteBuffer? {
     let known = part.clamped(to: 0..<first.readableBytes)
     guard known.lowerBound == part.lowerBound else { return nil }

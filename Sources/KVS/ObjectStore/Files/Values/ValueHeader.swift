@@ -1,22 +1,22 @@
 import NIOCore
 
-/// What stands in front of the content in a value's file, so that one rename replaces both.
+/// The metadata at the start of a value's file, where one rename replaces it with the content.
 ///
 /// All numbers are little-endian:
 ///
-/// | offset | bytes | |
+/// | offset | bytes | content |
 /// | --- | --- | --- |
 /// | 0 | 8 | `hkvs` and the version of the format, 1 |
-/// | 8 | 8 | sum of all that follows in the header |
+/// | 8 | 8 | checksum of the rest of the header |
 /// | 16 | 8 | size of the content |
 /// | 24 | 16 | the two words of the ETag |
-/// | 40 | 8 | when it was written, in seconds since 1970 |
-/// | 48 | 8 | when it expires, the largest number if never |
+/// | 40 | 8 | modification time, in seconds since 1970 |
+/// | 48 | 8 | expiry; `Int64.max` means never |
 /// | 56 | 2 | length of the key |
 /// | 58 | 2 | length of the content type, 65,535 if there is none |
 /// | 60 | | key, content type |
 struct ValueHeader: Sendable {
-  /// The longest content type that can be stored.
+  /// In bytes.
   static let maximumContentTypeLength = 4096
   static let fixedLength = 60
   private static let magic: UInt64 = 0x1_7376_6b68
@@ -35,12 +35,12 @@ struct ValueHeader: Sendable {
       contentType: contentType, expires: expires)
   }
 
-  /// Does not depend on the size of the content.
+  /// The length of the encoded header, in bytes. It does not depend on the size of the content.
   var length: Int {
     Self.fixedLength + key.text.utf8.count + (contentType?.utf8.count ?? 0)
   }
 
-  /// - Parameter now: in seconds since 1970.
+  /// - Parameter now: In seconds since 1970.
   func isExpired(at now: Int64) -> Bool { expires.map { $0 <= now } ?? false }
 
   var bytes: ByteBuffer {
@@ -61,12 +61,12 @@ struct ValueHeader: Sendable {
 
   enum ParseResult {
     case header(ValueHeader)
-    /// The header is longer than what is given.
+    /// The buffer ends before the header does.
     case incomplete
     case damaged
   }
 
-  /// - Parameter buffer: the first bytes of a file; read up to the content.
+  /// Parses the start of a file. On success, the buffer's reader index is at the content.
   static func read(from buffer: inout ByteBuffer) -> ParseResult {
     guard buffer.readableBytes >= fixedLength else { return .incomplete }
     let start = buffer.readerIndex
@@ -99,7 +99,7 @@ struct ValueHeader: Sendable {
   }
 }
 
-/// FNV-1a of 64 bits: the same in every process, on every machine.
+/// The 64-bit FNV-1a hash, which unlike `Hasher` is the same in every process.
 enum StableHash {
   static func of(_ bytes: some Sequence<UInt8>) -> UInt64 {
     var hash: UInt64 = 0xcbf2_9ce4_8422_2325

@@ -1,13 +1,13 @@
 import HTTPClient
 
-/// An attempt that did not get an answer that counts.
+/// The failure of one attempt at an S3 request, and whether to retry it.
 struct S3AttemptError: Error {
-  /// As what it is reported if it stays.
+  /// The kind to report if no retry succeeds.
   let kind: ObjectStoreError.Kind
   let message: String
-  /// Whether another attempt may find the server well.
+  /// Whether a retry may succeed.
   var isTemporary = false
-  /// Whether the server may have done what was asked.
+  /// Whether the server may have executed the request.
   var mayHaveRun = false
   var needsNewCredentials = false
   var cause: (any Error)?
@@ -30,13 +30,13 @@ struct S3AttemptError: Error {
     mayHaveRun = error.mayHaveRun
   }
 
-  /// With these S3 says that it did not begin.
+  /// The error codes that guarantee that the request was not executed.
   private static let notStartedCodes: Set<String> = [
     "SlowDown", "ServiceUnavailable", "Throttling", "ThrottlingException", "TooManyRequests",
     "TooManyRequestsException", "RequestLimitExceeded", "ReduceYourRequestRate",
   ]
 
-  /// Nil if the answer counts.
+  /// Classifies a response. Returns nil if it is final and the caller should interpret it.
   init?(_ response: S3Response, region: String) {
     let code = response.error.code
     let text = "status \(response.status)\(code.isEmpty ? "" : ", \(code)")"
@@ -44,7 +44,7 @@ struct S3AttemptError: Error {
     case (503, _), (429, _), (_, "SlowDown"), (_, "ServiceUnavailable"), (_, "Throttling"):
       self.init(.busy, "the server asks for a pause (\(text))")
       isTemporary = true
-      // A balancer may say so of a server that went away in the middle of its work.
+      // A load balancer may send this after a server has failed in the middle of the request.
       mayHaveRun = !Self.notStartedCodes.contains(code)
     case (501, _), (507, _): return nil
     case (500..., _), (408, _), (_, "RequestTimeout"), (_, "InternalError"):

@@ -2,20 +2,20 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// One operation on a bucket, before it is signed.
+/// An unsigned S3 API request.
 struct S3Call: Sendable {
   var method: HTTPMethod
-  /// Nil: the bucket.
+  /// Nil for an operation on the bucket itself.
   var key: ObjectKey?
   var query: [(name: String, value: String)] = []
-  /// All are signed.
+  /// All of these headers are signed.
   var headers: [(name: String, value: String)] = []
   var body: ByteBuffer?
-  /// Whether the body of a good answer is left to the caller to read.
+  /// Whether the body of a successful response is streamed to the caller instead of buffered.
   var streamsResponse = false
-  /// Whether a 200 may have an error in its body: what takes long begins to answer before it knows.
+  /// Whether a 200 can carry an error document. Slow operations send their status early.
   var mayFailInBody = false
-  /// In place of the configuration's.
+  /// Overrides the configured number of attempts.
   var attempts: Int?
   var responseTimeout: Duration?
 
@@ -24,8 +24,8 @@ struct S3Call: Sendable {
     self.key = key
   }
 
-  /// What a connection that was just closing may have carried out is repeated quietly only where
-  /// nobody asks whether it had been.
+  /// Whether the HTTP client may silently resend the request after a stale connection. A
+  /// conditional change may not be resent, because its caller needs to know that it may have run.
   var isIdempotent: Bool {
     let isConditional = headers.contains { $0.name == "if-match" || $0.name == "if-none-match" }
     return switch method {
@@ -35,7 +35,7 @@ struct S3Call: Sendable {
     }
   }
 
-  /// For messages.
+  /// The name of the operation, for error messages.
   var name: String {
     let operation = query.first { ["uploads", "uploadId", "list-type"].contains($0.name) }
     return switch operation?.name {
@@ -49,17 +49,17 @@ struct S3Call: Sendable {
   }
 }
 
-/// What S3 said to a call: success, or what sending it again does not change.
+/// A final response from S3: a success, or an error that a retry would not fix.
 struct S3Response {
   var status: Int
   var headers: HTTPHeaders
-  /// Empty where the body is left to the caller.
+  /// Empty if the body is streamed.
   var body: [UInt8]
-  /// With the body that the caller reads; nil if there is none left.
+  /// The streamed body, or nil if the body is buffered.
   var stream: HTTPUpstreamResponse?
-  /// What a refusal says. Empty for a HEAD, which says nothing.
+  /// The error document of a failed request. Its fields are empty if the server sent none.
   var error: S3ErrorDocument
-  /// Whether an earlier attempt, that got another answer or none, may have been carried out.
+  /// Whether the server may have executed an earlier attempt of this request.
   var mayHaveRunBefore: Bool
 
   var isSuccess: Bool { (200..<300).contains(status) }

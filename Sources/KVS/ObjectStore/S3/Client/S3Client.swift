@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 import Synchronization
 
-/// Signs calls, sends them, and sends them again while the server is in trouble.
+/// Signs and sends S3 requests, and retries them after temporary failures.
 final class S3Client: Sendable {
   let endpoint: S3Endpoint
   private let region: String
@@ -36,7 +36,7 @@ final class S3Client: Sendable {
     } catch {
       throw ObjectStoreError(.unavailable, "S3 cannot be used: \(error)", cause: error)
     }
-    // The time of signatures is real whatever the values' clock says.
+    // Credentials expire in real time, even if a test has replaced the store's clock.
     credentials = CredentialCache(
       configuration.credentials ?? CredentialChain(environment, eventLoopGroup: eventLoopGroup),
       clock: .system)
@@ -44,11 +44,10 @@ final class S3Client: Sendable {
 
   func shutDown() { upstream.shutDown() }
 
-  /// Carries out a call.
+  /// Sends a request, with retries.
   ///
-  /// - Returns: an answer that is final: also refusals (`404`, `412`, `403`), which the caller
-  ///   understands.
-  /// - Throws: `unavailable`, `busy`, `denied` (no credentials), `cancelled`.
+  /// - Returns: The final response, which can be an error such as 403, 404 or 412.
+  /// - Throws: `unavailable`, `busy`, `denied` (missing or rejected credentials) or `cancelled`.
   func perform(_ call: S3Call) async throws(ObjectStoreError) -> S3Response {
     let policy = configuration.retries
     let attempts = call.attempts ?? policy.attempts
@@ -80,7 +79,7 @@ final class S3Client: Sendable {
           failure.kind, "\(call.name) at \(endpoint.origin): \(failure.message)",
           mayHaveRun: mayHaveRun, cause: failure.cause)
       }
-      // An error means that the task was cancelled, which the next turn finds.
+      // The next iteration reports a cancellation.
       try? await Task.sleep(for: policy.backoff.delay(forRetry: attempt))
       attempt += 1
     }
@@ -105,7 +104,7 @@ final class S3Client: Sendable {
     }
     if let failure = S3AttemptError(response, region: region) {
       if failure.needsNewCredentials {
-        self.credentials.discard(credentials, errorDocument: AWSCredentialError(failure.message))
+        self.credentials.discard(credentials, reason: AWSCredentialError(failure.message))
       }
       throw failure
     }
@@ -135,22 +134,22 @@ final class S3Client: Sendable {
     return response
   }
 
-  /// Why a HEAD was refused, whose answer has no room for it: says the GET of a byte. Credentials that
-  /// have expired and a key that may not be read need different things.
+  /// Repeats a rejected `HEAD` as a one-byte `GET` to obtain its error document, which
+  /// distinguishes expired credentials from a missing permission.
   private func errorDocument(
     of call: S3Call, _ status: Int, _ credentials: AWSCredentials, deadline: NIODeadline
   ) async throws(HTTPUpstreamError) -> S3ErrorDocument {
     var call = call
     call.method = .GET
     call.headers.append(("range", "bytes=0-0"))
-    // A value that can be read after all is not.
+    // If the `GET` succeeds after all, its body is discarded.
     call.streamsResponse = true
     let response = try await send(call, credentials, deadline: deadline)
     response.stream?.close()
     return response.status == status ? response.error : S3ErrorDocument()
   }
 
-  /// Errors, and what S3 says of uploads.
+  /// The limit for error documents and the responses of multipart uploads.
   private static let maximumBufferedBodyBytes = 256 << 10
 
   private func currentCredentials() async throws(S3AttemptError) -> AWSCredentials {
@@ -195,7 +194,7 @@ final class S3Client: Sendable {
     return HTTPUpstreamRequest(
       call.method, query.isEmpty ? path : "\(path)?\(query)", headers: HTTPHeaders(headers),
       body: call.body.map { .bytes([$0]) } ?? .none, isRepeatable: call.isIdempotent,
-      // A body that moves on may take its time.
+      // An upload has no overall deadline as long as it makes progress.
       deadline: call.body == nil ? deadline : nil, answerTimeout: call.responseTimeout)
   }
 }

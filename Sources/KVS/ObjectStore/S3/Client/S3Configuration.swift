@@ -1,64 +1,61 @@
 package import Core
 
-/// Which bucket, as whom, and how patiently.
+/// The bucket, credentials, limits and timeouts of an ``S3ObjectStore``.
 package struct S3Configuration: Sendable {
   package var bucket: String
-  /// `http://host:port` or `https://host`, where it is not AWS.
+  /// The URL of an S3-compatible server, such as `http://host:port`. Nil means Amazon S3.
   package var endpoint: String?
-  /// Nil: of the environment (`AWS_REGION`, `AWS_DEFAULT_REGION`) or the profile, else `us-east-1`.
+  /// Defaults to `AWS_REGION`, `AWS_DEFAULT_REGION`, the profile's region, or `us-east-1`.
   package var region: String?
-  /// Whether the bucket is named in the path and not in the host. Nil: with an endpoint of one's own,
-  /// and where a certificate does not cover the bucket's name.
+  /// Whether to use path-style instead of virtual-hosted URLs. By default, they are used with a
+  /// custom endpoint, and for bucket names with dots, which AWS's certificate does not cover.
   package var usesPathStyle: Bool?
-  /// PEM: who may sign the endpoint's certificate; nil for the system's authorities, or
-  /// `AWS_CA_BUNDLE`.
+  /// The path of a PEM file with trusted CAs. Defaults to `AWS_CA_BUNDLE`, or the system's CAs.
   package var authorityFile: String?
-  /// Nil: as AWS's SDKs find them, see ``CredentialChain``.
+  /// Defaults to ``CredentialChain``.
   package var credentials: (any AWSCredentialSource)?
   package var environment = AWSEnvironment.process
   /// What the server supports. If nil, every server but Amazon S3 is probed.
   package var capabilities: S3Capabilities?
-  /// The beginning of all keys that the caller uses. Probes, checks and the sweep stay below it,
-  /// because the credentials may be limited to it.
+  /// The common prefix of all keys that the caller uses. Probes, checks and the sweep stay below
+  /// it, because the credentials may be limited to it.
   package var keyPrefix = ""
 
-  /// Bytes of values on their way up that are kept in memory, by all writes together: what is sent
-  /// can be sent again. Further writes wait. The first 64 KiB of each do not count: they belong to
-  /// its connection.
+  /// The bytes that all uploads together may buffer so that requests can be retried. Further
+  /// uploads wait. The first 64 KiB of each upload are not counted.
   package var partMemory = 64 << 20
-  /// How long a write waits for memory before it is refused as one too many.
+  /// How long an upload waits for memory before it fails with `busy`.
   package var memoryTimeout = Duration.seconds(30)
-  /// A value that fits goes up by one request, a longer one in parts of this size. At least 5 MiB,
-  /// which S3 asks for, and at most ``partMemory``.
+  /// The part size of multipart uploads, from S3's minimum of 5 MiB to ``partMemory``. Values up to
+  /// this size are uploaded in one request.
   package var partBytes = 8 << 20
-  /// The most parts of one value that are on their way at the same time.
+  /// The limit per upload.
   package var maximumConcurrentParts = 4
 
   package var retries = S3RetryPolicy()
-  /// The most connections of each event loop.
+  /// The limit per event loop.
   package var maximumConnections = 128
   package var connectTimeout = Duration.seconds(3)
-  /// From the end of a request until the head of its answer. Completing a value of many parts may
-  /// take S3 longer: see ``completionTimeout``.
+  /// The time from the end of a request to the response head. Completing a multipart upload can
+  /// take longer, and uses ``completionTimeout`` instead.
   package var responseTimeout = Duration.seconds(15)
   package var completionTimeout = Duration.seconds(120)
-  /// How long a body, either way, may stand still while this side is ready for more.
+  /// How long a request or response body may stall because of the server.
   package var bodyIdleTimeout = Duration.seconds(15)
-  /// How long the reader of a value may stop before its connection goes to others that wait for one;
-  /// the rest is asked for again when it reads on.
+  /// How long a slow reader may hold a connection that other requests wait for. After that, the
+  /// connection is closed, and the read later resumes with a range request.
   package var pauseLimit = Duration.seconds(5)
-  /// How often in a row the body of one read may break off, with next to nothing of it in between,
-  /// and be asked for again from there.
+  /// The maximum number of consecutive times that a read resumes without making progress.
   package var maximumResumes = 8
 
-  /// How long the background search for expired values pauses after each round; nil: none. A round
-  /// lists the bucket and asks for the head of every object, since lists have no metadata: 1 request
-  /// for each thousand objects and 1 for each object. A lifecycle rule of the bucket costs nothing
-  /// where all values may go after the same number of days.
+  /// The delay between sweeps for expired values, or nil to disable periodic sweeps.
+  ///
+  /// A sweep costs one list request per 1,000 objects and one `HeadObject` per object, because
+  /// listings lack metadata. A lifecycle rule is free if all values can have the same lifetime.
   package var sweepInterval: Duration? = .seconds(3600)
-  /// How many seconds after its end a value is removed: who writes it again usually does so soon.
+  /// The seconds between a value's expiry and its removal. Clients usually rewrite it sooner.
   package var sweepDelay: Int64 = 300
-  /// The most heads a second that a round asks for.
+  /// The maximum number of objects that a sweep checks per second.
   package var sweepRate = 20
 
   package init(bucket: String) { self.bucket = bucket }

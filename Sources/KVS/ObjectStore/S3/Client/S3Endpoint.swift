@@ -1,16 +1,16 @@
 import Core
 import HTTPClient
 
-/// Where a bucket is, and how its objects are named there.
+/// The server address of a bucket, and the URL paths of its objects.
 struct S3Endpoint: Sendable {
   let origin: HTTPOrigin
-  /// The `Host` field.
+  /// The value of the `Host` header.
   let host: String
-  /// Before the name of an object: empty or the bucket's path, without a slash at its end.
+  /// The path before an object's name, without a trailing slash. It may be empty.
   let base: String
   let bucket: String
 
-  /// - Throws: ``ObjectStoreError`` if the endpoint is no address, or the bucket's name is none.
+  /// Throws `unavailable` if the endpoint or the bucket name is invalid.
   init(_ configuration: S3Configuration, region: String) throws(ObjectStoreError) {
     bucket = configuration.bucket
     guard (3...255).contains(bucket.utf8.count), bucket.utf8.allSatisfy(\.isBucketCharacter) else {
@@ -36,7 +36,7 @@ struct S3Endpoint: Sendable {
     host = origin.authority
   }
 
-  /// The path of an object, or of the bucket, as it is sent and signed.
+  /// Returns the percent-encoded path of an object, or of the bucket if `key` is nil.
   func path(of key: ObjectKey?) -> String {
     guard let key else { return base.isEmpty ? "/" : base }
     var path = Array(base.utf8)
@@ -48,7 +48,7 @@ struct S3Endpoint: Sendable {
 }
 
 extension UInt8 {
-  /// Old buckets and those of other servers may have capitals and underscores.
+  /// Legacy buckets and those of other servers may have uppercase letters and underscores.
   fileprivate var isBucketCharacter: Bool {
     switch self {
     case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),

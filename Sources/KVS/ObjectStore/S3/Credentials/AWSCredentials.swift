@@ -1,10 +1,10 @@
-/// What requests are signed with. Secret: descriptions and mirrors never show it.
+/// AWS access keys. Descriptions and reflection redact them.
 package struct AWSCredentials: Sendable, Hashable {
   package var accessKeyID: String
   package var secretAccessKey: String
-  /// Sent along with each request where the keys are temporary.
+  /// The token of temporary credentials, which is sent with each request.
   package var sessionToken: String?
-  /// In seconds since 1970. Nil: they stay.
+  /// In seconds since 1970. Nil means never.
   package var expires: Int64?
 
   package init(
@@ -24,22 +24,22 @@ extension AWSCredentials: CustomStringConvertible, CustomDebugStringConvertible,
   package var customMirror: Mirror { Mirror(self, children: [:]) }
 }
 
-/// One place where credentials may be.
+/// A provider of AWS credentials.
 package protocol AWSCredentialSource: Sendable {
-  /// For messages: `environment`, say.
+  /// The name for error messages, such as `environment`.
   var name: String { get }
 
-  /// Fetches them anew. The call ends within seconds.
+  /// Fetches fresh credentials. Implementations must time out within seconds.
   ///
-  /// - Returns: nil if nothing says that they are here.
-  /// - Throws: if they should be here, and cannot be had: the next place is not asked then, since a
-  ///   service that quietly works under another name surprises everybody.
+  /// - Returns: Nil if this source is not configured.
+  /// - Throws: If it is configured but fails. The chain then stops instead of silently falling back
+  ///   to another identity.
   func fetch() async throws(AWSCredentialError) -> AWSCredentials?
 }
 
-/// Why there are no credentials.
+/// A failure to obtain credentials.
 package struct AWSCredentialError: Error, Sendable, CustomStringConvertible {
-  /// Where they were looked for, and what to do, without secrets.
+  /// Names the source and the remedy. It contains no secrets.
   package let message: String
   package let cause: (any Error)?
 
@@ -51,7 +51,7 @@ package struct AWSCredentialError: Error, Sendable, CustomStringConvertible {
   package var description: String { cause.map { "\(message): \($0)" } ?? message }
 }
 
-/// Credentials that are known from the start.
+/// A source of fixed credentials.
 package struct StaticCredentials: AWSCredentialSource {
   package let name = "settings"
   private let credentials: AWSCredentials

@@ -1,6 +1,6 @@
 import Glibc
 
-/// The variables that AWS's own tools read.
+/// The environment variables that configure AWS SDKs.
 package struct AWSEnvironment: Sendable {
   private let read: @Sendable (String) -> String?
 
@@ -8,12 +8,12 @@ package struct AWSEnvironment: Sendable {
 
   private init(reading read: @escaping @Sendable (String) -> String?) { self.read = read }
 
-  /// The process's own. Nothing in this process changes it.
+  /// The environment of this process, which never modifies it.
   package static let process = AWSEnvironment(reading: { name in
     getenv(name).map { String(cString: $0) }
   })
 
-  /// Nil also for a variable that is empty, as AWS's tools have it.
+  /// Returns a variable. An empty one counts as unset, as in the AWS SDKs.
   package subscript(name: String) -> String? {
     read(name).flatMap { $0.isEmpty ? nil : $0 }
   }
@@ -22,7 +22,7 @@ package struct AWSEnvironment: Sendable {
   var profile: String { self["AWS_PROFILE"] ?? self["AWS_DEFAULT_PROFILE"] ?? "default" }
 }
 
-/// `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY`, `AWS_SESSION_TOKEN`.
+/// Credentials from `AWS_ACCESS_KEY_ID`, `AWS_SECRET_ACCESS_KEY` and `AWS_SESSION_TOKEN`.
 struct EnvironmentCredentials: AWSCredentialSource {
   let name = "environment"
   let environment: AWSEnvironment

@@ -3,15 +3,15 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// What the platform of a container hands out: ECS, and EKS Pod Identity.
+/// Credentials from the container endpoint of ECS or EKS Pod Identity.
 ///
-/// https://docs.aws.amazon.com/sdkref/latest/guide/feature-container-credentials.html
+/// See https://docs.aws.amazon.com/sdkref/latest/guide/feature-container-credentials.html.
 struct ContainerCredentials: AWSCredentialSource {
   let name = "container"
   let environment: AWSEnvironment
   let service: CredentialHTTPClient
 
-  /// Of ECS, and of EKS for both families: other hosts get no token in plain text.
+  /// The endpoints of ECS and EKS. Only these and loopback may receive the token without TLS.
   private static let trustedHosts = [
     "169.254.170.2", "169.254.170.23", "fd00:ec2::23", "localhost",
   ]

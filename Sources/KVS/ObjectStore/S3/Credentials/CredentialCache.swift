@@ -1,27 +1,27 @@
 import Synchronization
 
-/// Keeps credentials, and fetches new ones before they expire.
+/// Caches credentials, and refreshes them before they expire.
 ///
-/// Whoever finds that they end soon starts the fetch; it runs once, whoever else needs it. While the
-/// old ones are good nobody waits for it, and if it fails they serve on.
+/// Concurrent callers share one fetch. While the cached credentials are valid, no caller waits for
+/// the refresh, and a failed refresh does not affect them.
 final class CredentialCache: Sendable {
   private typealias Outcome = Result<AWSCredentials, AWSCredentialError>
 
   private struct State {
     var credentials: AWSCredentials?
     var fetching: Task<Outcome, Never>?
-    /// After a failure: not before this second.
+    /// The earliest time for the next fetch, in seconds since 1970.
     var nextFetch: Int64 = .min
     var failure: AWSCredentialError?
-    /// Why a server did not take the last ones; nil since it had new ones.
+    /// Why the server rejected the last credentials. A successful fetch clears it.
     var rejection: AWSCredentialError?
-    /// After a refusal that led to a fetch at once: no other one does before this second.
+    /// The earliest time at which a rejection may trigger another immediate fetch.
     var nextUrgentFetch: Int64 = .min
   }
 
-  /// How many seconds before their end new ones are fetched.
+  /// The refresh starts this many seconds before the expiry.
   static let refreshAhead: Int64 = 300
-  /// How many seconds before their end they are not used any more: a request takes time.
+  /// Credentials are not used in their last seconds, because a request takes time.
   private static let margin: Int64 = 15
   private static let refetchDelay: Int64 = 5
 
@@ -40,7 +40,7 @@ final class CredentialCache: Sendable {
     case fail(AWSCredentialError)
   }
 
-  /// Credentials that are good for now.
+  /// Returns valid credentials, and waits for a fetch only if none are cached.
   func current() async throws(AWSCredentialError) -> AWSCredentials {
     switch nextAction() {
     case .use(let credentials): return credentials
@@ -49,10 +49,11 @@ final class CredentialCache: Sendable {
     }
   }
 
-  /// What a server calls expired or unknown is fetched anew, unless that has happened meanwhile: at
-  /// once, but not with every request where the new ones are no better.
+  /// Drops credentials that the server has rejected, unless they have already been replaced.
   ///
-  /// - Parameter refusal: what to say while there are no others.
+  /// The next request fetches new ones immediately. That is rate-limited, in case they fail too.
+  ///
+  /// - Parameter rejection: The error to report until there are new credentials.
   func discard(_ credentials: AWSCredentials, reason rejection: AWSCredentialError) {
     let now = clock.now
     state.withLock { state in
@@ -82,8 +83,8 @@ final class CredentialCache: Sendable {
     }
   }
 
-  /// A task of its own: it serves all who wait, whichever of them is cancelled. It ends by itself,
-  /// since a source has deadlines.
+  /// Starts a fetch in an unstructured task, so that cancelling one waiter does not affect the
+  /// others. The source's timeouts bound it.
   private func fetch() -> Task<Outcome, Never> {
     Task { [self] in
       let outcome: Outcome
@@ -106,7 +107,7 @@ final class CredentialCache: Sendable {
           state.credentials = credentials
           state.failure = nil
           state.rejection = nil
-          // Credentials that end soon as they come are not fetched with every request.
+          // Rate-limit fetches even if the new credentials are about to expire.
           state.nextFetch = now + Self.refetchDelay
         case .failure(let error):
           state.failure = error

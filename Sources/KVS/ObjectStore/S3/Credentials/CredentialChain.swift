@@ -1,9 +1,10 @@
 package import NIOCore
 
-/// Looks where AWS's SDKs look, in their order, and takes the first that is there: environment,
-/// shared files, web identity, container, instance metadata.
+/// The default credential provider chain of the AWS SDKs.
 ///
-/// https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html
+/// It uses the first source that is configured: environment, shared files, web identity, container,
+/// instance metadata. See
+/// https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html.
 package struct CredentialChain: AWSCredentialSource {
   package let name = "chain"
   private let sources: [any AWSCredentialSource]

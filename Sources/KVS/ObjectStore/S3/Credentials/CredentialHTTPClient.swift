@@ -5,7 +5,7 @@ import NIOCore
 import NIOHTTP1
 import Synchronization
 
-/// The small services that hand out credentials, over HTTP.
+/// The HTTP client for STS, the container credentials endpoint and instance metadata.
 final class CredentialHTTPClient: Sendable {
   private let eventLoopGroup: any EventLoopGroup
   private let authorityFile: String?
@@ -16,9 +16,9 @@ final class CredentialHTTPClient: Sendable {
     self.authorityFile = authorityFile
   }
 
-  /// Asks a service, a few times if it does not answer, and returns a short body.
+  /// Sends a request and returns its body, of up to 256 KiB. Retries network errors and 5xx.
   ///
-  /// - Parameter place: for messages.
+  /// - Parameter source: The name of the service, for error messages.
   func send(
     _ origin: HTTPOrigin, _ request: HTTPUpstreamRequest, source: String, attempts: Int = 3
   ) async throws(AWSCredentialError) -> (status: Int, body: [UInt8]) {
@@ -48,12 +48,12 @@ final class CredentialHTTPClient: Sendable {
     configuration.answerTimeout = .seconds(5)
     configuration.idleTimeout = .seconds(2)
     let client = try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup)
-    // Of two that came at once, both work: the other is just not kept.
+    // If two tasks race here, both clients work and only one is cached.
     clients.withLock { $0[origin] = client }
     return client
   }
 
-  /// Reads credentials as containers and machines get them.
+  /// Parses the JSON credentials of the container endpoint and of instance metadata.
   static func parse(
     _ body: [UInt8], source: String
   ) throws(AWSCredentialError) -> AWSCredentials {

@@ -3,9 +3,9 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// The role of the machine, from the instance metadata service, version 2.
+/// Credentials of the EC2 instance's role, from IMDSv2.
 ///
-/// https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instancedata-data-retrieval.html
+/// See https://docs.aws.amazon.com/AWSEC2/latest/UserGuide/instancedata-data-retrieval.html.
 struct InstanceCredentials: AWSCredentialSource {
   let name = "instance metadata"
   let environment: AWSEnvironment
@@ -30,18 +30,18 @@ struct InstanceCredentials: AWSCredentialSource {
         HTTPUpstreamRequest(
           .PUT, "\(base)/latest/api/token",
           headers: ["X-aws-ec2-metadata-token-ttl-seconds": "21600"]), source: source, attempts: 2)
-      // Something else lives at that address.
+      // The server at this address is not IMDS.
       guard response.status == 200 else { return nil }
       token = response.body
     } catch {
-      // Not on such a machine.
+      // This is not an EC2 instance.
       return nil
     }
     let sessionToken = String(decoding: token.filter { $0 > 0x20 && $0 < 0x7f }, as: UTF8.self)
     let headers: HTTPHeaders = ["X-aws-ec2-metadata-token": sessionToken]
     let roles = try await service.send(
       origin, HTTPUpstreamRequest(.GET, base + Self.path, headers: headers), source: source)
-    // The machine has no role.
+    // The instance has no role.
     if roles.status == 404 { return nil }
     guard roles.status == 200,
       let role = String(decoding: roles.body, as: UTF8.self)

@@ -1,4 +1,4 @@
-/// A profile of the shared files: keys, or a role to take with a web identity.
+/// Credentials from a profile in the shared AWS files: access keys, or a web identity role.
 struct ProfileCredentials: AWSCredentialSource {
   let environment: AWSEnvironment
   let service: CredentialHTTPClient
@@ -8,7 +8,7 @@ struct ProfileCredentials: AWSCredentialSource {
   func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
     let profile = try AWSProfile(environment)
     guard let settings = profile.settings else {
-      // Only a profile that somebody asked for is missed.
+      // A missing profile is an error only if it was selected explicitly.
       guard environment["AWS_PROFILE"] != nil else { return nil }
       throw AWSCredentialError("no shared file of AWS's settings has a profile \(profile.name)")
     }
@@ -36,13 +36,13 @@ struct ProfileCredentials: AWSCredentialSource {
   }
 }
 
-/// The shared `config` and `credentials` files of AWS's tools.
+/// A parsed shared `config` or `credentials` file of AWS.
 ///
-/// https://docs.aws.amazon.com/sdkref/latest/guide/file-format.html
+/// See https://docs.aws.amazon.com/sdkref/latest/guide/file-format.html.
 struct AWSProfileFile {
   private(set) var profiles: [String: [String: String]] = [:]
 
-  /// - Parameter isConfiguration: whether profiles but `default` have `profile` before their name.
+  /// - Parameter isConfiguration: True for `config`, whose sections are named `[profile NAME]`.
   init(_ text: String, isConfiguration: Bool) {
     var profile: String?
     for line in text.split(whereSeparator: \.isNewline) {
@@ -53,7 +53,7 @@ struct AWSProfileFile {
         if let profile, profiles[profile] == nil { profiles[profile] = [:] }
         continue
       }
-      // An indented line belongs to the setting above it, which is none of those read here.
+      // Indented lines are nested settings, none of which are used here.
       guard let profile, line.first?.isWhitespace == false,
         let separator = trimmed.firstIndex(of: "=")
       else { continue }
@@ -72,7 +72,7 @@ struct AWSProfileFile {
     return String(words[1]).trimmingWhitespace()
   }
 
-  /// A comment in a line of a setting begins behind white space.
+  /// Removes a trailing comment, which must be preceded by whitespace.
   private static func withoutComment(_ value: String) -> String {
     var previous: Character = "="
     for index in value.indices {
@@ -85,18 +85,18 @@ struct AWSProfileFile {
   }
 }
 
-/// One profile, as both files together have it.
+/// The selected profile, merged from the `config` and `credentials` files.
 struct AWSProfile: Sendable {
   let name: String
-  /// Nil if no file has it.
+  /// Nil if neither file has the profile.
   let settings: [String: String]?
 
-  /// - Throws: ``AWSCredentialError`` if a file is there and cannot be read.
+  /// Throws if a file exists but cannot be read.
   init(_ environment: AWSEnvironment) throws(AWSCredentialError) {
     name = environment.profile
     let home = environment["HOME"].map { "\($0)/.aws" }
     var merged: [String: String]?
-    // What `credentials` says goes before what `config` says.
+    // Settings in `credentials` override those in `config`.
     for (path, isConfiguration) in [
       (environment["AWS_CONFIG_FILE"] ?? home.map { "\($0)/config" }, true),
       (environment["AWS_SHARED_CREDENTIALS_FILE"] ?? home.map { "\($0)/credentials" }, false),

@@ -3,10 +3,10 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// A role of the Pod's service account (IRSA): the token in `AWS_WEB_IDENTITY_TOKEN_FILE` is given to
-/// STS for credentials of `AWS_ROLE_ARN`.
+/// Credentials from IAM roles for service accounts (IRSA).
 ///
-/// https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html
+/// STS exchanges the token in `AWS_WEB_IDENTITY_TOKEN_FILE` for credentials of `AWS_ROLE_ARN`. See
+/// https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html.
 struct WebIdentityCredentials: AWSCredentialSource {
   let name = "web identity"
   let environment: AWSEnvironment
@@ -22,7 +22,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
       environment: environment, service: service)
   }
 
-  /// - Parameter tokenFile: read each time, since the kubelet replaces it.
+  /// Assumes a role. The token file is read on every call, because the kubelet rotates it.
   static func fetch(
     role: String, tokenFile: String, session: String?, environment: AWSEnvironment,
     service: CredentialHTTPClient

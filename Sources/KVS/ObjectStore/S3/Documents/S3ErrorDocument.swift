@@ -1,22 +1,22 @@
-/// What S3 says about a request that it did not carry out.
+/// The body of an S3 error response.
 ///
-/// https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html
+/// See https://docs.aws.amazon.com/AmazonS3/latest/API/ErrorResponses.html.
 struct S3ErrorDocument: Sendable, Hashable {
   /// Such as `NoSuchKey`; empty if unknown.
   var code = ""
   var message = ""
 
-  /// Says nothing if it is no such document: some servers and all balancers answer otherwise.
+  /// Leaves the fields empty if the body is not an S3 error, as from a load balancer.
   init(_ bytes: [UInt8]) {
     guard let fields = try? XMLFields(bytes), fields.root == "Error" else { return }
     code = String((fields["Code"] ?? "").prefix(64).filter { $0.isASCII && $0.isLetter })
-    // One line, and not so long: it goes into logs and answers.
+    // Truncated to one short line, because it appears in logs and responses.
     message = String((fields["Message"] ?? "").prefix(200).map { $0.isNewline ? " " : $0 })
   }
 
   init() {}
 
-  /// The status that this error has where it is not found out too late to say so.
+  /// The usual HTTP status of this error, for when it arrives in the body of a 200.
   var equivalentStatus: Int {
     switch code {
     case "PreconditionFailed": 412

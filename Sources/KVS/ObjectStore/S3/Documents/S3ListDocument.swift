@@ -1,12 +1,11 @@
 import Core
 
-/// A page of `ListObjectsV2`, read as it comes in.
+/// An incremental parser for one `ListObjectsV2` response.
 ///
-/// https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html
+/// See https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html.
 struct S3ListDocument {
-  /// Once ``finish()`` was called.
+  /// Valid after ``finish()``, as is `prefixes`.
   private(set) var objects: [ListedObject] = []
-  /// Once ``finish()`` was called.
   private(set) var prefixes: [String] = []
   private(set) var isTruncated = false
   private(set) var continuation: String?
@@ -14,16 +13,15 @@ struct S3ListDocument {
   private let reader = XMLReader()
   private var path: [String] = []
   private var text = ""
-  /// Whether keys and prefixes are encoded: servers that do not know how do not say so.
+  /// Whether names are URL-encoded. Servers that lack this feature omit `EncodingType`.
   private var isEncoded = false
-  /// Fields that are longer are none that are read here.
+  /// No element that is used here comes close to this length.
   private static let maximumTextBytes = 16 << 10
   private static let maximumFields = 64
-  /// The fields of the `Contents` or `CommonPrefixes` that is open.
+  /// The children of the current `Contents` or `CommonPrefixes` element.
   private var fields: [String: String] = [:]
 
-  /// - Throws: ``XMLError`` also if an entry lacks what it needs, or there are more of them than a
-  ///   page may have.
+  /// Parses the next bytes. Also throws if an entry is incomplete or the page has too many entries.
   mutating func append(_ bytes: some Sequence<UInt8>, isFinal: Bool = false) throws(XMLError) {
     for event in try reader.parse(Array(bytes), isFinal: isFinal) {
       switch event {
@@ -43,7 +41,7 @@ struct S3ListDocument {
     }
   }
 
-  /// Call at the end of the document.
+  /// Ends the document and decodes the names.
   mutating func finish() throws(XMLError) {
     try append([], isFinal: true)
     guard isEncoded else { return }

@@ -1,26 +1,26 @@
 import Core
 import Crypto
 
-/// Signature version 4 of AWS, pure: the time is a parameter.
+/// Signs requests with AWS Signature Version 4, for one set of credentials and one point in time.
 ///
-/// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
+/// See https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html.
 struct SignatureV4: Sendable {
-  /// What of a request is signed.
+  /// The parts of a request that are signed.
   struct Request: Sendable {
     var method: String
-    /// Encoded, as it is sent. For S3 this is the canonical path: nothing is resolved in it.
+    /// The percent-encoded path, exactly as it is sent. S3 does not normalize it.
     var path: String
-    /// ``SignatureV4/canonicalQuery(_:)``, as it is sent.
+    /// The result of ``SignatureV4/canonicalQuery(_:)``, exactly as it is sent.
     var query: String
-    /// In any order and case; `host` and all `x-amz-…` have to be among them.
+    /// In any order and letter case. They must include `host` and all `x-amz-…` headers.
     var headers: [(name: String, value: String)]
-    /// The SHA-256 of the body in hexadecimal, or a word in its place.
+    /// The hexadecimal SHA-256 of the body, or ``SignatureV4/unsignedPayload``.
     var payload: String
   }
 
-  /// In place of a hash: the body is not signed.
+  /// Replaces the payload hash if the body is not signed.
   static let unsignedPayload = "UNSIGNED-PAYLOAD"
-  /// The hash of nothing.
+  /// The SHA-256 of an empty body.
   static let emptyPayload = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
   /// The value of the `x-amz-date` header.
@@ -43,7 +43,7 @@ struct SignatureV4: Sendable {
     }
   }
 
-  /// The value of `Authorization`.
+  /// Returns the value of the `Authorization` header.
   func authorization(for request: Request) -> String {
     let (canonical, signedHeaders) = Self.canonicalRequest(request)
     return "AWS4-HMAC-SHA256 Credential=\(accessKeyID)/\(scope), SignedHeaders=\(signedHeaders), "
@@ -56,7 +56,7 @@ struct SignatureV4: Sendable {
     return HMAC<SHA256>.authenticationCode(for: text, using: key).hexString
   }
 
-  /// Names and values encoded, in the order of their encoded bytes.
+  /// Returns a query string with percent-encoded parameters, sorted by their encoded bytes.
   static func canonicalQuery(_ items: [(name: String, value: String)]) -> String {
     if items.isEmpty { return "" }
     return
@@ -73,7 +73,7 @@ struct SignatureV4: Sendable {
       text.append(contentsOf: line.utf8)
       text.append(newline)
     }
-    // A stable order: values of one name stay as they are sent.
+    // The sort is stable, because repeated headers must keep their order.
     let headers = request.headers.enumerated().map {
       (index: $0, name: $1.name.lowercased(), value: $1.value)
     }.sorted { ($0.name, $0.index) < ($1.name, $1.index) }
@@ -101,7 +101,7 @@ struct SignatureV4: Sendable {
 
   private static let newline = UInt8(ascii: "\n")
 
-  /// Without space at the ends, and runs of it as one.
+  /// Appends a header value with whitespace trimmed, and inner runs collapsed to one space.
   private static func appendTrimmed(_ value: String, to text: inout [UInt8]) {
     var isFirst = true
     for word in value.utf8.split(whereSeparator: { [0x20, 0x09, 0x0a, 0x0d].contains($0) }) {

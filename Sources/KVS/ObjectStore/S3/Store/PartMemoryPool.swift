@@ -91,10 +91,10 @@ final class PartMemoryPool: Sendable {
   }
 }
 
-/// One part on its way up, and its memory. Belongs to one task at a time.
+/// The bytes of one part of an upload, and their memory reservation. One task uses it at a time.
 ///
-/// Bytes and memory go together: whoever is done with a part closes it, and nothing that is left of
-/// the part, such as a finished task whose result nobody has taken yet, keeps the bytes.
+/// Closing it frees the bytes together with the reservation, even if a finished task still holds a
+/// reference to the buffer.
 final class PartBuffer: Sendable {
   private let memory: PartMemoryPool
   private let state: Mutex<ByteBuffer>
@@ -106,26 +106,25 @@ final class PartBuffer: Sendable {
 
   deinit { close() }
 
-  /// Empty once it is closed.
+  /// Empty after ``close()``.
   var bytes: ByteBuffer { state.withLock { $0 } }
 
-  /// Waits until it holds so much memory.
+  /// Waits until `bytes` are reserved in total.
   ///
-  /// - Throws: `busy` if that takes too long, `cancelled`.
+  /// - Throws: `busy` after the pool's timeout, or `cancelled`.
   func grow(to bytes: Int) async throws(ObjectStoreError) {
     try await memory.grow(ObjectIdentifier(self), to: bytes)
   }
 
-  /// Gives all back. Twice does no harm.
+  /// Frees the bytes and releases the reservation. Repeated calls do nothing.
   func close() {
     state.withLock { $0 = ByteBuffer() }
     memory.release(ObjectIdentifier(self))
   }
 
-  /// Appends bytes of a source until there are `size` of them, or the body is at its end, and takes
-  /// memory for them as they come.
+  /// Reads until the buffer holds `size` bytes or the source ends, and reserves memory on the way.
   ///
-  /// - Returns: whether more may follow.
+  /// - Returns: Whether more bytes may follow.
   func fill(upTo size: Int, from source: inout LengthCheckedSource) async throws(ObjectStoreError)
     -> Bool
   {
@@ -133,11 +132,11 @@ final class PartBuffer: Sendable {
       defer { state = ByteBuffer() }
       return state
     }
-    // Memory that nothing was written to costs nothing.
+    // Untouched pages are not resident, so this does not count against the pool.
     buffer.reserveCapacity(size)
     var hasMore = true
     while hasMore, buffer.readableBytes < size {
-      // What is larger than usual could not be sure of its rest.
+      // The pool's deadlock prevention does not cover oversized parts, so they grow in one step.
       let goal =
         size > memory.partBytes ? size : min(size, max(2 * buffer.readableBytes, 128 << 10))
       try await grow(to: goal)

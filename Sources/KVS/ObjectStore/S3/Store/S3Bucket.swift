@@ -71,7 +71,7 @@ final class S3Bucket: Sendable {
     }
   }
 
-  /// One page of S3.
+  /// Returns one page of `ListObjectsV2`, including expired objects.
   func listPage(
     _ request: ListRequest, _ continuation: String?, limit: Int
   ) async throws(ObjectStoreError) -> Page {
@@ -98,7 +98,7 @@ final class S3Bucket: Sendable {
     return (sorted, document.isTruncated ? document.continuation : nil)
   }
 
-  /// Reads a list; one that breaks off is asked for again.
+  /// Sends a list request and parses the response. Retries if the body is interrupted.
   private func readListing(_ call: S3Call) async throws(ObjectStoreError) -> S3ListDocument {
     var attempt = 0
     while true {
@@ -127,7 +127,7 @@ final class S3Bucket: Sendable {
 
   // MARK: Permissions and errors
 
-  /// Whether the credentials allow to list the bucket: asked of S3, and remembered for a minute.
+  /// Tests whether the credentials may list the bucket, and caches the result.
   func mayList(attempts: Int? = nil) async throws(ObjectStoreError) -> Bool {
     var call = S3Call(.GET)
     call.query = [("list-type", "2"), ("max-keys", "1")]
@@ -145,7 +145,7 @@ final class S3Bucket: Sendable {
     throw storeError(for: call, response)
   }
 
-  /// As ``mayList(attempts:)``, without a request while the last result is remembered.
+  /// Like ``mayList(attempts:)``, but uses the cached result if it is recent.
   func isListingAllowed() async throws(ObjectStoreError) -> Bool {
     if let cached = listPermission.withLock({ $0 }), clock.now < cached.expires {
       return cached.isAllowed
@@ -153,10 +153,10 @@ final class S3Bucket: Sendable {
     return try await mayList()
   }
 
-  /// Whether a 403 to a read means that the key has no value.
+  /// Whether an error response to a read means that the key is missing.
   ///
-  /// S3 says 403 and not 404 to those who may not list the bucket. So where they may, a 403 is a
-  /// refusal; where they may not, it is taken for a missing key.
+  /// S3 responds with 403 instead of 404 if the credentials may not list the bucket. In that case,
+  /// a 403 counts as a missing key. Otherwise it is thrown as an error.
   func isMissing(_ call: S3Call, _ response: S3Response) async throws(ObjectStoreError) -> Bool {
     guard response.status == 403 else { return response.status == 404 }
     if !response.error.code.isEmpty, response.error.code != "AccessDenied" {
@@ -167,7 +167,7 @@ final class S3Bucket: Sendable {
     return true
   }
 
-  /// What to say of an answer that nobody wanted.
+  /// Converts an unexpected response to an error.
   func storeError(for call: S3Call, _ response: S3Response) -> ObjectStoreError {
     switch (response.status, response.error.code) {
     case (400, "XMinioInvalidObjectName"), (400, "XMinioInvalidResourceName"),

@@ -7,7 +7,7 @@ import NIOHTTP1
 /// That request is `PutObject` or `CompleteMultipartUpload`. The condition is translated into an
 /// ``S3Precondition``, which the server checks atomically.
 struct S3Committer: Sendable {
-  /// How often a write looks again at what it collided with.
+  /// The maximum number of attempts when other writers change the key concurrently.
   private static let maximumAttempts = 16
 
   let bucket: S3Bucket
@@ -15,10 +15,7 @@ struct S3Committer: Sendable {
   let locks: KeyedLock
   let paths: S3PathGuard
 
-  /// Carries out the call that makes a value visible, under the condition of its write.
-  ///
-  /// - Parameter call: without the condition.
-  /// - Returns: the answer, or the object's head where the answer was lost.
+  /// Sends `call` under the key's lock, adding the precondition that the write needs.
   func commit(_ write: S3Write, by call: S3Call) async throws(ObjectStoreError) -> S3CommitResult {
     let mode: KeyedLock.Mode = write.request.condition == .none ? .write : .conditionalWrite
     return try await locks.withLock(write.key, mode) { () async throws(ObjectStoreError) in
@@ -38,7 +35,7 @@ struct S3Committer: Sendable {
       }
     }
     let lookup = try await metadata.lookUpAfterRemoval(write.key)
-    // Tells a missing key from missing permission.
+    // Throws if the 403 means a missing permission, and not a missing key.
     if case .hidden = lookup, case .matches = condition { _ = try await metadata.find(write.key) }
     guard let found = try await makePrecondition(for: write, by: call, after: lookup) else {
       throw .conditionFailed(condition)
@@ -56,7 +53,7 @@ struct S3Committer: Sendable {
   /// Returns the precondition for a write, or nil if the write's own condition does not hold.
   ///
   /// Without conditional deletes, an unconditional write also needs one unless it replaces a live
-  /// value: it must not replace the marker of ``removeExpired(_:_:)``.
+  /// value: it must not replace the marker of ``S3Deleter/removeExpired(_:_:)``.
   private func makePrecondition(
     for write: S3Write, by call: S3Call, after lookup: S3Lookup
   ) async throws(ObjectStoreError) -> S3Precondition? {
@@ -78,7 +75,7 @@ struct S3Committer: Sendable {
   ) async throws(ObjectStoreError) -> S3CommitResult {
     let condition = write.request.condition
     var precondition = first
-    // How often the version that is there was refused as another one.
+    // How often the server has rejected an `If-Match` with the ETag that it reports itself.
     var mismatches = 0
     for _ in 0..<Self.maximumAttempts {
       var conditionalCall = call
@@ -88,7 +85,7 @@ struct S3Committer: Sendable {
       guard response.status == 412 || response.status == 404 else {
         throw bucket.storeError(for: call, response)
       }
-      // Another value is there, or none; or ours, whose answer was lost.
+      // The key has changed, possibly through an attempt of this write whose response was lost.
       let lookup = try await metadata.lookUpAfterRemoval(write.key)
       let found = lookup.record
       if let found, found.writeID == write.id { return .found(found) }
@@ -99,7 +96,7 @@ struct S3Committer: Sendable {
         )
       }
       if precondition == .none { throw bucket.storeError(for: call, response) }
-      // Who may not read cannot be told that what is there has expired.
+      // Without read permission, there is no way to tell whether the value has expired.
       if case .hidden = lookup, response.status == 412 { throw .conditionFailed(condition) }
       guard let next = try await self.makePrecondition(for: write, by: call, after: lookup) else {
         throw .conditionFailed(condition)
@@ -115,7 +112,7 @@ struct S3Committer: Sendable {
         guard mismatches <= 2 else {
           throw ObjectStoreError(.busy, "S3 takes the version that it shows for another one")
         }
-        // The first time it may have been another one for a moment.
+        // One mismatch can be a race. After the second, try the ETag without quotes.
         precondition = mismatches == 2 ? .unquotedVersion(etag) : next
         continue
       }
@@ -127,10 +124,12 @@ struct S3Committer: Sendable {
 
   // MARK: Replacing an expired value with identical content
 
-  /// What to pin a call to that creates a value over an expired one whose ETag it may share: S3 would
-  /// let all who do so at the same time.
+  /// Returns a safe precondition for creating a value over an expired one.
   ///
-  /// - Returns: nil if the value has to go up in another way, so that it gets another ETag.
+  /// If the new value had the expired one's ETag, `If-Match` would let all concurrent creators
+  /// succeed.
+  ///
+  /// - Returns: Nil if the value must be sent as a multipart upload to get a different ETag.
   private func avoidingSameETag(
     _ precondition: S3Precondition, _ call: S3Call, _ write: S3Write
   ) async throws(ObjectStoreError) -> S3Precondition? {
@@ -141,19 +140,20 @@ struct S3Committer: Sendable {
     return call.method == .PUT ? nil : try await replaceExpired(write.key, etag) ?? .absent
   }
 
-  /// Whether the ETag after a write may be the one that is there now: both come from the bytes.
+  /// Whether the write may produce the given ETag, which S3 derives from the content.
   private func mayProduceSameETag(_ call: S3Call, _ etag: ETag) -> Bool {
     guard call.method == .PUT, let body = call.body else { return etag.text.contains("-") }
     return etag.text.lowercased()
       == Insecure.MD5.hash(data: Array(body.readableBytesView)).hexString
   }
 
-  /// Puts something that has expired too, and is like nothing else, in the place of an expired value:
-  /// of several who then write the same bytes over it, S3 lets only the first. For values of many
-  /// parts, whose bytes cannot be given another ETag; who looked before the first of them had written
-  /// still wins too, if that was within two requests.
+  /// Replaces an expired object with an expired marker that has a unique ETag.
   ///
-  /// - Returns: what to pin the write to; nil if another came first, which that write then finds.
+  /// Of several writers that are conditional on the marker, only the first succeeds. This is for
+  /// multipart values, whose ETag cannot be changed otherwise. A writer that looked the key up
+  /// before the marker was written, and commits after the winner, can still succeed too.
+  ///
+  /// - Returns: The precondition for the write, or nil if another writer came first.
   private func replaceExpired(
     _ key: ObjectKey, _ etag: ETag
   ) async throws(ObjectStoreError) -> S3Precondition? {
@@ -168,18 +168,17 @@ struct S3Committer: Sendable {
     guard response.status == 412 || response.status == 404 else {
       throw bucket.storeError(for: call, response)
     }
-    // Ours, whose answer was lost?
+    // An earlier attempt, whose response was lost, may have written the marker.
     let found = try await metadata.find(key)
     return found?.writeID == marker.id ? found.map { .version($0.info.etag) } : nil
   }
 }
 
-/// How a write is known to have been done.
+/// The outcome of the request that makes a value visible.
 enum S3CommitResult {
   case response(S3Response)
-  /// It was not: an expired value with the same ETag is there, and S3 would let all who create this
-  /// one over it.
+  /// Nothing was written, because the value could get the ETag of the expired one that it replaces.
   case sameETag
-  /// Its answer was lost, and the object bears its mark.
+  /// The response was lost, but the stored object has this write's ID.
   case found(S3ObjectRecord)
 }

@@ -1,18 +1,18 @@
 import HTTPClient
 import NIOCore
 
-/// The bytes of an object, which are asked for again from where their connection broke.
+/// Streams an object's content, and resumes with a range request if the connection breaks.
 final class S3Content: ObjectContent {
   private let key: ObjectKey
   private let etag: ETag
   private let reader: S3Reader
   private var stream: HTTPUpstreamResponse
-  /// What is still to come.
+  /// The byte offsets that have not been returned yet.
   private var remaining: Range<Int>
   private var resumes = 0
-  /// What came since the last resume.
+  /// The bytes received since the last resume.
   private var received = 0
-  /// A resume that brings so much was worth it.
+  /// Receiving this many bytes resets the count of consecutive resumes.
   private static let minimumProgressBytes = 16 << 10
 
   init(
@@ -37,7 +37,7 @@ final class S3Content: ObjectContent {
         continue
       }
       guard let part else {
-        // Whole by its own account, but not by the length of the value.
+        // The response ended normally, but before the end of the range.
         try await resume(after: nil)
         continue
       }
@@ -56,7 +56,7 @@ final class S3Content: ObjectContent {
 
   private func resume(after error: HTTPUpstreamError?) async throws(ObjectStoreError) {
     stream.close()
-    // It was dropped from this side: the reader had stopped, and others waited for a connection.
+    // It does not count if this client closed the connection to free it from a slow reader.
     if error?.kind != .gaveWay {
       resumes = received >= Self.minimumProgressBytes ? 1 : resumes + 1
       received = 0

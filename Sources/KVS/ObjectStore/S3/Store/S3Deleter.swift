@@ -86,10 +86,7 @@ struct S3Deleter: Sendable {
     return true
   }
 
-  /// Removes one version.
-  ///
-  /// - Parameter attempts: in place of the configuration's.
-  /// - Returns: whether it is gone; false if another one, or none, is there.
+  /// Deletes an object if it has the given ETag. Returns false if it is missing or has another.
   private func remove(
     _ key: ObjectKey, _ etag: ETag, attempts: Int? = nil
   ) async throws(ObjectStoreError) -> Bool {
@@ -102,7 +99,7 @@ struct S3Deleter: Sendable {
     guard response.status == 412 || response.status == 404 else {
       throw bucket.storeError(for: call, response)
     }
-    // Gone by an attempt of ours whose answer was lost.
+    // An earlier attempt, whose response was lost, may have deleted it.
     if response.mayHaveRunBefore { return try await metadata.find(key)?.info.etag != etag }
     return false
   }

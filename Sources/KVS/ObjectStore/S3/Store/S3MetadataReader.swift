@@ -6,9 +6,9 @@ struct S3MetadataReader: Sendable {
   /// Receives expired objects that are due for removal; ``S3Sweeper`` consumes them.
   let expiredObjects: AsyncStream<S3ExpiredObject>.Continuation
 
-  /// The object of a key, expired or not; nil if there is none.
+  /// Returns a key's object even if it has expired, or nil if there is none.
   ///
-  /// - Parameter attempts: in place of the configuration's.
+  /// - Parameter attempts: Overrides the configured number of attempts.
   func find(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError)
     -> S3ObjectRecord?
   {
@@ -20,7 +20,7 @@ struct S3MetadataReader: Sendable {
     return lookup.record
   }
 
-  /// As ``find(_:attempts:)``, where a refusal need not be the end.
+  /// Like ``find(_:attempts:)``, but reports a 403 as `hidden` and distinguishes directories.
   func lookUp(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Lookup {
     let lookup = try await bucket.headObject(key, attempts: attempts)
     guard await bucket.readCapabilities.hasDirectories else { return lookup }
@@ -34,12 +34,13 @@ struct S3MetadataReader: Sendable {
     return .directory(directory.isCertainlyValue ? directory : nil)
   }
 
-  /// The object of a key that has not expired.
+  /// Returns a key's object, or nil if it is missing or has expired.
   func findLive(_ key: ObjectKey) async throws(ObjectStoreError) -> S3ObjectRecord? {
     guard let record = try await find(key) else { return nil }
     return isLive(record, key) ? record : nil
   }
 
+  /// Returns whether an object has not expired, and reports it to the sweeper if its removal is due.
   func isLive(_ record: S3ObjectRecord, _ key: ObjectKey) -> Bool {
     guard record.info.isExpired(at: bucket.clock.now) else { return true }
     if let object = S3ExpiredObject(key, record), isDueForRemoval(object) {
@@ -48,13 +49,13 @@ struct S3MetadataReader: Sendable {
     return false
   }
 
-  /// Whether its end is long enough ago: who writes it again usually does so soon.
+  /// Whether the sweep delay has passed since the object expired.
   func isDueForRemoval(_ object: S3ExpiredObject) -> Bool {
     let (time, overflows) = object.expires.addingReportingOverflow(bucket.configuration.sweepDelay)
     return !overflows && bucket.clock.now >= time
   }
 
-  /// As ``lookUp(_:attempts:)``, after a removal in progress has ended.
+  /// Like ``lookUp(_:attempts:)``, but first waits for a removal in progress to end.
   func lookUpAfterRemoval(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Lookup {
     let policy = bucket.configuration.retries
     let limit = ContinuousClock.now + policy.timeout

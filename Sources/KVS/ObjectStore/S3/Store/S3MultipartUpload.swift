@@ -2,13 +2,12 @@ import Logging
 import NIOCore
 import NIOHTTP1
 
-/// A value that goes up in parts, some at the same time, and becomes visible with the last request.
+/// Uploads a value in concurrent parts. The key keeps its old value until the upload completes.
 ///
-/// Until then the key keeps its old value. What fails or is cancelled is aborted, so that S3 does
-/// not keep (and charge for) its parts; where that fails too, a lifecycle rule of the bucket has to
-/// (`AbortIncompleteMultipartUpload`).
+/// A failed or cancelled upload is aborted, so that S3 does not keep and bill its parts. If the
+/// abort fails too, only an `AbortIncompleteMultipartUpload` lifecycle rule removes them.
 struct S3MultipartUpload {
-  /// As S3 has it.
+  /// S3's limit.
   private static let maximumParts = 10_000
 
   struct Part: Sendable {
@@ -22,7 +21,7 @@ struct S3MultipartUpload {
 
   private var bucket: S3Bucket { uploader.bucket }
 
-  /// - Throws: `tooLarge` if the value cannot go up in parts that the memory has room for.
+  /// Throws `tooLarge` if the value needs parts that are larger than the part memory.
   init(_ write: S3Write, uploader: S3Uploader) throws(ObjectStoreError) {
     self.write = write
     self.uploader = uploader
@@ -34,7 +33,7 @@ struct S3MultipartUpload {
     }
   }
 
-  /// - Parameter first: the first part, which this closes.
+  /// Uploads the already buffered `first` part, which this method closes, and the rest of `source`.
   func run(
     _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
@@ -48,7 +47,7 @@ struct S3MultipartUpload {
     }
   }
 
-  /// A value that is there already, as one part.
+  /// Uploads a fully buffered value as a single part.
   func run(_ value: ByteBuffer) async throws(ObjectStoreError) -> ObjectInfo {
     let upload = try await begin()
     do throws(ObjectStoreError) {
@@ -61,12 +60,12 @@ struct S3MultipartUpload {
 
   // MARK: Requests
 
-  /// Whoever is cancelled meanwhile still waits for the id, though not for long: without it nobody
-  /// could abort what S3 has begun.
+  /// Starts the upload and returns its ID. After a cancellation, it still waits briefly for the ID,
+  /// without which the upload could not be aborted.
   private func begin() async throws(ObjectStoreError) -> String {
     if Task.isCancelled { throw .cancelled }
     try await bucket.writeCapabilities().check(write, isMultipart: true)
-    // Tasks of their own, since this one may be cancelled; both end by themselves.
+    // Unstructured tasks do not inherit the cancellation. Both end within a bounded time.
     let beginning = Task { () async -> Result<String, ObjectStoreError> in
       do throws(ObjectStoreError) {
         return .success(try await createUpload())
@@ -84,7 +83,6 @@ struct S3MultipartUpload {
     }.get()
   }
 
-  /// - Returns: its id.
   private func createUpload() async throws(ObjectStoreError) -> String {
     var call = S3Call(.POST, write.key)
     call.query = [("uploads", "")]
@@ -136,7 +134,7 @@ struct S3MultipartUpload {
     var etag: ETag?
     if case .response(let response) = stored {
       etag = (try? XMLFields(response.body))?["ETag"].flatMap { ETag(header: $0) }
-      // Ceph's gateway leaves it empty.
+      // Ceph's gateway returns an empty ETag.
       if etag == nil, let found = try await uploader.metadata.find(write.key),
         found.writeID == write.id
       {
@@ -146,14 +144,14 @@ struct S3MultipartUpload {
     return try write.info(of: stored, size: size, etag: etag, at: bucket.clock.now)
   }
 
-  /// Best effort, within seconds.
+  /// Aborts the upload with short timeouts, and only logs a failure.
   private func abort(_ upload: String) async {
     var call = S3Call(.DELETE, write.key)
     call.query = [("uploadId", upload)]
     call.attempts = 3
     call.responseTimeout = .seconds(5)
     let (client, logger) = (bucket.client, bucket.logger)
-    // A task of its own, since this one may be cancelled; it is awaited, and ends by itself.
+    // An unstructured task runs even if this one is cancelled.
     await Task { [call] in
       do throws(ObjectStoreError) {
         let response = try await client.perform(call)
@@ -170,7 +168,7 @@ struct S3MultipartUpload {
 
   // MARK: Parts
 
-  /// Sends all parts, as many at a time as are allowed and as memory is there for.
+  /// Uploads all parts, within the limits on concurrency and memory.
   private func send(
     _ upload: String, _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ([Part], size: Int) {

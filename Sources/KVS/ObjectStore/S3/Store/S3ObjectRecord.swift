@@ -1,16 +1,16 @@
 import HTTPClient
 import NIOHTTP1
 
-/// An object as S3 has it, with what this store writes beside the value.
+/// The metadata of an S3 object, including the headers that this store adds.
 ///
-/// - `x-amz-meta-kvs-expires`: the second since 1970 from which on the value is not there;
-/// - `x-amz-meta-kvs-write-id`: which write it was, so that one whose answer was lost is known again;
+/// - `x-amz-meta-kvs-expires`: the expiry, in seconds since 1970.
+/// - `x-amz-meta-kvs-write-id`: identifies the write, in case its response is lost.
 /// - `x-amz-meta-kvs-removal-deadline`: marks an expired object that a process is about to delete.
 struct S3ObjectRecord: Sendable {
   static let expiresHeader = "x-amz-meta-kvs-expires"
   static let writeIDHeader = "x-amz-meta-kvs-write-id"
   static let removalDeadlineHeader = "x-amz-meta-kvs-removal-deadline"
-  /// What S3 says of an object that was stored without a type.
+  /// The content type that S3 reports for an object that was stored without one.
   static let defaultContentType = "binary/octet-stream"
 
   var info: ObjectInfo
@@ -21,7 +21,8 @@ struct S3ObjectRecord: Sendable {
   /// False for the empty objects with which servers and other tools represent directories.
   var isCertainlyValue: Bool { info.size > 0 || writeID != nil }
 
-  /// - Throws: `corrupt` if the answer lacks what an object has.
+  /// Parses the response headers. Throws `corrupt` if the size, ETag or modification time is
+  /// missing.
   init(_ response: S3Response, size: Int? = nil) throws(ObjectStoreError) {
     guard let size = size ?? response.header("content-length").flatMap({ Int($0) }), size >= 0,
       let etag = response.header("etag").flatMap({ ETag(header: $0) }),
@@ -40,13 +41,13 @@ struct S3ObjectRecord: Sendable {
   }
 }
 
-/// What a look at a key shows.
+/// The result of looking up a key's metadata.
 enum S3Lookup: Sendable {
   case found(S3ObjectRecord)
   case missing
   /// The server has a directory of this name, which may hold the key's value.
   case directory(S3ObjectRecord?)
-  /// Refused, which hides whether something is there.
+  /// The server responded with 403, which does not reveal whether the object exists.
   case hidden
 
   var record: S3ObjectRecord? {
@@ -60,13 +61,13 @@ enum S3Lookup: Sendable {
   var isDirectory: Bool { if case .directory = self { true } else { false } }
 }
 
-/// `Content-Range` of a part (RFC 9110, section 14.4).
+/// The `Content-Range` header of a 206 response (RFC 9110, section 14.4).
 struct ContentRange: Sendable, Hashable {
   let range: Range<Int>
-  /// Of the whole.
+  /// The size of the whole value, in bytes.
   let size: Int
 
-  /// Nil if it is none, or the size is not known.
+  /// Returns nil if the header is invalid or the size is unknown.
   init?(_ text: String) {
     guard text.lowercased().hasPrefix("bytes ") else { return nil }
     let parts = text.dropFirst(6).split(separator: "/", omittingEmptySubsequences: false)

@@ -85,15 +85,15 @@ package final class S3ObjectStore: ObjectStore {
     try await lister.list(request)
   }
 
-  /// Returns if the bucket answers a list of one key. Where lists are not allowed, a refusal of a
-  /// server that knows the credentials is taken for an answer.
+  /// Checks that the bucket responds to a listing. `AccessDenied` counts as healthy, because it
+  /// shows that the server recognizes the credentials.
   package func check() async throws(ObjectStoreError) {
     _ = try await bucket.mayList(attempts: 2)
     _ = await bucket.readCapabilities
   }
 
-  /// Probes the server and removes expired values, until it is cancelled or a graceful shutdown
-  /// begins. Requests that come later fail.
+  /// Probes the server and removes expired values until cancellation or graceful shutdown. Later
+  /// requests fail.
   package func run() async throws {
     await cancelWhenGracefulShutdown {
       await withDiscardingTaskGroup { group in

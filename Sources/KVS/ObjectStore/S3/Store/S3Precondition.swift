@@ -1,11 +1,12 @@
-/// What S3 itself is asked to check at the moment of a write: it knows nothing of expiry, of `*`, and
-/// of several versions, so those are looked at first, and the write is pinned to what was found.
+/// The precondition header that S3 checks atomically with a write.
+///
+/// S3 does not know about expiry, `If-Match: *` or lists of ETags. The store evaluates those
+/// against the current object, and makes the write conditional on that object being unchanged.
 enum S3Precondition: Sendable, Hashable {
   case none
   case absent
   case version(ETag)
-  /// Without quotes, for servers that compare with what they keep, letter by letter: Ceph's gateway,
-  /// in 16.2 at least, does.
+  /// For servers that compare the header literally with an unquoted ETag, such as Ceph 16.2.
   case unquotedVersion(ETag)
 
   var headers: [(name: String, value: String)] {
@@ -24,9 +25,8 @@ enum S3Precondition: Sendable, Hashable {
     }
   }
 
-  /// Nil if the condition does not hold for what is there.
-  ///
-  /// - Parameter record: may have expired; then it counts as nothing, and the write replaces it.
+  /// Returns nil if the condition does not hold. An expired `record` counts as missing, and the
+  /// write replaces it.
   init?(_ condition: WriteCondition, for record: S3ObjectRecord?, at now: Int64) {
     let isExpired = record?.info.isExpired(at: now) ?? false
     guard condition.holds(for: isExpired ? nil : record?.info) else { return nil }

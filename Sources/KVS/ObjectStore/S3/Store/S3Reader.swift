@@ -4,7 +4,7 @@ import NIOHTTP1
 
 /// Reads values, applying ranges, preconditions and expiry.
 struct S3Reader: Sendable {
-  /// How often a read begins anew because the value changed between its two requests.
+  /// The maximum number of attempts when the value changes between the `HEAD` and the `GET`.
   private static let maximumAttempts = 8
 
   let bucket: S3Bucket
@@ -42,7 +42,7 @@ struct S3Reader: Sendable {
     return false
   }
 
-  /// Nil if the value changed meanwhile: ask again.
+  /// Starts a read. Returns nil if the value changed meanwhile, in which case the caller retries.
   private func tryRead(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> ReadResult? {
@@ -58,19 +58,19 @@ struct S3Reader: Sendable {
     let (call, response) = try await get(key, range?.rangeHeader, precondition: precondition)
     switch response.status {
     case 206 where response.header("content-range")?.hasSuffix("/0") == true:
-      // MinIO responds so to a suffix range of an empty value.
+      // This is MinIO's response to a suffix range of an empty value.
       response.stream?.close()
       return try await tryReadAfterHead(key, request)
     case 200..<300:
       let found = try await content(of: key, response) ?? .missing
-      // Some servers take a range that the value has nothing of for none, or for all.
+      // Some servers respond to an unsatisfiable range with an empty or a complete body.
       guard range != nil, case .content(let info, _, let content as S3Content) = found,
         case .unsatisfiable = request.range(of: info)
       else { return found }
       content.close()
       return .unsatisfiable(info)
     case 412 where precondition != nil:
-      // Another version: the whole of it is wanted.
+      // `If-Range` did not match, so read the whole value.
       return try await tryRead(key, ReadRequest())
     case 416: return try await tryReadAfterHead(key, request)
     default:
@@ -81,7 +81,7 @@ struct S3Reader: Sendable {
     }
   }
 
-  /// Decides by the object's head, then reads that very version.
+  /// Evaluates the request against the result of a `HEAD`, and then reads exactly that version.
   private func tryReadAfterHead(
     _ key: ObjectKey, _ request: ReadRequest
   ) async throws(ObjectStoreError) -> ReadResult? {
@@ -142,7 +142,7 @@ struct S3Reader: Sendable {
     return .content(record.info, range.map { .range($0.range) } ?? .whole, content)
   }
 
-  /// The rest of a value whose connection broke.
+  /// Requests the remaining bytes of a version after its connection broke.
   func resume(
     _ key: ObjectKey, _ bytes: Range<Int>, of etag: ETag
   ) async throws(ObjectStoreError) -> S3Response {
@@ -166,7 +166,7 @@ struct S3Reader: Sendable {
 }
 
 extension ByteRangeRequest {
-  /// As `Range` has it.
+  /// The value of a `Range` header.
   fileprivate var rangeHeader: String {
     switch self {
     case .from(let start): "bytes=\(start)-"

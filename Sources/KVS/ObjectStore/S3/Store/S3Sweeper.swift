@@ -9,13 +9,13 @@ struct S3Sweeper: Sendable {
   /// Expired objects that reads and listings have found.
   let expiredObjects: AsyncStream<S3ExpiredObject>
 
-  /// Until the task is cancelled.
+  /// Removes reported objects and sweeps periodically, until the task is cancelled.
   func run() async {
     await withDiscardingTaskGroup { group in
       group.addTask { for await object in expiredObjects { await self.remove(object) } }
       if let interval = bucket.configuration.sweepInterval {
         group.addTask {
-          // Several processes on one bucket do not all begin at once.
+          // Jitter keeps replicas from sweeping at the same time.
           var delay = interval * Double.random(in: 0.5...1)
           while (try? await Task.sleep(for: delay)) != nil {
             await self.sweepOnce()
@@ -26,7 +26,7 @@ struct S3Sweeper: Sendable {
     }
   }
 
-  /// Looks at every object once, slowly.
+  /// Checks every object once, at the configured rate.
   func sweepOnce() async {
     let delay = Duration.seconds(1) / max(1, bucket.configuration.sweepRate)
     var continuation: String?
@@ -39,7 +39,6 @@ struct S3Sweeper: Sendable {
         continuation = page.continuation
         for case .object(let object) in page.entries {
           if await removeIfExpired(object.key) { removed += 1 }
-          // An error means that the task was cancelled.
           guard (try? await Task.sleep(for: delay)) != nil else { return }
         }
       } catch {
@@ -53,22 +52,23 @@ struct S3Sweeper: Sendable {
     }
   }
 
-  /// Whether a value had expired and was removed.
+  /// Removes an object if it is due for removal, and returns whether it did.
   private func removeIfExpired(_ text: String) async -> Bool {
-    // Others may have stored what is no key here.
+    // Other tools may have stored objects whose names are not valid keys.
     guard let key = try? ObjectKey(text), let record = try? await metadata.find(key),
       let object = S3ExpiredObject(key, record), metadata.isDueForRemoval(object)
     else { return false }
     return await remove(object)
   }
 
+  /// Removes an expired object unless it has been rewritten, and returns whether it did.
   @discardableResult
   func remove(_ object: S3ExpiredObject) async -> Bool {
-    // Writes of this process wait meanwhile: one attempt only.
+    // Writes of this key wait for the lock, so requests are not retried.
     await locks.withSweepLock(object.key) {
       do throws(ObjectStoreError) {
-        // It may have waited to be removed for long, and have been written anew with the same bytes,
-        // which the condition of the removal does not tell apart.
+        // The key may have been rewritten with the same content since it was queued. The ETag
+        // precondition of the delete would not detect that.
         guard let record = try await metadata.find(object.key, attempts: 1),
           object.isSame(as: record)
         else { return false }
@@ -83,15 +83,15 @@ struct S3Sweeper: Sendable {
   }
 }
 
-/// A value that was seen after its time: what one write stored, and nothing else, may go.
+/// Identifies the expired result of one write. The sweep must not remove any other version.
 struct S3ExpiredObject: Sendable {
   let key: ObjectKey
-  /// Alone it does not name what was seen: the same bytes, written anew, have it too.
+  /// Not sufficient alone, because a rewrite with the same content has the same ETag.
   let etag: ETag
   let writeID: String?
   let expires: Int64
 
-  /// Nil for a value that stays.
+  /// Returns nil if the object has no expiry.
   init?(_ key: ObjectKey, _ record: S3ObjectRecord) {
     guard let expires = record.info.expires else { return nil }
     self.key = key

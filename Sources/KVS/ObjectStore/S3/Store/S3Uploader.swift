@@ -18,7 +18,7 @@ struct S3Uploader: Sendable {
     try await bucket.writeCapabilities().check(write, isMultipart: false)
     let upload = try S3MultipartUpload(write, uploader: self)
     let size = min(request.length ?? upload.partBytes, upload.partBytes)
-    // Small values, and the beginning of others, wait for nobody: so much each connection may have.
+    // The first block needs no reservation, so small values never wait for memory.
     let block = min(size, Self.blockBytes)
     var first = ByteBuffer()
     first.reserveCapacity(block)
@@ -28,7 +28,7 @@ struct S3Uploader: Sendable {
     defer { part.close() }
     if hasMore, block < size { hasMore = try await part.fill(upTo: size, from: &source) }
     if hasMore, part.bytes.readableBytes == request.length {
-      // Whole, unless the source has more than it should, which it then says.
+      // Read the end of the source, which throws if it is longer than declared.
       hasMore = try await source.next() != nil
     }
     if !hasMore { return try await put(write, part.bytes) }
@@ -43,18 +43,18 @@ struct S3Uploader: Sendable {
     call.headers = write.headers
     let stored = try await committer.commit(write, by: call)
     if case .sameETag = stored {
-      // As an upload of one part it has another ETag.
+      // A multipart upload gives the same content a different ETag.
       return try await S3MultipartUpload(write, uploader: self).run(value)
     }
     return try write.info(of: stored, size: value.readableBytes, etag: nil, at: bucket.clock.now)
   }
 }
 
-/// One write, whatever requests it takes.
+/// One logical write, which may take several requests.
 struct S3Write: Sendable {
   let key: ObjectKey
   let request: WriteRequest
-  /// Names this write among all.
+  /// A random ID that is stored with the object.
   let id: String
 
   init(_ key: ObjectKey, _ request: WriteRequest) {
@@ -65,7 +65,7 @@ struct S3Write: Sendable {
       + String(UInt64.random(in: 0 ... .max), radix: 36)
   }
 
-  /// What is stored beside the value.
+  /// The metadata headers of the object.
   var headers: [(name: String, value: String)] {
     var headers: [(name: String, value: String)] = [(S3ObjectRecord.writeIDHeader, id)]
     // Without a type, SeaweedFS would guess one.
@@ -76,7 +76,7 @@ struct S3Write: Sendable {
     return headers
   }
 
-  /// - Parameter etag: where it is not in the answer's head.
+  /// Returns the metadata of the stored value. `etag` overrides the response's `ETag` header.
   func info(
     of stored: S3CommitResult, size: Int, etag: ETag?, at now: Int64
   ) throws(ObjectStoreError) -> ObjectInfo {
