@@ -154,7 +154,7 @@ package final class MemoryObjectStore: ObjectStore {
       return true
     }
     if !isReserved {
-      throw ObjectStoreError(.full, "the store in memory holds \(maximumBytes) bytes at most")
+      throw ObjectStoreError(.full, "the in-memory store holds at most \(maximumBytes) bytes")
     }
   }
 

@@ -14,7 +14,7 @@ struct Program {
 struct HTTPKVS: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "http-kvs",
-    abstract: "Keeps values of any size under keys, over plain HTTP, in S3 or a directory.",
+    abstract: "An HTTP key-value store for values of any size, backed by S3 or a directory.",
     discussion: "It also serves as a build cache and as a state backend for OpenTofu.",
     version: CommandLineProgram.version)
 

@@ -10,7 +10,7 @@ struct AccessControl: Sendable {
   /// Keys with this prefix can be read without credentials; nil if none can.
   var anonymousReadPrefix: String?
 
-  private static let tokenRequired = "a token is needed, as a Bearer token or as a Basic password"
+  private static let tokenRequired = "a token is required, as a Bearer token or as a Basic password"
 
   /// Whether authentication is off, so that every client has full access.
   var isOpen: Bool { tokens == nil && trustedHeader == nil }
@@ -31,7 +31,7 @@ struct AccessControl: Sendable {
     // An invalid token is rejected even for a public key, so that its owner notices.
     if isPublic, tokens == nil || headers.authorization == nil { return }
     guard let tokens else {
-      throw .unauthorized("the request was not authenticated by the proxy in front")
+      throw .unauthorized("the request was not authenticated by the reverse proxy")
     }
     guard let authorization = headers.authorization else {
       throw .unauthorized(Self.tokenRequired)
@@ -44,7 +44,7 @@ struct AccessControl: Sendable {
       throw ErrorResponse(.forbidden, "changes from a browser need a Bearer token")
     }
     let grants = tokens.grants(of: credentials.token)
-    if grants.isEmpty { throw .unauthorized("the token is not known", error: "invalid_token") }
+    if grants.isEmpty { throw .unauthorized("the token is unknown", error: "invalid_token") }
     guard isPublic || grants.contains(where: { $0.allows(permission, key) }) else {
       let object = permission == .list ? "keys of this prefix" : "this key"
       throw ErrorResponse(

@@ -42,13 +42,13 @@ struct TokenTable: Sendable {
       ).root
       list = try root.field("tokens")
     } catch {
-      throw ParseError("it is no JSON that can be read: \(error)")
+      throw ParseError("invalid JSON: \(error)")
     }
     guard let list, list.isArray, root.members.count == 1 else {
-      throw ParseError(#"it has to be an object with a list "tokens", and nothing else"#)
+      throw ParseError(#"the file must be an object whose only member is the array "tokens""#)
     }
     guard list.elements.count <= Self.maximumEntries else {
-      throw ParseError("it has more than \(Self.maximumEntries) entries")
+      throw ParseError("the file has more than \(Self.maximumEntries) entries")
     }
     var entries: [(digest: [UInt8], grant: Grant)] = []
     for (number, node) in list.elements.enumerated() {
@@ -68,36 +68,40 @@ struct TokenTable: Sendable {
     var prefix = ""
     var seen: Set<String> = []
     for (name, value) in node.members {
-      guard seen.insert(name).inserted else { throw ParseError("\"\(name)\" is there twice") }
+      guard seen.insert(name).inserted else { throw ParseError("\"\(name)\" appears twice") }
       switch name {
       case "token":
         guard let token = value.string, !token.isEmpty, token.utf8.allSatisfy(isTokenByte) else {
-          throw ParseError("\"token\" has to be a text of visible ASCII characters")
+          throw ParseError("\"token\" must be a string of visible ASCII characters")
         }
-        guard digest == nil else { throw ParseError("\"token\" and \"sha256\" exclude each other") }
+        guard digest == nil else {
+          throw ParseError("\"token\" and \"sha256\" are mutually exclusive")
+        }
         digest = Self.digest(token)
       case "sha256":
         guard let text = value.string, let bytes = hexadecimal(text), bytes.count == 32 else {
-          throw ParseError("\"sha256\" has to have 64 hexadecimal digits")
+          throw ParseError("\"sha256\" must have 64 hexadecimal digits")
         }
-        guard digest == nil else { throw ParseError("\"token\" and \"sha256\" exclude each other") }
+        guard digest == nil else {
+          throw ParseError("\"token\" and \"sha256\" are mutually exclusive")
+        }
         digest = bytes
       case "prefix":
-        guard let text = value.string else { throw ParseError("\"prefix\" has to be a text") }
+        guard let text = value.string else { throw ParseError("\"prefix\" must be a string") }
         prefix = text
       case "rights":
         for element in value.elements {
           guard let permission = element.string.flatMap(Permission.init) else {
-            throw ParseError("\"rights\" can be read, write and list")
+            throw ParseError("\"rights\" may contain only read, write and list")
           }
           permissions.insert(permission)
         }
-      default: throw ParseError("there can only be token or sha256, prefix and rights")
+      default: throw ParseError("the only allowed members are token, sha256, prefix and rights")
       }
     }
-    guard let digest else { throw ParseError("there is neither \"token\" nor \"sha256\"") }
+    guard let digest else { throw ParseError("either \"token\" or \"sha256\" is required") }
     guard !permissions.isEmpty else {
-      throw ParseError("\"rights\" has to name read, write or list")
+      throw ParseError("\"rights\" must contain read, write or list")
     }
     return (digest, Grant(prefix: prefix, permissions: permissions))
   }

@@ -48,7 +48,7 @@ struct WriteHandler {
     let condition = try context.headers.writeCondition()
     if case .isMissing = condition {
       throw ErrorResponse.badRequest(
-        "to delete only what is not there makes no sense: use If-Match")
+        "If-None-Match is not supported for DELETE: use If-Match")
     }
     if try await lockHandler.respondIfLockRequest(key, RequestBody(context.exchange), &context) {
       return

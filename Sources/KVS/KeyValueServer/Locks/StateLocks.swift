@@ -117,7 +117,7 @@ struct StateLocks: Sendable {
         guard error.kind == .conditionFailed else { throw error }
       }
     }
-    throw ObjectStoreError(.busy, "the lock changes hands too often")
+    throw ObjectStoreError(.busy, "the lock is contended")
   }
 
   private func read(_ name: ObjectKey) async throws -> Record? {

@@ -5,16 +5,16 @@ import ServiceKit
 /// The command-line options for authentication and CORS.
 package struct AccessOptions: ParsableArguments {
   @Option(
-    help: "JSON file with tokens, their prefixes and rights; read again on change.",
+    help: "JSON file with tokens, their key prefixes and permissions. Reloaded on change.",
     completion: .file())
   package var tokensFile: String?
 
-  @Option(help: "A header that a proxy in front sets on requests that it authenticated.")
+  @Option(help: "A header that a reverse proxy sets on requests that it has authenticated.")
   package var trustHeader: String?
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Let everybody do everything, also from other machines (default: no).")
+    help: "Allow full access without authentication, even from other machines (default: no).")
   package var allowAnonymous: Bool?
 
   @Flag(inversion: .prefixedNo, help: "Allow reading values without a token (default: no).")
@@ -23,7 +23,7 @@ package struct AccessOptions: ParsableArguments {
   @Option(help: "Limit anonymous reads to keys with this prefix (default: all keys).")
   package var anonymousReadPrefix: String?
 
-  @Option(help: "Origins whose pages may call from browsers, by commas, or * (default: none).")
+  @Option(help: "Comma-separated origins that CORS allows, or * (default: none).")
   package var corsOrigins: String?
 
   package init() {}
@@ -54,7 +54,7 @@ package struct AccessOptions: ParsableArguments {
       if !requiresAuthentication {
         reader.reject(
           "allow-anonymous-reads", value: "true",
-          allowed: "only together with --tokens-file or --trust-header, which say who may write")
+          allowed: "only together with --tokens-file or --trust-header, which authenticate writes")
       }
     } else if let prefix {
       reader.reject(
@@ -64,8 +64,8 @@ package struct AccessOptions: ParsableArguments {
     if !requiresAuthentication, !isOpen, !configuration.address.isLoopback {
       reader.reject(
         "address", value: "\(configuration.address)",
-        allowed: "a loopback address, as nothing says who may do what: set --tokens-file or "
-          + "--trust-header, or --allow-anonymous if everybody who can connect may do everything")
+        allowed: "a loopback address, because authentication is off: set --tokens-file or "
+          + "--trust-header, or --allow-anonymous to give every client full access")
     }
   }
 }

@@ -27,7 +27,7 @@ package struct KeyValueConfiguration: Sendable {
     let requiresAuthentication = tokensFile != nil || trustedHeader != nil
     if !requiresAuthentication, !address.isLoopback {
       logger.warning(
-        "everybody who can connect may do everything", metadata: ["address": "\(address)"])
+        "authentication is off: every client has full access", metadata: ["address": "\(address)"])
     }
   }
 }

@@ -4,16 +4,16 @@ package import ServiceKit
 
 /// The command-line options for listeners, limits and logging.
 package struct ServingOptions: ParsableArguments {
-  @Option(help: "The address to serve on (default: 127.0.0.1:8080).")
+  @Option(help: "The address to listen on (default: 127.0.0.1:8080).")
   package var address: String?
 
-  @Option(help: "Where /metrics, /healthz and /readyz are served too (default: 127.0.0.1:8081).")
+  @Option(help: "The address for /metrics, /healthz and /readyz (default: 127.0.0.1:8081).")
   package var monitorAddress: String?
 
-  @Option(help: "How long requests in flight may take after SIGTERM (default: 10s).")
+  @Option(help: "How long in-flight requests may take during shutdown (default: 10s).")
   package var terminationGracePeriod: String?
 
-  @Option(help: "How long to serve on after SIGTERM, before that begins (default: 1s).")
+  @Option(help: "How long to keep serving after SIGTERM before shutdown starts (default: 1s).")
   package var lameduck: String?
 
   @Flag(
@@ -21,13 +21,13 @@ package struct ServingOptions: ParsableArguments {
     help: "Serve several requests on one connection (default: yes).")
   package var httpKeepalive: Bool?
 
-  @Option(help: "How long a connection may be idle, or a body stand still (default: 2m).")
+  @Option(help: "How long a connection may be idle, or a body may stall (default: 2m).")
   package var idleTimeout: String?
 
-  @Option(help: "The most connections at one time (default: 16384).")
+  @Option(help: "The maximum number of concurrent connections (default: 16384).")
   package var maxConnections: String?
 
-  @Option(help: "The largest value, such as 512MiB (default: 5GiB).")
+  @Option(help: "The maximum size of a value, such as 512MiB (default: 5GiB).")
   package var maxValueBytes: String?
 
   @Flag(inversion: .prefixedNo, help: "Log every request, with its key (default: no).")

@@ -71,7 +71,7 @@ package struct StoreConfiguration: Sendable, CustomStringConvertible {
   /// Logs a warning if the store is not persistent.
   package func logWarnings(to logger: Logger) {
     if case .memory = location {
-      logger.warning("values live in this process only: they end with it")
+      logger.warning("values are kept in memory and are lost when the process exits")
     }
   }
 }

@@ -8,22 +8,22 @@ package struct StoreOptions: ParsableArguments {
   package var store: String?
 
   @Option(
-    name: .customLong("s3-bucket"), help: "The bucket, where --store does not say it.")
+    name: .customLong("s3-bucket"), help: "The S3 bucket, if --store is not set.")
   package var s3Bucket: String?
 
   @Option(
-    name: .customLong("s3-endpoint-url"), help: "A server of S3 that is not AWS, http(s)://host.")
+    name: .customLong("s3-endpoint-url"), help: "The URL of an S3-compatible server.")
   package var s3EndpointURL: String?
 
   @Flag(
     name: .customLong("s3-path-style"), inversion: .prefixedNo,
-    help: "Name the bucket in the path, not in the host (default: with an endpoint of your own).")
+    help: "Use path-style S3 URLs (default: yes with a custom endpoint).")
   package var s3PathStyle: Bool?
 
-  @Option(help: "The bucket's region (default: as the AWS SDKs find it, else us-east-1).")
+  @Option(help: "The bucket's region (default: from the AWS environment or profile, or us-east-1).")
   package var awsRegion: String?
 
-  @Option(help: "Memory for values on their way to S3, for all uploads together (default: 64MiB).")
+  @Option(help: "Total memory for buffering uploads to S3 (default: 64MiB).")
   package var partMemory: String?
 
   @Option(

@@ -87,7 +87,7 @@ package struct KeyValueProcess: Sendable {
 
   private static func descriptor(of socket: ListenSocket) throws(FatalError) -> Int32 {
     guard let descriptor = socket.take() else {
-      throw FatalError("\(socket.address) is served already", code: .serviceFailed)
+      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     return descriptor
   }

@@ -25,14 +25,14 @@ package struct KeyValueTelemetry: Sendable {
 
   private static let descriptions = [
     "kvs_requests_total":
-      "Requests by method and class of their status; none: it broke off; other: also what is no request.",
-    "kvs_request_duration_seconds": "Time from the head of a request to the end of its answer.",
-    "kvs_received_bytes_total": "Bytes of values that clients sent.",
-    "kvs_sent_bytes_total": "Bytes of values and other content that clients were sent.",
-    "kvs_requests_in_flight": "Requests that have no whole answer yet.",
-    "kvs_connections": "Open connections of clients.",
-    "kvs_store_errors_total": "Operations that the store did not do, by kind.",
+      "Requests by method and status class. Status none: aborted. Method other: includes malformed requests.",
+    "kvs_request_duration_seconds": "Time from the request head to the end of the response.",
+    "kvs_received_bytes_total": "Request body bytes received.",
+    "kvs_sent_bytes_total": "Response body bytes sent.",
+    "kvs_requests_in_flight": "Requests whose response is not complete yet.",
+    "kvs_connections": "Open client connections.",
+    "kvs_store_errors_total": "Failed store operations, by kind of error.",
     "kvs_evictions_total": "Values evicted to keep a directory within its size limit.",
-    "kvs_tokens_file_errors_total": "Changes of the tokens file that could not be used.",
+    "kvs_tokens_file_errors_total": "Failed reloads of the tokens file.",
   ]
 }

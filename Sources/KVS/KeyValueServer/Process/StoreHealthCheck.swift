@@ -20,14 +20,14 @@ final class StoreHealthCheck: Sendable {
   func health() async -> Health {
     do throws(ObjectStoreError) {
       try await check()
-      logIfChanged(nil, "the store can be used again")
+      logIfChanged(nil, "the store is available again")
       return .healthy
     } catch {
       // A full store stays ready: clients can still read, and free space by deleting.
       let isFull = error.kind == .full
       if error.kind != .cancelled {
         logIfChanged(
-          error.message, isFull ? "the store takes no values" : "the store cannot be used")
+          error.message, isFull ? "the store is full" : "the store is unavailable")
       }
       return isFull ? .healthy : .unhealthy("\(error.kind)")
     }

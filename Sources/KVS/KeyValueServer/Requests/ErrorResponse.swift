@@ -40,7 +40,7 @@ struct ErrorResponse: Error, Sendable, Hashable {
 
   static let unsupportedEncoding: ErrorResponse = {
     var response = ErrorResponse(
-      .unsupportedMediaType, "values are kept as they are sent, without their content-encoding")
+      .unsupportedMediaType, "content-encoding is not supported: send the value unencoded")
     response.acceptEncoding = "identity"
     return response
   }()
@@ -59,19 +59,19 @@ struct ErrorResponse: Error, Sendable, Hashable {
       switch error.kind {
       case .conditionFailed: .preconditionFailed
       case .tooLarge: .tooLarge(limit: maximumValueBytes)
-      case .sourceFailed: .badRequest("the body is not whole: nothing was stored")
+      case .sourceFailed: .badRequest("the body is incomplete: nothing was stored")
       case .invalidKey: .badRequest(error.message)
       case .conflict: ErrorResponse(.conflict, error.message)
       case .unsupported: ErrorResponse(.notImplemented, error.message)
       case .full: ErrorResponse(.insufficientStorage, "the store is full: nothing was stored")
       // Not a 401 or 403: the rejected credentials are the server's, not the client's.
-      case .denied: ErrorResponse(.badGateway, "the store refuses this service: see its log")
-      case .unavailable: ErrorResponse(.serviceUnavailable, "the store does not answer")
+      case .denied: ErrorResponse(.badGateway, "the store denied access: see the log of http-kvs")
+      case .unavailable: ErrorResponse(.serviceUnavailable, "the store is not responding")
       case .busy: ErrorResponse(.serviceUnavailable, "the store is busy")
-      case .cancelled: ErrorResponse(.serviceUnavailable, "the service is stopping")
-      case .corrupt: ErrorResponse(.internalServerError, "the value is damaged")
+      case .cancelled: ErrorResponse(.serviceUnavailable, "the service is shutting down")
+      case .corrupt: ErrorResponse(.internalServerError, "the value is corrupt")
       }
     if status == .serviceUnavailable { retryAfter = 1 }
-    if error.mayHaveRun { message += "; the change may have been made, or may yet be" }
+    if error.mayHaveRun { message += "; the change may have been applied, or may still be" }
   }
 }

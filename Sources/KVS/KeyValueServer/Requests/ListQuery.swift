@@ -19,18 +19,18 @@ enum ListQuery {
       }
       let value = try parts.count > 1 ? text(Substring(parts[1]), of: name) : ""
       guard seen.insert(name).inserted else {
-        throw .badRequest("the parameter \(name) is there more than once")
+        throw .badRequest("the parameter \(name) appears more than once")
       }
       switch name {
       case "prefix": request.prefix = try bounded(value, of: name)
       case "after": request.after = try bounded(value, of: name)
       case "limit":
         guard let limit = Int(value), (1...ListRequest.maximumLimit).contains(limit) else {
-          throw .badRequest("limit has to be a number from 1 to \(ListRequest.maximumLimit)")
+          throw .badRequest("limit must be a number from 1 to \(ListRequest.maximumLimit)")
         }
         request.limit = limit
       default:
-        guard !value.isEmpty else { throw .badRequest("delimiter has to have a character") }
+        guard !value.isEmpty else { throw .badRequest("delimiter must not be empty") }
         request.delimiter = try bounded(value, of: name)
       }
     }
@@ -52,7 +52,7 @@ enum ListQuery {
   private static func bounded(_ value: String, of name: String) throws(ErrorResponse) -> String {
     guard value.utf8.count <= ObjectKey.maximumLength, !value.utf8.contains(0) else {
       throw .badRequest(
-        "\(name) has to be part of a key: at most \(ObjectKey.maximumLength) bytes, without NUL")
+        "\(name) must be valid in a key: at most \(ObjectKey.maximumLength) bytes, without NUL")
     }
     return value
   }

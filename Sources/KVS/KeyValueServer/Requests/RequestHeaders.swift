@@ -32,7 +32,7 @@ struct RequestHeaders: Hashable {
         continue
       }
       // Duplicates are ambiguous: a proxy may have used a different one than this server would.
-      guard header.isList else { throw .badRequest("the field \(name) is there more than once") }
+      guard header.isList else { throw .badRequest("the header \(name) appears more than once") }
       self[keyPath: path] = "\(known), \(value)"
     }
   }
@@ -115,7 +115,7 @@ struct RequestHeaders: Hashable {
         throw .badRequest("for changes, If-None-Match can only be *")
       }
       return .isMissing
-    case (_?, _?): throw .badRequest("only one of If-Match and If-None-Match can hold")
+    case (_?, _?): throw .badRequest("If-Match and If-None-Match cannot be combined")
     }
   }
 
@@ -123,7 +123,7 @@ struct RequestHeaders: Hashable {
     _ name: String, _ text: String, allowsWeak: Bool
   ) throws(ErrorResponse) -> ETagCondition {
     guard let condition = EntityTagList.condition(text, allowsWeak: allowsWeak) else {
-      throw .badRequest(#"\#(name) has to be * or tags in quotation marks: "abc", "def""#)
+      throw .badRequest(#"\#(name) must be * or a list of quoted tags: "abc", "def""#)
     }
     return condition
   }
@@ -139,7 +139,7 @@ struct RequestHeaders: Hashable {
     guard let seconds = Int(timeToLive), timeToLive.utf8.allSatisfy({ (0x30...0x39).contains($0) }),
       (1...Self.maximumTimeToLive).contains(seconds)
     else {
-      throw .badRequest("x-kvs-ttl has to be seconds from 1 to \(Self.maximumTimeToLive)")
+      throw .badRequest("x-kvs-ttl must be a number of seconds from 1 to \(Self.maximumTimeToLive)")
     }
     return now + Int64(seconds)
   }
@@ -168,7 +168,7 @@ struct RequestHeaders: Hashable {
       Self.isTypeAndSubtype(essence)
     else {
       throw .badRequest(
-        "content-type has to be a type such as text/plain; charset=utf-8, "
+        "content-type must be a media type such as text/plain; charset=utf-8, "
           + "in at most \(Self.maximumContentTypeLength) ASCII characters")
     }
     return contentType

@@ -76,11 +76,11 @@ enum RequestTarget: Hashable {
   private static func key(_ path: Substring) throws(ErrorResponse) -> ObjectKey {
     var bytes = Array(path.utf8)
     if bytes.contains(UInt8(ascii: "#")) {
-      throw .badRequest("as part of a key, # is written %23")
+      throw .badRequest("# in a key must be encoded as %23")
     }
     // The HTTP parser replaces invalid UTF-8 with U+FFFD, so a real one must be percent-encoded.
     if bytes.contains(0xef), path.unicodeScalars.contains("\u{FFFD}") {
-      throw .badRequest("the key is not UTF-8, or holds U+FFFD without an escape")
+      throw .badRequest("the key is not UTF-8, or contains an unencoded U+FFFD")
     }
     if bytes.contains(UInt8(ascii: "%")) {
       guard let decoded = PercentEncoding.decode(bytes) else {

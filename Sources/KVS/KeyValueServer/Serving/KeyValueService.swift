@@ -38,7 +38,7 @@ final class KeyValueService: Sendable {
       store: store, access: access, clock: clock,
       maximumValueBytes: configuration.maximumValueBytes, lockHandler: locks)
     cors = configuration.cors
-    accessLog = AccessLog(logger: logger, isComplete: configuration.logsEveryRequest)
+    accessLog = AccessLog(logger: logger, logsEveryRequest: configuration.logsEveryRequest)
     self.readiness = readiness
     self.metrics = metrics
   }
@@ -139,8 +139,9 @@ final class KeyValueService: Sendable {
     let response: ErrorResponse =
       switch error {
       case .closed, .wrongLength: throw error
-      case .brokenOff, .malformed: .badRequest("the body is not whole: nothing was stored")
-      case .timedOut: ErrorResponse(.requestTimeout, "the body did not come: nothing was stored")
+      case .brokenOff, .malformed: .badRequest("the body is incomplete: nothing was stored")
+      case .timedOut:
+        ErrorResponse(.requestTimeout, "timed out waiting for the body: nothing was stored")
       }
     try await context.send(response)
   }

@@ -55,7 +55,7 @@ package struct LengthCheckedSource {
     } catch {
       if Task.isCancelled { throw .cancelled }
       throw ObjectStoreError(
-        .sourceFailed, "the body broke off after \(received) bytes", cause: error)
+        .sourceFailed, "the body was interrupted after \(received) bytes", cause: error)
     }
     guard let buffer else {
       hasEnded = true
@@ -69,7 +69,7 @@ package struct LengthCheckedSource {
     if let length = request.length {
       if received > length {
         throw ObjectStoreError(
-          .sourceFailed, "the body has more than the \(length) bytes announced")
+          .sourceFailed, "the body has more than the \(length) bytes declared")
       }
     } else if received > request.maximumLength {
       throw ObjectStoreError(

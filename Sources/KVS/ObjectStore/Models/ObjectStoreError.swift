@@ -49,14 +49,14 @@ package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
 
   /// The task was cancelled before anything was changed.
   package static var cancelled: ObjectStoreError {
-    ObjectStoreError(.cancelled, "given up by the caller")
+    ObjectStoreError(.cancelled, "the operation was cancelled")
   }
 
   static func conditionFailed(_ condition: WriteCondition) -> ObjectStoreError {
     let message =
       switch condition {
-      case .isMissing: "the key has a value already"
-      case .matches: "the key has no value of that version"
+      case .isMissing: "the key already has a value"
+      case .matches: "the key has no value with that ETag"
       case .none: "the condition does not hold"
       }
     return ObjectStoreError(.conditionFailed, message)

@@ -11,10 +11,10 @@ struct FileError: Error, Hashable {
     let reason = String(cString: strerror(code))
     let (kind, advice): (ObjectStoreError.Kind, String) =
       switch code {
-      case ENOSPC, EDQUOT, EFBIG: (.full, "make room")
+      case ENOSPC, EDQUOT, EFBIG: (.full, "free some disk space")
       case EACCES, EPERM, EROFS: (.denied, "let this user read and write the directory")
       case EMFILE, ENFILE, ENOMEM: (.busy, "too many files are open at once")
-      default: (.unavailable, "look at the disk")
+      default: (.unavailable, "check the disk")
       }
     return ObjectStoreError(
       kind, "\(operation): \(reason); \(advice)", mayHaveRun: mayHaveRun, cause: self)
@@ -28,7 +28,7 @@ struct FileError: Error, Hashable {
     // Escaping keeps the message on one line.
     let name = key.text.debugDescription
     return ObjectStoreError(
-      .corrupt, "the file of key \(name) is damaged: write it again or delete it")
+      .corrupt, "the file of key \(name) is corrupt: overwrite or delete it")
   }
 }
 

@@ -54,10 +54,10 @@ final class BlockingFileStore: Sendable {
   func publish(
     _ file: TemporaryFile, as key: ObjectKey, if condition: WriteCondition
   ) throws(ObjectStoreError) -> Bool {
-    try change(key, "cannot put a value in its place") {
+    try change(key, "cannot commit a value") {
       path throws(ObjectStoreError) in
       try check(condition, for: key)
-      try changeFile(at: path, "cannot put a value in its place") { () throws(FileError) in
+      try changeFile(at: path, "cannot commit a value") { () throws(FileError) in
         try tree.place(file.name, in: directory.processDirectory, at: path)
       }
     }
@@ -96,7 +96,7 @@ final class BlockingFileStore: Sendable {
   /// Records that the store has values with an expiry. Call it before publishing one.
   func markExpiring() throws(ObjectStoreError) {
     if expiring.load(ordering: .relaxed) { return }
-    try withStoreError("cannot note that values expire") { () throws(FileError) in
+    try withStoreError("cannot create the expiry marker") { () throws(FileError) in
       try directory.markExpiring()
     }
     expiring.store(true, ordering: .relaxed)

@@ -104,7 +104,7 @@ package final class FileObjectStore: ObjectStore {
     }
     if !damaged.isEmpty {
       logger.error(
-        "a listing left out values whose files are damaged", metadata: ["count": "\(damaged.count)"]
+        "a listing skipped corrupt files", metadata: ["count": "\(damaged.count)"]
       )
     }
     return page
@@ -127,7 +127,7 @@ package final class FileObjectStore: ObjectStore {
     if let type = request.contentType, type.utf8.count > ValueHeader.maximumContentTypeLength {
       throw ObjectStoreError(
         .tooLarge,
-        "a content type has at most \(ValueHeader.maximumContentTypeLength) bytes")
+        "a content type can have at most \(ValueHeader.maximumContentTypeLength) bytes")
     }
     var request = request
     if let limit = configuration.sizeLimit?.maximumValueBytes {
@@ -224,7 +224,7 @@ package final class FileObjectStore: ObjectStore {
   package func sweep() async throws(ObjectStoreError) -> Int {
     let outcome = try await FileThreadPool.scans.runCancellable {
       [files] (cancellation) throws(ObjectStoreError) in
-      try withStoreError("cannot remove what was left") { () throws(FileError) in
+      try withStoreError("cannot remove orphaned temporary files") { () throws(FileError) in
         try files.directory.removeOrphanedFiles()
       }
       // Skip the scan if no value ever had an expiry.
@@ -233,11 +233,11 @@ package final class FileObjectStore: ObjectStore {
       return try sweep.run()
     }
     if outcome.damaged > 0 {
-      logger.error("files of values are damaged", metadata: ["count": "\(outcome.damaged)"])
+      logger.error("the sweep found corrupt files", metadata: ["count": "\(outcome.damaged)"])
     }
     if let reason = outcome.reason {
       logger.warning(
-        "some files could not be read, to see whether they have expired",
+        "the sweep could not read some files",
         metadata: ["count": "\(outcome.unreadable)", "reason": "\(reason)"])
     }
     if outcome.removed > 0 {
@@ -253,7 +253,7 @@ package final class FileObjectStore: ObjectStore {
       // The next sweep tries again.
       guard error.kind != .cancelled else { return }
       logger.warning(
-        "expired values could not be removed, which is tried again",
+        "the sweep failed and will be retried",
         metadata: ["reason": "\(error)"])
     }
   }

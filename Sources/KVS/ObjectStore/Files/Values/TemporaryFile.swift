@@ -11,7 +11,7 @@ final class TemporaryFile: Sendable {
   init(in directory: Descriptor) throws(ObjectStoreError) {
     name = ETag.random().text
     self.directory = directory
-    descriptor = try withStoreError("cannot make a file for a value") {
+    descriptor = try withStoreError("cannot create a temporary file") {
       [name] () throws(FileError) in
       try Descriptor(in: directory.number, name, O_WRONLY | O_CREAT | O_EXCL)
     }

@@ -42,36 +42,36 @@ struct S3AttemptError: Error {
     let text = "status \(response.status)\(code.isEmpty ? "" : ", \(code)")"
     switch (response.status, code) {
     case (503, _), (429, _), (_, "SlowDown"), (_, "ServiceUnavailable"), (_, "Throttling"):
-      self.init(.busy, "the server asks for a pause (\(text))")
+      self.init(.busy, "the server is throttling requests (\(text))")
       isTemporary = true
       // A load balancer may send this after a server has failed in the middle of the request.
       mayHaveRun = !Self.notStartedCodes.contains(code)
     case (501, _), (507, _): return nil
     case (500..., _), (408, _), (_, "RequestTimeout"), (_, "InternalError"):
-      self.init(.unavailable, "the server is in trouble (\(text))")
+      self.init(.unavailable, "the server failed (\(text))")
       isTemporary = true
       mayHaveRun = response.status != 408
     case (409, "ConditionalRequestConflict"), (409, "OperationAborted"):
-      self.init(.busy, "somebody else writes the same object (\(text))")
+      self.init(.busy, "another client is writing the same object (\(text))")
       isTemporary = true
     case (_, "ExpiredToken"), (_, "TokenRefreshRequired"), (_, "InvalidToken"),
       (403, "InvalidAccessKeyId"):
-      self.init(.denied, "the server does not take the credentials (\(text))")
+      self.init(.denied, "the server rejected the credentials (\(text))")
       isTemporary = true
       needsNewCredentials = true
     case (_, "SignatureDoesNotMatch"), (_, "AuthorizationHeaderMalformed"), (401, _):
       self.init(
         .denied,
-        "the server does not take the signature (\(text)): check the secret key and the "
-          + "region, now \(region). \(response.error.message)")
+        "the server rejected the signature (\(text)): check the secret key and the "
+          + "region (currently \(region)). \(response.error.message)")
     case (_, "RequestTimeTooSkewed"):
       self.init(.denied, "this machine's clock and the server's differ too much (\(text))")
     case (301, _), (307, _):
       let bucketRegion = response.header("x-amz-bucket-region") ?? "another region"
       self.init(
-        .unavailable, "the bucket is in \(bucketRegion), and not in \(region): set AWS_REGION")
+        .unavailable, "the bucket is in \(bucketRegion), not in \(region): set AWS_REGION")
     case (404, "NoSuchBucket"):
-      self.init(.unavailable, "there is no such bucket (\(text))")
+      self.init(.unavailable, "the bucket does not exist (\(text))")
     default: return nil
     }
   }

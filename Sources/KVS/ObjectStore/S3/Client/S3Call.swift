@@ -40,7 +40,7 @@ struct S3Call: Sendable {
     let operation = query.first { ["uploads", "uploadId", "list-type"].contains($0.name) }
     return switch operation?.name {
     case "list-type": "listing"
-    case "uploads": "beginning an upload"
+    case "uploads": "starting an upload"
     case "uploadId" where method == .PUT: "sending a part"
     case "uploadId" where method == .POST: "completing an upload"
     case "uploadId": "aborting an upload"

@@ -34,7 +34,7 @@ final class S3Client: Sendable {
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
     } catch {
-      throw ObjectStoreError(.unavailable, "S3 cannot be used: \(error)", cause: error)
+      throw ObjectStoreError(.unavailable, "cannot create the S3 client: \(error)", cause: error)
     }
     // Credentials expire in real time, even if a test has replaced the store's clock.
     credentials = CredentialCache(
@@ -87,7 +87,7 @@ final class S3Client: Sendable {
 
   private func cancelled(_ call: S3Call, _ mayHaveRun: Bool) -> ObjectStoreError {
     ObjectStoreError(
-      .cancelled, "\(call.name) at \(endpoint.origin) was given up", mayHaveRun: mayHaveRun)
+      .cancelled, "\(call.name) at \(endpoint.origin) was cancelled", mayHaveRun: mayHaveRun)
   }
 
   // MARK: One attempt

@@ -15,13 +15,13 @@ struct S3Endpoint: Sendable {
     bucket = configuration.bucket
     guard (3...255).contains(bucket.utf8.count), bucket.utf8.allSatisfy(\.isBucketCharacter) else {
       throw ObjectStoreError(
-        .unavailable, "a bucket's name has 3 to 63 small letters, digits, dots and hyphens")
+        .unavailable, "a bucket name must have 3 to 63 lowercase letters, digits, dots and hyphens")
     }
     let suffix = region.hasPrefix("cn-") ? "amazonaws.com.cn" : "amazonaws.com"
     let address = configuration.endpoint ?? "https://s3.\(region).\(suffix)"
     guard let (server, path) = HTTPOrigin.parse(address) else {
       throw ObjectStoreError(
-        .unavailable, "the endpoint of S3 has to be an http:// or https:// address with no query")
+        .unavailable, "the S3 endpoint must be an HTTP or HTTPS URL without a query")
     }
     let usesPathStyle =
       configuration.usesPathStyle ?? (configuration.endpoint != nil || bucket.contains("."))

@@ -35,7 +35,7 @@ struct EnvironmentCredentials: AWSCredentialSource {
         accessKeyID: id, secretAccessKey: secret, sessionToken: environment["AWS_SESSION_TOKEN"])
     default:
       throw AWSCredentialError(
-        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY go together: only one of them is set")
+        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must both be set")
     }
   }
 }

@@ -21,11 +21,11 @@ struct ContainerCredentials: AWSCredentialSource {
     var headers = HTTPHeaders()
     headers.add(name: "Accept", value: "application/json")
     if let token = try token() { headers.add(name: "Authorization", value: token) }
-    let source = "the credentials service of the container at \(origin)"
+    let source = "the container credentials endpoint at \(origin)"
     let response = try await service.send(
       origin, HTTPUpstreamRequest(.GET, target, headers: headers), source: source)
     guard response.status == 200 else {
-      throw AWSCredentialError("\(source) refused: status \(response.status)")
+      throw AWSCredentialError("\(source) responded with status \(response.status)")
     }
     return try CredentialHTTPClient.parse(response.body, source: source)
   }
@@ -33,7 +33,7 @@ struct ContainerCredentials: AWSCredentialSource {
   private func address() throws(AWSCredentialError) -> (HTTPOrigin, String)? {
     if let path = environment["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"] {
       guard path.hasPrefix("/"), path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
-        throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is no path")
+        throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not a path")
       }
       return (HTTPOrigin(usesTLS: false, host: "169.254.170.2"), path)
     }
@@ -47,7 +47,7 @@ struct ContainerCredentials: AWSCredentialSource {
     guard origin.usesTLS || Self.isTrusted(origin.host) else {
       throw AWSCredentialError(
         "AWS_CONTAINER_CREDENTIALS_FULL_URI names the host \(origin.host): without TLS only "
-          + "loopback and the services of ECS and EKS are asked")
+          + "loopback and the endpoints of ECS and EKS are allowed")
     }
     return (origin, url.target)
   }
@@ -62,10 +62,11 @@ struct ContainerCredentials: AWSCredentialSource {
     var token = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
     if let file = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] {
       token = try SmallTextFile.read(file)?.trimmingWhitespace()
-      if token == nil { throw AWSCredentialError("the container's token \(file) is not there") }
+      if token == nil { throw AWSCredentialError("the container's token \(file) does not exist") }
     }
     if let token, token.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {
-      throw AWSCredentialError("the container's token is no header field: it has a line break")
+      throw AWSCredentialError(
+        "the container's token contains a line break or another control character")
     }
     return token
   }

@@ -96,7 +96,9 @@ final class CredentialCache: Sendable {
       } catch {
         let rejection = state.withLock { $0.rejection }
         outcome = .failure(
-          rejection.map { AWSCredentialError("\($0); there are no new ones", cause: error) }
+          rejection.map {
+            AWSCredentialError("\($0); fetching new credentials failed", cause: error)
+          }
             ?? error)
       }
       let now = clock.now

@@ -37,7 +37,7 @@ final class CredentialHTTPClient: Sendable {
         failure = error
       }
     }
-    throw AWSCredentialError("\(source) does not answer", cause: failure)
+    throw AWSCredentialError("\(source) is not responding", cause: failure)
   }
 
   private func client(for origin: HTTPOrigin) throws(HTTPUpstreamError) -> HTTPUpstream {
@@ -62,15 +62,15 @@ final class CredentialHTTPClient: Sendable {
         parsing: body, limits: JSONDocument.Limits(bytes: 256 << 10, depth: 8, values: 256)
       ).root
       if let code = try root.field("Code")?.string, code != "Success" {
-        throw AWSCredentialError("\(source) has no credentials: it says \(code.prefix(100))")
+        throw AWSCredentialError("\(source) has no credentials: error code \(code.prefix(100))")
       }
       guard let id = try root.field("AccessKeyId")?.string,
         let secret = try root.field("SecretAccessKey")?.string
-      else { throw AWSCredentialError("\(source) answered without keys") }
+      else { throw AWSCredentialError("\(source) responded without access keys") }
       let expiration = try root.field("Expiration")?.string
       let expires = expiration.flatMap(AWSTime.seconds(iso8601:))
       if expiration != nil, expires == nil {
-        throw AWSCredentialError("\(source) gave an Expiration that is no time")
+        throw AWSCredentialError("\(source) responded with an invalid Expiration")
       }
       return AWSCredentials(
         accessKeyID: id, secretAccessKey: secret, sessionToken: try root.field("Token")?.string,
@@ -78,7 +78,7 @@ final class CredentialHTTPClient: Sendable {
     } catch let error as AWSCredentialError {
       throw error
     } catch {
-      throw AWSCredentialError("\(source) answered with what is no JSON of credentials")
+      throw AWSCredentialError("\(source) responded with invalid JSON")
     }
   }
 }

@@ -20,7 +20,7 @@ struct InstanceCredentials: AWSCredentialSource {
       ?? (environment["AWS_EC2_METADATA_SERVICE_ENDPOINT_MODE"]?.lowercased() == "ipv6"
         ? "http://[fd00:ec2::254]" : "http://169.254.169.254")
     guard let (origin, base) = HTTPOrigin.parse(address) else {
-      throw AWSCredentialError("AWS_EC2_METADATA_SERVICE_ENDPOINT is no http(s):// address")
+      throw AWSCredentialError("AWS_EC2_METADATA_SERVICE_ENDPOINT is not an HTTP or HTTPS URL")
     }
     let source = "the instance metadata service at \(origin)"
     let token: [UInt8]
@@ -46,7 +46,7 @@ struct InstanceCredentials: AWSCredentialSource {
     guard roles.status == 200,
       let role = String(decoding: roles.body, as: UTF8.self)
         .split(whereSeparator: \.isNewline).first.map({ String($0).trimmingWhitespace() })
-    else { throw AWSCredentialError("\(source) names no role: status \(roles.status)") }
+    else { throw AWSCredentialError("\(source) returned no role: status \(roles.status)") }
     let response = try await service.send(
       origin,
       HTTPUpstreamRequest(

@@ -10,7 +10,7 @@ struct ProfileCredentials: AWSCredentialSource {
     guard let settings = profile.settings else {
       // A missing profile is an error only if it was selected explicitly.
       guard environment["AWS_PROFILE"] != nil else { return nil }
-      throw AWSCredentialError("no shared file of AWS's settings has a profile \(profile.name)")
+      throw AWSCredentialError("the shared AWS files have no profile named \(profile.name)")
     }
     switch (settings["aws_access_key_id"], settings["aws_secret_access_key"]) {
     case (let id?, let secret?):

@@ -28,7 +28,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
     service: CredentialHTTPClient
   ) async throws(AWSCredentialError) -> AWSCredentials {
     guard let token = try SmallTextFile.read(tokenFile)?.trimmingWhitespace() else {
-      throw AWSCredentialError("the web identity token \(tokenFile) is not there")
+      throw AWSCredentialError("the web identity token \(tokenFile) does not exist")
     }
     let (origin, path) = try endpoint(environment)
     let fields = [
@@ -54,7 +54,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
         "https://sts.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")"
       } ?? "https://sts.amazonaws.com"
     guard let (origin, path) = HTTPOrigin.parse(address) else {
-      throw AWSCredentialError("AWS_ENDPOINT_URL_STS is no http:// or https:// address")
+      throw AWSCredentialError("AWS_ENDPOINT_URL_STS is not an HTTP or HTTPS URL")
     }
     return (origin, path)
   }
@@ -70,7 +70,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
     else {
       let code = fields?["Error/Code"] ?? "status \(status)"
       throw AWSCredentialError(
-        "STS at \(origin) did not give the role \(role): \(code.prefix(100))")
+        "STS at \(origin) refused to assume the role \(role): \(code.prefix(100))")
     }
     return AWSCredentials(
       accessKeyID: id, secretAccessKey: secret, sessionToken: token,

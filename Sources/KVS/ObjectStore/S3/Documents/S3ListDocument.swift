@@ -26,7 +26,9 @@ struct S3ListDocument {
     for event in try reader.parse(Array(bytes), isFinal: isFinal) {
       switch event {
       case .start(let name):
-        if path.isEmpty, name != "ListBucketResult" { throw .malformed("no list of a bucket") }
+        if path.isEmpty, name != "ListBucketResult" {
+          throw .malformed("the root element is not ListBucketResult")
+        }
         path.append(name)
         text = ""
         if path.count == 2 { fields = [:] }
@@ -51,7 +53,7 @@ struct S3ListDocument {
 
   private static func decode(_ text: String) throws(XMLError) -> String {
     guard let decoded = PercentEncoding.decodeText(text.utf8, plusIsSpace: true) else {
-      throw .malformed("a key that is not encoded as the list says")
+      throw .malformed("a key has invalid URL encoding")
     }
     return decoded
   }
@@ -64,7 +66,7 @@ struct S3ListDocument {
     case (2, "Contents"): try addObject()
     case (2, "CommonPrefixes"):
       guard let prefix = fields["Prefix"] else {
-        throw .malformed("a prefix without a name")
+        throw .malformed("CommonPrefixes lacks a Prefix")
       }
       prefixes.append(prefix)
     case (2, "EncodingType"): isEncoded = text == "url"
@@ -73,7 +75,7 @@ struct S3ListDocument {
     default: break
     }
     guard objects.count + prefixes.count <= ListRequest.maximumLimit + 1 else {
-      throw .malformed("more entries than were asked for")
+      throw .malformed("the page has too many entries")
     }
   }
 
@@ -82,7 +84,7 @@ struct S3ListDocument {
       let size = fields["Size"].flatMap({ Int($0) }), size >= 0,
       let etag = fields["ETag"].flatMap({ ETag(header: $0) }),
       let time = fields["LastModified"].flatMap(AWSTime.seconds(iso8601:))
-    else { throw .malformed("an object that lacks key, size, ETag or time") }
+    else { throw .malformed("an object lacks Key, Size, ETag or LastModified") }
     objects.append(
       ListedObject(key: key, size: size, etag: etag, modified: time))
   }

@@ -112,7 +112,7 @@ final class S3Bucket: Sendable {
       } catch let error as XMLError {
         stream.close()
         throw ObjectStoreError(
-          .corrupt, "S3 answered with a list that cannot be read", cause: error)
+          .corrupt, "S3 returned a malformed listing", cause: error)
       } catch {
         stream.close()
         if Task.isCancelled { throw .cancelled }
@@ -163,7 +163,7 @@ final class S3Bucket: Sendable {
       throw storeError(for: call, response)
     }
     if try await isListingAllowed() { throw storeError(for: call, response) }
-    logger.debug("S3 refuses a read and a list: taken for a missing key")
+    logger.debug("S3 denies both reading and listing; treating the key as missing")
     return true
   }
 

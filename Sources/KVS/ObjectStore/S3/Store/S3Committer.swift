@@ -92,7 +92,7 @@ struct S3Committer: Sendable {
       if response.mayHaveRunBefore, condition != .none {
         throw ObjectStoreError(
           .unavailable,
-          "S3 did not say what became of a write; since then another one has come", mayHaveRun: true
+          "the response to a write was lost, and the key has changed since", mayHaveRun: true
         )
       }
       if precondition == .none { throw bucket.storeError(for: call, response) }
@@ -105,12 +105,13 @@ struct S3Committer: Sendable {
         throw ObjectStoreError(.busy, "the upload was lost in a race with another write")
       }
       if next == precondition, response.status == 404 {
-        throw ObjectStoreError(.busy, "S3 does not find the value that it shows")
+        throw ObjectStoreError(
+          .busy, "S3 lists metadata for the object but returns 404 for the write")
       }
       if response.status == 412, let etag = next.etag, etag == precondition.etag {
         mismatches += 1
         guard mismatches <= 2 else {
-          throw ObjectStoreError(.busy, "S3 takes the version that it shows for another one")
+          throw ObjectStoreError(.busy, "S3 rejects If-Match with the object's current ETag")
         }
         // One mismatch can be a race. After the second, try the ETag without quotes.
         precondition = mismatches == 2 ? .unquotedVersion(etag) : next

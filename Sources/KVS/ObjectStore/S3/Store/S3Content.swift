@@ -43,7 +43,7 @@ final class S3Content: ObjectContent {
       }
       if part.readableBytes == 0 { continue }
       guard part.readableBytes <= remaining.count else {
-        throw corrupt("S3 sent more of a value than it has")
+        throw corrupt("S3 sent more bytes than the value has")
       }
       remaining = (remaining.lowerBound + part.readableBytes)..<remaining.upperBound
       received += part.readableBytes
@@ -68,7 +68,7 @@ final class S3Content: ObjectContent {
         cause: error)
     }
     guard let next = try await reader.resume(key, remaining, of: etag).stream else {
-      throw corrupt("S3 sent no more of a value")
+      throw corrupt("S3 sent no body for the rest of a value")
     }
     stream = next
   }

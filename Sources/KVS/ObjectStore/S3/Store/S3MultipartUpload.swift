@@ -29,7 +29,7 @@ struct S3MultipartUpload {
     partBytes = max(uploader.bucket.configuration.partBytes, needed)
     guard partBytes <= bucket.configuration.partMemory else {
       throw ObjectStoreError(
-        .tooLarge, "the value needs parts of \(partBytes) bytes: raise the memory for parts")
+        .tooLarge, "the value needs parts of \(partBytes) bytes: increase --part-memory")
     }
   }
 
@@ -90,7 +90,7 @@ struct S3MultipartUpload {
     let response = try await bucket.client.perform(call)
     guard response.isSuccess else { throw bucket.storeError(for: call, response) }
     guard let upload = (try? XMLFields(response.body))?["UploadId"], !upload.isEmpty else {
-      throw ObjectStoreError(.corrupt, "S3 began an upload without saying its id")
+      throw ObjectStoreError(.corrupt, "S3 started an upload without returning its ID")
     }
     return upload
   }
@@ -104,7 +104,7 @@ struct S3MultipartUpload {
     let response = try await bucket.client.perform(call)
     guard response.isSuccess else { throw bucket.storeError(for: call, response) }
     guard let etag = response.header("etag") else {
-      throw ObjectStoreError(.corrupt, "S3 took a part without saying its ETag")
+      throw ObjectStoreError(.corrupt, "S3 accepted a part without returning its ETag")
     }
     return Part(number: number, etag: etag)
   }
@@ -157,11 +157,11 @@ struct S3MultipartUpload {
         let response = try await client.perform(call)
         if response.isSuccess || response.status == 404 { return }
         logger.warning(
-          "an upload to S3 was not aborted: its parts stay",
+          "cannot abort an upload to S3; its parts remain",
           metadata: ["status": "\(response.status)"])
       } catch {
         logger.warning(
-          "an upload to S3 was not aborted: its parts stay", metadata: ["error": "\(error)"])
+          "cannot abort an upload to S3; its parts remain", metadata: ["error": "\(error)"])
       }
     }.value
   }

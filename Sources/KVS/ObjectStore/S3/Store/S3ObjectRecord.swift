@@ -29,7 +29,8 @@ struct S3ObjectRecord: Sendable {
       let modified = response.header("last-modified").flatMap(AWSTime.seconds(httpDate:))
     else {
       throw ObjectStoreError(
-        .corrupt, "S3 answered without the object's size, ETag or time (status \(response.status))")
+        .corrupt,
+        "the S3 response lacks the size, ETag or modification time (status \(response.status))")
     }
     let type = response.header("content-type")
     info = ObjectInfo(

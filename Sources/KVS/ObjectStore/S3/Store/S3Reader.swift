@@ -123,7 +123,7 @@ struct S3Reader: Sendable {
     let range: ContentRange? =
       response.status == 206 ? response.header("content-range").flatMap { ContentRange($0) } : nil
     if response.status == 206, range == nil {
-      throw ObjectStoreError(.corrupt, "S3 sent a part of a value without saying which")
+      throw ObjectStoreError(.corrupt, "S3 sent a partial response without a valid Content-Range")
     }
     let record = try S3ObjectRecord(response, size: range?.size)
     guard metadata.isLive(record, key) else {
@@ -159,7 +159,7 @@ struct S3Reader: Sendable {
       response.header("etag").flatMap({ ETag(header: $0) }) == etag
     else {
       response.stream?.close()
-      throw ObjectStoreError(.corrupt, "S3 sent another part of a value than it was asked for")
+      throw ObjectStoreError(.corrupt, "S3 sent a different range or version than requested")
     }
     return response
   }

@@ -44,7 +44,7 @@ struct S3Sweeper: Sendable {
       } catch {
         if error.kind == .cancelled { return }
         return bucket.logger.warning(
-          "expired values are not searched for now", metadata: ["error": "\(error)"])
+          "the sweep failed and will be retried", metadata: ["error": "\(error)"])
       }
     } while continuation != nil
     if removed > 0 {
@@ -75,7 +75,7 @@ struct S3Sweeper: Sendable {
         return try await deleter.removeExpired(object.key, record)
       } catch {
         if error.kind != .cancelled {
-          bucket.logger.warning("an expired value was not removed", metadata: ["error": "\(error)"])
+          bucket.logger.warning("cannot remove an expired value", metadata: ["error": "\(error)"])
         }
         return false
       }

@@ -82,11 +82,11 @@ struct S3Write: Sendable {
   ) throws(ObjectStoreError) -> ObjectInfo {
     switch stored {
     case .found(let record): return record.info
-    case .sameETag: throw ObjectStoreError(.busy, "the value expires just now")
+    case .sameETag: throw ObjectStoreError(.busy, "the value has just expired; retry the write")
     case .response(let response):
       guard let etag = etag ?? response.header("etag").flatMap({ ETag(header: $0) }) else {
         throw ObjectStoreError(
-          .corrupt, "S3 stored a value without saying its ETag", mayHaveRun: true)
+          .corrupt, "S3 stored a value without returning its ETag", mayHaveRun: true)
       }
       let date = response.header("date").flatMap(AWSTime.seconds(httpDate:))
       return ObjectInfo(
