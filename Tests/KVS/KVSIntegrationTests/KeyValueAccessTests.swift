@@ -5,7 +5,7 @@ import NIOHTTP1
 import TestSupport
 import Testing
 
-/// Who may do what.
+/// Authentication and authorization.
 @Suite struct KeyValueAccessTests {
   private static let tokens = """
     {"tokens": [
@@ -16,7 +16,7 @@ import Testing
     ]}
     """
 
-  /// Replaces a file as editors and Kubernetes do: by renaming another.
+  /// Replaces a file atomically, as editors and Kubernetes do.
   private func write(_ text: String, to path: String) throws {
     let file = try #require(fopen(path + ".new", "w"))
     fputs(text, file)
@@ -35,7 +35,7 @@ import Testing
     }
   }
 
-  @Test func rightsAreForVerbsAndPrefixes() async throws {
+  @Test func permissionsApplyPerMethodAndPrefix() async throws {
     try await withTokens { server, _ in
       let put = HTTPMethod.PUT
       let cases: [(HTTPMethod, String, String?, UInt)] = [
@@ -68,16 +68,16 @@ import Testing
     }
   }
 
-  @Test func theFileIsReadAgainWhenItChanges() async throws {
+  @Test func theTokensFileIsReloadedOnChange() async throws {
     try await withTokens { server, path in
       _ = try await server.send(.PUT, "/a/v", "x", bearer("owner"))
       #expect(try await server.send(.GET, "/a/v", nil, bearer("new")).status == 401)
       let next = #"{"tokens": [{"token": "new", "rights": ["read"]}]}"#
       try write(next, to: path)
-      // Known from the first use on.
+      // A new token works on its first use.
       #expect(try await server.send(.GET, "/a/v", nil, bearer("new")).status == 200)
       #expect(try await server.send(.GET, "/a/v", nil, bearer("owner")).status == 401)
-      // One that cannot be used changes nothing.
+      // An invalid file leaves the old tokens in effect.
       try write("{", to: path)
       try await server.process.line(containing: "cannot be used")
       #expect(try await server.send(.GET, "/a/v", nil, bearer("new")).status == 200)
@@ -89,7 +89,7 @@ import Testing
     }
   }
 
-  @Test func aProxyCanVouchForItsRequests() async throws {
+  @Test func aTrustedHeaderAuthenticatesARequest() async throws {
     try await withKeyValueServer("--trust-header", "X-User") { server, _ async throws in
       #expect(try await server.send(.PUT, "/v", "x").status == 401)
       #expect(try await server.send(.PUT, "/v", "x", ["x-user": ""]).status == 401)
@@ -97,7 +97,7 @@ import Testing
     }
   }
 
-  @Test func withoutARuleItServesThisMachineOnly() async throws {
+  @Test func withoutAuthenticationOnlyLoopbackIsAllowed() async throws {
     try await withLocalProcesses { processes in
       let process = try await processes.start(
         LocalProcess.Command(

@@ -6,7 +6,7 @@ import NIOHTTP1
 import TestSupport
 import Testing
 
-/// Values in a bucket of S3, with nothing but what the environment of a Pod would say.
+/// The server on an S3 bucket, configured only through environment variables.
 @Suite struct KeyValueBucketTests {
   private func withBucket(
     _ body: (KeyValueServer, S3Server, _ bucket: String) async throws -> Void
@@ -25,7 +25,7 @@ import Testing
     }
   }
 
-  @Test func valuesAreObjectsThatOthersReadAndWrite() async throws {
+  @Test func valuesInteroperateWithOtherS3Clients() async throws {
     try await withBucket { server, s3, bucket in
       let stored = try await server.send(.PUT, "/a%20b/+", "hello", ["content-type": "text/css"])
       #expect(stored.status == 200)
@@ -45,7 +45,7 @@ import Testing
     }
   }
 
-  @Test func changesAreConditionalInABucketToo() async throws {
+  @Test func conditionalChangesWorkInABucket() async throws {
     try await withBucket { server, _, _ async throws in
       let first = try await server.send(.PUT, "/v", "1", ["if-none-match": "*"])
       #expect(first.status == 200)
@@ -58,8 +58,8 @@ import Testing
     }
   }
 
-  /// In parts, since nobody knows its length.
-  @Test func aLongBodyInChunksComesBack() async throws {
+  /// A body of unknown length becomes a multipart upload.
+  @Test func aLargeChunkedBodyRoundTrips() async throws {
     try await withBucket { server, _, _ in
       var body = ByteBuffer()
       for number in 0..<10 { body.writeRepeatingByte(UInt8(number), count: 1 << 20) }
@@ -77,7 +77,7 @@ import Testing
     }
   }
 
-  @Test func aStoreThatRefusesIsNotTheClientsFault() async throws {
+  @Test func deniedStoreAccessIsNotAClientError() async throws {
     try await withLocalProcesses { processes in
       let s3 = try await processes.startS3Server()
       let port = try FreePort.next()

@@ -3,12 +3,12 @@ import NIOHTTP1
 import TestSupport
 import Testing
 
-/// Bytes that no ordinary client sends, and clients that go away.
+/// Malformed requests, unusual requests, and clients that disconnect.
 @Suite struct KeyValueProtocolTests {
   private static let host = "host: localhost\r\n"
 
-  /// All are refused, and nothing behind them on the connection is taken for a request.
-  @Test func whatProxiesCouldReadOtherwiseIsRefused() async throws {
+  /// Prevents request smuggling: no bytes after a rejected request are parsed as another one.
+  @Test func ambiguousRequestsAreRejected() async throws {
     try await withKeyValueServer { server, _ in
       let next = "GET /healthz HTTP/1.1\r\n\(Self.host)\r\n"
       let chunked = "transfer-encoding: chunked\r\n"
@@ -27,7 +27,7 @@ import Testing
       for head in heads {
         let text = try await PlainConnection.with(port: server.port) { connection in
           try await connection.write("POST /v HTTP/1.1\r\n\(Self.host)\(head)\(next)")
-          return try await connection.textToTheEnd()
+          return try await connection.textUntilClosed()
         }
         #expect(text.hasPrefix("HTTP/1.1 400 "), "\(head): \(text)")
         #expect(text.split(separator: "HTTP/1.1 ").count == 1, "\(head): \(text)")
@@ -36,14 +36,14 @@ import Testing
     }
   }
 
-  @Test func headsAreBounded() async throws {
+  @Test func requestHeadsAreBounded() async throws {
     try await withKeyValueServer { server, _ in
       let much = String(repeating: "a", count: 1 << 20)
       for head in ["GET /v HTTP/1.1\r\nx: \(much)", "GET /\(much)"] {
         let text = try await PlainConnection.with(port: server.port) { connection in
-          // It may refuse before it has all of it.
+          // The server may close the connection before it has read everything.
           try? await connection.write(head)
-          return try await connection.textToTheEnd()
+          return try await connection.textUntilClosed()
         }
         #expect(text.hasPrefix("HTTP/1.1 431 "), "\(text)")
       }
@@ -51,7 +51,7 @@ import Testing
     }
   }
 
-  @Test func pipelinedRequestsAreAnsweredInOrder() async throws {
+  @Test func pipelinedResponsesKeepTheirOrder() async throws {
     try await withKeyValueServer { server, _ in
       for number in 0..<10 { _ = try await server.send(.PUT, "/\(number)", "value-\(number)") }
       let requests = (0..<100).map { "GET /\($0 % 10) HTTP/1.1\r\n\(Self.host)\r\n" }.joined()
@@ -64,24 +64,24 @@ import Testing
     }
   }
 
-  @Test func aClientThatEndsItsSideGetsItsAnswer() async throws {
+  @Test func aHalfClosedClientGetsItsResponse() async throws {
     try await withKeyValueServer { server, _ in
       _ = try await server.send(.PUT, "/v", "hello")
       let text = try await PlainConnection.with(port: server.port) { connection in
         try await connection.write("GET /v HTTP/1.1\r\n\(Self.host)\r\n")
         try await connection.closeWriting()
-        return try await connection.textToTheEnd()
+        return try await connection.textUntilClosed()
       }
       #expect(text.hasSuffix("\r\n\r\nhello"))
     }
   }
 
-  @Test func olderAndAbsoluteRequestsAreServed() async throws {
+  @Test func http10AndAbsoluteTargetsAreServed() async throws {
     try await withKeyValueServer { server, _ in
       _ = try await server.send(.PUT, "/v", "hello")
       let old = try await PlainConnection.with(port: server.port) { connection in
         try await connection.write("GET /v HTTP/1.0\r\n\r\n")
-        return try await connection.textToTheEnd()
+        return try await connection.textUntilClosed()
       }
       #expect(old.contains("connection: close\r\n") && old.hasSuffix("\r\n\r\nhello"))
       let absolute = try await PlainConnection.with(port: server.port) { connection in
@@ -92,7 +92,7 @@ import Testing
     }
   }
 
-  @Test func onlyAWantedBodyIsAskedFor() async throws {
+  @Test func continueIsSentOnlyForAcceptableRequests() async throws {
     try await withKeyValueServer("--max-value-bytes", "1KiB") { server, _ in
       _ = try await server.send(.PUT, "/old", "x")
       @Sendable func put(_ target: String, _ fields: String) -> String {
@@ -116,14 +116,14 @@ import Testing
       for (head, status) in refused {
         let text = try await PlainConnection.with(port: server.port) { connection in
           try await connection.write(head)
-          return try await connection.textToTheEnd()
+          return try await connection.textUntilClosed()
         }
         #expect(text.hasPrefix("HTTP/1.1 \(status) "), "\(head): \(text)")
       }
     }
   }
 
-  @Test func anUploadThatBreaksOffChangesNothing() async throws {
+  @Test func anInterruptedUploadChangesNothing() async throws {
     try await withKeyValueServer { server, _ in
       _ = try await server.send(.PUT, "/v", "old")
       for body in [
@@ -134,7 +134,7 @@ import Testing
             try await connection.write("PUT /v HTTP/1.1\r\n\(Self.host)\(body)")
             guard isPolite else { return }
             try await connection.closeWriting()
-            #expect(try await connection.textToTheEnd().hasPrefix("HTTP/1.1 400 "))
+            #expect(try await connection.textUntilClosed().hasPrefix("HTTP/1.1 400 "))
           }
         }
       }

@@ -5,9 +5,9 @@ import NIOHTTP1
 import TestSupport
 import Testing
 
-/// http-kvs is told to stop while it is busy.
+/// Graceful shutdown with requests in flight.
 @Suite struct KeyValueShutdownTests {
-  @Test func whatIsInFlightIsFinished() async throws {
+  @Test func inFlightRequestsComplete() async throws {
     try await withKeyValueServer("--lameduck", "300s", "--termination-grace-period", "300s") {
       server, _ in
       try await PlainConnection.with(port: server.port) { upload in
@@ -19,17 +19,17 @@ import Testing
             try await server.metrics().sum("kvs_requests_in_flight") == 1 ? true : nil
           }
           server.process.signal(.terminate)
-          // Unready first, and served on.
+          // Readiness fails first, while requests are still served.
           try await eventually("it is not ready") {
             try await server.send(.GET, "/readyz").status == 503 ? true : nil
           }
           #expect(try await server.send(.GET, "/healthz").status == 200)
           // A second signal ends the lame duck period.
           server.process.signal(.terminate)
-          _ = try await idle.textToTheEnd()
+          _ = try await idle.textUntilClosed()
           try await upload.write("hello")
-          let answer = try await upload.textToTheEnd()
-          #expect(answer.hasPrefix("HTTP/1.1 200 ") && answer.contains("connection: close"))
+          let response = try await upload.textUntilClosed()
+          #expect(response.hasPrefix("HTTP/1.1 200 ") && response.contains("connection: close"))
         }
       }
       let status = try await withDeadline(.seconds(120), "it ends") {
@@ -39,7 +39,7 @@ import Testing
     }
   }
 
-  @Test func whatTakesTooLongIsBrokenOffAndChangesNothing() async throws {
+  @Test func uploadsBeyondTheGracePeriodAreAborted() async throws {
     try await withLocalProcesses { processes in
       let server = try await processes.startKeyValueServer([
         "--lameduck", "0s", "--termination-grace-period", "500ms",
@@ -51,7 +51,7 @@ import Testing
           try await server.metrics().sum("kvs_requests_in_flight") == 1 ? true : nil
         }
         server.process.signal(.terminate)
-        _ = try await upload.textToTheEnd()
+        _ = try await upload.textUntilClosed()
       }
       _ = try await withDeadline(.seconds(120), "it ends") {
         try await server.process.waitForExit()

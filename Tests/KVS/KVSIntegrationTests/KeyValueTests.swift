@@ -7,9 +7,9 @@ import NIOHTTP1
 import TestSupport
 import Testing
 
-/// The table of requests and answers, over real connections.
+/// The HTTP API, over real connections.
 @Suite struct KeyValueTests {
-  @Test func aValueComesBackAsItWasStored() async throws {
+  @Test func aStoredValueRoundTrips() async throws {
     try await withKeyValueServer { server, _ async throws in
       let stored = try await server.send(.PUT, "/a/b", "hello", ["content-type": "text/css"])
       #expect(stored.status == 200)
@@ -37,7 +37,7 @@ import Testing
     }
   }
 
-  @Test func keysOfEveryKindAreTheirOwn() async throws {
+  @Test func unusualKeysAreDistinct() async throws {
     try await withKeyValueServer { server, _ async throws in
       let paths = [
         "/a", "/a/", "/a/b", "//a", "/a//b", "/a%20b", "/a+b", "/%5Bx%5D", "/%C3%BC", "/%2525",
@@ -135,7 +135,7 @@ import Testing
     }
   }
 
-  @Test func typesThatNobodyChoseAreFoundOut() async throws {
+  @Test func missingContentTypesAreDetected() async throws {
     try await withKeyValueServer { server, _ async throws in
       func type(_ body: String, _ type: String?) async throws -> String? {
         _ = try await server.send(.POST, "/v", body, type.map { ["content-type": $0] } ?? [:])
@@ -150,7 +150,7 @@ import Testing
     }
   }
 
-  @Test func aValueEndsWithItsTime() async throws {
+  @Test func aValueExpiresAfterItsTTL() async throws {
     try await withKeyValueServer { server, _ async throws in
       #expect(try await server.send(.PUT, "/v", "x", ["x-kvs-ttl": "1"]).status == 200)
       #expect(try await server.send(.PUT, "/long", "x", ["x-kvs-ttl": "3600"]).status == 200)
@@ -159,7 +159,7 @@ import Testing
       try await eventually("the value is gone") {
         try await server.send(.GET, "/v").status == 404 ? true : nil
       }
-      // Whoever creates it again is the first.
+      // An expired key counts as missing for a conditional create.
       #expect(try await server.send(.PUT, "/v", "y", ["if-none-match": "*"]).status == 200)
       #expect(try await server.send(.PUT, "/v", "x", ["x-kvs-ttl": "0"]).status == 400)
       #expect(try await server.send(.PUT, "/v", "x", ["x-kvs-ttl": "soon"]).status == 400)
@@ -201,7 +201,7 @@ import Testing
     }
   }
 
-  @Test func whatIsTooLargeIsNotStored() async throws {
+  @Test func oversizedValuesAreRejected() async throws {
     try await withKeyValueServer("--max-value-bytes", "1KiB") { server, _ async throws in
       #expect(try await server.send(.PUT, "/v", "old").status == 200)
       let large = Array(repeating: UInt8(ascii: "x"), count: 1025)
@@ -220,7 +220,7 @@ import Testing
     }
   }
 
-  @Test func otherRequestsAreToldWhatIsAllowed() async throws {
+  @Test func unsupportedRequestsListTheAllowedMethods() async throws {
     try await withKeyValueServer("--cors-origins", "https://app.example") {
       server, _ async throws in
       let patch = try await server.send(.PATCH, "/v", "x")
@@ -244,7 +244,7 @@ import Testing
     }
   }
 
-  /// Compare-and-swap by many clients that all want the same number.
+  /// Many clients increment one counter by compare-and-swap.
   @Test func noIncrementIsLost() async throws {
     try await withKeyValueServer { server, _ async throws in
       _ = try await server.send(.PUT, "/n", "0")
@@ -266,7 +266,7 @@ import Testing
                 ).status
                 if status == 200 { break }
                 #expect(status == 412)
-                // All at once, they would mostly lose.
+                // Without jitter, most retries would conflict again.
                 try await Task.sleep(for: .milliseconds(Int.random(in: 0...150)))
               }
             }

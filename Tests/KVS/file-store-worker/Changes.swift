@@ -2,9 +2,9 @@ import Glibc
 import NIOCore
 import ObjectStore
 
-/// Changes of keys one after the other, each said in a log before it begins and after it ended.
+/// Changes keys in sequence, and logs the start and the end of each change.
 ///
-/// A value says its number and its size, then repeats one byte. Every fifth change is a deletion.
+/// A value has its number and size, followed by one repeated byte. Every fifth change is a delete.
 struct Changes {
   private static let lanes = 3
   private static let keys = 3
@@ -15,16 +15,16 @@ struct Changes {
 
   func run(from first: Int) async throws {
     let file = open(log, O_WRONLY | O_APPEND | O_CREAT, 0o600)
-    guard file >= 0 else { throw WorkerFault("the log cannot be opened") }
+    guard file >= 0 else { throw WorkerError("the log cannot be opened") }
     try await withThrowingTaskGroup(of: Void.self) { group in
       for lane in 0..<Self.lanes {
         group.addTask {
           var number = first
           while true {
             let name = "lane \(lane)/\(number % Self.keys)/key"
-            say("begin \(number) \(name)", to: file)
+            append("begin \(number) \(name)", to: file)
             try await change(try ObjectKey(name), number)
-            say("end \(number) \(name)", to: file)
+            append("end \(number) \(name)", to: file)
             number += 1
           }
         }
@@ -45,8 +45,8 @@ struct Changes {
       key, WriteRequest(length: bytes.readableBytes), from: OnceSource(bytes))
   }
 
-  /// One call, so that a line is whole or not there.
-  private func say(_ line: String, to file: CInt) {
+  /// A single `write` keeps the line from being torn.
+  private func append(_ line: String, to file: CInt) {
     let bytes = Array("\(line)\n".utf8)
     _ = bytes.withUnsafeBytes { write(file, $0.baseAddress, $0.count) }
   }

@@ -3,20 +3,20 @@ import Logging
 import NIOCore
 import ObjectStore
 
-/// Uses the file store of a directory until it is killed or done:
+/// Uses the file store of a directory until it is killed or has finished:
 ///
-/// - `write DIRECTORY LOG NUMBER`: changes keys for ever, counting from a number, and says in a log
-///   when each change begins and ends
-/// - `increment DIRECTORY KEY COUNT`: adds to a number that others add to
-/// - `hold DIRECTORY KEY`: begins a value that never ends
-/// - `crowd DIRECTORY`: fills a small file system, then makes room again
-/// - `overfill DIRECTORY KEY BYTES`: writes more than its limit for the size of files allows
+/// - `write DIRECTORY LOG NUMBER`: changes keys forever, numbering the changes from `NUMBER`, and
+///   logs the start and the end of each
+/// - `increment DIRECTORY KEY COUNT`: increments a shared counter
+/// - `hold DIRECTORY KEY`: starts a write that never ends
+/// - `crowd DIRECTORY`: fills a small file system, then frees space again
+/// - `overfill DIRECTORY KEY BYTES`: writes more than `RLIMIT_FSIZE` allows
 @main
 struct FileStoreWorker {
   static func main() async throws {
     var arguments = CommandLine.arguments.dropFirst().makeIterator()
     guard let task = arguments.next(), let directory = arguments.next() else {
-      throw WorkerFault("a task and a directory are needed")
+      throw WorkerError("a task and a directory are needed")
     }
     let rest = Array(arguments)
     if task == "overfill", rest.count == 2, let limit = Int(rest[1]) { try limitFiles(to: limit) }
@@ -38,7 +38,7 @@ struct FileStoreWorker {
     case ("crowd", 0):
       try await crowd(store)
     default:
-      throw WorkerFault("no such task: \(task)")
+      throw WorkerError("no such task: \(task)")
     }
     print("done")
   }
@@ -49,7 +49,7 @@ struct FileStoreWorker {
         guard case .content(let info, _, let content) = answer,
           let bytes = try await content.next(),
           let number = Int(String(buffer: bytes))
-        else { throw WorkerFault("\(key) has no number") }
+        else { throw WorkerError("\(key) has no number") }
         return (number, info.etag)
       }
       do throws(ObjectStoreError) {
@@ -91,13 +91,13 @@ struct FileStoreWorker {
     for number in 0..<count {
       let size = try await store.head(try key(number), ReadRequest())
       guard case .content(let info, .whole) = size, info.size == 300_000 else {
-        throw WorkerFault("value \(number) is \(size)")
+        throw WorkerError("value \(number) is \(size)")
       }
     }
     guard case .missing = try await store.head(try key(count), ReadRequest()) else {
-      throw WorkerFault("half a value")
+      throw WorkerError("half a value")
     }
-    // What was refused takes no room.
+    // The rejected value must not use any space.
     try await store.delete(try key(0), if: .none)
     _ = try await store.write(try key(count), request, from: OnceSource(bytes))
   }
@@ -108,17 +108,17 @@ struct FileStoreWorker {
     }
   }
 
-  /// As on a full disk, writing fails in the middle.
+  /// Makes writes fail partway, as on a full disk.
   private static func limitFiles(to count: Int) throws {
     signal(SIGXFSZ, SIG_IGN)
     var limit = rlimit(rlim_cur: rlim_t(count), rlim_max: rlim_t(count))
     guard setrlimit(__rlimit_resource_t(RLIMIT_FSIZE.rawValue), &limit) == 0 else {
-      throw WorkerFault("the size of files cannot be limited")
+      throw WorkerError("the size of files cannot be limited")
     }
   }
 }
 
-struct WorkerFault: Error, CustomStringConvertible {
+struct WorkerError: Error, CustomStringConvertible {
   let description: String
 
   init(_ description: String) { self.description = description }
@@ -135,7 +135,7 @@ final class OnceSource: ObjectSource {
   }
 }
 
-/// A body of a mebibyte that then stands still.
+/// A source that returns 1 MiB and then stalls.
 final class EndlessSource: ObjectSource {
   private var count = 0
 

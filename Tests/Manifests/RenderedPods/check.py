@@ -19,7 +19,7 @@ from pods import Pod, Wrong, program
 
 # Said of what the manifests do on purpose.
 EXPECTED = {
-    "everybody who can connect may do everything",
+    "authentication is off: every client has full access",
     "a page that breaks out of its browser process has all rights of this server",
 }
 

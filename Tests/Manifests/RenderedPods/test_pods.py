@@ -40,7 +40,7 @@ class PodTests(unittest.TestCase):
             (hook, "args", ["webhook", "--sidecar-colour=blue"], "Unknown option '--sidecar-colour'"),
             (hook, "volumeMounts.0.mountPath", "/certificates", "tls.crt"),
             (store, "readinessProbe.httpGet.path", "/ready", "readinessProbe: there is no /ready at port 8081"),
-            (store, "env.0.name", "ALLOW_NOBODY", "--allow-anonymous if"),
+            (store, "env.0.name", "ALLOW_NOBODY", "--allow-anonymous to"),
         ):
             name = f"Deployment/{'http-kvs' if folder == store else 'exactly-one-pod-hook'}"
             with self.subTest(path):

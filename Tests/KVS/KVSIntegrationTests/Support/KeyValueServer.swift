@@ -6,17 +6,17 @@ import NIOHTTP1
 import TestSupport
 import Testing
 
-/// The real http-kvs on this machine.
+/// A running http-kvs process.
 struct KeyValueServer: Sendable {
   let process: LocalProcess
   let port: Int
   let monitorPort: Int
-  /// Where its values are, as `--store` takes it.
+  /// The value of `--store`.
   let store: String
 
   var url: String { "http://127.0.0.1:\(port)" }
 
-  /// Its value of a field of `/proc/<pid>/status` that is in KiB, in MiB.
+  /// Returns a memory field of `/proc/<pid>/status`, in MiB.
   func memory(_ field: String) throws -> Double {
     guard let identifier = process.processIdentifier,
       let file = fopen("/proc/\(identifier)/status", "r")
@@ -50,9 +50,7 @@ struct KeyValueServer: Sendable {
 }
 
 extension LocalProcesses {
-  /// Starts http-kvs; returns once it serves.
-  ///
-  /// - Parameter store: nil: a directory of its own.
+  /// Starts http-kvs and waits until it serves. Without a `store`, it uses a new directory.
   func startKeyValueServer(
     _ arguments: [String] = [], store: String? = nil, environment: [String: String] = [:]
   ) async throws -> KeyValueServer {
@@ -82,7 +80,7 @@ extension KeyValueServer {
   static let executable = "\(Repository.programs)/http-kvs"
 }
 
-/// Runs `body` with an http-kvs of its own.
+/// Runs `body` with a new http-kvs process.
 func withKeyValueServer<Result: Sendable>(
   _ arguments: String..., body: (KeyValueServer, LocalProcesses) async throws -> Result
 ) async throws -> Result {

@@ -4,7 +4,7 @@ import NIOCore
 import NIOPosix
 import TestSupport
 
-/// A TCP connection on which a test writes its own bytes.
+/// A TCP connection on which a test sends raw bytes.
 struct PlainConnection: Sendable {
   private struct Received {
     var bytes: [UInt8] = []
@@ -14,17 +14,18 @@ struct PlainConnection: Sendable {
   private let channel: any Channel
   private let received = Observed(Received())
 
-  /// All that was received so far.
+  /// Everything received so far.
   var text: String { String(decoding: received.current.bytes, as: UTF8.self) }
 
   func write(_ text: String) async throws {
     try await channel.writeAndFlush(ByteBuffer(string: text)).get()
   }
 
-  /// Ends this side.
+  /// Half-closes the connection.
   func closeWriting() async throws { try await channel.close(mode: .output).get() }
 
-  /// Waits until a text has been received so many times; returns all that was.
+  /// Waits until a text has been received the given number of times, and returns everything
+  /// received.
   @discardableResult
   func text(containing part: String, times: Int = 1) async throws -> String {
     let text = try await received.first { state -> String? in
@@ -39,12 +40,12 @@ struct PlainConnection: Sendable {
   }
 
   /// Waits until the server has closed the connection; returns all that was received.
-  func textToTheEnd() async throws -> String {
+  func textUntilClosed() async throws -> String {
     _ = try await received.first { $0.isClosed ? true : nil }
     return text
   }
 
-  /// Runs `body` with a new connection to 127.0.0.1; at most for two minutes.
+  /// Runs `body` with a new connection to 127.0.0.1, with a timeout of two minutes.
   static func with<Result: Sendable>(
     port: Int, _ body: @escaping @Sendable (PlainConnection) async throws -> Result
   ) async throws -> Result {
@@ -62,7 +63,7 @@ struct PlainConnection: Sendable {
         let connection = PlainConnection(channel: channel.channel)
         return try await withThrowingTaskGroup(of: Void.self) { group in
           group.addTask {
-            // A reset is an end like others.
+            // A reset counts as a normal close.
             do {
               for try await bytes in inbound {
                 connection.received.update { $0.bytes += bytes.readableBytesView }

@@ -7,7 +7,7 @@ import Testing
     try TokenTable(parsing: Array(text.utf8))
   }
 
-  @Test func aTokenHasThePrefixAndTheRightsOfItsEntries() throws {
+  @Test func aTokenHasTheGrantsOfItsEntries() throws {
     let table = try table(
       """
       {"tokens": [
@@ -27,7 +27,7 @@ import Testing
     }
   }
 
-  @Test func aFileNeedsNoSecret() throws {
+  @Test func aDigestCanReplaceTheToken() throws {
     // printf %s reader | sha256sum
     let digest = "3d0941964aa3ebdcb00ccef58b1bb399f9f898465e9886d5aec7f31090a0fb30"
     let table = try table(
@@ -57,13 +57,13 @@ import Testing
     #"{"tokens": [{"token": "a", "right": ["read"]}]}"#,
     #"{"tokens": [{"token": "a", "rights": ["read"], "rights": ["write"]}]}"#,
   ])
-  func aFileWithAFaultIsRefused(_ text: String) {
+  func anInvalidFileIsRejected(_ text: String) {
     #expect(throws: TokenTable.ParseError.self) { try table(text) }
   }
 
-  @Test func aFaultNamesItsEntryAndNoToken() {
+  @Test func anErrorNamesTheEntryButNotTheToken() {
     #expect { try table(#"{"tokens": [{"token": "geheim", "rights": ["fly"]}]}"#) } throws: {
-      "\($0)" == "entry 1: \"rights\" can be read, write and list"
+      "\($0)" == "entry 1: \"rights\" may contain only read, write and list"
     }
   }
 }

@@ -21,7 +21,7 @@ import Testing
     return configuration
   }
 
-  @Test func itServesThisMachineFromADirectoryByDefault() throws {
+  @Test func theDefaultsAreLoopbackAndADirectory() throws {
     let configuration = try read()
     #expect("\(configuration.address)" == "127.0.0.1:8080")
     #expect(configuration.store.location == .directory("./data"))
@@ -31,7 +31,7 @@ import Testing
     #expect(configuration.keepsAlive)
   }
 
-  @Test func everyOptionHasATwinInTheEnvironment() throws {
+  @Test func everyOptionHasAnEnvironmentVariable() throws {
     let configuration = try read(environment: [
       "ADDRESS": "0.0.0.0:80", "ALLOW_ANONYMOUS": "true", "STORE": "file:///srv/values",
       "TERMINATION_GRACE_PERIOD": "1m30s", "LAMEDUCK": "500ms", "HTTP_KEEPALIVE": "false",
@@ -62,7 +62,7 @@ import Testing
   @Test func buckets() throws {
     #expect(try read("--store", "s3://values").store.location == .bucket("values"))
     #expect(try read(environment: ["S3_BUCKET": "values"]).store.location == .bucket("values"))
-    // The more special word wins.
+    // `STORE` takes precedence over `S3_BUCKET`.
     let both = ["S3_BUCKET": "values", "STORE": "memory:"]
     #expect(try read(environment: both).store.location == .memory)
     let configured = try read(
@@ -95,7 +95,7 @@ import Testing
     }
   }
 
-  @Test func anonymousReadsNeedARuleForWrites() throws {
+  @Test func anonymousReadsRequireAuthenticatedWrites() throws {
     #expect(try read("--tokens-file", "t").anonymousReadPrefix == nil)
     #expect(try read("--tokens-file", "t", "--allow-anonymous-reads").anonymousReadPrefix == "")
     #expect(throws: UsageError.self) { try read("--allow-anonymous-reads") }
@@ -107,7 +107,7 @@ import Testing
   @Test(arguments: [
     "0.0.0.0:8080", ":8080", "10.0.0.1:80", "[::]:80", "example.com:80", "127.example.com:80",
   ])
-  func otherMachinesNeedARuleOrAWord(_ address: String) throws {
+  func publicAddressesNeedAuthenticationOrAnOptOut(_ address: String) throws {
     #expect(throws: UsageError.self) { try read("--address", address) }
     _ = try read("--address", address, "--allow-anonymous")
     _ = try read("--address", address, "--tokens-file", "/etc/tokens.json")
@@ -115,11 +115,11 @@ import Testing
   }
 
   @Test(arguments: ["127.0.0.1:0", "localhost:1", "[::1]:1", "127.1.2.3:1", "unix:/tmp/x"])
-  func thisMachineNeedsNone(_ address: String) throws {
+  func loopbackNeedsNoAuthentication(_ address: String) throws {
     #expect("\(try read("--address", address).address)" == address)
   }
 
-  @Test func allFaultsAreToldTogether() {
+  @Test func allErrorsAreReportedTogether() {
     #expect {
       try read(
         "--address", "x", "--store", "y", "--lameduck", "z", "--max-value-bytes", "0",
@@ -133,10 +133,10 @@ import Testing
     ("1", 1), ("512", 512), ("1KiB", 1024), ("64MiB", 64 << 20), ("5Gi", 5 << 30), ("1T", 1 << 40),
     ("10B", 10),
   ])
-  func sizesAreReadAsPeopleWriteThem(_ text: String, _ bytes: Int) {
+  func sizesWithUnitsAreParsed(_ text: String, _ bytes: Int) {
     #expect(ByteCount.parse(text) == bytes)
   }
 
   @Test(arguments: ["", "B", "-1", "1.5GiB", "5GB", "5 GiB", "99999999999TiB"])
-  func otherSizesAreNone(_ text: String) { #expect(ByteCount.parse(text) == nil) }
+  func invalidSizesAreRejected(_ text: String) { #expect(ByteCount.parse(text) == nil) }
 }

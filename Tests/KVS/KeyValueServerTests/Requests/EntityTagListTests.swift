@@ -8,14 +8,14 @@ import Testing
     .oneOf(try texts.map { try #require(ETag($0)) })
   }
 
-  @Test func tagsAreReadInAllTheirForms() throws {
+  @Test func allFormsOfTagsAreParsed() throws {
     let list = EntityTagList.condition(#""a", W/"b" ,"c,d",,"" "#, allowsWeak: true)
     #expect(try list == tags("a", "b", "c,d", ""))
     #expect(EntityTagList.condition(" * ", allowsWeak: true) == .any)
     #expect(try EntityTagList.condition(#","a","#, allowsWeak: true) == tags("a"))
   }
 
-  @Test func aStrongComparisonNeverHoldsForWeakTags() throws {
+  @Test func weakTagsNeverMatchAStrongComparison() throws {
     #expect(try EntityTagList.condition(#"W/"a", "b""#, allowsWeak: false) == tags("b"))
     #expect(EntityTagList.condition(#"W/"a""#, allowsWeak: false) == .oneOf([]))
   }
@@ -24,7 +24,7 @@ import Testing
     "", " ", ",", "a", "*, *", #""a"#, #"a""#, #""a" "b""#, #"w/"a""#, #"W/a"#, #""a b""#,
     #""a", *"#, "\"a\u{7f}\"",
   ])
-  func whatIsNoListIsNone(_ text: String) {
+  func invalidListsAreRejected(_ text: String) {
     #expect(EntityTagList.condition(text, allowsWeak: true) == nil)
   }
 }

@@ -10,22 +10,22 @@ import Testing
     ("bytes=0-99999999999999999999", .closed(0...Int.max)),
     ("bytes=99999999999999999999-", .from(.max)),
   ])
-  func oneRangeIsRead(_ text: String, _ range: ByteRangeRequest) {
+  func aSingleRangeIsParsed(_ text: String, _ range: ByteRangeRequest) {
     #expect(RangeHeader.range(text) == range)
   }
 
-  /// As RFC 9110, section 14.2 allows: the client sees by the status that it gets all of it.
+  /// RFC 9110, section 14.2, allows this. The status tells the client that it gets the whole value.
   @Test(arguments: [
     "bytes=0-1,3-4", "bytes=", "bytes=-", "bytes=2-1", "items=0-1", "0-1", "bytes", "bytes=a-b",
     "bytes=1-2-3", "bytes=+1-2", "bytes=0x1-2", "bytes=1 -2", "",
   ])
   func anythingElseMeansTheWholeValue(_ text: String) { #expect(RangeHeader.range(text) == nil) }
 
-  @Test func aRangeHoldsForAVersion() throws {
+  @Test func ifRangeMatchesOnlyAStrongETag() throws {
     let tag = try #require(ETag("a"))
     #expect(RangeHeader.validator(#""a""#) == .etag(tag))
     #expect(RangeHeader.validator(#"W/"a""#) == .never)
-    // Two versions may have the same second.
+    // Two versions can have the same modification time.
     #expect(RangeHeader.validator("Sun, 06 Nov 1994 08:49:37 GMT") == .never)
     #expect(RangeHeader.validator("yesterday") == .never)
   }

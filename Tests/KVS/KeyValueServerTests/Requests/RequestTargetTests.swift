@@ -19,9 +19,9 @@ import Testing
     #expect(try RequestTarget(parsing: target) == .key(ObjectKey(key)))
   }
 
-  /// As characters, a slash and a combining letter behind it would be one.
+  /// A slash and a combining mark would form a single `Character`.
   @Test(arguments: ["/", "http://x/"], ["\u{301}abc", "\u{FE0F}", "a\u{301}/\u{FE0F}"])
-  func lettersThatCombineAreLettersOfTheirOwn(_ start: String, _ key: String) throws {
+  func combiningMarksDoNotHideSeparators(_ start: String, _ key: String) throws {
     #expect(try RequestTarget(parsing: start + key) == .key(ObjectKey(key)))
   }
 
@@ -30,7 +30,7 @@ import Testing
     "/%2e%2e/a", "/a/%2E", "/a#b", "/.kvslocks", "/%2Ekvslocks/a", "/\u{FFFD}", "a", "ftp://x/a",
     "/" + String(repeating: "a", count: 1025),
   ])
-  func whatIsNoKeyIsRefused(_ target: String) {
+  func invalidKeysAreRejected(_ target: String) {
     #expect { try RequestTarget(parsing: target) } throws: { error in
       (error as? ErrorResponse)?.status == .badRequest
     }
@@ -46,13 +46,13 @@ import Testing
     }
   }
 
-  @Test func theLongestKeyIsOne() throws {
+  @Test func theLongestKeyIsAccepted() throws {
     let escaped = "/" + String(repeating: "%61", count: 1024)
     let key = try ObjectKey(String(repeating: "a", count: 1024))
     #expect(try RequestTarget(parsing: escaped) == .key(key))
   }
 
-  @Test func somePathsAreNoKeys() throws {
+  @Test func reservedPathsAreNotKeys() throws {
     #expect(try RequestTarget(parsing: "/") == .root(query: nil))
     #expect(try RequestTarget(parsing: "/?") == .root(query: nil))
     #expect(try RequestTarget(parsing: "/?prefix=a") == .root(query: "prefix=a"))

@@ -8,7 +8,6 @@ import Testing
 
 @testable import KeyValueServer
 
-/// What the log says of requests.
 @Suite struct AccessLogTests {
   private let lines = Observed("")
 
@@ -22,15 +21,15 @@ import Testing
     }
   }
 
-  @Test func aReadThatBreaksOffIsInTheLog() async throws {
+  @Test func anAbortedReadIsLogged() async throws {
     _ = try await response(
-      to: "GET /the-key HTTP/1.1\r\nhost: x\r\n\r\n", from: ScriptedStore(contentEnds: 300_000),
+      to: "GET /the-key HTTP/1.1\r\nhost: x\r\n\r\n", from: ScriptedStore(failsAfterBytes: 300_000),
       logger: logger(.warning))
     #expect(lines.current.contains("the store failed"))
     #expect(lines.current.contains("the-key"))
   }
 
-  @Test func linesOfRequestsHoldNoTokensAndNoValues() async throws {
+  @Test func logLinesContainNoTokensOrValues() async throws {
     let path = "/tmp/journal-tests-\(getpid())-\(UInt32.random(in: 0 ... .max)).json"
     let file = try #require(fopen(path, "w"))
     fputs(#"{"tokens": [{"token": "geheim", "rights": ["write"]}]}"#, file)

@@ -20,7 +20,7 @@ import Testing
       let text = try await response(to: "\(head)\(Self.close)\r\n", from: store)
       #expect(text.hasPrefix("HTTP/1.1 \(status) "), "\(head): \(text)")
       #expect(text.contains("retry-after: 1\r\n") == (status == 503))
-      // Where the values are is for the log.
+      // Details of the backend go only to the log.
       #expect(!text.contains("secret"))
     }
   }
@@ -33,26 +33,26 @@ import Testing
     #expect(text.hasSuffix("the reason"))
   }
 
-  @Test func aChangeThatMayHaveBeenMadeSaysSo() async throws {
+  @Test func anUnknownOutcomeIsReported() async throws {
     let store = ScriptedStore(
       failure: ObjectStoreError(.unavailable, "the answer was lost", mayHaveRun: true))
     let text = try await response(
       to: "PUT /v HTTP/1.1\r\ncontent-length: 0\r\n\(Self.close)\r\n", from: store)
-    #expect(text.contains("may have been made"))
+    #expect(text.contains("may have been applied"))
   }
 
-  /// Nothing was sent yet: the truth still fits into the status.
+  /// Nothing has been sent yet, so the status can still report the error.
   @Test func aReadThatFailsAtOnceIsAnError() async throws {
     let text = try await response(
-      to: "GET /v HTTP/1.1\r\n\(Self.close)\r\n", from: ScriptedStore(contentEnds: 0))
+      to: "GET /v HTTP/1.1\r\n\(Self.close)\r\n", from: ScriptedStore(failsAfterBytes: 0))
     #expect(text.hasPrefix("HTTP/1.1 503 "))
     #expect(text.split(separator: "HTTP/1.1 ").count == 1)
   }
 
-  /// No client takes a part for the whole, and no second answer follows.
-  @Test func aReadThatBreaksOffEndsTheConnection() async throws {
+  /// Closing the connection keeps the client from mistaking a truncated body for the whole value.
+  @Test func aFailedReadClosesTheConnection() async throws {
     let text = try await response(
-      to: "GET /v HTTP/1.1\r\nhost: x\r\n\r\n", from: ScriptedStore(contentEnds: 300_000))
+      to: "GET /v HTTP/1.1\r\nhost: x\r\n\r\n", from: ScriptedStore(failsAfterBytes: 300_000))
     #expect(text.contains("content-length: 1048576\r\n"))
     #expect(text.utf8.count < 301_000)
     #expect(text.split(separator: "HTTP/1.1 ").count == 1)

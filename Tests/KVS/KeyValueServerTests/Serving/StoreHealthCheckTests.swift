@@ -21,7 +21,7 @@ import Testing
     }
   }
 
-  @Test func theReasonIsToldOnceAndOnlyToTheLog() async {
+  @Test func theReasonIsLoggedOnceAndNotExposed() async {
     let check = makeCheck()
     #expect(await check.health() == .healthy)
     #expect(lines.current.isEmpty)
@@ -41,8 +41,8 @@ import Testing
     #expect(lines.current.last?.contains("again") == true)
   }
 
-  /// Unready, nobody could read a value, nor delete one to make room.
-  @Test func aFullStoreIsReadyAndSaysSoInTheLog() async {
+  /// If the Pod were unready, clients could neither read nor delete values to free space.
+  @Test func aFullStoreStaysReadyAndIsLogged() async {
     let check = makeCheck()
     failure.update { $0 = ObjectStoreError(.full, "no space left on device") }
     for _ in 0..<3 { #expect(await check.health() == .healthy) }

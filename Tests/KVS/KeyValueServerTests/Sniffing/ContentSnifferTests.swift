@@ -19,7 +19,7 @@ import Testing
     ("OggS\0..", "application/ogg"), ("a\u{1b}[0m", "text/plain; charset=utf-8"),
     ("a\0b", "application/octet-stream"),
   ])
-  func textsAndMarksAreTold(_ content: String, _ type: String) {
+  func textAndByteOrderMarksAreDetected(_ content: String, _ type: String) {
     #expect(ContentSniffer.contentType(of: Array(content.utf8)) == type)
   }
 
@@ -50,11 +50,11 @@ import Testing
         "application/octet-stream"
       ),
     ] as [([UInt8], String)])
-  func bytesAreTold(_ bytes: [UInt8], _ type: String) {
+  func binaryFormatsAreDetected(_ bytes: [UInt8], _ type: String) {
     #expect(ContentSniffer.contentType(of: bytes) == type)
   }
 
-  @Test func aCharacterThatTheEndCutsIsNoFault() {
+  @Test func aCharacterSplitByTheLimitIsStillUTF8() {
     for character in ["ü", "€", "😀"] {
       for shift in 0..<4 {
         let text = String(repeating: "a", count: 508 + shift) + character
@@ -62,7 +62,7 @@ import Testing
           ContentSniffer.contentType(of: Array(text.utf8)) == "text/plain; charset=utf-8")
       }
     }
-    // Here the value itself ends.
+    // Here the value ends, instead of being cut off by the length limit.
     #expect(ContentSniffer.contentType(of: [0x61, 0xc3]) == "text/plain")
   }
 
@@ -71,7 +71,7 @@ import Testing
     #expect(ContentSniffer.contentType(of: text) == "text/plain; charset=utf-8")
   }
 
-  @Test func noBytesMakeItStumble() {
+  @Test func arbitraryBytesAreHandled() {
     for pattern in 0..<4096 {
       let bytes = (0..<40).map { UInt8(truncatingIfNeeded: pattern &* 2_654_435_761 >> ($0 % 29)) }
       for length in [0, 1, 5, 11, 12, 13, 40] {

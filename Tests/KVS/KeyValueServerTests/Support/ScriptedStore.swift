@@ -2,13 +2,13 @@ import NIOCore
 import ObjectStore
 import ServiceLifecycle
 
-/// A store that fails as it is told: before an answer, or after some of its content.
+/// A store that fails on demand, either before a result or in the middle of the content.
 struct ScriptedStore: ObjectStore {
-  /// The size of the only value that there is, under every key.
+  /// The size of the value that every key has.
   var size = 1 << 20
-  /// After how many bytes of content a read fails; nil: not at all.
-  var contentEnds: Int?
-  /// What every operation throws.
+  /// The number of content bytes after which a read fails, or nil if it succeeds.
+  var failsAfterBytes: Int?
+  /// The error that every operation throws.
   var failure: ObjectStoreError?
 
   func run() async throws { try? await gracefulShutdown() }
@@ -25,7 +25,7 @@ struct ScriptedStore: ObjectStore {
     _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
   ) async throws -> Result {
     let info = try info
-    return try await use(.content(info, .whole, Content(left: size, ends: contentEnds ?? .max)))
+    return try await use(.content(info, .whole, Content(left: size, ends: failsAfterBytes ?? .max)))
   }
 
   func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult {

@@ -7,11 +7,7 @@ import ServiceKit
 
 @testable import KeyValueServer
 
-/// What a service answers to these bytes, up to the end of the connection.
-///
-/// - Parameters:
-///   - logger: gets what is said of requests and of failures.
-///   - isComplete: every request is a line of the log.
+/// Sends raw bytes to a new service, and returns everything received until the connection closes.
 func response(
   to request: String, from store: any ObjectStore,
   logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },

@@ -3,11 +3,11 @@ import Testing
 
 @Suite("Object stores: expiry")
 struct ExpiryTests {
-  @Test("From its second on a value is not there", arguments: StoreKind.allCases)
+  @Test("A value is missing from its expiry time on", arguments: StoreKind.allCases)
   func expiring(_ kind: StoreKind) async throws {
     let clock = TestClock()
     try await withObjectStore(kind, clock: clock) { store in
-      let info = try await store.putAndLook("key", "value", expires: clock.now + 10)
+      let info = try await store.putAndVerify("key", "value", expires: clock.now + 10)
       #expect(info.expires == clock.now + 10)
       try await store.put("stays", "value")
       clock.advance(by: 9)
@@ -22,7 +22,8 @@ struct ExpiryTests {
   }
 
   @Test(
-    "Expired keys are not listed, nor are prefixes with only those", arguments: StoreKind.allCases)
+    "Expired keys, and prefixes with only expired keys, are not listed",
+    arguments: StoreKind.allCases)
   func listing(_ kind: StoreKind) async throws {
     let clock = TestClock()
     try await withObjectStore(kind, clock: clock) { store in
@@ -60,7 +61,7 @@ struct ExpiryTests {
   }
 
   @Test(
-    "Of racing writers of the same bytes exactly one creates over an expired value",
+    "Exactly one concurrent creator of identical content replaces an expired value",
     arguments: StoreKind.allCases)
   func racingCreators(_ kind: StoreKind) async throws {
     let clock = TestClock()
@@ -82,7 +83,7 @@ struct ExpiryTests {
     }
   }
 
-  @Test("A write without an expiry ends the one before", arguments: StoreKind.allCases)
+  @Test("A write without an expiry clears the previous expiry", arguments: StoreKind.allCases)
   func replacing(_ kind: StoreKind) async throws {
     let clock = TestClock()
     try await withObjectStore(kind, clock: clock) { store in

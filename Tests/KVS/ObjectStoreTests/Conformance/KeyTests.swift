@@ -4,7 +4,7 @@ import Testing
 @Suite("Object stores: keys")
 struct KeyTests {
   @Test(
-    "Keys of every kind are refused, or keep a value each and are listed in byte order",
+    "Unusual keys are either rejected, or stored separately and listed in byte order",
     arguments: StoreKind.allCases)
   func everyKey(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
@@ -44,7 +44,7 @@ struct KeyTests {
   }
 
   @Test(
-    "Of keys that are created at once, all accepted ones are listed", arguments: StoreKind.allCases)
+    "All accepted keys are listed after concurrent creation", arguments: StoreKind.allCases)
   func racingRelatives(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let stored = try await withThrowingTaskGroup(of: [String].self) { group in
@@ -64,7 +64,7 @@ struct KeyTests {
     }
   }
 
-  @Test("A key whose letters only look alike is another key", arguments: StoreKind.allCases)
+  @Test("Canonically equivalent Unicode strings are different keys", arguments: StoreKind.allCases)
   func normalization(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       try await store.put("\u{e9}", "one letter")
@@ -75,7 +75,7 @@ struct KeyTests {
   }
 }
 
-/// The bytes of a key: strings compare by letters.
+/// A key that compares by bytes, unlike `String`.
 struct Bytes: Comparable, Hashable, CustomStringConvertible {
   let bytes: [UInt8]
 

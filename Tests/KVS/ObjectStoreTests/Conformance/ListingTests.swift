@@ -3,12 +3,12 @@ import Testing
 
 @Suite("Object stores: listing")
 struct ListingTests {
-  @Test("A page has keys with what is known of them", arguments: StoreKind.allCases)
+  @Test("A page has keys with their metadata", arguments: StoreKind.allCases)
   func entries(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       #expect(try await store.list(ListRequest()) == ListPage(entries: []))
-      let first = try await store.putAndLook("a", "1")
-      let second = try await store.putAndLook("b/c", "22", type: "text/plain")
+      let first = try await store.putAndVerify("a", "1")
+      let second = try await store.putAndVerify("b/c", "22", type: "text/plain")
       let page = try await store.list(ListRequest())
       #expect(
         page
@@ -20,7 +20,9 @@ struct ListingTests {
     }
   }
 
-  @Test("Pages follow one another, and the last one says so", arguments: StoreKind.allCases)
+  @Test(
+    "Pagination returns every key, and the last page has no next position",
+    arguments: StoreKind.allCases)
   func paging(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let keys = (0..<25).map { "key/\($0 / 10)/\($0 % 10)" }
@@ -59,8 +61,8 @@ struct ListingTests {
     }
   }
 
-  @Test("A delimiter folds what lies behind it", arguments: StoreKind.allCases)
-  func folding(_ kind: StoreKind) async throws {
+  @Test("A delimiter groups keys into common prefixes", arguments: StoreKind.allCases)
+  func commonPrefixes(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let keys = ["a-1", "a-2", "a/b", "a/c/d", "a/c/e", "b", "c/d/e"]
       for key in keys { try await store.put(key, "") }
@@ -109,7 +111,7 @@ struct ListingTests {
   }
 }
 
-/// What a listing means, said as shortly as possible.
+/// A minimal reference implementation of listings.
 enum ListModel {
   static func names(_ keys: [Bytes], _ request: ListRequest) -> [Bytes] {
     let prefix = Bytes(request.prefix).bytes

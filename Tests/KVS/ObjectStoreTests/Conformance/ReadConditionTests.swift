@@ -1,42 +1,42 @@
 import ObjectStore
 import Testing
 
-@Suite("Object stores: conditions of reads")
+@Suite("Object stores: read preconditions")
 struct ReadConditionTests {
   /// RFC 9110, section 13.2.2.
-  @Test("Conditions are weighed in their order", arguments: StoreKind.allCases)
+  @Test("Preconditions are evaluated in the order of RFC 9110", arguments: StoreKind.allCases)
   func conditions(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
-      let info = try await store.putAndLook("key", "value")
+      let info = try await store.putAndVerify("key", "value")
       let same = ETagCondition.oneOf([info.etag])
       let other = ETagCondition.oneOf([try #require(ETag("other"))])
       let (before, at) = (info.modified - 1, info.modified)
-      let cases: [(ReadConditions, ReadConditions.Verdict)] = [
-        (ReadConditions(ifMatch: same), .holds),
-        (ReadConditions(ifMatch: .any), .holds),
+      let cases: [(ReadConditions, ReadConditions.Outcome)] = [
+        (ReadConditions(ifMatch: same), .satisfied),
+        (ReadConditions(ifMatch: .any), .satisfied),
         (ReadConditions(ifMatch: other), .failed),
         (ReadConditions(ifMatch: .oneOf([])), .failed),
         (ReadConditions(ifNoneMatch: same), .notModified),
         (ReadConditions(ifNoneMatch: .any), .notModified),
-        (ReadConditions(ifNoneMatch: other), .holds),
+        (ReadConditions(ifNoneMatch: other), .satisfied),
         (ReadConditions(ifModifiedSince: at), .notModified),
-        (ReadConditions(ifModifiedSince: before), .holds),
-        (ReadConditions(ifUnmodifiedSince: at), .holds),
+        (ReadConditions(ifModifiedSince: before), .satisfied),
+        (ReadConditions(ifUnmodifiedSince: at), .satisfied),
         (ReadConditions(ifUnmodifiedSince: before), .failed),
-        // A tag outweighs a date.
-        (ReadConditions(ifMatch: same, ifUnmodifiedSince: before), .holds),
-        (ReadConditions(ifNoneMatch: other, ifModifiedSince: at), .holds),
+        // An ETag condition takes precedence over a date.
+        (ReadConditions(ifMatch: same, ifUnmodifiedSince: before), .satisfied),
+        (ReadConditions(ifNoneMatch: other, ifModifiedSince: at), .satisfied),
         (ReadConditions(ifNoneMatch: same, ifModifiedSince: before), .notModified),
-        // What fails outweighs what is not modified.
+        // A failed precondition takes precedence over "not modified".
         (ReadConditions(ifMatch: other, ifNoneMatch: same), .failed),
         (ReadConditions(ifMatch: same, ifNoneMatch: same), .notModified),
       ]
-      for (conditions, verdict) in cases {
+      for (conditions, expected) in cases {
         let outcome = try await store.get("key", ReadRequest(conditions: conditions))
         let head = try await store.head(
           try ObjectKey("key"), ReadRequest(conditions: conditions))
-        switch verdict {
-        case .holds:
+        switch expected {
+        case .satisfied:
           #expect(outcome.value?.text == "value", "\(conditions)")
           #expect(head == .content(info, .whole), "\(conditions)")
         case .notModified:
@@ -51,10 +51,10 @@ struct ReadConditionTests {
   }
 
   @Test(
-    "A range with a validator of another version means the whole", arguments: StoreKind.allCases)
+    "A range with a stale validator returns the whole value", arguments: StoreKind.allCases)
   func rangeValidator(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
-      let info = try await store.putAndLook("key", "0123456789")
+      let info = try await store.putAndVerify("key", "0123456789")
       let cases: [(RangeValidator, isRange: Bool)] = [
         (.etag(info.etag), true), (.etag(try #require(ETag("other"))), false),
         (.modified(info.modified), true), (.modified(info.modified + 1), false),
@@ -76,10 +76,10 @@ struct ReadConditionTests {
     }
   }
 
-  @Test("A condition is weighed before a range", arguments: StoreKind.allCases)
+  @Test("Preconditions are evaluated before the range", arguments: StoreKind.allCases)
   func conditionBeforeRange(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
-      let info = try await store.putAndLook("key", "value")
+      let info = try await store.putAndVerify("key", "value")
       let request = ReadRequest(
         range: .from(100), conditions: ReadConditions(ifNoneMatch: .oneOf([info.etag])))
       #expect(try await store.get("key", request) == .notModified(info))

@@ -4,11 +4,11 @@ import Testing
 
 @Suite("Object stores: reading")
 struct ReadingTests {
-  @Test("A read gives the bytes and what is known of them", arguments: StoreKind.allCases)
+  @Test("A read returns the content and the metadata", arguments: StoreKind.allCases)
   func whole(_ kind: StoreKind) async throws {
     let clock = TestClock()
     try await withObjectStore(kind, clock: clock) { store in
-      let written = try await store.putAndLook("key", "hello", type: "text/plain; charset=utf-8")
+      let written = try await store.putAndVerify("key", "hello", type: "text/plain; charset=utf-8")
       #expect(written.size == 5)
       #expect(written.contentType == "text/plain; charset=utf-8")
       #expect(written.expires == nil)
@@ -29,7 +29,7 @@ struct ReadingTests {
         #expect(try await store.get(key) == .missing)
         #expect(try await store.head(try ObjectKey(key), ReadRequest()) == .missing)
       }
-      // Only `If-Match` asks for a value (RFC 9110, section 13.1.1).
+      // Only `If-Match` requires a value (RFC 9110, section 13.1.1).
       for conditions in [ReadConditions(ifNoneMatch: .any), ReadConditions(ifUnmodifiedSince: 0)] {
         #expect(try await store.get("a", ReadRequest(conditions: conditions)) == .missing)
       }
@@ -39,10 +39,10 @@ struct ReadingTests {
     }
   }
 
-  @Test("An empty value is a value", arguments: StoreKind.allCases)
+  @Test("An empty value can be stored and read", arguments: StoreKind.allCases)
   func empty(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
-      let info = try await store.putAndLook("key", "", type: "text/x")
+      let info = try await store.putAndVerify("key", "", type: "text/x")
       #expect(info.size == 0)
       #expect(
         try await store.get("key") == .value(StoredValue(info: info, part: .whole, text: "")))
@@ -53,10 +53,10 @@ struct ReadingTests {
     }
   }
 
-  @Test("A range gives its bytes", arguments: StoreKind.allCases)
+  @Test("A range returns its bytes", arguments: StoreKind.allCases)
   func ranges(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
-      let info = try await store.putAndLook("key", "0123456789")
+      let info = try await store.putAndVerify("key", "0123456789")
       let cases: [(ByteRangeRequest, Range<Int>?)] = [
         (.from(0), 0..<10), (.from(9), 9..<10), (.from(10), nil), (.from(.max), nil),
         (.closed(0...0), 0..<1), (.closed(2...5), 2..<6), (.closed(5...100), 5..<10),
@@ -81,7 +81,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("Ranges of a value of many pieces fit together", arguments: StoreKind.allCases)
+  @Test("Ranges of a large value are consistent", arguments: StoreKind.allCases)
   func largeRanges(_ kind: StoreKind) async throws {
     let size = 1_500_000
     try await withObjectStore(kind) { store in
@@ -92,9 +92,9 @@ struct ReadingTests {
         for count in [1, 60_000, 65_536, 70_000, size] {
           let range = start..<min(size, start + count)
           let request = ReadRequest(range: .closed(start...(range.upperBound - 1)))
-          try await store.read(key, request) { answer in
-            guard case .content(_, .range(range), let content) = answer else {
-              Issue.record("no range \(range): \(answer)")
+          try await store.read(key, request) { result in
+            guard case .content(_, .range(range), let content) = result else {
+              Issue.record("no range \(range): \(result)")
               return
             }
             var offset = start
@@ -109,7 +109,7 @@ struct ReadingTests {
     }
   }
 
-  @Test("A reader keeps the version that it began with", arguments: StoreKind.allCases)
+  @Test("A reader keeps the version that it opened", arguments: StoreKind.allCases)
   func oneVersion(_ kind: StoreKind) async throws {
     let size = 2_000_000
     try await withObjectStore(kind) { store in
@@ -117,9 +117,9 @@ struct ReadingTests {
       _ = try await store.write(
         key, WriteRequest(length: size), from: PatternSource(size: size, seed: 1))
       for change in ["replaced", "deleted"] {
-        try await store.read(key, ReadRequest()) { answer in
-          guard case .content(_, _, let content) = answer else {
-            Issue.record("not there: \(answer)")
+        try await store.read(key, ReadRequest()) { result in
+          guard case .content(_, _, let content) = result else {
+            Issue.record("not there: \(result)")
             return
           }
           var offset = 0
@@ -148,19 +148,19 @@ struct ReadingTests {
       let key = try ObjectKey("key")
       _ = try await store.write(key, WriteRequest(length: size), from: PatternSource(size: size))
       for count in [0, 1, 3] {
-        try await store.read(key, ReadRequest()) { answer in
-          guard case .content(_, _, let content) = answer else { return }
+        try await store.read(key, ReadRequest()) { result in
+          guard case .content(_, _, let content) = result else { return }
           for _ in 0..<count { _ = try await content.next() }
         }
-        await #expect(throws: TestFault.self) {
-          try await store.read(key, ReadRequest()) { _ in throw TestFault("the client is gone") }
+        await #expect(throws: TestError.self) {
+          try await store.read(key, ReadRequest()) { _ in throw TestError("the client is gone") }
         }
       }
       try await expectPattern(store, key, size: size, seed: 0)
     }
   }
 
-  @Test("A read that is cancelled ends", arguments: StoreKind.allCases)
+  @Test("A cancelled read ends", arguments: StoreKind.allCases)
   func cancellation(_ kind: StoreKind) async throws {
     let size = 3_000_000
     try await withObjectStore(kind) { store in
@@ -169,8 +169,8 @@ struct ReadingTests {
       let kind = try await failure {
         try await withThrowingTaskGroup(of: Void.self) { group in
           group.addTask {
-            try await store.read(key, ReadRequest()) { answer in
-              guard case .content(_, _, let content) = answer else { return }
+            try await store.read(key, ReadRequest()) { result in
+              guard case .content(_, _, let content) = result else { return }
               _ = try await content.next()
               withUnsafeCurrentTask { $0?.cancel() }
               while try await content.next() != nil {}

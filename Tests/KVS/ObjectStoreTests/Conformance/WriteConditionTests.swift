@@ -4,7 +4,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("Object stores: conditions of writes")
+@Suite("Object stores: write preconditions")
 struct WriteConditionTests {
   @Test("Create only, and compare and swap", arguments: StoreKind.allCases)
   func conditions(_ kind: StoreKind) async throws {
@@ -40,7 +40,7 @@ struct WriteConditionTests {
     }
   }
 
-  @Test("The condition counts when the body has come", arguments: StoreKind.allCases)
+  @Test("The condition is checked after the body has arrived", arguments: StoreKind.allCases)
   func lateCondition(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let old = try await store.put("key", "old")
@@ -58,7 +58,7 @@ struct WriteConditionTests {
     }
   }
 
-  @Test("Of racing writers exactly one creates", arguments: StoreKind.allCases)
+  @Test("Exactly one concurrent create succeeds", arguments: StoreKind.allCases)
   func racingCreators(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       for round in 0..<Soak.size(4, soaking: 50) {
@@ -84,9 +84,9 @@ struct WriteConditionTests {
     }
   }
 
-  @Test("Increments by many clients at once are all counted", arguments: StoreKind.allCases)
+  @Test("No concurrent increment is lost", arguments: StoreKind.allCases)
   func counter(_ kind: StoreKind) async throws {
-    // All but one of those who write at once have to try again.
+    // All concurrent writers but one must retry.
     let clients = Soak.size(6, soaking: 32)
     let increments = Soak.size(5, soaking: 32)
     try await withObjectStore(kind) { store in
@@ -94,7 +94,9 @@ struct WriteConditionTests {
       try await withThrowingTaskGroup(of: Void.self) { group in
         for _ in 0..<clients {
           group.addTask {
-            for _ in 0..<increments { try await increment(store, "counter", pause: kind.lossPause) }
+            for _ in 0..<increments {
+              try await increment(store, "counter", pause: kind.conflictBackoff)
+            }
           }
         }
         try await group.waitForAll()
@@ -103,7 +105,7 @@ struct WriteConditionTests {
     }
   }
 
-  @Test("Readers beside writers see whole values", arguments: StoreKind.allCases)
+  @Test("Readers see complete values during concurrent writes", arguments: StoreKind.allCases)
   func readersBesideWriters(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let key = try ObjectKey("key")
@@ -123,9 +125,9 @@ struct WriteConditionTests {
         for _ in 0..<4 {
           group.addTask {
             for _ in 0..<Soak.size(12, soaking: 40) {
-              let (size, bytes) = try await store.read(key, ReadRequest()) { answer in
-                guard case .content(let info, _, let content) = answer else {
-                  throw TestFault("no value: \(answer)")
+              let (size, bytes) = try await store.read(key, ReadRequest()) { result in
+                guard case .content(let info, _, let content) = result else {
+                  throw TestError("no value: \(result)")
                 }
                 var bytes = ByteBuffer()
                 while var next = try await content.next() { bytes.writeBuffer(&next) }
@@ -155,13 +157,11 @@ struct WriteConditionTests {
   }
 }
 
-/// Adds one to a number, however many others do.
-///
-/// - Parameter pause: see ``StoreKind/lossPause``.
+/// Increments a counter by compare-and-swap. For `pause`, see ``StoreKind/conflictBackoff``.
 func increment(_ store: any ObjectStore, _ key: String, pause: Int = 0) async throws {
   while true {
     guard let value = try await store.get(key).value, let number = Int(value.text) else {
-      throw TestFault("\(key) has no number")
+      throw TestError("\(key) has no number")
     }
     let condition = WriteCondition.matches(.oneOf([value.info.etag]))
     let outcome = try await failure { try await store.put(key, "\(number + 1)", if: condition) }
@@ -169,7 +169,7 @@ func increment(_ store: any ObjectStore, _ key: String, pause: Int = 0) async th
     case nil: return
     case .conditionFailed:
       if pause > 0 { try await Task.sleep(for: .milliseconds(Int.random(in: 0...pause))) }
-    case .some(let kind): throw TestFault("\(kind)")
+    case .some(let kind): throw TestError("\(kind)")
     }
   }
 }

@@ -4,11 +4,11 @@ import Testing
 
 @Suite("Object stores: writing")
 struct WritingTests {
-  @Test("A write replaces the value and what is known of it", arguments: StoreKind.allCases)
+  @Test("A write replaces the content and the metadata", arguments: StoreKind.allCases)
   func replacing(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let first = try await store.put("key", "a longer value", type: "text/one")
-      let second = try await store.putAndLook("key", "short")
+      let second = try await store.putAndVerify("key", "short")
       #expect(second.contentType == nil)
       #expect(first.etag != second.etag)
       #expect(
@@ -18,20 +18,21 @@ struct WritingTests {
     }
   }
 
-  @Test("Bodies of any division arrive whole", arguments: StoreKind.allCases, [true, false])
-  func divisions(_ kind: StoreKind, lengthIsKnown: Bool) async throws {
+  @Test(
+    "A body is stored intact however it is chunked", arguments: StoreKind.allCases, [true, false])
+  func chunking(_ kind: StoreKind, lengthIsKnown: Bool) async throws {
     try await withObjectStore(kind) { store in
       let key = try ObjectKey("key")
       for size in [1, 8_000, 65_536, 262_144, 262_145, 1_000_000] {
-        for pieceSize in [1_000, 262_144, 700_000] {
+        for chunkSize in [1_000, 262_144, 700_000] {
           var pieces: [ByteBuffer] = []
-          for offset in stride(from: 0, to: size, by: pieceSize) {
+          for offset in stride(from: 0, to: size, by: chunkSize) {
             var piece = ByteBuffer()
-            Pattern.append(min(pieceSize, size - offset), from: offset, seed: 3, to: &piece)
+            Pattern.append(min(chunkSize, size - offset), from: offset, seed: 3, to: &piece)
             pieces.append(piece)
           }
           let info = try await store.write(
-            key, WriteRequest(length: lengthIsKnown ? size : nil), from: PiecesSource(pieces))
+            key, WriteRequest(length: lengthIsKnown ? size : nil), from: ChunkedSource(pieces))
           #expect(info.size == size)
           try await expectPattern(store, key, size: size, seed: 3)
         }
@@ -39,21 +40,21 @@ struct WritingTests {
     }
   }
 
-  @Test("A body that is not what was announced leaves the old value", arguments: StoreKind.allCases)
+  @Test("A body of the wrong length leaves the old value", arguments: StoreKind.allCases)
   func refusedBodies(_ kind: StoreKind) async throws {
     let size = 700_000
     try await withObjectStore(kind) { store in
-      let old = try await store.putAndLook("key", "old")
+      let old = try await store.putAndVerify("key", "old")
       let breaking = { (offset: Int) throws in
-        if offset > 600_000 { throw TestFault("reset by peer") }
+        if offset > 600_000 { throw TestError("reset by peer") }
       }
       let whole = { PatternSource(size: size) as any ObjectSource }
       let broken = { PatternSource(size: size, before: breaking) as any ObjectSource }
       let cases: [(WriteRequest, () -> any ObjectSource, ObjectStoreError.Kind)] = [
         (WriteRequest(length: size + 1), whole, .sourceFailed),
         (WriteRequest(length: size - 1), whole, .sourceFailed),
-        (WriteRequest(length: 1), { PiecesSource("") }, .sourceFailed),
-        (WriteRequest(length: 0), { PiecesSource("x") }, .sourceFailed),
+        (WriteRequest(length: 1), { ChunkedSource("") }, .sourceFailed),
+        (WriteRequest(length: 0), { ChunkedSource("x") }, .sourceFailed),
         (WriteRequest(length: nil, maximumLength: size - 1), whole, .tooLarge),
         (WriteRequest(length: size), broken, .sourceFailed),
         (WriteRequest(length: nil), broken, .sourceFailed),
@@ -84,7 +85,7 @@ struct WritingTests {
           group.addTask {
             let source = PatternSource(size: 4_000_000) { offset in
               guard offset >= count else { return }
-              // As a client that sends nothing more, until somebody gives up on it.
+              // Simulates a client that stalls until the write is cancelled.
               withUnsafeCurrentTask { $0?.cancel() }
               try await Task.sleep(for: .seconds(600))
             }
@@ -101,7 +102,7 @@ struct WritingTests {
     }
   }
 
-  @Test("What has been cancelled does nothing", arguments: StoreKind.allCases)
+  @Test("An operation in a cancelled task changes nothing", arguments: StoreKind.allCases)
   func cancelledBefore(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       try await store.put("key", "old")
@@ -129,7 +130,7 @@ struct WritingTests {
     }
   }
 
-  @Test("A large value goes in and out", arguments: StoreKind.allCases)
+  @Test("A large value round-trips", arguments: StoreKind.allCases)
   func large(_ kind: StoreKind) async throws {
     let size = kind.largeSize
     try await withObjectStore(kind) { store in
@@ -142,7 +143,7 @@ struct WritingTests {
     }
   }
 
-  @Test("The store finds itself at work", arguments: StoreKind.allCases)
+  @Test("The health check passes", arguments: StoreKind.allCases)
   func check(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       try await store.check()
@@ -151,13 +152,13 @@ struct WritingTests {
   }
 }
 
-/// Expects a key to have a value of a ``PatternSource``.
+/// Expects a key's value to be the content of a ``PatternSource``.
 func expectPattern(
   _ store: any ObjectStore, _ key: ObjectKey, size: Int, seed: UInt64
 ) async throws {
-  try await store.read(key, ReadRequest()) { answer in
-    guard case .content(let info, .whole, let content) = answer else {
-      Issue.record("no value: \(answer)")
+  try await store.read(key, ReadRequest()) { result in
+    guard case .content(let info, .whole, let content) = result else {
+      Issue.record("no value: \(result)")
       return
     }
     #expect(info.size == size)

@@ -1,15 +1,15 @@
 import Glibc
 import NIOCore
 
-/// What a worker said that it changed, and so what each key may have.
+/// The changes that a worker has logged, from which the possible values of each key follow.
 ///
-/// See `Changes` of the worker: every fifth change is a deletion.
+/// See the worker's `Changes`: every fifth change is a delete.
 struct ChangeHistory {
   private struct Key {
-    /// The change that the key is known to have come to; nil: none.
+    /// The last change that is known to be complete.
     var settled: Int?
     var isDeleted = true
-    /// Begun after that, and perhaps done.
+    /// A later change that has started and may be complete.
     var begun: Int?
   }
 
@@ -28,7 +28,7 @@ struct ChangeHistory {
     return stat(log, &status) == 0 && Int(status.st_size) > readLength
   }
 
-  /// Reads what was added to the log.
+  /// Reads the new entries of the log.
   mutating func readLog() throws {
     let file = open(log, O_RDONLY)
     guard file >= 0 else { return }
@@ -37,11 +37,11 @@ struct ChangeHistory {
     fstat(file, &status)
     var bytes = [UInt8](repeating: 0, count: Int(status.st_size) - readLength)
     let count = pread(file, &bytes, bytes.count, off_t(readLength))
-    guard count == bytes.count else { throw TestFault("cannot read \(log)") }
+    guard count == bytes.count else { throw TestError("cannot read \(log)") }
     readLength += count
     for line in String(decoding: bytes, as: UTF8.self).split(separator: "\n") {
       let words = line.split(separator: " ", maxSplits: 2)
-      guard words.count == 3, let number = Int(words[1]) else { throw TestFault("\(line)") }
+      guard words.count == 3, let number = Int(words[1]) else { throw TestError("\(line)") }
       nextNumber = max(nextNumber, number + 1)
       var key = states[String(words[2])] ?? Key()
       if words[0] == "begin" {
@@ -55,7 +55,7 @@ struct ChangeHistory {
     }
   }
 
-  /// - Parameter number: of the change whose value was found, nil if none was.
+  /// Whether a key can have the value of change `number`, or no value if that is nil.
   func isPossible(_ number: Int?, for name: String) -> Bool {
     guard let key = states[name] else { return number == nil }
     let old = key.isDeleted ? nil : key.settled
@@ -63,24 +63,24 @@ struct ChangeHistory {
     return number == old || number == (begun % 5 == 4 ? nil : begun)
   }
 
-  /// What was found is what the next changes begin from.
+  /// Records the observed state as the starting point for the next changes.
   mutating func settle(_ number: Int?, for name: String) {
     states[name] = Key(settled: number, isDeleted: number == nil, begun: nil)
   }
 
-  /// The number of the change that wrote a text, which must be whole.
+  /// Returns the number of the change that wrote a value. Throws if the value is torn.
   static func number(in text: String?) throws -> Int? {
     guard let text else { return nil }
     var bytes = ByteBuffer(string: text)
     guard let end = bytes.readableBytesView.firstIndex(of: UInt8(ascii: "\n")) else {
-      throw TestFault("half a value")
+      throw TestError("half a value")
     }
     let words = (bytes.readString(length: end + 1 - bytes.readerIndex) ?? "").split {
       $0.isWhitespace
     }
     guard words.count == 2, let number = Int(words[0]), let size = Int(words[1]),
       bytes == ByteBuffer(repeating: UInt8(number % 127), count: size)
-    else { throw TestFault("a mixed value: \(words)") }
+    else { throw TestError("a mixed value: \(words)") }
     return number
   }
 }

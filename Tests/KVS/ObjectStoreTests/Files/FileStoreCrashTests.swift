@@ -5,16 +5,17 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("File store: processes that die")
+@Suite("File store: crashes")
 struct FileStoreCrashTests {
   @Test(
-    "Killed at random moments, each key has its old value or its new one", .timeLimit(.minutes(5)))
+    "After a kill at a random moment, each key has its old or its new value",
+    .timeLimit(.minutes(5)))
   func kills() async throws {
     try await withLocalProcesses { processes in
       try await withThrowingTaskGroup(of: Void.self) { group in
         for lane in 0..<Soak.size(2, soaking: 4) {
           group.addTask {
-            // Syncs that take their time, and ones that do not.
+            // Cover both slow and fast syncs.
             let parent = lane % 2 == 0 ? diskParent : processes.directory
             try await withTemporaryDirectory(in: parent) { directory in
               try await kills(
@@ -41,7 +42,7 @@ struct FileStoreCrashTests {
         "write", "\(directory)/store", history.log, "\(history.nextNumber)")
       try await process.line(containing: "ready")
       try await waitUntil("the worker begins a change") { [history] in history.hasUnreadEntries }
-      // The moment is what is tested: any will do.
+      // Kill at a random moment.
       try await Task.sleep(for: .microseconds(Int.random(in: 0...20_000, using: &generator)))
       try await process.kill()
       leftovers += files(below: "\(directory)/store/temporary").count
@@ -59,7 +60,7 @@ struct FileStoreCrashTests {
     }
   }
 
-  @Test("What a killed upload left goes at the next start, and the old value is there")
+  @Test("A killed upload keeps the old value, and its file is removed at the next start")
   func killedUpload() async throws {
     try await withLocalProcesses { processes in
       let directory = try processes.newDirectory("store")
@@ -67,7 +68,7 @@ struct FileStoreCrashTests {
       try await store.put("key", "old")
       let process = try await FileStoreProcess(processes: processes).start("hold", directory, "key")
       try await process.line(containing: "holding")
-      // The blocks are written by the worker's own threads, a moment later.
+      // The worker writes blocks asynchronously.
       try await waitUntil("the upload has a file") {
         !files(below: "\(directory)/temporary").isEmpty
       }

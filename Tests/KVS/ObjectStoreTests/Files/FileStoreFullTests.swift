@@ -4,9 +4,9 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("File store: no room left")
+@Suite("File store: full disk")
 struct FileStoreFullTests {
-  /// The limit for the size of files needs no rights, and is met by the same calls as a full disk.
+  /// `RLIMIT_FSIZE` needs no privileges, and fails the same system calls as a full disk.
   @Test("A value that does not fit is refused and leaves nothing")
   func limitedFiles() async throws {
     try await withLocalProcesses { processes in
@@ -22,9 +22,9 @@ struct FileStoreFullTests {
     }
   }
 
-  /// `unshare` gives a file system of its own also to those who may not mount one. Where it may not
-  /// either, the limit above has to do.
-  @Test("On a full file system writes are refused, reads and deletions go on")
+  /// `unshare` lets an unprivileged user mount a tmpfs. If it is not allowed, this falls back to
+  /// `RLIMIT_FSIZE`.
+  @Test("On a full file system, writes fail while reads and deletes work")
   func fullFileSystem() async throws {
     try await withLocalProcesses { processes in
       let directory = try processes.newDirectory("small")
@@ -43,8 +43,8 @@ struct FileStoreFullTests {
     }
   }
 
-  /// A file system without room for a further file or directory.
-  @Test("A store whose killed process filled the disk begins again")
+  /// The file system runs out of inodes.
+  @Test("A store restarts after a killed process has filled the disk")
   func leftoversFillTheDisk() async throws {
     try await withLocalProcesses { processes in
       let directory = try processes.newDirectory("small")

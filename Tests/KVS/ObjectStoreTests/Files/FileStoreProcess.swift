@@ -1,6 +1,6 @@
 import LocalServers
 
-/// Starts the process that uses a store in tests.
+/// Starts `file-store-worker`.
 struct FileStoreProcess {
   static let executable = "\(Repository.programs)/file-store-worker"
 

@@ -6,7 +6,7 @@ import Testing
 
 @Suite("File store: one directory for several processes")
 struct FileStoreSharingTests {
-  @Test("Two processes that compare and swap lose nothing")
+  @Test("Compare-and-swap across processes loses no update")
   func counter() async throws {
     try await withLocalProcesses { processes in
       let directory = try processes.newDirectory("store")

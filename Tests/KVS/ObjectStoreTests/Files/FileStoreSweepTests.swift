@@ -7,7 +7,7 @@ import Testing
 
 @Suite("File store: sweeping")
 struct FileStoreSweepTests {
-  @Test("Values that have expired are removed with their directories, others stay")
+  @Test("Only expired values are removed, together with their directories")
   func sweeping() async throws {
     let clock = TestClock()
     try await withTemporaryDirectory { directory in
@@ -24,13 +24,13 @@ struct FileStoreSweepTests {
       #expect(files(below: "\(directory)/values") == ["later/key=", "stays="])
       #expect(directories(below: "\(directory)/values") == ["later"])
       clock.advance(by: 1)
-      // Also one that another process stored.
+      // A sweep also removes values that another process stored.
       #expect(try await fileStore(directory, clock: clock).sweep() == 1)
       #expect(files(below: "\(directory)/values") == ["stays="])
     }
   }
 
-  @Test("A value that is written beside a sweep is not removed")
+  @Test("A value that is written during a sweep is not removed")
   func freshValues() async throws {
     let clock = TestClock()
     try await withTemporaryDirectory { directory in
@@ -52,7 +52,7 @@ struct FileStoreSweepTests {
     }
   }
 
-  @Test("A service that runs sweeps by itself")
+  @Test("A running store sweeps periodically")
   func running() async throws {
     let clock = TestClock()
     try await withTemporaryDirectory { directory in
@@ -71,7 +71,7 @@ struct FileStoreSweepTests {
     }
   }
 
-  @Test("A sweep says which files are damaged, and leaves them")
+  @Test("A sweep skips corrupt files")
   func damaged() async throws {
     let clock = TestClock()
     try await withTemporaryDirectory { directory in
@@ -85,7 +85,7 @@ struct FileStoreSweepTests {
     }
   }
 
-  @Test("Directories that a killed writer left empty go")
+  @Test("A sweep removes empty directories that a killed writer left")
   func emptyDirectories() async throws {
     let clock = TestClock()
     try await withTemporaryDirectory { directory in

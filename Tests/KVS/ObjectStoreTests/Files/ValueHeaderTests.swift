@@ -5,7 +5,7 @@ import Testing
 
 @Suite("File store: headers")
 struct ValueHeaderTests {
-  @Test("A header is read as it was written, and the content follows")
+  @Test("A header round-trips and is followed by the content")
   func roundTrip() throws {
     for key in ["a", String(repeating: "日", count: 341)] {
       for type in [nil, "", "text/plain", String(repeating: "x", count: 4096)] {
@@ -26,7 +26,7 @@ struct ValueHeaderTests {
     }
   }
 
-  @Test("No changed byte goes unseen")
+  @Test("Every corrupted byte is detected")
   func damage() throws {
     let header = try Self.header("key", expires: 5, contentType: "text/plain")
     for index in 0..<header.length {
@@ -39,7 +39,7 @@ struct ValueHeaderTests {
     }
   }
 
-  @Test("Less than a header is not one")
+  @Test("A truncated header is incomplete")
   func incomplete() throws {
     let header = try Self.header("key", expires: nil, contentType: "text/plain")
     for count in 0..<header.length {

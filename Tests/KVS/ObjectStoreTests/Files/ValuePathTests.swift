@@ -5,7 +5,7 @@ import Testing
 
 @Suite("File store: names")
 struct ValuePathTests {
-  @Test("Keys become paths that people can read")
+  @Test("Keys map to readable paths")
   func examples() throws {
     let x = String(repeating: "x", count: 248)
     let cases = [
@@ -18,7 +18,7 @@ struct ValuePathTests {
     for (key, path) in cases { #expect(ValuePath(try ObjectKey(key)).text == path) }
   }
 
-  @Test("Any key has a path of its own, of names that are safe, and can be read back from it")
+  @Test("Every key maps to a unique, safe and reversible path")
   func roundTrip() throws {
     var generator = SeededRandom(seed: 2)
     let random = (0..<Soak.size(500, soaking: 5_000)).map { _ in
@@ -40,7 +40,7 @@ struct ValuePathTests {
     }
   }
 
-  @Test("Names that no key has are not read as one")
+  @Test("File names that no key maps to are ignored")
   func foreignNames() {
     for name in [
       "", "a b", "a%2", "a%zz=", "%41", "%2e", "é", "a%", "==", "a=b", "%%", "%-%",
@@ -50,7 +50,7 @@ struct ValuePathTests {
     }
   }
 
-  @Test("The directory of a prefix is where its keys lie, and never outside")
+  @Test("The directory of a prefix contains its keys and never escapes the root")
   func directories() {
     let cases = [
       "": "", "a": "", "a/": "a", "a/b": "a", "/": "%", "a//": "a/%", "../": "%2E%2E",

@@ -5,7 +5,7 @@ import Testing
 
 @Suite("Object store in memory")
 struct MemoryObjectStoreTests {
-  @Test("All values together are bounded, those that are being written too")
+  @Test("The capacity covers stored values and writes in progress")
   func bound() async throws {
     let store = MemoryObjectStore(maximumBytes: 1_000)
     try await store.put("a", String(repeating: "x", count: 600))
@@ -13,7 +13,7 @@ struct MemoryObjectStoreTests {
       try await failure { try await store.put("b", String(repeating: "x", count: 401)) } == .full)
     try await store.put("b", String(repeating: "x", count: 400))
     #expect(try await failure { try await store.put("c", "x") } == .full)
-    // The old value stays until the new one is there: both count.
+    // The old value remains until the new one is complete, so both count.
     #expect(
       try await failure { try await store.put("a", String(repeating: "y", count: 600)) } == .full)
     #expect(try await store.text("a")?.count == 600)
@@ -21,8 +21,8 @@ struct MemoryObjectStoreTests {
     try await store.put("c", String(repeating: "x", count: 600))
   }
 
-  @Test("What a refused body took is given back")
-  func givenBack() async throws {
+  @Test("A rejected write releases its memory")
+  func released() async throws {
     let store = MemoryObjectStore(maximumBytes: 100_000)
     try await store.put("key", "old")
     for _ in 0..<5 {
@@ -44,7 +44,7 @@ struct MemoryObjectStoreTests {
         writing: "key", WriteRequest(length: nil), from: PatternSource(size: 99_997)) == nil)
   }
 
-  @Test("What has expired makes room")
+  @Test("Removing expired values frees capacity")
   func sweeping() async throws {
     let clock = TestClock()
     let store = MemoryObjectStore(maximumBytes: 10, clock: clock.wallClock)

@@ -23,7 +23,7 @@ struct RemovalTests {
       let (sweeper, writer) = (stores[0], stores[1])
       try await writer.put("key", "old", expires: clock.now)
       clock.advance(by: sweeper.bucket.configuration.sweepDelay)
-      // For all that the writer knows, the delete is still on its way.
+      // The delete is dropped, so the writer must assume that it is still in flight.
       await sweeper.sweeper.sweepOnce()
       #expect(proxy.requests.last?.hasPrefix("DELETE") == true)
       let before = proxy.requests.count

@@ -6,14 +6,14 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: expired values go")
+@Suite("S3: sweeping")
 struct SweepTests {
   /// Returns the names in the bucket, including those of expired objects.
   private func objects(_ store: S3ObjectStore) async throws -> [String] {
     try await store.bucket.listPage(ListRequest(), nil, limit: 100).entries.map(\.name)
   }
 
-  @Test("A round removes what has expired, and nothing else", arguments: S3Server.Kind.allCases)
+  @Test("A sweep removes only expired values", arguments: S3Server.Kind.allCases)
   func round(_ kind: S3Server.Kind) async throws {
     let server = try await SharedS3Server.server(kind)
     let bucket = try await server.newBucket()
@@ -34,13 +34,13 @@ struct SweepTests {
     #expect(try await objects(store) == ["key 1", "key 3", "key 5", "later"])
   }
 
-  @Test("A value that is written anew in that moment stays")
+  @Test("A value that is rewritten during its removal survives")
   func rewritten() async throws {
     let clock = TestClock()
     let server = try await SharedS3Server.server(.seaweedfs)
     let bucket = try await server.newBucket()
     let direct = try s3Store(server.endpoint, bucket: bucket, clock: clock)
-    // The new value comes between the look at the old one and its removal.
+    // The new value is written between the sweep's lookup and its delete.
     let isWritten = Observed(false)
     try await FaultProxy.with(server.port) { head, _ in
       head.method == .DELETE && !isWritten.current ? .refuse(503, "SlowDown") : .none
@@ -65,7 +65,7 @@ struct SweepTests {
     }
   }
 
-  @Test("What a read finds expired is removed by the running store")
+  @Test("The running store removes expired values that reads find")
   func found() async throws {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()

@@ -2,14 +2,14 @@ import NIOCore
 import ObjectStore
 import Testing
 
-/// A value as a test reads it.
+/// A value that has been read in full.
 struct StoredValue: Sendable, Hashable {
   var info: ObjectInfo
   var part: ReadPart
   var text: String
 }
 
-/// What a test read.
+/// A ``ReadResult`` whose content has been read in full.
 enum ReadOutcome: Sendable, Hashable {
   case value(StoredValue)
   case notModified(ObjectInfo)
@@ -30,12 +30,12 @@ extension ObjectStore {
       try ObjectKey(key),
       WriteRequest(
         length: text.utf8.count, contentType: type, expires: expires, condition: condition),
-      from: PiecesSource(text))
+      from: ChunkedSource(text))
   }
 
   func get(_ key: String, _ request: ReadRequest = ReadRequest()) async throws -> ReadOutcome {
-    try await read(try ObjectKey(key), request) { answer in
-      switch answer {
+    try await read(try ObjectKey(key), request) { result in
+      switch result {
       case .content(let info, let part, let content):
         var bytes = ByteBuffer()
         while var next = try await content.next() { bytes.writeBuffer(&next) }
@@ -51,7 +51,7 @@ extension ObjectStore {
   /// Writes a value, expects a read to report the same metadata, and returns what the read reports.
   ///
   /// S3's response to a write has no modification time, so the write may report a later second.
-  func putAndLook(
+  func putAndVerify(
     _ key: String, _ text: String, type: String? = nil, expires: Int64? = nil
   ) async throws -> ObjectInfo {
     var written = try await put(key, text, type: type, expires: expires)
@@ -61,14 +61,14 @@ extension ObjectStore {
     return read
   }
 
-  /// The text of a key; nil if it has none.
+  /// Returns a value as text, or nil if the key is missing.
   func text(_ key: String) async throws -> String? { try await get(key).value?.text }
 
   func remove(_ key: String, if condition: WriteCondition = .none) async throws {
     try await delete(try ObjectKey(key), if: condition)
   }
 
-  /// All entries, page by page; of folds what they begin with.
+  /// Returns the keys and common prefixes of all pages.
   func names(_ request: ListRequest = ListRequest()) async throws -> [String] {
     var request = request
     var names: [String] = []
@@ -77,7 +77,7 @@ extension ObjectStore {
       names += page.entries.map(\.name)
       guard let next = page.next else { return names }
       if let after = request.after, Bytes(next) <= Bytes(after) {
-        throw TestFault("after \(after) comes \(next)")
+        throw TestError("after \(after) comes \(next)")
       }
       request.after = next
     }

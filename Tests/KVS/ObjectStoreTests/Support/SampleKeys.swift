@@ -1,4 +1,4 @@
-/// Keys that stores have got wrong.
+/// Keys that stores tend to mishandle.
 enum SampleKeys {
   static let all: [String] = [
     "a", "a/", "a//", "a//b", "a/b", "a/b/c", "a-b", "a.b", "a b", "a+b", "a%2Fb", "a%", "%", "=",
@@ -31,7 +31,7 @@ enum SampleKeys {
     String(repeating: "x", count: 256),
   ]
 
-  /// A key of a random length that is built of what is dangerous.
+  /// Returns a random key that is built from problematic fragments.
   static func random(using generator: inout some RandomNumberGenerator) -> String {
     let pieces = [
       "a", "b", "/", "/", "-", ".", "=", "%", " ", "é", "0", "~", "%+", "x=", "日",

@@ -5,7 +5,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-/// Stores that hold to the same promises: the conformance suites run against each.
+/// The backends that the conformance suites run against.
 enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
   case memory
   case file
@@ -14,16 +14,16 @@ enum StoreKind: String, CaseIterable, Sendable, CustomTestStringConvertible {
 
   var testDescription: String { rawValue }
 
-  /// The longest pause of a writer that lost a race, in milliseconds. Where each attempt takes a
-  /// server's time, losers that do not wait only keep winners from finishing.
-  var lossPause: Int {
+  /// The maximum delay after a lost race, in milliseconds. On a slow backend, immediate retries
+  /// would only delay the winner.
+  var conflictBackoff: Int {
     switch self {
     case .memory, .file: 0
     case .minio, .seaweedfs: Soak.size(50, soaking: 300)
     }
   }
 
-  /// What is large for it, within the time of a test.
+  /// The largest value that the backend handles within the time of a test.
   var largeSize: Int {
     switch self {
     case .memory: Soak.size(16 << 20, soaking: 64 << 20)
@@ -85,7 +85,7 @@ extension ObjectStore {
   }
 }
 
-/// Runs `body` with a new, empty store, which runs as a service beside it.
+/// Runs `body` with a new, empty store, which runs as a service meanwhile.
 func withObjectStore<Result: Sendable>(
   _ kind: StoreKind, clock: TestClock = TestClock(),
   _ body: (any ObjectStore) async throws -> Result
@@ -108,7 +108,6 @@ func withObjectStore<Result: Sendable>(
   }
 }
 
-/// A file store in a directory, for tests.
 func fileStore(
   _ directory: String, clock: TestClock = TestClock()
 ) throws(ObjectStoreError) -> FileObjectStore {

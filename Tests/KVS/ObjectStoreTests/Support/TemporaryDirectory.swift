@@ -1,19 +1,19 @@
 import Glibc
 
-/// Runs `body` with a new directory, which is removed afterwards with all that is in it.
+/// Runs `body` with a temporary directory, and then removes it recursively.
 ///
-/// - Parameter parent: where it is made; in memory by default, where there is room.
+/// - Parameter parent: Defaults to a tmpfs, if there is one with enough space.
 func withTemporaryDirectory<Result>(
   in parent: String = scratchParent, _ body: (String) async throws -> Result
 ) async throws -> Result {
   var template = Array("\(parent)/object-store-XXXXXX".utf8CString)
-  guard mkdtemp(&template) != nil else { throw TestFault("cannot make a directory in \(parent)") }
+  guard mkdtemp(&template) != nil else { throw TestError("cannot make a directory in \(parent)") }
   let path = String(decoding: template.dropLast().map(UInt8.init(bitPattern:)), as: UTF8.self)
   defer { removeTree(path) }
   return try await body(path)
 }
 
-/// A directory whose syncs are real.
+/// A directory on a real disk, where syncs take time.
 let diskParent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
 
 private let scratchParent: String = {
@@ -24,7 +24,7 @@ private let scratchParent: String = {
   return isRoomy ? "/dev/shm" : diskParent
 }()
 
-struct TestFault: Error, CustomStringConvertible {
+struct TestError: Error, CustomStringConvertible {
   let description: String
 
   init(_ description: String) { self.description = description }
@@ -53,7 +53,7 @@ private func removeTree(_ path: String) {
   rmdir(path)
 }
 
-/// Calls `visit` with everything below a path, what is in a directory before the directory.
+/// Calls `visit` with every entry below a path, children before their directory.
 private func walk(_ path: String, _ visit: (String, _ isDirectory: Bool) -> Void) {
   guard let stream = opendir(path) else { return }
   var entries: [(name: String, isDirectory: Bool)] = []

@@ -1,7 +1,7 @@
 import ObjectStore
 import Synchronization
 
-/// A clock that tests set.
+/// A manually advanced clock.
 final class TestClock: Sendable {
   private let time: Mutex<Int64>
 

@@ -2,8 +2,8 @@ import NIOCore
 import ObjectStore
 import TestSupport
 
-/// A body of some pieces.
-final class PiecesSource: ObjectSource {
+/// A source that returns the given chunks.
+final class ChunkedSource: ObjectSource {
   private var pieces: [ByteBuffer]
 
   init(_ pieces: [ByteBuffer]) { self.pieces = pieces.reversed() }
@@ -13,14 +13,14 @@ final class PiecesSource: ObjectSource {
   func next() async throws -> ByteBuffer? { pieces.popLast() }
 }
 
-/// A body of any size that needs no memory: each word says where it stands.
+/// A source of any size that generates ``Pattern`` bytes on demand.
 final class PatternSource: ObjectSource {
-  static let pieceSize = 60_000
+  static let chunkSize = 60_000
   private let size: Int
   private let seed: UInt64
   private var offset = 0
   private var piece = ByteBuffer()
-  /// Called with the number of bytes that were given before each piece.
+  /// Called before each chunk with the number of bytes returned so far.
   private let before: ((Int) async throws -> Void)?
 
   init(size: Int, seed: UInt64 = 0, before: ((Int) async throws -> Void)? = nil) {
@@ -33,13 +33,13 @@ final class PatternSource: ObjectSource {
     try await before?(offset)
     guard offset < size else { return nil }
     piece.clear()
-    Pattern.append(min(Self.pieceSize, size - offset), from: offset, seed: seed, to: &piece)
+    Pattern.append(min(Self.chunkSize, size - offset), from: offset, seed: seed, to: &piece)
     offset += piece.readableBytes
     return piece
   }
 }
 
-/// Bytes that follow from where they stand and a seed.
+/// Deterministic bytes that depend on their offset and a seed.
 enum Pattern {
   static func append(_ count: Int, from offset: Int, seed: UInt64, to buffer: inout ByteBuffer) {
     buffer.writeWithUnsafeMutableBytes(minimumWritableBytes: count) { bytes in
@@ -48,14 +48,14 @@ enum Pattern {
     }
   }
 
-  /// Whether bytes are those that stand at an offset.
+  /// Whether a buffer holds the pattern at an offset.
   static func matches(_ buffer: ByteBuffer, from offset: Int, seed: UInt64 = 0) -> Bool {
     var expected = ByteBuffer()
     append(buffer.readableBytes, from: offset, seed: seed, to: &expected)
     return expected == buffer
   }
 
-  /// Whole words of a table that repeats after a prime number of bytes: fast without optimization.
+  /// Copying from a table is fast even in debug builds. Its period is prime.
   private static let table: [UInt8] = {
     var generator = SeededRandom(seed: 1)
     return (0..<period).map { _ in UInt8(truncatingIfNeeded: generator.next()) }

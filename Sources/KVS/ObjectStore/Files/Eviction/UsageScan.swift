@@ -40,11 +40,11 @@ struct UsageScan {
   init(of root: Descriptor, exempt: String?, _ cancellation: CancellationFlag)
     throws(ObjectStoreError)
   {
-    try visit("", in: root, exempt: exempt, cancellation)
+    try scan("", in: root, exempt: exempt, cancellation)
     keepOldest()
   }
 
-  private mutating func visit(
+  private mutating func scan(
     _ directory: String, in root: Descriptor, exempt: String?, _ cancellation: CancellationFlag
   ) throws(ObjectStoreError) {
     try DirectoryStream.forEach(in: root, directory) { bytes throws(ObjectStoreError) in
@@ -53,7 +53,7 @@ struct UsageScan {
       let path = directory.isEmpty ? name : "\(directory)/\(name)"
       guard path != exempt, let file = FileUsage(path, in: root) else { return }
       if file.isDirectory {
-        try visit(path, in: root, exempt: exempt, cancellation)
+        try scan(path, in: root, exempt: exempt, cancellation)
       } else {
         total += file.size
         oldest.append(file)

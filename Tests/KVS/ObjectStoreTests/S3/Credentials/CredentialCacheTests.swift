@@ -3,9 +3,9 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: credentials that expire")
+@Suite("S3: credential cache")
 struct CredentialCacheTests {
-  /// Gives credentials with numbers, or fails, as a test says.
+  /// Returns numbered credentials, or fails on demand.
   private final class Source: AWSCredentialSource {
     let name = "test"
     let clock: TestClock
@@ -32,7 +32,7 @@ struct CredentialCacheTests {
     try await cache.current().accessKeyID
   }
 
-  @Test("Fetched once for all, and again before they end")
+  @Test("Concurrent callers share one fetch, and credentials are refreshed before expiry")
   func refresh() async throws {
     let clock = TestClock()
     let source = Source(clock)
@@ -46,13 +46,13 @@ struct CredentialCacheTests {
     #expect(try await id(cache) == "1")
     #expect(source.count == 1)
     clock.advance(by: 2)
-    // The old ones serve until the new ones are there.
+    // The old credentials are used until the refresh completes.
     while try await id(cache) == "1" { await Task.yield() }
     #expect(try await id(cache) == "2")
     #expect(source.count == 2)
   }
 
-  @Test("Old ones are used while they are good and new ones cannot be had")
+  @Test("Valid credentials remain in use while the refresh fails")
   func failures() async throws {
     let clock = TestClock()
     let source = Source(clock)
@@ -70,7 +70,7 @@ struct CredentialCacheTests {
     #expect(Int(try await id(cache)) ?? 0 >= 3)
   }
 
-  @Test("What a server does not take is fetched anew")
+  @Test("Rejected credentials are fetched again")
   func discarded() async throws {
     let clock = TestClock()
     let source = Source(clock)
@@ -84,7 +84,7 @@ struct CredentialCacheTests {
     #expect(try await id(cache) == "2")
   }
 
-  @Test("New ones are fetched at once after a refusal, but not with every refusal")
+  @Test("The immediate fetch after a rejection is rate-limited")
   func refused() async throws {
     let clock = TestClock()
     let source = Source(clock)

@@ -5,10 +5,10 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: credentials as the SDKs find them")
+@Suite("S3: credential chain")
 struct CredentialChainTests {
   private func fetch(_ variables: [String: String]) async throws -> AWSCredentials? {
-    // No machine of this name hands out roles.
+    // Do not contact the real instance metadata service.
     var variables = variables
     if variables["AWS_EC2_METADATA_SERVICE_ENDPOINT"] == nil {
       variables["AWS_EC2_METADATA_DISABLED"] = "true"
@@ -31,7 +31,7 @@ struct CredentialChainTests {
   private static let fetched = AWSCredentials(
     accessKeyID: "ID", secretAccessKey: "SECRET", sessionToken: "TOKEN", expires: 1_893_456_000)
 
-  @Test("The environment goes first, with its session token")
+  @Test("Environment variables take precedence and include the session token")
   func environment() async throws {
     var variables = ["AWS_ACCESS_KEY_ID": "A", "AWS_SECRET_ACCESS_KEY": "B"]
     var expected = AWSCredentials(accessKeyID: "A", secretAccessKey: "B")
@@ -46,7 +46,7 @@ struct CredentialChainTests {
     #expect("\(expected) \(String(reflecting: expected))" == "(redacted) (redacted)")
   }
 
-  @Test("Profiles of the shared files")
+  @Test("Profiles are read from the shared files")
   func profiles() async throws {
     try await withTemporaryDirectory { directory in
       let (config, credentials) = ("\(directory)/config", "\(directory)/credentials")
@@ -85,9 +85,9 @@ struct CredentialChainTests {
     }
   }
 
-  @Test("A web identity is given to STS, the token as it is at that moment")
+  @Test("The current web identity token is sent to STS")
   func webIdentity() async throws {
-    let answer = """
+    let document = """
       <AssumeRoleWithWebIdentityResponse xmlns="https://sts.amazonaws.com/doc/2011-06-15/">
       <AssumeRoleWithWebIdentityResult><Credentials><AccessKeyId>ID</AccessKeyId>
       <SecretAccessKey>SECRET</SecretAccessKey><SessionToken>TOKEN</SessionToken>
@@ -96,7 +96,7 @@ struct CredentialChainTests {
       """
     try await withTemporaryDirectory { directory in
       try await CredentialServer.with { request in
-        // What STS itself looks at.
+        // The same checks that STS makes.
         guard request.method == "POST", request.target == "/",
           request.headers.first(name: "content-type") == "application/x-www-form-urlencoded",
           request.body.contains("Action=AssumeRoleWithWebIdentity&Version=2011-06-15&"),
@@ -107,7 +107,7 @@ struct CredentialChainTests {
             403, "<ErrorResponse><Error><Code>InvalidIdentityToken</Code></Error></ErrorResponse>"
           )
         }
-        return (200, answer)
+        return (200, document)
       } _: { server in
         let variables = [
           "AWS_WEB_IDENTITY_TOKEN_FILE": "\(directory)/token",
@@ -130,7 +130,7 @@ struct CredentialChainTests {
     }
   }
 
-  @Test("A container's service gets its token, and only a host that may have it")
+  @Test("The container token is sent only to trusted hosts")
   func container() async throws {
     try await withTemporaryDirectory { directory in
       try write("pod-token\n", to: "\(directory)/token")
@@ -165,7 +165,7 @@ struct CredentialChainTests {
     }
   }
 
-  @Test("The instance metadata service is asked as its version 2 wants it")
+  @Test("Instance metadata is requested with IMDSv2")
   func instance() async throws {
     try await CredentialServer.with { request in
       let role = "/latest/meta-data/iam/security-credentials/"

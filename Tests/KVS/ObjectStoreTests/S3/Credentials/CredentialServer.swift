@@ -3,7 +3,7 @@ import NIOHTTP1
 import Synchronization
 import TestSupport
 
-/// A service on this machine that answers short requests as a test says.
+/// A local HTTP server with scripted responses.
 final class CredentialServer: Sendable {
   struct Request: Sendable {
     var method: String
@@ -12,7 +12,7 @@ final class CredentialServer: Sendable {
     var body: String
   }
 
-  typealias Answer = @Sendable (Request) -> (status: Int, body: String)
+  typealias Responder = @Sendable (Request) -> (status: Int, body: String)
 
   let port: Int
   private let seen = Mutex<[Request]>([])
@@ -23,23 +23,24 @@ final class CredentialServer: Sendable {
   private init(port: Int) { self.port = port }
 
   static func with<Result: Sendable>(
-    _ answer: @escaping Answer, _ body: (CredentialServer) async throws -> Result
+    _ respond: @escaping Responder, _ body: (CredentialServer) async throws -> Result
   ) async throws -> Result {
     let listener = try await ConnectionListener {
       try $0.pipeline.syncOperations.configureHTTPServerPipeline()
     }
     let server = CredentialServer(port: listener.port)
     return try await listener.run { connection, _ in
-      await server.serve(connection, answer)
+      await server.serve(connection, respond)
     } _: {
       try await body(server)
     }
   }
 
   private func serve(
-    _ connection: NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>, _ answer: Answer
+    _ connection: NIOAsyncChannel<HTTPServerRequestPart, HTTPServerResponsePart>,
+    _ respond: Responder
   ) async {
-    // Clients may go at any time.
+    // Clients may disconnect at any time.
     try? await connection.executeThenClose { inbound, outbound in
       var head: HTTPRequestHead?
       var body = ""
@@ -52,7 +53,7 @@ final class CredentialServer: Sendable {
           let request = Request(
             method: head.method.rawValue, target: head.uri, headers: head.headers, body: body)
           seen.withLock { $0.append(request) }
-          let (status, text) = answer(request)
+          let (status, text) = respond(request)
           try await outbound.write(
             .head(
               HTTPResponseHead(

@@ -25,7 +25,7 @@ struct XMLReaderTests {
 
     """
 
-  @Test("Elements, texts, references, comments and CDATA are read wherever they are cut")
+  @Test("Elements, text, references, comments and CDATA are parsed at any chunk boundary")
   func sample() throws {
     let bytes = Array(Self.sample.utf8)
     let expected: [XMLReader.Event] = [
@@ -47,7 +47,7 @@ struct XMLReaderTests {
   }
 
   @Test(
-    "What is no XML of a service is refused",
+    "Malformed XML and document type declarations are rejected",
     arguments: [
       "<!DOCTYPE a [<!ENTITY b 'c'>]><a/>", "<a></b>", "</a>", "<a/><b/>", "text", "<a>&b;</a>",
       "<a>&amp</a>", "<a b=<c></a>", "< a/>", "<a>&#x110000;</a>", "<a>&#-1;</a>", "<>",
@@ -55,7 +55,7 @@ struct XMLReaderTests {
     ])
   func malformed(_ text: String) {
     #expect(throws: XMLError.self) {
-      // What follows shows where a text ends.
+      // The extra tag ends any pending text.
       let all = try Self.events([Array(text.utf8), Array("<end>".utf8)])
       if !all.isComplete { throw XMLError.malformed("cut") }
     }
@@ -71,7 +71,7 @@ struct XMLReaderTests {
     }
   }
 
-  @Test("Any bytes give events or an error, the same in any division")
+  @Test("Random input gives the same result however it is chunked")
   func fuzz() {
     var random = SeededRandom(seed: 5)
     let alphabet = Array("<>/!-[]CDATA?&;#x\"' a=b\u{e9}".utf8)
@@ -109,7 +109,7 @@ struct XMLReaderTests {
     #expect(try XMLFields(Array(text.utf8))["UploadId"] == "7")
   }
 
-  @Test("A list is read with its keys decoded, and not without what it needs")
+  @Test("A listing has its keys decoded, and is rejected if incomplete")
   func list() throws {
     let text = """
       <ListBucketResult><Name>b</Name><Prefix/><IsTruncated>true</IsTruncated>

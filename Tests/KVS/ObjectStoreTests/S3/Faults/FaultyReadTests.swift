@@ -5,16 +5,17 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3 misbehaves: reads")
+@Suite("S3 faults: reads")
 struct FaultyReadTests {
   private static let value = (0..<20_000).map { "line \($0)\n" }.joined()
 
   @Test(
-    "A read is answered with the whole value after a server's trouble",
+    "A read returns the whole value after temporary failures",
     arguments: [
       Fault.refuse(500, "InternalError"), .refuse(503, "SlowDown"), .refuse(502, ""),
-      .refuse(429, "Throttling"), .drop, .loseAnswer, .cut(0), .cut(1), .cut(100_000),
-      .say("HTTP/1.1 500 X\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"), .say("what?\r\n"),
+      .refuse(429, "Throttling"), .drop, .loseResponse, .cut(0), .cut(1), .cut(100_000),
+      .respondWith("HTTP/1.1 500 X\r\nContent-Length: 0\r\nConnection: close\r\n\r\n"),
+      .respondWith("what?\r\n"),
     ])
   func recovers(_ fault: Fault) async throws {
     try await withFaultyStore { head, number in
@@ -29,7 +30,7 @@ struct FaultyReadTests {
     }
   }
 
-  @Test("A value whose connection breaks often is read to its end as long as it moves on")
+  @Test("A read resumes any number of times while it makes progress")
   func progress() async throws {
     try await withFaultyStore { head, _ in
       head.method == .GET ? .cut(20_000) : .none
@@ -40,7 +41,7 @@ struct FaultyReadTests {
     }
   }
 
-  @Test("Why a HEAD is refused is asked of a GET")
+  @Test("A rejected HEAD is repeated as a GET to find the reason")
   func refusedHead() async throws {
     for (code, kind) in [("ExpiredToken", "the credentials"), ("What", "What")] {
       try await withFaultyStore { head, _ in
@@ -56,7 +57,7 @@ struct FaultyReadTests {
     }
   }
 
-  @Test("A value that stalls is asked for again from there")
+  @Test("A stalled read resumes at its offset")
   func stalls() async throws {
     try await withFaultyStore(bodyIdleTimeout: .milliseconds(200)) {
       head, number in
@@ -69,8 +70,8 @@ struct FaultyReadTests {
     }
   }
 
-  @Test("A reader that stops gives its connection to others, and reads on from there")
-  func givesWay() async throws {
+  @Test("A paused reader releases its connection and resumes later")
+  func releasesConnection() async throws {
     let server = try await SharedS3Server.server()
     let store = try s3Store(server.endpoint, bucket: try await server.newBucket()) {
       $0.maximumConnections = 1
@@ -80,11 +81,11 @@ struct FaultyReadTests {
     _ = try await store.write(
       try ObjectKey("large"), WriteRequest(length: size), from: PatternSource(size: size))
     try await store.put("small", "value")
-    let count = try await store.read(try ObjectKey("large"), ReadRequest()) { answer in
-      guard case .content(_, _, let content) = answer else { return 0 }
+    let count = try await store.read(try ObjectKey("large"), ReadRequest()) { result in
+      guard case .content(_, _, let content) = result else { return 0 }
       var offset = 0
       while let part = try await content.next() {
-        // The only connection is this one's.
+        // The outer read holds the only connection.
         if offset == 0 { #expect(try await store.text("small") == "value") }
         #expect(Pattern.matches(part, from: offset))
         offset += part.readableBytes
@@ -94,8 +95,8 @@ struct FaultyReadTests {
     #expect(count == size)
   }
 
-  @Test("Trouble that lasts is said, with no value")
-  func lasting() async throws {
+  @Test("A persistent failure is reported as an error")
+  func persistentFailure() async throws {
     for (fault, kind) in [
       (Fault.refuse(500, "InternalError"), ObjectStoreError.Kind.unavailable),
       (.refuse(503, "SlowDown"), .busy), (.drop, .unavailable), (.cut(10), .unavailable),
@@ -122,20 +123,20 @@ struct FaultyReadTests {
       try await direct.put("key", Self.value)
       var text = ""
       let kind = try await failure {
-        text = try await store.read(try ObjectKey("key"), ReadRequest()) { answer in
-          guard case .content(_, _, let content) = answer else { return "" }
+        text = try await store.read(try ObjectKey("key"), ReadRequest()) { result in
+          guard case .content(_, _, let content) = result else { return "" }
           var bytes = try await content.next() ?? ByteBuffer()
           try await direct.put("key", String(Self.value.reversed()))
           while var next = try await content.next() { bytes.writeBuffer(&next) }
           return String(buffer: bytes)
         }
       }
-      // Where the first connection took all it had with it, the second one had the old value whole.
+      // If the first connection delivered nothing, the retry read the whole old value.
       #expect(kind == .unavailable || (kind == nil && text == Self.value))
     }
   }
 
-  @Test("Where lists are not allowed, a refused read is a missing key; else it is a refusal")
+  @Test("A 403 means a missing key only if listing is not allowed")
   func missingWithoutList() async throws {
     for (isListAllowed, status) in [(true, 403), (false, 403), (false, 404)] {
       try await withFaultyStore { head, _ in

@@ -6,9 +6,9 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("S3 misbehaves: writes")
+@Suite("S3 faults: writes")
 struct FaultyWriteTests {
-  /// What happens to the first request that makes a value visible.
+  /// Returns a plan that injects a fault into the first request that commits a value.
   private static func first(_ fault: Fault, _ method: HTTPMethod = .PUT) -> FaultProxy.Plan {
     let isDone = Mutex(false)
     return { head, _ in
@@ -22,9 +22,9 @@ struct FaultyWriteTests {
   }
 
   @Test(
-    "A conditional write that was stored and lost its answer is a success",
-    arguments: [Fault.loseAnswer, .refuseAfter(500, "InternalError")])
-  func lostAnswer(_ fault: Fault) async throws {
+    "A conditional write succeeds if it was stored but its response was lost",
+    arguments: [Fault.loseResponse, .refuseAfter(500, "InternalError")])
+  func lostResponse(_ fault: Fault) async throws {
     try await withFaultyStore(Self.first(fault)) { store, direct, _ in
       let info = try await store.put("new", "value", if: .isMissing)
       #expect(try await direct.get("new").value?.info.etag == info.etag)
@@ -38,7 +38,7 @@ struct FaultyWriteTests {
   }
 
   @Test(
-    "A write that was not stored is sent again",
+    "A write that was not stored is retried",
     arguments: [
       Fault.drop, .refuse(500, "InternalError"), .refuse(503, "SlowDown"),
       .refuse(409, "ConditionalRequestConflict"), .refuse(409, "OperationAborted"),
@@ -53,7 +53,7 @@ struct FaultyWriteTests {
     }
   }
 
-  @Test("A condition that does not hold is said, also after trouble")
+  @Test("A failed precondition is reported after a retry")
   func conditionFailed() async throws {
     try await withFaultyStore(Self.first(.refuse(503, "SlowDown"))) { store, direct, _ in
       try await direct.put("key", "theirs")
@@ -64,13 +64,14 @@ struct FaultyWriteTests {
     }
   }
 
-  @Test("What became of a write is not claimed where nobody can know")
+  @Test("An unknown outcome is reported as possibly applied")
   func unknown() async throws {
     try await withFaultyStore(Self.first(.drop)) { store, direct, _ in
       try await direct.put("key", "theirs")
       do throws(ObjectStoreError) {
         _ = try await store.write(
-          try key("key"), WriteRequest(length: 4, condition: .isMissing), from: PiecesSource("mine")
+          try key("key"), WriteRequest(length: 4, condition: .isMissing),
+          from: ChunkedSource("mine")
         )
         Issue.record("stored over a value")
       } catch {
@@ -89,7 +90,7 @@ struct FaultyWriteTests {
     }
   }
 
-  @Test("Who may not read is told that a value is there, and not to try again")
+  @Test("Without read permission, creating an existing key fails without retries")
   func createWithoutReading() async throws {
     try await withFaultyStore { head, _ in
       head.method == .PUT ? .none : .refuse(403, "AccessDenied")
@@ -102,7 +103,7 @@ struct FaultyWriteTests {
     }
   }
 
-  @Test("A 503 that is not of S3 may come after a write")
+  @Test("A 503 from a proxy may follow an applied write")
   func foreignUnavailable() async throws {
     for (fault, isKnown) in [(Fault.refuseAfter(503, ""), true), (.refuse(503, ""), false)] {
       try await withFaultyStore(Self.first(fault)) { store, direct, _ in
@@ -117,9 +118,9 @@ struct FaultyWriteTests {
     }
   }
 
-  @Test("A removal whose answer was lost is a success")
+  @Test("A delete succeeds if its response was lost")
   func lostRemoval() async throws {
-    for fault in [Fault.loseAnswer, .refuseAfter(500, "InternalError"), .drop] {
+    for fault in [Fault.loseResponse, .refuseAfter(500, "InternalError"), .drop] {
       try await withFaultyStore(Self.first(fault, .DELETE)) { store, direct, _ in
         let info = try await direct.put("key", "value")
         try await store.remove("key", if: .matches(.oneOf([info.etag])))
@@ -129,9 +130,9 @@ struct FaultyWriteTests {
   }
 
   @Test(
-    "A value of many parts survives trouble with parts and with the last request",
+    "A multipart upload survives faults in parts and in the completion",
     arguments: [
-      Fault.drop, .loseAnswer, .refuse(500, "InternalError"), .refuseAfter(500, "InternalError"),
+      Fault.drop, .loseResponse, .refuse(500, "InternalError"), .refuseAfter(500, "InternalError"),
       .refuse(200, "InternalError"), .refuse(409, "ConditionalRequestConflict"),
       .refuseAfter(409, "ConditionalRequestConflict"),
     ])
@@ -142,7 +143,7 @@ struct FaultyWriteTests {
       if head.uri.contains("partNumber=2") {
         return parts.withLock { count in
           count += 1
-          // Only what takes long fails after it has begun to answer.
+          // Only slow operations can fail after sending a 200.
           if case .refuse(200, _) = fault { return .none }
           return count == 1 ? fault : .none
         }
@@ -154,8 +155,8 @@ struct FaultyWriteTests {
         try ObjectKey("key"), WriteRequest(length: nil, condition: .isMissing),
         from: PatternSource(size: size))
       #expect(info.size == size)
-      let read = try await direct.read(try ObjectKey("key"), ReadRequest()) { answer in
-        guard case .content(let info, _, let content) = answer else { return nil as ETag? }
+      let read = try await direct.read(try ObjectKey("key"), ReadRequest()) { result in
+        guard case .content(let info, _, let content) = result else { return nil as ETag? }
         var offset = 0
         while let part = try await content.next() {
           #expect(Pattern.matches(part, from: offset))
@@ -167,8 +168,8 @@ struct FaultyWriteTests {
     }
   }
 
-  /// S3 forgets an upload that lost a race, and says so only when it is to be completed again.
-  @Test("An upload that is gone is not claimed to be stored, and can be tried again")
+  /// S3 discards an upload that lost a race, and reports that only when completion is retried.
+  @Test("A discarded upload fails and can be retried")
   func forgotten() async throws {
     let answers = Mutex([(409, "ConditionalRequestConflict"), (404, "NoSuchUpload")])
     try await withFaultyStore(partBytes: 5 << 20) { head, _ in
@@ -210,8 +211,8 @@ struct FaultyWriteTests {
     }
   }
 
-  @Test("An upload that is given up while it begins is aborted")
-  func givenUpAtTheBeginning() async throws {
+  @Test("An upload that is cancelled while it starts is aborted")
+  func cancelledAtStart() async throws {
     let writing = Mutex<Task<ObjectStoreError.Kind?, any Error>?>(nil)
     try await withFaultyStore(partBytes: 5 << 20) { head, _ in
       if head.uri.contains("uploads") { writing.withLock { $0 }?.cancel() }

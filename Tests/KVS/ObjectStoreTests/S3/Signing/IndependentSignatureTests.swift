@@ -6,9 +6,10 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: signatures, beside botocore's")
+@Suite("S3: signatures compared with botocore")
 struct IndependentSignatureTests {
-  /// Signs each line (`METHOD`, target, `name=value` of headers, apart by tabs) as S3's SDK does.
+  /// Signs each line with botocore. A line has tab-separated method, target and `name=value`
+  /// headers.
   private static let script = """
     from botocore.auth import S3SigV4Auth
     from botocore.awsrequest import AWSRequest
@@ -68,12 +69,12 @@ struct IndependentSignatureTests {
       fclose(file)
       return try await server.boto3(Self.script, "\(directory)/requests")
     }
-    // A process keeps its last lines only.
+    // The process helper keeps only the last lines of output.
     #expect(Array(signatures.suffix(expected.count)) == expected)
     #expect(expected.count >= 100)
   }
 
-  @Test("Keys of every kind go through a server that verifies, and boto3 reads and writes the same")
+  @Test("Unusual keys are signed correctly and interoperate with boto3")
   func keys() async throws {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()

@@ -25,8 +25,7 @@ extension SignatureVector {
     + "7WZ0wq5VSXDvp75YU9HFvlRd8Tx6q6fE8YQcHNVXAkiY9q6d+xo0rKwT38xVqr7ZD0u0iPPkUL64lIZbqBAz+scqKml"
     + "zm8FDrypNC9Yjc8fPOLn9FX9KSYvKTr4rvx3iSIlTJabIQwj2ICCR/oLxBA=="
 
-  /// The classic suite (aws-sig-v4-test-suite), but for its tests of paths with dots, which S3 does
-  /// not resolve.
+  /// AWS's aws-sig-v4-test-suite, without the cases of dot segments, which S3 does not normalize.
   static let classic: [SignatureVector] = [
     SignatureVector(
       name: "get-vanilla",

@@ -3,7 +3,6 @@ import Testing
 
 @testable import ObjectStore
 
-/// Requests with the signatures that AWS publishes for them.
 @Suite("S3: published signatures")
 struct SignatureVectorTests {
   @Test("The classic suite", arguments: SignatureVector.classic)
@@ -22,7 +21,7 @@ struct SignatureVectorTests {
     #expect(authorization.hasSuffix("Signature=\(vector.signature)"))
   }
 
-  @Test("The examples of the documentation of S3", arguments: SignatureVector.examples)
+  @Test("The examples in the S3 documentation", arguments: SignatureVector.examples)
   func example(_ vector: SignatureVector) throws {
     let time = try #require(AWSTime.seconds(httpDate: "Fri, 24 May 2013 00:00:00 GMT"))
     let signature = SignatureV4(

@@ -3,9 +3,9 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: memory of parts")
+@Suite("S3: part memory")
 struct PartMemoryPoolTests {
-  @Test("Parts that hold some and want more come to their end, one after the other")
+  @Test("Growing parts do not deadlock")
   func noDeadlock() async throws {
     let memory = PartMemoryPool(size: 1000, partBytes: 300, timeout: .seconds(600))
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -24,8 +24,8 @@ struct PartMemoryPoolTests {
     #expect(memory.free == 1000)
   }
 
-  /// Also those of a part whose task is over, and is still held by its group.
-  @Test("Bytes go when their memory is given back")
+  /// A finished task that its group still holds must not keep the bytes alive.
+  @Test("Closing a part frees its bytes and its reservation")
   func bytes() async throws {
     let memory = PartMemoryPool(size: 1000, partBytes: 300, timeout: .seconds(600))
     var source = LengthCheckedSource(PatternSource(size: 500), WriteRequest(length: nil))
@@ -42,7 +42,7 @@ struct PartMemoryPoolTests {
     last.close()
   }
 
-  @Test("Parts of which little has come leave room for others")
+  @Test("Slow uploads leave memory for others")
   func slowParts() async throws {
     let memory = PartMemoryPool(size: 1000, partBytes: 300, timeout: .seconds(600))
     var slow: [PartBuffer] = []
@@ -54,7 +54,7 @@ struct PartMemoryPoolTests {
     let fast = memory.makeBuffer()
     try await fast.grow(to: 300)
     #expect(memory.free == 600)
-    // The rest of one part stays free for the first.
+    // Enough memory stays free for the priority part to reach its full size.
     let late = PartMemoryPool(size: 300, partBytes: 300, timeout: .milliseconds(10))
     let (first, second) = (late.makeBuffer(), late.makeBuffer())
     try await first.grow(to: 10)
@@ -70,7 +70,7 @@ struct PartMemoryPoolTests {
     second.close()
   }
 
-  @Test("Who is cancelled while it waits takes nothing")
+  @Test("A cancelled waiter reserves nothing")
   func cancellation() async throws {
     let memory = PartMemoryPool(size: 100, partBytes: 100, timeout: .seconds(600))
     let holder = memory.makeBuffer()

@@ -5,26 +5,26 @@ import NIOPosix
 import Synchronization
 import TestSupport
 
-/// What a test does to one request on its way to S3, or to its answer.
+/// A fault that is injected into one S3 request or its response.
 enum Fault: Sendable {
   case none
-  /// Not passed on, and refused.
+  /// Responds with an error status and code, without forwarding the request.
   case refuse(Int, String)
-  /// Carried out, and then refused.
+  /// Forwards the request, and then responds with an error.
   case refuseAfter(Int, String)
-  /// Not passed on: the connection ends.
+  /// Closes the connection without forwarding the request.
   case drop
-  /// Carried out, and then the connection ends without an answer.
-  case loseAnswer
-  /// The connection ends after so many bytes of the answer's body.
+  /// Forwards the request, and then closes the connection without a response.
+  case loseResponse
+  /// Closes the connection after this many bytes of the response body.
   case cut(Int)
-  /// Nothing follows after so many bytes of the answer's body.
+  /// Stalls after this many bytes of the response body.
   case stall(Int)
-  /// Another answer, byte by byte.
-  case say(String)
+  /// Responds with these raw bytes.
+  case respondWith(String)
 }
 
-/// Stands between a store and a server of S3, and makes it misbehave as a test says.
+/// A proxy between a store and an S3 server that injects faults.
 final class FaultProxy: Sendable {
   typealias Plan = @Sendable (HTTPRequestHead, Int) -> Fault
 
@@ -38,7 +38,7 @@ final class FaultProxy: Sendable {
 
   private init(port: Int) { self.port = port }
 
-  /// - Parameter plan: by the head of a request and its number, from 0.
+  /// - Parameter plan: Chooses the fault, given a request's head and its zero-based index.
   static func with<Result: Sendable>(
     _ target: Int, _ plan: @escaping Plan, _ body: (FaultProxy) async throws -> Result
   ) async throws -> Result {
@@ -66,7 +66,7 @@ final class FaultProxy: Sendable {
     _ connection: NIOAsyncChannel<HTTPServerRequestPart, ByteBuffer>, _ upstream: HTTPUpstream,
     _ plan: Plan
   ) async {
-    // What ends a connection here is part of the plan.
+    // Connection errors are expected here.
     try? await connection.executeThenClose { inbound, outbound in
       var head: HTTPRequestHead?
       var body = ByteBuffer()
@@ -80,33 +80,34 @@ final class FaultProxy: Sendable {
             seen.append("\(head.method) \(head.uri)")
             return seen.count - 1
           }
-          let goesOn = try await answer(head, body, plan(head, number), upstream, outbound)
-          if !goesOn { return }
+          let staysOpen = try await respond(head, body, plan(head, number), upstream, outbound)
+          if !staysOpen { return }
         }
       }
     }
   }
 
-  /// Whether the connection lives on.
-  private func answer(
+  /// Serves one request, and returns whether the connection stays open.
+  private func respond(
     _ head: HTTPRequestHead, _ body: ByteBuffer, _ fault: Fault, _ upstream: HTTPUpstream,
     _ outbound: NIOAsyncChannelOutboundWriter<ByteBuffer>
   ) async throws -> Bool {
     switch fault {
     case .drop: return false
-    case .say(let text):
+    case .respondWith(let text):
       try await outbound.write(ByteBuffer(string: text))
       return true
     case .refuse(let status, let code):
-      try await outbound.write(refusal(head, status, code))
+      try await outbound.write(errorResponse(head, status, code))
       return true
-    case .none, .refuseAfter, .loseAnswer, .cut, .stall: break
+    case .none, .refuseAfter, .loseResponse, .cut, .stall: break
     }
-    let response = try await pass(head, body, upstream)
+    let response = try await forward(head, body, upstream)
     let value = try await response.collect(upTo: 1 << 30)
     switch fault {
-    case .refuseAfter(let status, let code): try await outbound.write(refusal(head, status, code))
-    case .loseAnswer: return false
+    case .refuseAfter(let status, let code):
+      try await outbound.write(errorResponse(head, status, code))
+    case .loseResponse: return false
     case .cut(let count):
       try await outbound.write(text(response, value, count))
       return false
@@ -118,7 +119,7 @@ final class FaultProxy: Sendable {
     return true
   }
 
-  private func pass(
+  private func forward(
     _ head: HTTPRequestHead, _ body: ByteBuffer, _ upstream: HTTPUpstream
   ) async throws -> HTTPUpstreamResponse {
     var headers = head.headers
@@ -144,7 +145,7 @@ final class FaultProxy: Sendable {
     return text
   }
 
-  private func refusal(_ head: HTTPRequestHead, _ status: Int, _ code: String) -> ByteBuffer {
+  private func errorResponse(_ head: HTTPRequestHead, _ status: Int, _ code: String) -> ByteBuffer {
     let document = "<Error><Code>\(code)</Code><Message>as planned</Message></Error>"
     let body = head.method == .HEAD ? "" : document
     return ByteBuffer(

@@ -2,7 +2,7 @@ import LocalServers
 import NIOHTTP1
 import ObjectStore
 
-/// Runs `body` with a store whose way to S3 is disturbed, and one on the same bucket whose is not.
+/// Runs `body` with a store behind a fault proxy, and a direct store on the same bucket.
 ///
 /// Neither probes the server, so the proxy sees exactly the requests that Amazon S3 would get.
 func withFaultyStore<Result: Sendable>(

@@ -48,7 +48,7 @@ enum SharedS3Server {
   }
 }
 
-/// A continuation that is resumed by the first who comes.
+/// A continuation that ignores every resume after the first.
 private final class Once: Sendable {
   private let continuation: Observed<CheckedContinuation<S3Server, any Error>?>
 
@@ -65,7 +65,7 @@ private final class Once: Sendable {
   }
 }
 
-/// A store on a bucket, with retries that do not wait long.
+/// Returns a store on a bucket, with short retry delays.
 func s3Store(
   _ endpoint: String, bucket: String, clock: TestClock = TestClock(),
   _ change: (inout S3Configuration) -> Void = { _ in }

@@ -5,10 +5,10 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: what signatures are made of")
-struct SigningPiecesTests {
+@Suite("S3: percent-encoding and time formats")
+struct EncodingTests {
   @Test(
-    "Names are encoded as S3 reads them",
+    "Names are percent-encoded as S3 expects",
     arguments: [
       ("a b+c%/d", "a%20b%2Bc%25/d"), ("//x/", "//x/"), ("[é]", "%5B%C3%A9%5D"), ("~-._", "~-._"),
       ("a=b&c?d#e", "a%3Db%26c%3Fd%23e"), ("*'()!", "%2A%27%28%29%21"), ("\u{1}\n", "%01%0A"),
@@ -18,7 +18,7 @@ struct SigningPiecesTests {
     #expect(PercentEncoding.decodeText(encoded.utf8, plusIsSpace: true) == text)
   }
 
-  @Test("What a list encodes is decoded: spaces as plus signs, too", arguments: SampleKeys.all)
+  @Test("Listed names are decoded, including plus signs as spaces", arguments: SampleKeys.all)
   func decoding(_ key: String) {
     let encoded = PercentEncoding.encode(key)
     #expect(
@@ -28,12 +28,12 @@ struct SigningPiecesTests {
     #expect(PercentEncoding.decodeText(form.utf8, plusIsSpace: true).map(Bytes.init) == Bytes(key))
   }
 
-  @Test("What is not encoded is refused", arguments: ["%", "%4", "%zz", "%ff", "a%C3"])
+  @Test("Invalid percent-encoding is rejected", arguments: ["%", "%4", "%zz", "%ff", "a%C3"])
   func undecodable(_ text: String) {
     #expect(PercentEncoding.decodeText(text.utf8, plusIsSpace: true) == nil)
   }
 
-  @Test("Days are counted as the calendar does")
+  @Test("Times are formatted and parsed")
   func calendar() throws {
     for (seconds, text) in [
       (0, "19700101T000000Z"), (951_782_400, "20000229T000000Z"), (-1, "19691231T235959Z"),

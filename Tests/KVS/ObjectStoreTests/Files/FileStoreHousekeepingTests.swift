@@ -5,10 +5,10 @@ import Testing
 
 @testable import ObjectStore
 
-/// What is in the directory besides values, and what is not.
-@Suite("File store: order in the directory")
-struct FileStoreOrderTests {
-  @Test("Directories go with their last value, and nothing temporary stays")
+/// Cleanup of directories and temporary files, locks, and unusable directories.
+@Suite("File store: housekeeping")
+struct FileStoreHousekeepingTests {
+  @Test("Deleting all values leaves no directories or temporary files")
   func emptyDirectories() async throws {
     try await withTemporaryDirectory { directory in
       let store = try fileStore(directory)
@@ -20,7 +20,7 @@ struct FileStoreOrderTests {
     }
   }
 
-  @Test("Writers and deleters of one directory do not disturb each other")
+  @Test("Concurrent writes and deletes in one directory do not interfere")
   func directoryRaces() async throws {
     try await withTemporaryDirectory { directory in
       let stores = try [fileStore(directory), fileStore(directory)]
@@ -43,7 +43,7 @@ struct FileStoreOrderTests {
     }
   }
 
-  @Test("What a refused body left is removed at once")
+  @Test("The temporary file of a rejected body is removed immediately")
   func refusedBodies() async throws {
     try await withTemporaryDirectory { directory in
       let store = try fileStore(directory)
@@ -59,7 +59,7 @@ struct FileStoreOrderTests {
     }
   }
 
-  @Test("A store that begins leaves alone what another one is writing, and takes what is left over")
+  @Test("Startup removes orphaned files, but not the uploads of another process")
   func leftovers() async throws {
     try await withTemporaryDirectory { directory in
       let left = "\(directory)/temporary/0123"
@@ -84,7 +84,7 @@ struct FileStoreOrderTests {
     }
   }
 
-  @Test("A write gives up when another process keeps a lock")
+  @Test("A write times out if another process holds the lock")
   func lockTimeout() async throws {
     try await withTemporaryDirectory { directory in
       let store = try FileObjectStore(
@@ -107,7 +107,7 @@ struct FileStoreOrderTests {
     }
   }
 
-  @Test("A directory that cannot be used is said so when the store begins")
+  @Test("An unusable directory fails at startup")
   func unusable() async throws {
     try await withTemporaryDirectory { directory in
       close(open("\(directory)/file", O_WRONLY | O_CREAT, 0o600))
@@ -117,14 +117,14 @@ struct FileStoreOrderTests {
     }
   }
 
-  @Test("A store whose directory is gone says so when it is asked")
-  func goneDirectory() async throws {
+  @Test("The health check fails if the directory is removed")
+  func removedDirectory() async throws {
     try await withTemporaryDirectory { directory in
       let store = try fileStore("\(directory)/store")
       try await store.put("key", "value")
       try await store.check()
       #expect(rename("\(directory)/store", "\(directory)/moved") == 0)
-      // What is open goes on.
+      // Open descriptors keep working after a rename.
       try await store.check()
       #expect(try await store.text("key") == "value")
       for name in directories(below: "\(directory)/moved/temporary") {
@@ -136,7 +136,7 @@ struct FileStoreOrderTests {
     }
   }
 
-  @Test("Directories of many values are listed page by page")
+  @Test("Large directories are listed page by page")
   func wideDirectory() async throws {
     try await withTemporaryDirectory { directory in
       let store = try fileStore(directory)

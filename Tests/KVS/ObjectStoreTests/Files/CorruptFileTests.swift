@@ -3,14 +3,14 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("File store: damaged files")
-struct DamagedFileTests {
+@Suite("File store: corrupt files")
+struct CorruptFileTests {
   enum Damage: String, CaseIterable, Sendable {
     case empty, shorterHeader, shorter, longer, changedHeader, otherKey
   }
 
   @Test(
-    "A damaged file is never a value, and is written over", arguments: Damage.allCases,
+    "A corrupt file is never served, and can be overwritten", arguments: Damage.allCases,
     [10, 300_000])
   func damaged(_ damage: Damage, size: Int) async throws {
     try await withTemporaryDirectory { directory in
@@ -50,14 +50,14 @@ struct DamagedFileTests {
     }
   }
 
-  @Test("A file that loses its end while it is read ends the read with an error")
+  @Test("A file that is truncated during a read fails the read")
   func shorterWhileRead() async throws {
     try await withTemporaryDirectory { directory in
       let store = try fileStore(directory)
       try await store.put("key", String(repeating: "x", count: 2_000_000))
       let kind = try await failure {
-        try await store.read(try ObjectKey("key"), ReadRequest()) { answer in
-          guard case .content(_, _, let content) = answer else { return }
+        try await store.read(try ObjectKey("key"), ReadRequest()) { result in
+          guard case .content(_, _, let content) = result else { return }
           _ = try await content.next()
           #expect(truncate("\(directory)/values/key=", 1_000_000) == 0)
           while try await content.next() != nil {}
@@ -72,7 +72,7 @@ struct DamagedFileTests {
     defer { close(file) }
     var bytes = [UInt8](repeating: 0, count: 1_000_000)
     let count = read(file, &bytes, bytes.count)
-    guard count > 0 else { throw TestFault("cannot read \(path)") }
+    guard count > 0 else { throw TestError("cannot read \(path)") }
     bytes.removeLast(bytes.count - count)
     edit(&bytes)
     #expect(pwrite(file, bytes, bytes.count, 0) == bytes.count)

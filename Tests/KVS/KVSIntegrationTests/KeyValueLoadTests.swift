@@ -7,9 +7,9 @@ import NIOPosix
 import TestSupport
 import Testing
 
-/// Clients that are many, slow, or both.
-@Suite(.serialized) struct KeyValueCrowdTests {
-  /// Connections of this process; raises its limit of open files first.
+/// Resource limits with many clients, slow clients and large values.
+@Suite(.serialized) struct KeyValueLoadTests {
+  /// Raises this process's limit on open files, and opens `count` connections.
   private func connect(_ count: Int, to port: Int) throws -> [Int32] {
     var limit = rlimit()
     getrlimit(__rlimit_resource_t(RLIMIT_NOFILE.rawValue), &limit)
@@ -50,17 +50,17 @@ import Testing
     }
   }
 
-  @Test func aFullServerMakesRoomForNewClients() async throws {
+  @Test func aFullServerEvictsIdleConnections() async throws {
     try await withKeyValueServer("--max-connections", "64") { server, _ in
       let descriptors = try connect(500, to: server.port)
       defer { for descriptor in descriptors { close(descriptor) } }
       for _ in 0..<5 {
-        // Who comes before the others have made room is sent away.
+        // A client is rejected if it arrives before idle connections have been closed.
         try await eventually("there is room") {
           (try? await server.send(.PUT, "/v", "x"))?.status == 200 ? true : nil
         }
       }
-      // Those that made room are gone once their event loops had time for it.
+      // Evicted connections close asynchronously on their event loops.
       try await eventually("the server is within its limit") {
         try await server.metrics().sum("kvs_connections") <= 65 ? true : nil
       }
@@ -72,10 +72,10 @@ import Testing
     try await withKeyValueServer("--idle-timeout", "5s") { server, _ in
       let head = "HTTP/1.1\r\nhost: x\r\ncontent-length: 26\r\n\r\n"
       let value = "abcdefghijklmnopqrstuvwxyz"
-      async let silent = PlainConnection.with(port: server.port) { try await $0.textToTheEnd() }
+      async let silent = PlainConnection.with(port: server.port) { try await $0.textUntilClosed() }
       async let stalled = PlainConnection.with(port: server.port) { connection in
         try await connection.write("PUT /stalled \(head)hello")
-        return try await connection.textToTheEnd()
+        return try await connection.textUntilClosed()
       }
       let slow = try await PlainConnection.with(port: server.port) { connection in
         try await connection.write("PUT /slow \(head)")
@@ -94,7 +94,7 @@ import Testing
     }
   }
 
-  /// Clients that stop reading a large value cost buffers, not values.
+  /// A stalled reader of a large value costs a buffer, not the whole value.
   @Test func slowReadersCostABufferEach() async throws {
     try await withKeyValueServer { server, processes in
       let size = Soak.size(64 << 20, soaking: 256 << 20)
@@ -120,7 +120,7 @@ import Testing
   }
 
   /// Each value is larger than the memory that the server may use.
-  @Test func muchGoesInAndOutInLittleMemory() async throws {
+  @Test func largeValuesStreamInBoundedMemory() async throws {
     try await withKeyValueServer { server, processes in
       let size = Soak.size(80 << 20, soaking: 1 << 30)
       try await upload(size, to: "/0", of: server, processes)
@@ -147,7 +147,7 @@ import Testing
     #expect(process.output.last == "\(size)")
   }
 
-  /// Sends zeros, from a file that takes no room.
+  /// Uploads zeros from a sparse file.
   private func upload(
     _ size: Int, to path: String, of server: KeyValueServer, _ processes: LocalProcesses
   ) async throws {

@@ -3,8 +3,8 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: values with the same bytes, which S3 does not tell apart")
-struct SameBytesTests {
+@Suite("S3: rewrites with identical content and ETag")
+struct SameETagTests {
   private func withStores<Result>(
     _ count: Int, _ clock: TestClock, _ body: ([S3ObjectStore]) async throws -> Result
   ) async throws -> Result {
@@ -14,7 +14,7 @@ struct SameBytesTests {
       try (0..<count).map { _ in try s3Store(server.endpoint, bucket: bucket, clock: clock) })
   }
 
-  @Test("What was seen expired, and was written anew with the same bytes, is not removed")
+  @Test("An expired value that was rewritten with the same content is not removed")
   func rewritten() async throws {
     let clock = TestClock()
     try await withStores(2, clock) { stores in
@@ -27,14 +27,14 @@ struct SameBytesTests {
       try await other.put("key", "same")
       #expect(await store.sweeper.remove(seen) == false)
       #expect(try await store.text("key") == "same")
-      // Also if it is going to end at the same time.
+      // The same holds if the new value has the same expiry.
       try await other.put("key", "same", expires: seen.expires)
       #expect(await store.sweeper.remove(seen) == false)
       #expect(try await store.sweeper.metadata.find(key) != nil)
     }
   }
 
-  @Test("The sweep removes what ended some minutes ago, and nothing that is being written")
+  @Test("The sweep waits for its delay, and skips keys that are being written")
   func sweep() async throws {
     let clock = TestClock()
     try await withStores(1, clock) { stores in
@@ -58,7 +58,7 @@ struct SameBytesTests {
     }
   }
 
-  @Test("Of several processes that create the same value over an expired one, one does")
+  @Test("Exactly one process creates an identical value over an expired one")
   func creators() async throws {
     let clock = TestClock()
     try await withStores(8, clock) { stores in
