@@ -16,9 +16,9 @@ struct AccessControl: Sendable {
   var isOpen: Bool { tokens == nil && trustedHeader == nil }
 
   /// Throws a 401 or 403 unless the request has a permission for a key, or for a listing's prefix.
-  func check(_ permission: Permission, _ key: String, for context: borrowing RequestContext)
-    throws(ErrorResponse)
-  {
+  func check(
+    _ permission: Permission, _ key: String, for context: borrowing RequestContext
+  ) throws(ErrorResponse) {
     if isOpen { return }
     let headers = context.headers
     if let trustedHeader,

@@ -59,17 +59,17 @@ struct LockHandler {
     return true
   }
 
-  private func lock(_ key: ObjectKey, _ info: LockInfo, _ context: inout RequestContext)
-    async throws
-  {
+  private func lock(
+    _ key: ObjectKey, _ info: LockInfo, _ context: inout RequestContext
+  ) async throws {
     try await locks.acquire(key, for: info)
     try await context.send(text: "OK")
   }
 
   /// - Parameter info: Nil for an empty body, which some versions send for `force-unlock`.
-  private func unlock(_ key: ObjectKey, _ info: LockInfo?, _ context: inout RequestContext)
-    async throws
-  {
+  private func unlock(
+    _ key: ObjectKey, _ info: LockInfo?, _ context: inout RequestContext
+  ) async throws {
     if let info {
       var locked = key
       // The client's unlock address may differ from its lock address.

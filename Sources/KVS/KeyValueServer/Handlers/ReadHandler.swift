@@ -71,9 +71,7 @@ struct ReadHandler {
 
   private func respondWithoutContent(
     _ key: ObjectKey, _ result: ReadResult, _ context: inout RequestContext
-  )
-    async throws
-  {
+  ) async throws {
     switch result {
     case .notModified(let info):
       var head = context.makeHead(.notModified)

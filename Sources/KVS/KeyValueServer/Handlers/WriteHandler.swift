@@ -47,8 +47,7 @@ struct WriteHandler {
     try access.check(.write, key.text, for: context)
     let condition = try context.headers.writeCondition()
     if case .isMissing = condition {
-      throw ErrorResponse.badRequest(
-        "If-None-Match is not supported for DELETE: use If-Match")
+      throw ErrorResponse.badRequest("If-None-Match is not supported for DELETE: use If-Match")
     }
     if try await lockHandler.respondIfLockRequest(key, RequestBody(context.exchange), &context) {
       return

@@ -45,9 +45,7 @@ struct RequestContext {
   }
 
   /// Sends an error as one line of text, or as a JSON object if the client accepts JSON.
-  mutating func send(
-    _ response: ErrorResponse
-  ) async throws {
+  mutating func send(_ response: ErrorResponse) async throws {
     var head = makeHead(response.status)
     if let range = response.contentRange { head.add("content-range", range) }
     for challenge in response.challenges { head.add("www-authenticate", challenge) }

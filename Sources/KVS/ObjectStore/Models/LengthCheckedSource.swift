@@ -60,16 +60,14 @@ package struct LengthCheckedSource {
     guard let buffer else {
       hasEnded = true
       if let length = request.length, length != received {
-        throw ObjectStoreError(
-          .sourceFailed, "the body ended after \(received) of \(length) bytes")
+        throw ObjectStoreError(.sourceFailed, "the body ended after \(received) of \(length) bytes")
       }
       return nil
     }
     received += buffer.readableBytes
     if let length = request.length {
       if received > length {
-        throw ObjectStoreError(
-          .sourceFailed, "the body has more than the \(length) bytes declared")
+        throw ObjectStoreError(.sourceFailed, "the body has more than the \(length) bytes declared")
       }
     } else if received > request.maximumLength {
       throw ObjectStoreError(

@@ -27,8 +27,7 @@ struct FileError: Error, Hashable {
     if self != .damaged { return storeError("cannot read a value") }
     // Escaping keeps the message on one line.
     let name = key.text.debugDescription
-    return ObjectStoreError(
-      .corrupt, "the file of key \(name) is corrupt: overwrite or delete it")
+    return ObjectStoreError(.corrupt, "the file of key \(name) is corrupt: overwrite or delete it")
   }
 }
 

@@ -27,9 +27,7 @@ final class BlockingFileStore: Sendable {
   /// Opens a key's file, even if the value has expired.
   ///
   /// - Throws: `corrupt`, or an I/O error.
-  func open(
-    _ key: ObjectKey, blocking: Bool
-  ) throws(ObjectStoreError) -> ValueFile.OpenResult {
+  func open(_ key: ObjectKey, blocking: Bool) throws(ObjectStoreError) -> ValueFile.OpenResult {
     try ValueFile.open(
       key, at: ValuePath(key), in: directory.values, blocking: blocking || !supportsNonblockingReads
     )
@@ -64,9 +62,7 @@ final class BlockingFileStore: Sendable {
   }
 
   /// Deletes a value if the condition holds. Returns false if another process holds the key's lock.
-  func remove(
-    _ key: ObjectKey, if condition: WriteCondition
-  ) throws(ObjectStoreError) -> Bool {
+  func remove(_ key: ObjectKey, if condition: WriteCondition) throws(ObjectStoreError) -> Bool {
     try change(key, "cannot delete a value") { path throws(ObjectStoreError) in
       try check(condition, for: key)
       try changeFile(at: path, "cannot delete a value") { () throws(FileError) in

@@ -103,9 +103,7 @@ package final class FileObjectStore: ObjectStore {
       return (try listing.page(), listing.damaged)
     }
     if !damaged.isEmpty {
-      logger.error(
-        "a listing skipped corrupt files", metadata: ["count": "\(damaged.count)"]
-      )
+      logger.error("a listing skipped corrupt files", metadata: ["count": "\(damaged.count)"])
     }
     return page
   }

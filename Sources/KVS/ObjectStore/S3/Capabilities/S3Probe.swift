@@ -59,9 +59,9 @@ struct S3Probe {
   }
 
   /// Whether the server rejects a request because of a condition that does not hold.
-  private func isRejected(_ call: S3Call, by precondition: S3Precondition)
-    async throws(ObjectStoreError) -> Bool
-  {
+  private func isRejected(
+    _ call: S3Call, by precondition: S3Precondition
+  ) async throws(ObjectStoreError) -> Bool {
     var call = call
     call.headers += precondition.headers
     return try await bucket.client.perform(call).status == 412

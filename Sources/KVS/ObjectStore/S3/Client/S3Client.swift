@@ -6,13 +6,14 @@ import Synchronization
 
 /// Signs and sends S3 requests, and retries them after temporary failures.
 final class S3Client: Sendable {
+  private typealias CachedSigner = (time: Int64, credentials: AWSCredentials, signer: SignatureV4)
+
   let endpoint: S3Endpoint
   private let region: String
   private let configuration: S3Configuration
   private let upstream: HTTPUpstream
   private let credentials: CredentialCache
-  private let lastSigner = Mutex<(time: Int64, credentials: AWSCredentials, signer: SignatureV4)?>(
-    nil)
+  private let lastSigner = Mutex<CachedSigner?>(nil)
 
   init(
     _ configuration: S3Configuration, eventLoopGroup: any EventLoopGroup
@@ -51,8 +52,7 @@ final class S3Client: Sendable {
   func perform(_ call: S3Call) async throws(ObjectStoreError) -> S3Response {
     let policy = configuration.retries
     let attempts = call.attempts ?? policy.attempts
-    let start = NIODeadline.now()
-    let deadline = start + TimeAmount(policy.timeout)
+    let deadline = NIODeadline.now() + TimeAmount(policy.timeout)
     var mayHaveRun = false
     var hasNewCredentials = false
     var attempt = 0
@@ -92,9 +92,9 @@ final class S3Client: Sendable {
 
   // MARK: One attempt
 
-  private func attemptOnce(_ call: S3Call, deadline: NIODeadline) async throws(S3AttemptError)
-    -> S3Response
-  {
+  private func attemptOnce(
+    _ call: S3Call, deadline: NIODeadline
+  ) async throws(S3AttemptError) -> S3Response {
     let credentials = try await currentCredentials()
     let response: S3Response
     do throws(HTTPUpstreamError) {

@@ -34,8 +34,7 @@ struct EnvironmentCredentials: AWSCredentialSource {
       return AWSCredentials(
         accessKeyID: id, secretAccessKey: secret, sessionToken: environment["AWS_SESSION_TOKEN"])
     default:
-      throw AWSCredentialError(
-        "AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must both be set")
+      throw AWSCredentialError("AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY must both be set")
     }
   }
 }

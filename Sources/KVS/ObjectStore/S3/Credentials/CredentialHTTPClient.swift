@@ -54,9 +54,7 @@ final class CredentialHTTPClient: Sendable {
   }
 
   /// Parses the JSON credentials of the container endpoint and of instance metadata.
-  static func parse(
-    _ body: [UInt8], source: String
-  ) throws(AWSCredentialError) -> AWSCredentials {
+  static func parse(_ body: [UInt8], source: String) throws(AWSCredentialError) -> AWSCredentials {
     do {
       let root = try JSONDocument(
         parsing: body, limits: JSONDocument.Limits(bytes: 256 << 10, depth: 8, values: 256)

@@ -8,7 +8,7 @@ struct S3ErrorDocument: Sendable, Hashable {
 
   /// Leaves the fields empty if the body is not an S3 error, as from a load balancer.
   init(_ bytes: [UInt8]) {
-    guard let fields = try? XMLFields(bytes), fields.root == "Error" else { return }
+    guard !bytes.isEmpty, let fields = try? XMLFields(bytes), fields.root == "Error" else { return }
     code = String((fields["Code"] ?? "").prefix(64).filter { $0.isASCII && $0.isLetter })
     // Truncated to one short line, because it appears in logs and responses.
     message = String((fields["Message"] ?? "").prefix(200).map { $0.isNewline ? " " : $0 })

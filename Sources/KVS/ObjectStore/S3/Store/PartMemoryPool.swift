@@ -125,9 +125,9 @@ final class PartBuffer: Sendable {
   /// Reads until the buffer holds `size` bytes or the source ends, and reserves memory on the way.
   ///
   /// - Returns: Whether more bytes may follow.
-  func fill(upTo size: Int, from source: inout LengthCheckedSource) async throws(ObjectStoreError)
-    -> Bool
-  {
+  func fill(
+    upTo size: Int, from source: inout LengthCheckedSource
+  ) async throws(ObjectStoreError) -> Bool {
     var buffer = state.withLock { state in
       defer { state = ByteBuffer() }
       return state

@@ -111,8 +111,7 @@ final class S3Bucket: Sendable {
         return document
       } catch let error as XMLError {
         stream.close()
-        throw ObjectStoreError(
-          .corrupt, "S3 returned a malformed listing", cause: error)
+        throw ObjectStoreError(.corrupt, "S3 returned a malformed listing", cause: error)
       } catch {
         stream.close()
         if Task.isCancelled { throw .cancelled }

@@ -98,15 +98,14 @@ struct S3Committer: Sendable {
       if precondition == .none { throw bucket.storeError(for: call, response) }
       // Without read permission, there is no way to tell whether the value has expired.
       if case .hidden = lookup, response.status == 412 { throw .conditionFailed(condition) }
-      guard let next = try await self.makePrecondition(for: write, by: call, after: lookup) else {
+      guard let next = try await makePrecondition(for: write, by: call, after: lookup) else {
         throw .conditionFailed(condition)
       }
       if response.error.code == "NoSuchUpload" {
         throw ObjectStoreError(.busy, "the upload was lost in a race with another write")
       }
       if next == precondition, response.status == 404 {
-        throw ObjectStoreError(
-          .busy, "S3 lists metadata for the object but returns 404 for the write")
+        throw ObjectStoreError(.busy, "S3 returns 404 for a write to an existing object")
       }
       if response.status == 412, let etag = next.etag, etag == precondition.etag {
         mismatches += 1

@@ -63,9 +63,9 @@ struct S3Deleter: Sendable {
   /// Writers wait while they see the marker, so the delete that follows can only hit the marker.
   ///
   /// - Returns: Whether the object is gone.
-  func removeExpired(_ key: ObjectKey, _ record: S3ObjectRecord) async throws(ObjectStoreError)
-    -> Bool
-  {
+  func removeExpired(
+    _ key: ObjectKey, _ record: S3ObjectRecord
+  ) async throws(ObjectStoreError) -> Bool {
     let capabilities = try await bucket.writeCapabilities()
     if capabilities.conditionalDeletes {
       return try await remove(key, record.info.etag, attempts: 1)

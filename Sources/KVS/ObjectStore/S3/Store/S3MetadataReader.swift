@@ -9,9 +9,9 @@ struct S3MetadataReader: Sendable {
   /// Returns a key's object even if it has expired, or nil if there is none.
   ///
   /// - Parameter attempts: Overrides the configured number of attempts.
-  func find(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError)
-    -> S3ObjectRecord?
-  {
+  func find(
+    _ key: ObjectKey, attempts: Int? = nil
+  ) async throws(ObjectStoreError) -> S3ObjectRecord? {
     let lookup = try await self.lookUp(key, attempts: attempts)
     if case .hidden = lookup, try await bucket.isListingAllowed() {
       throw ObjectStoreError(

@@ -83,9 +83,7 @@ final class S3PathGuard: Sendable {
     } while continuation != nil
   }
 
-  private func removeIfExpired(
-    _ key: ObjectKey
-  ) async throws(ObjectStoreError) {
+  private func removeIfExpired(_ key: ObjectKey) async throws(ObjectStoreError) {
     try await deleter.locks.withLock(key, .conditionalWrite) { () async throws(ObjectStoreError) in
       for _ in 0..<Self.maximumAttempts {
         let lookup = try await deleter.metadata.lookUpAfterRemoval(key)

@@ -10,9 +10,7 @@ struct S3Reader: Sendable {
   let bucket: S3Bucket
   let metadata: S3MetadataReader
 
-  func head(
-    _ key: ObjectKey, _ request: ReadRequest
-  ) async throws(ObjectStoreError) -> HeadResult {
+  func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult {
     guard try await mayExist(key) else { return request.evaluate(against: nil) }
     return request.evaluate(against: try await metadata.findLive(key)?.info)
   }
