@@ -97,7 +97,7 @@ import Testing
       #expect(try parse(["accept": accept]).acceptsJSON, "\(accept)")
     }
     for accept in ["*/*", "text/plain", "application/*", "application/jsonp"] {
-      #expect(try !headers(["accept": accept]).acceptsJSON, "\(accept)")
+      #expect(try !parse(["accept": accept]).acceptsJSON, "\(accept)")
     }
   }
 
