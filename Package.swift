@@ -91,7 +91,9 @@ let cortex: [Target] = [
 ]
 
 let kvs: [Target] = [
-  library("KVS/ObjectStore", ["CLinux", "HTTPClient", "JSON", .crypto, .lifecycle, .logging]),
+  .systemLibrary(name: "CExpat", path: "Sources/KVS/CExpat"),
+  library(
+    "KVS/ObjectStore", ["CExpat", "CLinux", "HTTPClient", "JSON", .crypto, .lifecycle, .logging]),
   library("KVS/KeyValueServer", ["HTTPServer", "ObjectStore", "OTLP", "ServiceKit"]),
   executable("KVS/http-kvs", ["KeyValueServer"]),
 

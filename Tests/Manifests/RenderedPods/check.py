@@ -19,8 +19,8 @@ from pods import Pod, Wrong, program
 
 # Said of what the manifests do on purpose.
 EXPECTED = {
-    "everybody who can connect may do everything",
     "The sandbox is off: a compromised page has all privileges of this server",
+    "authentication is off: every client has full access",
 }
 
 

@@ -2,28 +2,28 @@ package import ArgumentParser
 import ObjectStore
 package import ServiceKit
 
-/// Where the values live.
+/// The command-line options for the storage backend.
 package struct StoreOptions: ParsableArguments {
   @Option(help: "s3://bucket[/prefix], file:///path or a path, or memory: (default: ./data).")
   package var store: String?
 
   @Option(
-    name: .customLong("s3-bucket"), help: "The bucket, where --store does not say it.")
+    name: .customLong("s3-bucket"), help: "The S3 bucket, if --store is not set.")
   package var s3Bucket: String?
 
   @Option(
-    name: .customLong("s3-endpoint-url"), help: "A server of S3 that is not AWS, http(s)://host.")
+    name: .customLong("s3-endpoint-url"), help: "The URL of an S3-compatible server.")
   package var s3EndpointURL: String?
 
   @Flag(
     name: .customLong("s3-path-style"), inversion: .prefixedNo,
-    help: "Name the bucket in the path, not in the host (default: with an endpoint of your own).")
+    help: "Use path-style S3 URLs (default: yes with a custom endpoint).")
   package var s3PathStyle: Bool?
 
-  @Option(help: "The bucket's region (default: as the AWS SDKs find it, else us-east-1).")
+  @Option(help: "The bucket's region (default: from the AWS environment or profile, or us-east-1).")
   package var awsRegion: String?
 
-  @Option(help: "Memory for values on their way to S3, for all uploads together (default: 64MiB).")
+  @Option(help: "Total memory for buffering uploads to S3 (default: 64MiB).")
   package var partMemory: String?
 
   @Option(
@@ -33,14 +33,14 @@ package struct StoreOptions: ParsableArguments {
 
   package init() {}
 
-  /// Notes every fault in `reader`; the result counts only if there was none.
+  /// Validates the options. Errors are recorded in `reader`, and invalidate the result.
   package func resolve(_ reader: inout OptionReader) -> StoreConfiguration {
     let bucket = reader.value(
       "s3-bucket", flag: s3Bucket, allowed: "the name of a bucket", parse: Self.bucket)
     let named = reader.value(
       "store", flag: store,
       allowed: "s3://bucket[/prefix], file:///path, a path that begins with / or ., or memory:",
-      parse: Self.location)
+      parse: Self.store)
     let endpoint = reader.value(
       "s3-endpoint-url", flag: s3EndpointURL, allowed: "http://host:port or https://host:port"
     ) { $0.hasPrefix("http://") || $0.hasPrefix("https://") ? $0 : nil }
@@ -51,18 +51,18 @@ package struct StoreOptions: ParsableArguments {
       allowed: "a number of bytes from 5MiB to 64GiB, such as 64MiB"
     ) { ByteCount.parse($0).flatMap { (5 << 20...64 << 30).contains($0) ? $0 : nil } }
     var configuration =
-      named ?? StoreConfiguration(place: bucket.map { .bucket($0) } ?? .directory("./data"))
+      named ?? StoreConfiguration(location: bucket.map { .bucket($0) } ?? .directory("./data"))
     let limit = reader.value(
       "max-store-bytes", flag: maxStoreBytes, allowed: "a size of at least 64KiB, such as 20GiB"
     ) { ByteCount.parse($0).flatMap { $0 >= 64 << 10 ? $0 : nil } }
-    if case .directory = configuration.place {
+    if case .directory = configuration.location {
       configuration.maximumBytes = limit
     } else if let limit {
       reader.reject(
         "max-store-bytes", value: "\(limit)",
         allowed: "only with a directory as the store; give a bucket a lifecycle rule instead")
     }
-    guard let name = configuration.place.bucket else { return configuration }
+    guard let name = configuration.location.bucket else { return configuration }
     var s3 = S3Configuration(bucket: name)
     s3.endpoint = endpoint
     s3.region = region
@@ -72,8 +72,10 @@ package struct StoreOptions: ParsableArguments {
     return configuration
   }
 
-  private static func location(_ text: String) -> StoreConfiguration? {
-    guard text.hasPrefix("s3://") else { return place(text).map { StoreConfiguration(place: $0) } }
+  private static func store(_ text: String) -> StoreConfiguration? {
+    guard text.hasPrefix("s3://") else {
+      return location(text).map { StoreConfiguration(location: $0) }
+    }
     var segments = text.dropFirst("s3://".count)
       .split(separator: "/", omittingEmptySubsequences: false).map { String($0) }
     if segments.count > 1, segments.last == "" { segments.removeLast() }
@@ -82,10 +84,10 @@ package struct StoreOptions: ParsableArguments {
     guard !segments.contains(where: { ["", ".", ".."].contains($0) }),
       prefix.utf8.count <= ObjectKey.maximumLength / 4
     else { return nil }
-    return StoreConfiguration(place: .bucket(name), prefix: prefix)
+    return StoreConfiguration(location: .bucket(name), prefix: prefix)
   }
 
-  private static func place(_ text: String) -> StoreConfiguration.Place? {
+  private static func location(_ text: String) -> StoreConfiguration.Location? {
     if text == "memory:" || text == "memory" { return .memory }
     if text.hasPrefix("file://") {
       let path = text.dropFirst("file://".count)
@@ -94,7 +96,7 @@ package struct StoreOptions: ParsableArguments {
     return text.hasPrefix("/") || text.hasPrefix(".") ? .directory(text) : nil
   }
 
-  /// Letters, digits, dots, hyphens and, of old ones, underscores; a slash may follow.
+  /// Validates a bucket name and drops a trailing slash. Legacy names may contain underscores.
   private static func bucket(_ text: String) -> String? {
     let name = text.hasSuffix("/") ? String(text.dropLast()) : text
     let isName = name.utf8.allSatisfy {

@@ -5,123 +5,144 @@ import NIOHTTP1
 import ObjectStore
 import ServiceKit
 
-/// The rules of http-kvs: what each request asks of the store, and how its answer looks.
-struct KeyValueService: Sendable {
-  let store: any ObjectStore
-  let access: AccessControl
-  let crossOrigin: CrossOrigin
-  let readiness: Readiness
-  let maximumValueBytes: Int
-  let clock: WallClock
-  let metrics: KeyValueMetrics
-  let journal: Journal
-  var servesDirectoryIndex = false
-
-  var locks: StateLocks { StateLocks(store: store) }
-  var listing: KeyListing { KeyListing(store: store) }
-  var lockHandler: LockHandler { LockHandler(service: self) }
-  var directories: DirectoryHandler { DirectoryHandler(service: self) }
-
+/// Routes each request to its handler, turns errors into responses, and records logs and metrics.
+final class KeyValueService: Sendable {
   static let keyMethods = "GET, HEAD, POST, PUT, DELETE, OPTIONS, LOCK, UNLOCK, PROPFIND, MKCOL"
-  static let readMethods = "GET, HEAD, OPTIONS"
+  private static let readMethods = "GET, HEAD, OPTIONS"
 
-  /// Answers one request, all faults included.
+  private let reads: ReadHandler
+  private let writes: WriteHandler
+  private let listings: ListHandler
+  private let locks: LockHandler
+  private let directories: DirectoryHandler
+  private let cors: CORSPolicy
+  private let readiness: Readiness
+  private let metrics: KeyValueMetrics
+  private let accessLog: AccessLog
+
+  init(
+    configuration: KeyValueConfiguration, store: any ObjectStore, tokens: TokenFile?,
+    readiness: Readiness, clock: WallClock, metrics: KeyValueMetrics, logger: Logger
+  ) {
+    let access = AccessControl(
+      tokens: tokens, trustedHeader: configuration.trustedHeader,
+      anonymousReadPrefix: configuration.anonymousReadPrefix)
+    let listing = KeyListing(store: store)
+    listings = ListHandler(listing: listing, access: access)
+    locks = LockHandler(locks: StateLocks(store: store), access: access)
+    directories = DirectoryHandler(store: store, access: access, listing: listing)
+    reads = ReadHandler(
+      store: store, access: access, clock: clock,
+      directoryIndex: configuration.servesDirectoryIndex ? directories : nil)
+    writes = WriteHandler(
+      store: store, access: access, clock: clock,
+      maximumValueBytes: configuration.maximumValueBytes, lockHandler: locks)
+    cors = configuration.cors
+    accessLog = AccessLog(logger: logger, logsEveryRequest: configuration.logsEveryRequest)
+    self.readiness = readiness
+    self.metrics = metrics
+  }
+
+  /// Serves one request and returns the response status.
   ///
-  /// - Returns: the status of the answer.
-  /// - Throws: if the answer broke off, so that the connection has to end.
-  func answer(_ exchange: HTTPExchange) async throws -> HTTPResponseStatus? {
-    var visit = Visit(exchange)
+  /// - Throws: If the response could not be completed, in which case the connection must close.
+  func respond(to exchange: HTTPExchange) async throws -> HTTPResponseStatus? {
+    var context = RequestContext(exchange, cors: cors)
     let start = metrics.begin()
-    defer { metrics.end(visit, since: start) }
+    defer {
+      accessLog.log(context, since: start)
+      metrics.end(context, since: start)
+    }
     do {
-      try await answer(&visit)
-      journal.note(visit, since: start)
-      return visit.status
+      try await route(&context)
+      return context.status
     } catch {
-      visit.fault = error
-      journal.note(visit, since: start)
+      context.failure = error
       throw error
     }
   }
 
-  private func answer(_ visit: inout Visit) async throws {
-    do throws(Refusal) {
-      visit.fields = try RequestFields(visit.exchange.request.headers)
-      visit.target = try RequestTarget(parsing: visit.exchange.request.uri)
+  private func route(_ context: inout RequestContext) async throws {
+    do throws(ErrorResponse) {
+      context.headers = try RequestHeaders(context.exchange.request.headers)
+      context.target = try RequestTarget(parsing: context.exchange.request.uri)
     } catch {
-      return try await refuse(error, &visit)
+      return try await context.send(error)
     }
     do {
-      switch (visit.target, visit.exchange.request.method) {
-      case (.key, .OPTIONS), (.root, .OPTIONS), (.server, .OPTIONS), (.health, .OPTIONS),
-        (.readiness, .OPTIONS):
-        try await options(&visit)
-      case (.key(let key), .GET): try await get(key, &visit)
-      case (.key(let key), .HEAD): try await head(key, &visit)
-      case (.key(let key), .PUT), (.key(let key), .POST): try await put(key, &visit)
-      case (.key(let key), .DELETE): try await delete(key, &visit)
-      case (.root(let query?), .GET), (.root(let query?), .HEAD): try await list(query, &visit)
+      switch (context.target, context.exchange.request.method) {
+      case (_, .OPTIONS): try await options(&context)
+      case (.key(let key), .GET): try await reads.get(key, &context)
+      case (.key(let key), .HEAD): try await reads.head(key, &context)
+      case (.key(let key), .PUT), (.key(let key), .POST): try await writes.put(key, &context)
+      case (.key(let key), .DELETE): try await writes.delete(key, &context)
+      case (.root(let query?), .GET), (.root(let query?), .HEAD):
+        try await listings.list(query, &context)
       case (.key(let key), .LOCK), (.key(let key), .UNLOCK):
-        try await lockHandler.respond(key, &visit)
-      case (.key(let key), .PROPFIND): try await directories.findProperties(key, &visit)
-      case (.root, .PROPFIND): try await directories.findProperties(nil, &visit)
-      case (.key(let key), .MKCOL): try await directories.makeCollection(key.text, &visit)
-      case (.root, .MKCOL): try await directories.makeCollection("", &visit)
+        try await locks.respond(key, &context)
+      case (.key(let key), .PROPFIND): try await directories.findProperties(key, &context)
+      case (.root, .PROPFIND): try await directories.findProperties(nil, &context)
+      case (.key(let key), .MKCOL): try await directories.makeCollection(key.text, &context)
+      case (.root, .MKCOL): try await directories.makeCollection("", &context)
       case (.root(nil), .GET), (.root(nil), .HEAD):
-        guard servesDirectoryIndex else { throw Refusal.badRequest("missing key") }
-        try await directories.index("", &visit)
+        guard reads.directoryIndex != nil else { throw ErrorResponse.badRequest("missing key") }
+        try await directories.index("", &context)
       case (.root, .PUT), (.root, .POST), (.root, .DELETE), (.root, .LOCK), (.root, .UNLOCK):
-        throw Refusal.badRequest("missing key")
-      case (.health, .GET), (.health, .HEAD): try await text("OK", &visit)
-      case (.readiness, .GET), (.readiness, .HEAD): try await ready(&visit)
-      case (.health, _), (.readiness, _): throw Refusal.methodNotAllowed(Self.readMethods)
-      default: throw Refusal.methodNotAllowed(Self.keyMethods)
+        throw ErrorResponse.badRequest("missing key")
+      case (.health, .GET), (.health, .HEAD): try await context.send(text: "OK")
+      case (.readiness, .GET), (.readiness, .HEAD): try await ready(&context)
+      case (.health, _), (.readiness, _): throw ErrorResponse.methodNotAllowed(Self.readMethods)
+      default: throw ErrorResponse.methodNotAllowed(Self.keyMethods)
       }
-    } catch let refusal as Refusal {
-      try await refuse(refusal, &visit)
+    } catch let response as ErrorResponse {
+      try await context.send(response)
     } catch let error as ObjectStoreError {
-      try await refuse(error, &visit)
-    } catch let fault as HTTPFault {
-      try await refuse(fault, &visit)
+      try await handle(error, &context)
+    } catch let error as HTTPFault {
+      try await handle(error, &context)
     }
   }
 
-  /// The head of an answer with what all of them have.
-  func newHead(_ status: HTTPResponseStatus, _ visit: inout Visit) -> HTTPAnswerHead {
-    visit.status = status
-    var head = HTTPAnswerHead(status)
-    crossOrigin.add(to: &head, origin: visit.fields.origin)
-    return head
-  }
-
-  /// Answers with a short text.
-  func text(_ text: String, etag: ETag? = nil, _ visit: inout Visit) async throws {
-    var head = newHead(.ok, &visit)
-    if let etag { head.add("etag", etag.description) }
-    head.add("content-type", "text/plain; charset=utf-8")
-    head.add("x-content-type-options", "nosniff")
-    try await send(head, ByteBuffer(string: text), &visit)
-  }
-
-  func send(_ head: HTTPAnswerHead, _ content: ByteBuffer, _ visit: inout Visit) async throws {
-    try await visit.exchange.answer(head, content)
-    if visit.exchange.request.method != .HEAD { visit.bytesSent += content.readableBytes }
-  }
-
-  private func options(_ visit: inout Visit) async throws {
-    var head = newHead(.noContent, &visit)
-    switch visit.target {
+  private func options(_ context: inout RequestContext) async throws {
+    var head = context.makeHead(.noContent)
+    switch context.target {
     case .key, .root, .server: head.add("allow", Self.keyMethods)
     case .health, .readiness: head.add("allow", Self.readMethods)
     }
-    crossOrigin.addPreflight(to: &head, origin: visit.fields.origin)
-    try await visit.exchange.answer(head)
+    cors.addPreflight(to: &head, origin: context.headers.origin)
+    try await context.exchange.answer(head)
   }
 
-  private func ready(_ visit: inout Visit) async throws {
+  private func ready(_ context: inout RequestContext) async throws {
     switch await readiness.health() {
-    case .healthy: try await text("OK", &visit)
-    case .unhealthy(let reason): throw Refusal(.serviceUnavailable, reason)
+    case .healthy: try await context.send(text: "OK")
+    case .unhealthy(let reason): throw ErrorResponse(.serviceUnavailable, reason)
     }
+  }
+
+  /// Responds to a store error. If the response head is already sent, it rethrows to abort the
+  /// connection, so that the client cannot mistake a truncated body for the whole value.
+  private func handle(_ error: ObjectStoreError, _ context: inout RequestContext) async throws {
+    if case .sourceFailed = error.kind, let cause = error.cause as? HTTPFault {
+      return try await handle(cause, &context)
+    }
+    metrics.count(error.kind)
+    accessLog.log(error, context)
+    guard context.exchange.takeBack() else { throw error }
+    context.bytesSent = 0
+    try await context.send(ErrorResponse(error, maximumValueBytes: writes.maximumValueBytes))
+  }
+
+  /// Responds to an incomplete request body. Rethrows if no response can be sent.
+  private func handle(_ error: HTTPFault, _ context: inout RequestContext) async throws {
+    guard context.exchange.takeBack() else { throw error }
+    let response: ErrorResponse =
+      switch error {
+      case .closed, .wrongLength: throw error
+      case .brokenOff, .malformed: .badRequest("the body is incomplete: nothing was stored")
+      case .timedOut:
+        ErrorResponse(.requestTimeout, "timed out waiting for the body: nothing was stored")
+      }
+    try await context.send(response)
   }
 }

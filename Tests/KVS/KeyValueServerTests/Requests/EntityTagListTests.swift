@@ -8,23 +8,23 @@ import Testing
     .oneOf(try texts.map { try #require(ETag($0)) })
   }
 
-  @Test func tagsAreReadInAllTheirForms() throws {
-    let list = EntityTagList.condition(#""a", W/"b" ,"c,d",,"" "#, keepsWeak: true)
+  @Test func allFormsOfTagsAreParsed() throws {
+    let list = EntityTagList.condition(#""a", W/"b" ,"c,d",,"" "#, allowsWeak: true)
     #expect(try list == tags("a", "b", "c,d", ""))
-    #expect(EntityTagList.condition(" * ", keepsWeak: true) == .any)
-    #expect(try EntityTagList.condition(#","a","#, keepsWeak: true) == tags("a"))
+    #expect(EntityTagList.condition(" * ", allowsWeak: true) == .any)
+    #expect(try EntityTagList.condition(#","a","#, allowsWeak: true) == tags("a"))
   }
 
-  @Test func aStrongComparisonNeverHoldsForWeakTags() throws {
-    #expect(try EntityTagList.condition(#"W/"a", "b""#, keepsWeak: false) == tags("b"))
-    #expect(EntityTagList.condition(#"W/"a""#, keepsWeak: false) == .oneOf([]))
+  @Test func weakTagsNeverMatchAStrongComparison() throws {
+    #expect(try EntityTagList.condition(#"W/"a", "b""#, allowsWeak: false) == tags("b"))
+    #expect(EntityTagList.condition(#"W/"a""#, allowsWeak: false) == .oneOf([]))
   }
 
   @Test(arguments: [
     "", " ", ",", "a", "*, *", #""a"#, #"a""#, #""a" "b""#, #"w/"a""#, #"W/a"#, #""a b""#,
     #""a", *"#, "\"a\u{7f}\"",
   ])
-  func whatIsNoListIsNone(_ text: String) {
-    #expect(EntityTagList.condition(text, keepsWeak: true) == nil)
+  func invalidListsAreRejected(_ text: String) {
+    #expect(EntityTagList.condition(text, allowsWeak: true) == nil)
   }
 }

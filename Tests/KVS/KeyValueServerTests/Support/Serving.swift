@@ -7,21 +7,18 @@ import ServiceKit
 
 @testable import KeyValueServer
 
-/// What a service answers to these bytes, up to the end of the connection.
-///
-/// - Parameters:
-///   - logger: gets what is said of requests and of failures.
-///   - isComplete: every request is a line of the log.
-func answer(
+/// Sends raw bytes to a new service, and returns everything received until the connection closes.
+func response(
   to request: String, from store: any ObjectStore,
   logger: Logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
-  isComplete: Bool = false, tokens: TokenFile? = nil
+  logsEveryRequest: Bool = false, tokens: TokenFile? = nil
 ) async throws -> String {
+  var configuration = KeyValueConfiguration(store: StoreConfiguration(location: .memory))
+  configuration.maximumValueBytes = 1 << 20
+  configuration.logsEveryRequest = logsEveryRequest
   let service = KeyValueService(
-    store: store, access: AccessControl(tokens: tokens), crossOrigin: CrossOrigin(),
-    readiness: Readiness(),
-    maximumValueBytes: 1 << 20, clock: .system, metrics: KeyValueMetrics(),
-    journal: Journal(logger: logger, isComplete: isComplete))
+    configuration: configuration, store: store, tokens: tokens, readiness: Readiness(),
+    clock: .system, metrics: KeyValueMetrics(), logger: logger)
   let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
   guard let port = socket.address.port, let descriptor = socket.take() else { return "" }
   let group = MultiThreadedEventLoopGroup.singleton
@@ -30,7 +27,7 @@ func answer(
   let server = HTTPServer(
     descriptor: descriptor, limits: limits, eventLoopGroup: group, logger: logger
   ) {
-    _ = try await service.answer($0)
+    _ = try await service.respond(to: $0)
   }
   return try await withThrowingTaskGroup(of: Void.self) { tasks in
     tasks.addTask { try await server.run() }

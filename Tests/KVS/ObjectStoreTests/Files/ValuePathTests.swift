@@ -5,7 +5,7 @@ import Testing
 
 @Suite("File store: names")
 struct ValuePathTests {
-  @Test("Keys become paths that people can read")
+  @Test("Keys map to readable paths")
   func examples() throws {
     let x = String(repeating: "x", count: 248)
     let cases = [
@@ -18,7 +18,7 @@ struct ValuePathTests {
     for (key, path) in cases { #expect(ValuePath(try ObjectKey(key)).text == path) }
   }
 
-  @Test("Any key has a path of its own, of names that are safe, and can be read back from it")
+  @Test("Every key maps to a unique, safe and reversible path")
   func roundTrip() throws {
     var generator = SeededRandom(seed: 2)
     let random = (0..<Soak.size(500, soaking: 5_000)).map { _ in
@@ -40,17 +40,17 @@ struct ValuePathTests {
     }
   }
 
-  @Test("Names that no key has are not read as one")
+  @Test("File names that no key maps to are ignored")
   func foreignNames() {
     for name in [
       "", "a b", "a%2", "a%zz=", "%41", "%2e", "é", "a%", "==", "a=b", "%%", "%-%",
     ] {
-      var piece: [UInt8] = []
-      #expect(Self.decode(name, to: &piece) == nil, "\(name)")
+      var chunk: [UInt8] = []
+      #expect(Self.decode(name, to: &chunk) == nil, "\(name)")
     }
   }
 
-  @Test("The directory of a prefix is where its keys lie, and never outside")
+  @Test("The directory of a prefix contains its keys and never escapes the root")
   func directories() {
     let cases = [
       "": "", "a": "", "a/": "a", "a/b": "a", "/": "%", "a//": "a/%", "../": "%2E%2E",
@@ -73,8 +73,8 @@ struct ValuePathTests {
     return Bytes(String(decoding: key, as: UTF8.self))
   }
 
-  private static func decode(_ name: String, to piece: inout [UInt8]) -> FileName.Kind? {
-    Array(name.utf8).withUnsafeBytes { FileName.decode($0, to: &piece) }
+  private static func decode(_ name: String, to chunk: inout [UInt8]) -> FileName.Kind? {
+    Array(name.utf8).withUnsafeBytes { FileName.decode($0, to: &chunk) }
   }
 
   private static func randomBytes(using generator: inout SeededRandom) -> String {

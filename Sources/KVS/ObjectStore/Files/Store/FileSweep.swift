@@ -1,29 +1,29 @@
-/// Looks at all values once, and removes those that have expired. Blocks.
+/// Scans all values once, and removes the expired ones. Blocks.
 struct FileSweep {
   struct Outcome: Sendable {
     var removed = 0
-    /// Files that are no values.
+    /// The number of corrupt files.
     var damaged = 0
-    /// Files and directories that could not be read.
+    /// The number of files and directories that could not be read.
     var unreadable = 0
-    /// What was said of the first of them.
+    /// The error of the first unreadable one.
     var reason: ObjectStoreError?
   }
 
-  /// How many directories of one level are kept in memory at a time.
+  /// The maximum number of subdirectories per level that are held in memory.
   private static let levelSize = 4096
 
-  private let files: StoreFiles
-  private let givingUp: GivingUp
+  private let files: BlockingFileStore
+  private let cancellation: CancellationFlag
   private var outcome = Outcome()
 
-  init(_ files: StoreFiles, _ givingUp: GivingUp) {
+  init(_ files: BlockingFileStore, _ cancellation: CancellationFlag) {
     self.files = files
-    self.givingUp = givingUp
+    self.cancellation = cancellation
   }
 
   mutating func run() throws(ObjectStoreError) -> Outcome {
-    var levels = [try look(at: "", below: [])]
+    var levels = [try scan(at: "", below: [])]
     while var level = levels.popLast() {
       var next = level.next()
       if next == nil, level.hasMore {
@@ -31,39 +31,38 @@ struct FileSweep {
         next = level.next()
       }
       guard let child = next else {
-        // A process may have died between making it and putting a value into it. Who is about to
-        // do so makes it again.
+        // A dead process may have left the directory empty. A live writer would recreate it.
         if !level.path.isEmpty { files.tree.prune([level.path]) }
         continue
       }
       levels.append(level)
       levels.append(
-        try look(
+        try scan(
           at: level.path.isEmpty ? child.name : "\(level.path)/\(child.name)",
-          below: child.beginning))
+          below: child.keyPrefix))
     }
     return outcome
   }
 
-  /// Looks at the values of a directory, and returns the directories in it.
-  private mutating func look(
+  /// Removes the expired values in a directory, and returns its subdirectories.
+  private mutating func scan(
     at path: String, below prefix: [UInt8]
   ) throws(ObjectStoreError) -> DirectoryPage {
     var level = DirectoryPage(path, below: prefix, size: Self.levelSize)
     var hasDirectories = false
     var scratch: [UInt8] = []
     do throws(ObjectStoreError) {
-      try DirectoryNames.forEach(in: files.directory.values, path) {
+      try DirectoryStream.forEach(in: files.directory.values, path) {
         name throws(ObjectStoreError) in
-        try givingUp.check()
+        try cancellation.check()
         switch DirectoryChild.kind(of: name, below: prefix, &scratch) {
-        case .value: look(atValue: scratch)
+        case .value: removeIfExpired(scratch)
         case .directory, .continuation: hasDirectories = true
         case nil: break
         }
       }
     } catch {
-      try passOver(error)
+      try recordUnreadable(error)
     }
     if hasDirectories { try read(&level) }
     return level
@@ -71,24 +70,24 @@ struct FileSweep {
 
   private mutating func read(_ level: inout DirectoryPage) throws(ObjectStoreError) {
     do throws(ObjectStoreError) {
-      try level.read(from: files.directory.values, givingUp) { kind, _ in kind != .value }
+      try level.read(from: files.directory.values, cancellation) { kind, _ in kind != .value }
     } catch {
-      try passOver(error)
+      try recordUnreadable(error)
     }
   }
 
-  /// One that cannot be read is no reason to leave all others where they are.
-  private mutating func passOver(_ error: ObjectStoreError) throws(ObjectStoreError) {
+  /// Counts an unreadable directory, so that the sweep continues with the others.
+  private mutating func recordUnreadable(_ error: ObjectStoreError) throws(ObjectStoreError) {
     if error.kind == .cancelled { throw error }
     outcome.unreadable += 1
     outcome.reason = outcome.reason ?? error
   }
 
-  private mutating func look(atValue bytes: [UInt8]) {
+  private mutating func removeIfExpired(_ bytes: [UInt8]) {
     let key: ObjectKey
     do { key = try ObjectKey(bytes) } catch { return }
     do throws(ObjectStoreError) {
-      guard case .value(let file) = try files.open(key, waiting: true),
+      guard case .value(let file) = try files.open(key, blocking: true),
         file.header.isExpired(at: files.clock.now)
       else { return }
       if try files.removeExpired(key) { outcome.removed += 1 }

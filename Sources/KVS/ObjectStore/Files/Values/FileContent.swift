@@ -1,24 +1,21 @@
 import NIOCore
 
-/// The content of a value in a file, or part of it.
+/// Streams a byte range of a value's file.
 ///
-/// What the operating system has in memory is read where the caller runs; for the rest a thread
-/// waits. Reading ahead is left to the operating system, which does so with files that are read in
-/// sequence.
+/// Data in the page cache is read on the calling thread, and other data on the thread pool.
+/// Read-ahead is left to the kernel.
 final class FileContent: ObjectContent {
-  /// As much is read at a time.
+  /// The maximum size of one read, in bytes.
   static let chunkSize = 256 << 10
 
   private let key: ObjectKey
-  /// Nil if all is in ``first``.
+  /// Nil if `first` holds the whole range.
   private let reader: FileReader?
   private var first: ByteBuffer
-  /// Where the rest of the part lies in the file.
+  /// The file offsets that remain to be read.
   private var rest: Range<Int>
 
-  /// - Parameters:
-  ///   - first: the beginning of the part, not empty unless the part is.
-  ///   - rest: where the rest lies in the file.
+  /// - Parameter first: The leading bytes of the range that have already been read.
   init(_ key: ObjectKey, first: ByteBuffer, rest: Range<Int> = 0..<0, reader: FileReader? = nil) {
     self.key = key
     self.first = first
@@ -27,7 +24,7 @@ final class FileContent: ObjectContent {
   }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
-    if Task.isCancelled { throw .givenUp }
+    if Task.isCancelled { throw .cancelled }
     if first.readableBytes > 0 {
       defer { first = ByteBuffer() }
       return first
@@ -35,26 +32,26 @@ final class FileContent: ObjectContent {
     guard let reader, !rest.isEmpty else { return nil }
     let offset = rest.lowerBound
     let count = min(rest.count, Self.chunkSize)
-    var buffer = try Self.read(reader, of: key, at: offset, count: count, waiting: false)
+    var buffer = try Self.read(reader, of: key, at: offset, count: count, blocking: false)
     if buffer == nil {
-      buffer = try await FileThreads.single.run { [key] () throws(ObjectStoreError) in
-        try Self.read(reader, of: key, at: offset, count: count, waiting: true)
+      buffer = try await FileThreadPool.io.run { [key] () throws(ObjectStoreError) in
+        try Self.read(reader, of: key, at: offset, count: count, blocking: true)
       }
     }
     guard let buffer, buffer.readableBytes > 0 else {
-      throw FileFault.damaged.readingError(of: key)
+      throw FileError.damaged.readError(of: key)
     }
     rest = (offset + buffer.readableBytes)..<rest.upperBound
     return buffer
   }
 
   private static func read(
-    _ reader: FileReader, of key: ObjectKey, at offset: Int, count: Int, waiting: Bool
+    _ reader: FileReader, of key: ObjectKey, at offset: Int, count: Int, blocking: Bool
   ) throws(ObjectStoreError) -> ByteBuffer? {
-    do throws(FileFault) {
-      return try reader.read(at: offset, count: count, waiting: waiting)
+    do throws(FileError) {
+      return try reader.read(at: offset, count: count, blocking: blocking)
     } catch {
-      throw error.readingError(of: key)
+      throw error.readError(of: key)
     }
   }
 }

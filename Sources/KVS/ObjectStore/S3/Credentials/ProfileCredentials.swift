@@ -1,16 +1,16 @@
-/// A profile of the shared files: keys, or a role to take with a web identity.
+/// Credentials from a profile in the shared AWS files: access keys, or a web identity role.
 struct ProfileCredentials: AWSCredentialSource {
   let environment: AWSEnvironment
-  let service: CredentialService
+  let service: CredentialHTTPClient
 
   var name: String { "profile" }
 
   func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
     let profile = try AWSProfile(environment)
     guard let settings = profile.settings else {
-      // Only a profile that somebody asked for is missed.
+      // A missing profile is an error only if it was selected explicitly.
       guard environment["AWS_PROFILE"] != nil else { return nil }
-      throw AWSCredentialError("no shared file of AWS's settings has a profile \(profile.name)")
+      throw AWSCredentialError("the shared AWS files have no profile named \(profile.name)")
     }
     switch (settings["aws_access_key_id"], settings["aws_secret_access_key"]) {
     case (let id?, let secret?):
@@ -34,4 +34,80 @@ struct ProfileCredentials: AWSCredentialSource {
     }
     return nil
   }
+}
+
+/// A parsed shared `config` or `credentials` file of AWS.
+///
+/// See https://docs.aws.amazon.com/sdkref/latest/guide/file-format.html.
+struct AWSProfileFile {
+  private(set) var profiles: [String: [String: String]] = [:]
+
+  /// - Parameter isConfiguration: True for `config`, whose sections are named `[profile NAME]`.
+  init(_ text: String, isConfiguration: Bool) {
+    var profile: String?
+    for line in text.split(whereSeparator: \.isNewline) {
+      let trimmed = String(line).trimmingWhitespace()
+      if trimmed.isEmpty || trimmed.hasPrefix("#") || trimmed.hasPrefix(";") { continue }
+      if trimmed.hasPrefix("[") {
+        profile = Self.name(of: trimmed, isConfiguration: isConfiguration)
+        if let profile, profiles[profile] == nil { profiles[profile] = [:] }
+        continue
+      }
+      // Indented lines are nested settings, none of which are used here.
+      guard let profile, line.first?.isWhitespace == false,
+        let separator = trimmed.firstIndex(of: "=")
+      else { continue }
+      let key = String(trimmed[..<separator]).trimmingWhitespace().lowercased()
+      let value = String(trimmed[trimmed.index(after: separator)...])
+      profiles[profile]?[key] = Self.withoutComment(value).trimmingWhitespace()
+    }
+  }
+
+  private static func name(of header: String, isConfiguration: Bool) -> String? {
+    guard let end = header.firstIndex(of: "]") else { return nil }
+    let name = String(header[header.index(after: header.startIndex)..<end]).trimmingWhitespace()
+    guard isConfiguration, name != "default" else { return name }
+    let words = name.split(maxSplits: 1, whereSeparator: \.isWhitespace)
+    guard words.count == 2, words[0] == "profile" else { return nil }
+    return String(words[1]).trimmingWhitespace()
+  }
+
+  /// Removes a trailing comment, which must be preceded by whitespace.
+  private static func withoutComment(_ value: String) -> String {
+    var previous: Character = "="
+    for index in value.indices {
+      if value[index] == "#" || value[index] == ";", previous.isWhitespace {
+        return String(value[..<index])
+      }
+      previous = value[index]
+    }
+    return value
+  }
+}
+
+/// The selected profile, merged from the `config` and `credentials` files.
+struct AWSProfile: Sendable {
+  let name: String
+  /// Nil if neither file has the profile.
+  let settings: [String: String]?
+
+  /// Throws if a file exists but cannot be read.
+  init(_ environment: AWSEnvironment) throws(AWSCredentialError) {
+    name = environment.profile
+    let home = environment["HOME"].map { "\($0)/.aws" }
+    var merged: [String: String]?
+    // Settings in `credentials` override those in `config`.
+    for (path, isConfiguration) in [
+      (environment["AWS_CONFIG_FILE"] ?? home.map { "\($0)/config" }, true),
+      (environment["AWS_SHARED_CREDENTIALS_FILE"] ?? home.map { "\($0)/credentials" }, false),
+    ] {
+      guard let path, let text = try SmallTextFile.read(path) else { continue }
+      let file = AWSProfileFile(text, isConfiguration: isConfiguration)
+      if let settings = file.profiles[name] {
+        merged = (merged ?? [:]).merging(settings) { $1 }
+      }
+    }
+    settings = merged
+  }
+
 }

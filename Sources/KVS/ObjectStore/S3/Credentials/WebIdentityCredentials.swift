@@ -3,14 +3,14 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// A role of the Pod's service account (IRSA): the token in `AWS_WEB_IDENTITY_TOKEN_FILE` is given to
-/// STS for credentials of `AWS_ROLE_ARN`.
+/// Credentials from IAM roles for service accounts (IRSA).
 ///
-/// https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html
+/// STS exchanges the token in `AWS_WEB_IDENTITY_TOKEN_FILE` for credentials of `AWS_ROLE_ARN`. See
+/// https://docs.aws.amazon.com/STS/latest/APIReference/API_AssumeRoleWithWebIdentity.html.
 struct WebIdentityCredentials: AWSCredentialSource {
   let name = "web identity"
   let environment: AWSEnvironment
-  let service: CredentialService
+  let service: CredentialHTTPClient
 
   func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
     guard let file = environment["AWS_WEB_IDENTITY_TOKEN_FILE"] else { return nil }
@@ -22,13 +22,13 @@ struct WebIdentityCredentials: AWSCredentialSource {
       environment: environment, service: service)
   }
 
-  /// - Parameter tokenFile: read each time, since the kubelet replaces it.
+  /// Assumes a role. The token file is read on every call, because the kubelet rotates it.
   static func fetch(
     role: String, tokenFile: String, session: String?, environment: AWSEnvironment,
-    service: CredentialService
+    service: CredentialHTTPClient
   ) async throws(AWSCredentialError) -> AWSCredentials {
-    guard let token = try read(tokenFile) else {
-      throw AWSCredentialError("the web identity token \(tokenFile) is not there")
+    guard let token = try SmallTextFile.read(tokenFile)?.trimmingWhitespace() else {
+      throw AWSCredentialError("the web identity token \(tokenFile) does not exist")
     }
     let (origin, path) = try endpoint(environment)
     let fields = [
@@ -36,21 +36,13 @@ struct WebIdentityCredentials: AWSCredentialSource {
       ("RoleSessionName", session ?? "http-kvs"), ("WebIdentityToken", token),
     ]
     let form = fields.map { "\($0)=\(PercentEncoding.encode($1))" }.joined(separator: "&")
-    let answer = try await service.ask(
+    let response = try await service.send(
       origin,
       HTTPUpstreamRequest(
         .POST, path + "/",
         headers: ["Content-Type": "application/x-www-form-urlencoded", "Accept": "text/xml"],
-        body: .bytes([ByteBuffer(string: form)]), isRepeatable: true), place: "STS at \(origin)")
-    return try read(answer.body, status: answer.status, origin: origin, role: role)
-  }
-
-  private static func read(_ file: String) throws(AWSCredentialError) -> String? {
-    do throws(SmallTextFile.Failure) {
-      return try SmallTextFile.read(file)?.trimmingSpace()
-    } catch {
-      throw AWSCredentialError("the web identity token cannot be read", cause: error)
-    }
+        body: .bytes([ByteBuffer(string: form)]), isRepeatable: true), source: "STS at \(origin)")
+    return try read(response.body, status: response.status, origin: origin, role: role)
   }
 
   private static func endpoint(
@@ -62,7 +54,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
         "https://sts.\(region).amazonaws.com\(region.hasPrefix("cn-") ? ".cn" : "")"
       } ?? "https://sts.amazonaws.com"
     guard let (origin, path) = HTTPOrigin.parse(address) else {
-      throw AWSCredentialError("AWS_ENDPOINT_URL_STS is no http:// or https:// address")
+      throw AWSCredentialError("AWS_ENDPOINT_URL_STS is not an HTTP or HTTPS URL")
     }
     return (origin, path)
   }
@@ -74,14 +66,14 @@ struct WebIdentityCredentials: AWSCredentialSource {
     let path = "AssumeRoleWithWebIdentityResult/Credentials"
     guard status == 200, let fields, let id = fields["\(path)/AccessKeyId"],
       let secret = fields["\(path)/SecretAccessKey"], let token = fields["\(path)/SessionToken"],
-      let expires = fields["\(path)/Expiration"].flatMap(UTCTime.init(rfc3339:))
+      let expires = fields["\(path)/Expiration"].flatMap(AWSTime.seconds(iso8601:))
     else {
       let code = fields?["Error/Code"] ?? "status \(status)"
       throw AWSCredentialError(
-        "STS at \(origin) did not give the role \(role): \(code.prefix(100))")
+        "STS at \(origin) refused to assume the role \(role): \(code.prefix(100))")
     }
     return AWSCredentials(
       accessKeyID: id, secretAccessKey: secret, sessionToken: token,
-      expires: expires.secondsSince1970)
+      expires: expires)
   }
 }

@@ -1,37 +1,34 @@
 import Core
 
-/// A page of `ListObjectsV2`, read as it comes in.
+/// An incremental parser for one `ListObjectsV2` response.
 ///
-/// https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html
+/// See https://docs.aws.amazon.com/AmazonS3/latest/API/API_ListObjectsV2.html.
 struct S3ListDocument {
-  /// Once ``finish()`` was called.
+  /// Valid after ``finish()``, as is `prefixes`.
   private(set) var objects: [ListedObject] = []
-  /// Once ``finish()`` was called.
   private(set) var prefixes: [String] = []
   private(set) var isTruncated = false
   private(set) var continuation: String?
 
-  private var reader = XMLReader()
+  private let reader = XMLReader()
   private var path: [String] = []
   private var text = ""
-  /// Whether keys and prefixes are encoded: servers that do not know how do not say so.
+  /// Whether names are URL-encoded. Servers that lack this feature omit `EncodingType`.
   private var isEncoded = false
-  /// Fields that are longer are none that are read here.
+  /// No element that is used here comes close to this length.
   private static let maximumTextBytes = 16 << 10
   private static let maximumFields = 64
-  /// The fields of the `Contents` or `CommonPrefixes` that is open.
+  /// The children of the current `Contents` or `CommonPrefixes` element.
   private var fields: [String: String] = [:]
 
-  init() {}
-
-  /// - Throws: ``XMLError`` also if an entry lacks what it needs, or there are more of them than a
-  ///   page may have.
-  mutating func append(_ bytes: some Sequence<UInt8>) throws(XMLError) {
-    reader.append(bytes)
-    while let event = try reader.next() {
+  /// Parses the next bytes. Also throws if an entry is incomplete or the page has too many entries.
+  mutating func append(_ bytes: some Sequence<UInt8>, isFinal: Bool = false) throws(XMLError) {
+    for event in try reader.parse(Array(bytes), isFinal: isFinal) {
       switch event {
       case .start(let name):
-        if path.isEmpty, name != "ListBucketResult" { throw .malformed("no list of a bucket") }
+        if path.isEmpty, name != "ListBucketResult" {
+          throw .malformed("the root element is not ListBucketResult")
+        }
         path.append(name)
         text = ""
         if path.count == 2 { fields = [:] }
@@ -46,9 +43,9 @@ struct S3ListDocument {
     }
   }
 
-  /// Call at the end of the document.
+  /// Ends the document and decodes the names.
   mutating func finish() throws(XMLError) {
-    guard reader.isComplete else { throw .malformed("the list is cut off") }
+    try append([], isFinal: true)
     guard isEncoded else { return }
     for index in objects.indices { objects[index].key = try Self.decode(objects[index].key) }
     for index in prefixes.indices { prefixes[index] = try Self.decode(prefixes[index]) }
@@ -56,7 +53,7 @@ struct S3ListDocument {
 
   private static func decode(_ text: String) throws(XMLError) -> String {
     guard let decoded = PercentEncoding.decodeText(text.utf8, plusIsSpace: true) else {
-      throw .malformed("a key that is not encoded as the list says")
+      throw .malformed("a key has invalid URL encoding")
     }
     return decoded
   }
@@ -69,7 +66,7 @@ struct S3ListDocument {
     case (2, "Contents"): try addObject()
     case (2, "CommonPrefixes"):
       guard let prefix = fields["Prefix"] else {
-        throw .malformed("a prefix without a name")
+        throw .malformed("CommonPrefixes lacks a Prefix")
       }
       prefixes.append(prefix)
     case (2, "EncodingType"): isEncoded = text == "url"
@@ -78,7 +75,7 @@ struct S3ListDocument {
     default: break
     }
     guard objects.count + prefixes.count <= ListRequest.maximumLimit + 1 else {
-      throw .malformed("more entries than were asked for")
+      throw .malformed("the page has too many entries")
     }
   }
 
@@ -86,22 +83,9 @@ struct S3ListDocument {
     guard let key = fields["Key"],
       let size = fields["Size"].flatMap({ Int($0) }), size >= 0,
       let etag = fields["ETag"].flatMap({ ETag(header: $0) }),
-      let time = fields["LastModified"].flatMap(UTCTime.init(rfc3339:))
-    else { throw .malformed("an object that lacks key, size, ETag or time") }
+      let time = fields["LastModified"].flatMap(AWSTime.seconds(iso8601:))
+    else { throw .malformed("an object lacks Key, Size, ETag or LastModified") }
     objects.append(
-      ListedObject(key: key, size: size, etag: etag, modified: time.secondsSince1970))
-  }
-}
-
-extension ETag {
-  /// Reads an `ETag` field, with quotation marks or (some servers) without. Nil for weak ones.
-  init?(header text: String) {
-    if text.hasPrefix("\""), text.hasSuffix("\""), text.utf8.count >= 2 {
-      self.init(String(text.dropFirst().dropLast()))
-    } else if text.isEmpty || text.hasPrefix("W/") {
-      return nil
-    } else {
-      self.init(text)
-    }
+      ListedObject(key: key, size: size, etag: etag, modified: time))
   }
 }

@@ -1,41 +1,49 @@
 import Core
 import Crypto
 
-/// Signature version 4 of AWS, pure: the time is a parameter.
+/// Signs requests with AWS Signature Version 4, for one set of credentials and one point in time.
 ///
-/// https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html
+/// See https://docs.aws.amazon.com/IAM/latest/UserGuide/reference_sigv-create-signed-request.html.
 struct SignatureV4: Sendable {
-  /// What of a request is signed.
+  /// The parts of a request that are signed.
   struct Request: Sendable {
     var method: String
-    /// Encoded, as it is sent. For S3 this is the canonical path: nothing is resolved in it.
+    /// The percent-encoded path, exactly as it is sent. S3 does not normalize it.
     var path: String
-    /// ``SignatureV4/canonicalQuery(_:)``, as it is sent.
+    /// The result of ``SignatureV4/canonicalQuery(_:)``, exactly as it is sent.
     var query: String
-    /// In any order and case; `host` and all `x-amz-…` have to be among them.
+    /// In any order and letter case. They must include `host` and all `x-amz-…` headers.
     var headers: [(name: String, value: String)]
-    /// The SHA-256 of the body in hexadecimal, or a word in its place.
+    /// The hexadecimal SHA-256 of the body, or ``SignatureV4/unsignedPayload``.
     var payload: String
   }
 
-  /// In place of a hash: the body is not signed.
+  /// Replaces the payload hash if the body is not signed.
   static let unsignedPayload = "UNSIGNED-PAYLOAD"
-  /// The hash of nothing.
+  /// The SHA-256 of an empty body.
   static let emptyPayload = "e3b0c44298fc1c149afbf4c8996fb92427ae41e4649b934ca495991b7852b855"
 
+  /// The value of the `x-amz-date` header.
   let time: String
-  let scope: String
+  /// The credential scope: `20150830/us-east-1/s3/aws4_request`.
+  private let scope: String
   private let accessKeyID: String
   private let key: SymmetricKey
 
-  init(accessKeyID: String, key: SigningKey, time: UTCTime) {
+  /// Derives the signing key.
+  ///
+  /// - Parameter time: In seconds since 1970.
+  init(accessKeyID: String, secret: String, region: String, service: String, time: Int64) {
     self.accessKeyID = accessKeyID
-    self.time = time.basic
-    self.key = key.key
-    scope = key.scope
+    self.time = AWSTime.timestamp(time)
+    let parts = [String(self.time.prefix(8)), region, service, "aws4_request"]
+    scope = parts.joined(separator: "/")
+    key = parts.reduce(SymmetricKey(data: Array("AWS4\(secret)".utf8))) { key, part in
+      SymmetricKey(data: HMAC<SHA256>.authenticationCode(for: Array(part.utf8), using: key))
+    }
   }
 
-  /// The value of `Authorization`.
+  /// Returns the value of the `Authorization` header.
   func authorization(for request: Request) -> String {
     let (canonical, signedHeaders) = Self.canonicalRequest(request)
     return "AWS4-HMAC-SHA256 Credential=\(accessKeyID)/\(scope), SignedHeaders=\(signedHeaders), "
@@ -43,15 +51,12 @@ struct SignatureV4: Sendable {
   }
 
   private func signature(of canonicalRequest: [UInt8]) -> String {
-    var text = Array("AWS4-HMAC-SHA256\n\(time)\n\(scope)\n".utf8)
-    Self.appendHexadecimal(SHA256.hash(data: canonicalRequest), to: &text)
-    var signature: [UInt8] = []
-    Self.appendHexadecimal(
-      HMAC<SHA256>.authenticationCode(for: text, using: key), to: &signature)
-    return String(decoding: signature, as: UTF8.self)
+    let digest = SHA256.hash(data: canonicalRequest).hexString
+    let text = Array("AWS4-HMAC-SHA256\n\(time)\n\(scope)\n\(digest)".utf8)
+    return HMAC<SHA256>.authenticationCode(for: text, using: key).hexString
   }
 
-  /// Names and values encoded, in the order of their encoded bytes.
+  /// Returns a query string with percent-encoded parameters, sorted by their encoded bytes.
   static func canonicalQuery(_ items: [(name: String, value: String)]) -> String {
     if items.isEmpty { return "" }
     return
@@ -68,7 +73,7 @@ struct SignatureV4: Sendable {
       text.append(contentsOf: line.utf8)
       text.append(newline)
     }
-    // A stable order: values of one name stay as they are sent.
+    // The sort is stable, because repeated headers must keep their order.
     let headers = request.headers.enumerated().map {
       (index: $0, name: $1.name.lowercased(), value: $1.value)
     }.sorted { ($0.name, $0.index) < ($1.name, $1.index) }
@@ -96,7 +101,7 @@ struct SignatureV4: Sendable {
 
   private static let newline = UInt8(ascii: "\n")
 
-  /// Without space at the ends, and runs of it as one.
+  /// Appends a header value with whitespace trimmed, and inner runs collapsed to one space.
   private static func appendTrimmed(_ value: String, to text: inout [UInt8]) {
     var isFirst = true
     for word in value.utf8.split(whereSeparator: { [0x20, 0x09, 0x0a, 0x0d].contains($0) }) {
@@ -106,12 +111,4 @@ struct SignatureV4: Sendable {
     }
   }
 
-  private static func appendHexadecimal(_ bytes: some Sequence<UInt8>, to text: inout [UInt8]) {
-    for byte in bytes {
-      text.append(digits[Int(byte >> 4)])
-      text.append(digits[Int(byte & 15)])
-    }
-  }
-
-  private static let digits = Array("0123456789abcdef".utf8)
 }

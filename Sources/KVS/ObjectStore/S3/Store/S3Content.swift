@@ -1,80 +1,80 @@
 import HTTPClient
 import NIOCore
 
-/// The bytes of an object, which are asked for again from where their connection broke.
+/// Streams an object's content, and resumes with a range request if the connection breaks.
 final class S3Content: ObjectContent {
   private let key: ObjectKey
   private let etag: ETag
-  private let store: S3ObjectStore
-  private var response: HTTPUpstreamResponse
-  /// What is still to come.
-  private var rest: Range<Int>
+  private let reader: S3Reader
+  private var stream: HTTPUpstreamResponse
+  /// The byte offsets that have not been returned yet.
+  private var remaining: Range<Int>
   private var resumes = 0
-  /// What came since the last resume.
+  /// The bytes received since the last resume.
   private var received = 0
-  /// A resume that brings so much was worth it.
-  private static let progressBytes = 16 << 10
+  /// Receiving this many bytes resets the count of consecutive resumes.
+  private static let minimumProgressBytes = 16 << 10
 
   init(
-    _ response: HTTPUpstreamResponse, of key: ObjectKey, etag: ETag, bytes: Range<Int>,
-    from store: S3ObjectStore
+    _ stream: HTTPUpstreamResponse, of key: ObjectKey, etag: ETag, bytes: Range<Int>,
+    from reader: S3Reader
   ) {
-    self.response = response
+    self.stream = stream
     self.key = key
     self.etag = etag
-    rest = bytes
-    self.store = store
+    remaining = bytes
+    self.reader = reader
   }
 
   func next() async throws(ObjectStoreError) -> ByteBuffer? {
-    while !rest.isEmpty {
+    while !remaining.isEmpty {
       let part: ByteBuffer?
       do throws(HTTPUpstreamError) {
-        part = try await response.next()
+        part = try await stream.next()
       } catch {
-        if error.kind == .cancelled { throw .givenUp }
+        if error.kind == .cancelled { throw .cancelled }
         try await resume(after: error)
         continue
       }
       guard let part else {
-        // Whole by its own account, but not by the length of the value.
+        // The response ended normally, but before the end of the range.
         try await resume(after: nil)
         continue
       }
       if part.readableBytes == 0 { continue }
-      guard part.readableBytes <= rest.count else {
-        throw corrupt("S3 sent more of a value than it has")
+      guard part.readableBytes <= remaining.count else {
+        throw corrupt("S3 sent more bytes than the value has")
       }
-      rest = (rest.lowerBound + part.readableBytes)..<rest.upperBound
+      remaining = (remaining.lowerBound + part.readableBytes)..<remaining.upperBound
       received += part.readableBytes
       return part
     }
     return nil
   }
 
-  func close() { response.close() }
+  func close() { stream.close() }
 
   private func resume(after error: HTTPUpstreamError?) async throws(ObjectStoreError) {
-    response.close()
-    // It was dropped from this side: the reader had stopped, and others waited for a connection.
+    stream.close()
+    // It does not count if this client closed the connection to free it from a slow reader.
     if error?.kind != .gaveWay {
-      resumes = received >= Self.progressBytes ? 1 : resumes + 1
+      resumes = received >= Self.minimumProgressBytes ? 1 : resumes + 1
       received = 0
     }
-    guard resumes <= store.configuration.maximumResumes else {
+    guard resumes <= reader.bucket.configuration.maximumResumes else {
       throw ObjectStoreError(
         .unavailable,
         "the connection to S3 broke \(resumes) times in a row in the middle of a value",
         cause: error)
     }
-    guard let next = try await store.resume(key, rest, of: etag).response else {
-      throw corrupt("S3 sent no more of a value")
+    guard let next = try await reader.resume(key, remaining, of: etag).stream else {
+      throw corrupt("S3 sent no body for the rest of a value")
     }
-    response = next
+    stream = next
   }
 
   private func corrupt(_ message: String) -> ObjectStoreError {
-    response.close()
+    stream.close()
     return ObjectStoreError(.corrupt, message)
   }
 }

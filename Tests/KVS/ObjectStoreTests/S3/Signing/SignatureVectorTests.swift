@@ -3,17 +3,15 @@ import Testing
 
 @testable import ObjectStore
 
-/// Requests with the signatures that AWS publishes for them.
 @Suite("S3: published signatures")
 struct SignatureVectorTests {
   @Test("The classic suite", arguments: SignatureVector.classic)
   func classic(_ vector: SignatureVector) throws {
-    let time = try #require(UTCTime(rfc3339: "2015-08-30T12:36:00Z"))
-    #expect(time.basic == "20150830T123600Z")
-    let key = SigningKey(
-      secret: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY", date: time.basicDate,
-      region: "us-east-1", service: "service")
-    let signature = SignatureV4(accessKeyID: "AKIDEXAMPLE", key: key, time: time)
+    let time = try #require(AWSTime.seconds(iso8601: "2015-08-30T12:36:00Z"))
+    #expect(AWSTime.timestamp(time) == "20150830T123600Z")
+    let signature = SignatureV4(
+      accessKeyID: "AKIDEXAMPLE", secret: "wJalrXUtnFEMI/K7MDENG+bPxRfiCYEXAMPLEKEY",
+      region: "us-east-1", service: "service", time: time)
     let authorization = signature.authorization(
       for: request(
         vector, [("Host", "example.amazonaws.com"), ("X-Amz-Date", "20150830T123600Z")]))
@@ -23,12 +21,12 @@ struct SignatureVectorTests {
     #expect(authorization.hasSuffix("Signature=\(vector.signature)"))
   }
 
-  @Test("The examples of the documentation of S3", arguments: SignatureVector.examples)
+  @Test("The examples in the S3 documentation", arguments: SignatureVector.examples)
   func example(_ vector: SignatureVector) throws {
-    let time = try #require(UTCTime(httpDate: "Fri, 24 May 2013 00:00:00 GMT"))
-    let key = SigningKeyCache(region: "us-east-1", service: "s3").key(
-      secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY", time: time)
-    let signature = SignatureV4(accessKeyID: "AKIAIOSFODNN7EXAMPLE", key: key, time: time)
+    let time = try #require(AWSTime.seconds(httpDate: "Fri, 24 May 2013 00:00:00 GMT"))
+    let signature = SignatureV4(
+      accessKeyID: "AKIAIOSFODNN7EXAMPLE", secret: "wJalrXUtnFEMI/K7MDENG/bPxRfiCYEXAMPLEKEY",
+      region: "us-east-1", service: "s3", time: time)
     let authorization = signature.authorization(
       for: request(
         vector,

@@ -44,11 +44,11 @@ enum SharedS3Server {
       }
     }
     let store = try s3Store(server.endpoint, bucket: try await server.newBucket())
-    return (server, try await store.writeCapabilities())
+    return (server, try await store.bucket.writeCapabilities())
   }
 }
 
-/// A continuation that is resumed by the first who comes.
+/// A continuation that ignores every resume after the first.
 private final class Once: Sendable {
   private let continuation: Observed<CheckedContinuation<S3Server, any Error>?>
 
@@ -65,7 +65,7 @@ private final class Once: Sendable {
   }
 }
 
-/// A store on a bucket, with retries that do not wait long.
+/// Returns a store on a bucket, with short retry delays.
 func s3Store(
   _ endpoint: String, bucket: String, clock: TestClock = TestClock(),
   _ change: (inout S3Configuration) -> Void = { _ in }
@@ -78,13 +78,13 @@ func s3Store(
     AWSCredentials(
       accessKeyID: S3Server.accessKeyID, secretAccessKey: S3Server.secretAccessKey))
   configuration.sweepInterval = nil
-  configuration.retries.delays = .milliseconds(2) ... .milliseconds(50)
+  configuration.retries.backoff = Backoff(.milliseconds(2) ... .milliseconds(50), jitter: 0.5...1)
   // A timeout fires only in a test that shortens it.
   configuration.connectTimeout = .seconds(120)
-  configuration.answerTimeout = .seconds(120)
+  configuration.responseTimeout = .seconds(120)
   configuration.bodyIdleTimeout = .seconds(120)
   configuration.memoryTimeout = .seconds(120)
-  configuration.retries.limit = .seconds(120)
+  configuration.retries.timeout = .seconds(120)
   change(&configuration)
   return try S3ObjectStore(
     configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, clock: clock.wallClock,

@@ -1,0 +1,85 @@
+import HTTPServer
+import NIOCore
+import NIOHTTP1
+import ObjectStore
+
+/// Serves `PUT`, `POST` and `DELETE` of a key.
+struct WriteHandler {
+  let store: any ObjectStore
+  let access: AccessControl
+  let clock: WallClock
+  let maximumValueBytes: Int
+  let lockHandler: LockHandler
+
+  func put(_ key: ObjectKey, _ context: inout RequestContext) async throws {
+    let headers = context.headers
+    try access.check(.write, key.text, for: context)
+    try headers.checkContent()
+    var request = WriteRequest(length: nil, maximumLength: maximumValueBytes)
+    request.condition = try headers.writeCondition()
+    request.expires = try headers.expires(now: clock.now)
+    request.contentType = try headers.explicitContentType()
+    request.length = try length(context)
+    let lockID = try RequestTarget.lockID(in: context.exchange.request.uri)
+    if headers.expectsContinue { try await checkConditionBeforeBody(key, request.condition) }
+    let body = RequestBody(context.exchange)
+    defer { context.bytesReceived = body.received }
+    if try await lockHandler.respondIfLockRequest(key, body, &context) { return }
+    // The lock is checked last, because it can be lost during a slow upload.
+    let source = try VerifiedBody(body, contentMD5: headers.contentMD5) {
+      try await lockHandler.locks.checkChange(of: key, id: lockID)
+    }
+    if request.contentType == nil {
+      request.contentType = ContentSniffer.contentType(
+        of: try await body.peek(ContentSniffer.length))
+    }
+    let info: ObjectInfo
+    do {
+      info = try await store.write(key, request, from: source)
+    } catch {
+      if let rejection = source.rejection { throw rejection }
+      throw error
+    }
+    try await context.send(text: "OK", etag: info.etag)
+  }
+
+  func delete(_ key: ObjectKey, _ context: inout RequestContext) async throws {
+    try access.check(.write, key.text, for: context)
+    let condition = try context.headers.writeCondition()
+    if case .isMissing = condition {
+      throw ErrorResponse.badRequest("If-None-Match is not supported for DELETE: use If-Match")
+    }
+    if try await lockHandler.respondIfLockRequest(key, RequestBody(context.exchange), &context) {
+      return
+    }
+    try await lockHandler.locks.checkChange(
+      of: key, id: RequestTarget.lockID(in: context.exchange.request.uri))
+    try await store.delete(key, if: condition)
+    try await context.send(text: "OK")
+  }
+
+  /// Returns the length of the request body in bytes, or nil if it is chunked.
+  private func length(_ context: RequestContext) throws(ErrorResponse) -> Int? {
+    if context.exchange.request.headers.contains(name: "transfer-encoding") { return nil }
+    // A request with neither header has no body (RFC 9112, section 6.3).
+    guard let text = context.headers.contentLength else { return 0 }
+    // The HTTP parser has validated the digits, so a failed conversion means an overflow.
+    guard let length = Int(text), length <= maximumValueBytes else {
+      throw .tooLarge(limit: maximumValueBytes)
+    }
+    return length
+  }
+
+  /// Fails a request with `Expect: 100-continue` before the client uploads a body in vain. The
+  /// store checks the condition again when it commits the value.
+  private func checkConditionBeforeBody(_ key: ObjectKey, _ condition: WriteCondition) async throws
+  {
+    if case .none = condition { return }
+    let info: ObjectInfo? =
+      switch try await store.head(key, ReadRequest()) {
+      case .content(let info, _), .notModified(let info), .unsatisfiable(let info): info
+      case .missing, .conditionFailed: nil
+      }
+    if !condition.holds(for: info) { throw ErrorResponse.preconditionFailed }
+  }
+}

@@ -1,0 +1,24 @@
+/// The metadata of a value.
+package struct ObjectInfo: Sendable, Hashable {
+  /// In bytes.
+  package var size: Int
+  package var etag: ETag
+  /// In seconds since 1970, which is the precision of `Last-Modified`.
+  package var modified: Int64
+  package var contentType: String?
+  /// The time from which the value counts as missing, in seconds since 1970. Nil means never.
+  package var expires: Int64?
+
+  package init(
+    size: Int, etag: ETag, modified: Int64, contentType: String? = nil, expires: Int64? = nil
+  ) {
+    self.size = size
+    self.etag = etag
+    self.modified = modified
+    self.contentType = contentType
+    self.expires = expires
+  }
+
+  /// - Parameter now: In seconds since 1970.
+  package func isExpired(at now: Int64) -> Bool { expires.map { $0 <= now } ?? false }
+}

@@ -1,0 +1,196 @@
+import Core
+import HTTPClient
+import Logging
+import NIOCore
+import NIOHTTP1
+import Synchronization
+
+/// A bucket on an S3 server: its client, its capabilities, and the basic read-only operations.
+///
+/// The other parts of ``S3ObjectStore`` are built on this type. It knows nothing about expiry.
+final class S3Bucket: Sendable {
+  /// One page of a `ListObjectsV2` response, in byte order, and the token for the next page.
+  typealias Page = (entries: [ListPage.Entry], continuation: String?)
+
+  /// The maximum age of a cached list permission, in seconds.
+  private static let permissionLifetime: Int64 = 60
+
+  let configuration: S3Configuration
+  let client: S3Client
+  let clock: WallClock
+  let logger: Logger
+  private let capabilityCache: S3CapabilityCache
+  private let listPermission = Mutex<(isAllowed: Bool, expires: Int64)?>(nil)
+
+  init(
+    _ configuration: S3Configuration, eventLoopGroup: any EventLoopGroup, clock: WallClock,
+    logger: Logger
+  ) throws(ObjectStoreError) {
+    self.configuration = configuration
+    self.clock = clock
+    self.logger = logger
+    client = try S3Client(configuration, eventLoopGroup: eventLoopGroup)
+    let isAmazon = client.endpoint.origin.host.hasSuffix(".amazonaws.com")
+    let isStandard = configuration.endpoint == nil || isAmazon
+    capabilityCache = S3CapabilityCache(
+      known: configuration.capabilities ?? (isStandard ? .standard : nil),
+      timeout: configuration.retries.timeout)
+  }
+
+  // MARK: Capabilities
+
+  /// The server's capabilities, or safe assumptions while it cannot be probed.
+  var readCapabilities: S3Capabilities {
+    get async { await capabilityCache.forReading(self) }
+  }
+
+  /// Returns the server's capabilities, or throws the error that prevents the probe.
+  func writeCapabilities() async throws(ObjectStoreError) -> S3Capabilities {
+    try await capabilityCache.forWriting(self)
+  }
+
+  /// Probes the server until its capabilities are verified or the task is cancelled.
+  func verifyCapabilities() async { await capabilityCache.verify(self) }
+
+  // MARK: Operations
+
+  /// Sends one `HeadObject` request.
+  func headObject(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Lookup
+  {
+    var call = S3Call(.HEAD, key)
+    call.attempts = attempts
+    let response = try await client.perform(call)
+    if response.isSuccess {
+      let record = try S3ObjectRecord(response)
+      return record.info.etag.text.isEmpty ? .directory(nil) : .found(record)
+    }
+    switch (response.status, response.error.code) {
+    case (404, _): return .missing
+    case (403, ""), (403, "AccessDenied"): return .hidden
+    default: throw storeError(for: call, response)
+    }
+  }
+
+  /// Returns one page of `ListObjectsV2`, including expired objects.
+  func listPage(
+    _ request: ListRequest, _ continuation: String?, limit: Int
+  ) async throws(ObjectStoreError) -> Page {
+    var call = S3Call(.GET)
+    call.query = [
+      ("list-type", "2"), ("encoding-type", "url"),
+      ("max-keys", String(min(limit, ListRequest.maximumLimit))),
+    ]
+    if !request.prefix.isEmpty { call.query.append(("prefix", request.prefix)) }
+    if let delimiter = request.delimiter { call.query.append(("delimiter", delimiter)) }
+    if let continuation {
+      call.query.append(("continuation-token", continuation))
+    } else if let after = request.after, !after.isEmpty {
+      call.query.append(("start-after", after))
+    }
+    call.streamsResponse = true
+    let document = try await readListing(call)
+    let entries =
+      document.objects.map { ListPage.Entry.object($0) }
+      + document.prefixes.map { ListPage.Entry.prefix($0) }
+    let sorted = entries.sorted {
+      $0.name.utf8.lexicographicallyPrecedes($1.name.utf8)
+    }
+    return (sorted, document.isTruncated ? document.continuation : nil)
+  }
+
+  /// Sends a list request and parses the response. Retries if the body is interrupted.
+  private func readListing(_ call: S3Call) async throws(ObjectStoreError) -> S3ListDocument {
+    var attempt = 0
+    while true {
+      let response = try await client.perform(call)
+      guard let stream = response.stream else { throw storeError(for: call, response) }
+      do {
+        var document = S3ListDocument()
+        while let part = try await stream.next() { try document.append(part.readableBytesView) }
+        try document.finish()
+        return document
+      } catch let error as XMLError {
+        stream.close()
+        throw ObjectStoreError(.corrupt, "S3 returned a malformed listing", cause: error)
+      } catch {
+        stream.close()
+        if Task.isCancelled { throw .cancelled }
+        attempt += 1
+        guard attempt < configuration.retries.attempts else {
+          throw ObjectStoreError(.unavailable, "listing: \(error)", cause: error)
+        }
+        try? await Task.sleep(for: configuration.retries.backoff.delay(forRetry: attempt))
+      }
+    }
+  }
+
+  // MARK: Permissions and errors
+
+  /// Tests whether the credentials may list the bucket, and caches the result.
+  func mayList(attempts: Int? = nil) async throws(ObjectStoreError) -> Bool {
+    var call = S3Call(.GET)
+    call.query = [("list-type", "2"), ("max-keys", "1")]
+    if !configuration.keyPrefix.isEmpty { call.query.append(("prefix", configuration.keyPrefix)) }
+    call.attempts = attempts
+    let response = try await client.perform(call)
+    if response.isSuccess || response.status == 403 {
+      if response.status == 403, response.error.code != "AccessDenied" {
+        throw storeError(for: call, response)
+      }
+      let permission = (response.isSuccess, clock.now + Self.permissionLifetime)
+      listPermission.withLock { $0 = permission }
+      return response.isSuccess
+    }
+    throw storeError(for: call, response)
+  }
+
+  /// Like ``mayList(attempts:)``, but uses the cached result if it is recent.
+  func isListingAllowed() async throws(ObjectStoreError) -> Bool {
+    if let cached = listPermission.withLock({ $0 }), clock.now < cached.expires {
+      return cached.isAllowed
+    }
+    return try await mayList()
+  }
+
+  /// Whether an error response to a read means that the key is missing.
+  ///
+  /// S3 responds with 403 instead of 404 if the credentials may not list the bucket. In that case,
+  /// a 403 counts as a missing key. Otherwise it is thrown as an error.
+  func isMissing(_ call: S3Call, _ response: S3Response) async throws(ObjectStoreError) -> Bool {
+    guard response.status == 403 else { return response.status == 404 }
+    if !response.error.code.isEmpty, response.error.code != "AccessDenied" {
+      throw storeError(for: call, response)
+    }
+    if try await isListingAllowed() { throw storeError(for: call, response) }
+    logger.debug("S3 denies both reading and listing; treating the key as missing")
+    return true
+  }
+
+  /// Converts an unexpected response to an error.
+  func storeError(for call: S3Call, _ response: S3Response) -> ObjectStoreError {
+    switch (response.status, response.error.code) {
+    case (400, "XMinioInvalidObjectName"), (400, "XMinioInvalidResourceName"),
+      (400, "KeyTooLongError"), (400, "InvalidObjectName"), (400, "InvalidURI"):
+      return ObjectStoreError(
+        .invalidKey, "this S3 server does not accept the key as a name (\(response.error.code))")
+    case (_, "XMinioObjectExistsAsDirectory"), (_, "XMinioParentIsObject"),
+      (_, "ExistingObjectIsDirectory"), (_, "ExistingObjectIsFile"):
+      return .nestedKey
+    case (501, _):
+      return ObjectStoreError(.unsupported, "this S3 server does not implement the request")
+    default: break
+    }
+    let code = response.error.code.isEmpty ? "" : ", \(response.error.code)"
+    let message = response.error.message.isEmpty ? "" : ": \(response.error.message)"
+    let text =
+      "\(call.name) at \(client.endpoint.origin) was refused (status \(response.status)\(code))"
+    let kind: ObjectStoreError.Kind =
+      switch (response.status, response.error.code) {
+      case (_, "EntityTooLarge"): .tooLarge
+      case (_, "QuotaExceeded"), (_, "XMinioAdminBucketQuotaExceeded"), (507, _): .full
+      case (400, _), (403, _), (405, _): .denied
+      default: .unavailable
+      }
+    return ObjectStoreError(kind, text + message, mayHaveRun: response.mayHaveRunBefore)
+  }
+}

@@ -1,0 +1,100 @@
+import Core
+
+/// Looks up the metadata of keys, and reports the expired objects that it comes across.
+struct S3MetadataReader: Sendable {
+  let bucket: S3Bucket
+  /// Receives expired objects that are due for removal; ``S3Sweeper`` consumes them.
+  let expiredObjects: AsyncStream<S3ExpiredObject>.Continuation
+
+  /// Returns a key's object even if it has expired, or nil if there is none.
+  ///
+  /// - Parameter attempts: Overrides the configured number of attempts.
+  func find(
+    _ key: ObjectKey, attempts: Int? = nil
+  ) async throws(ObjectStoreError) -> S3ObjectRecord? {
+    let lookup = try await self.lookUp(key, attempts: attempts)
+    if case .hidden = lookup, try await bucket.isListingAllowed() {
+      throw ObjectStoreError(
+        .denied, "HEAD at \(bucket.client.endpoint.origin) was refused (status 403)")
+    }
+    return lookup.record
+  }
+
+  /// Like ``find(_:attempts:)``, but reports a 403 as `hidden` and distinguishes directories.
+  func lookUp(_ key: ObjectKey, attempts: Int? = nil) async throws(ObjectStoreError) -> S3Lookup {
+    let lookup = try await bucket.headObject(key, attempts: attempts)
+    guard await bucket.readCapabilities.hasDirectories else { return lookup }
+    // If a key has keys below it, SeaweedFS reports its metadata under the name with a slash.
+    if key.text.utf8.last == UInt8(ascii: "/") {
+      return lookup.record?.isCertainlyValue == true ? .missing : lookup
+    }
+    guard case .missing = lookup, let name = try? ObjectKey(key.text + "/"),
+      let directory = try await bucket.headObject(name, attempts: attempts).record
+    else { return lookup }
+    return .directory(directory.isCertainlyValue ? directory : nil)
+  }
+
+  /// Returns a key's object, or nil if it is missing or has expired.
+  func findLive(_ key: ObjectKey) async throws(ObjectStoreError) -> S3ObjectRecord? {
+    guard let record = try await find(key) else { return nil }
+    return isLive(record, key) ? record : nil
+  }
+
+  /// Returns whether an object has not expired, and reports it to the sweeper if its removal is due.
+  func isLive(_ record: S3ObjectRecord, _ key: ObjectKey) -> Bool {
+    guard record.info.isExpired(at: bucket.clock.now) else { return true }
+    if let object = S3ExpiredObject(key, record), isDueForRemoval(object) {
+      expiredObjects.yield(object)
+    }
+    return false
+  }
+
+  /// Whether the sweep delay has passed since the object expired.
+  func isDueForRemoval(_ object: S3ExpiredObject) -> Bool {
+    let (time, overflows) = object.expires.addingReportingOverflow(bucket.configuration.sweepDelay)
+    return !overflows && bucket.clock.now >= time
+  }
+
+  /// Like ``lookUp(_:attempts:)``, but first waits for a removal in progress to end.
+  func lookUpAfterRemoval(_ key: ObjectKey) async throws(ObjectStoreError) -> S3Lookup {
+    let policy = bucket.configuration.retries
+    let limit = ContinuousClock.now + policy.timeout
+    var backoff = policy.backoff
+    while true {
+      let found = try await lookUp(key)
+      guard let record = found.record, isBeingRemoved(record) else { return found }
+      guard ContinuousClock.now < limit else {
+        throw ObjectStoreError(.busy, "another process is still removing the expired value")
+      }
+      // The next request reports a cancellation.
+      try? await Task.sleep(for: backoff.next())
+    }
+  }
+
+  func isBeingRemoved(_ record: S3ObjectRecord) -> Bool {
+    record.removalDeadline.map { bucket.clock.now < $0 } ?? false
+  }
+
+  /// Returns the restriction under which the server might resolve a key to another key's object.
+  ///
+  /// None applies if the server lists an object with exactly this name, such as a folder marker of
+  /// another tool.
+  func ambiguity(of key: ObjectKey) async throws(ObjectStoreError) -> S3KeyRestriction? {
+    let capabilities = await bucket.readCapabilities
+    if let restriction = capabilities.prohibition(of: key) { return restriction }
+    let restrictions = capabilities.keyRestrictions
+    guard let restriction = restrictions.first(where: { $0.isAmbiguous && $0.applies(to: key) })
+    else { return nil }
+    do throws(ObjectStoreError) {
+      // With a limit of 1, MinIO resolves the prefix as a key and repeats it.
+      let first = try await bucket.listPage(ListRequest(prefix: key.text), nil, limit: 2).entries
+        .first
+      if let first, first.name.utf8.elementsEqual(key.text.utf8), try await find(key) != nil {
+        return nil
+      }
+    } catch {
+      guard error.kind == .denied || error.kind == .invalidKey else { throw error }
+    }
+    return restriction
+  }
+}
