@@ -1,110 +1,493 @@
 package import EtcdClient
 package import Logging
-import Synchronization
 
-/// Locks in an etcd cluster, in the layout of etcd's own concurrency recipe.
+/// A lock store on an etcd cluster, compatible with etcd's concurrency recipe (`etcdctl lock`).
 ///
-/// A lock is a key below `<namespace>/<key>/` with a lease; the contender whose key has the lowest
-/// create revision is the owner. The token is that key, the fencing token its create revision. Every
-/// decision is one transaction, which etcd takes by a majority of its members.
+/// Each contender has a leased key under `<namespace>/<key>/`, and the lowest create revision owns
+/// the lock. The token is that key, and the fencing token is its create revision.
 ///
-/// A call that a member does not answer is repeated at the next one, so each change is written such
-/// that a repetition, even a very late one, changes nothing: values are unique to their attempt, and
-/// an attempt that was given up is declared void.
-package final class EtcdLockStore: LockStore, EtcdStore {
+/// Every decision is one transaction. The client retries a request on the next member if one does
+/// not respond, so every write is safe to apply twice, even much later: values are unique to their
+/// attempt, and an abandoned attempt is voided.
+package final class EtcdLockStore: LockStore {
+  /// The settings of an ``EtcdLockStore``.
   package struct Configuration: Sendable {
-    /// Goes in front of every key in etcd.
+    /// The prefix of every key in etcd.
     package var keyPrefix = ""
 
     package init() {}
   }
 
-  /// What is known of a lock that this process holds.
-  struct Held: HeldLease {
-    var lease: EtcdLease
-    var raftTerm: UInt64
-    /// What was asked for; the server may have granted more.
+  /// The cached state of a lock that this process holds.
+  struct HeldLock: HeldLease {
+    var lease: GrantedLease
     let requestedTTL: Duration
-    var openedRenewedAt: Duration?
-    var pending: EtcdLeaseGrant?
+    var startRecordRenewedAt: Duration?
+    var pending: GrantedLease?
   }
 
-  let client: EtcdClient
-  let configuration: Configuration
-  let time: any MonotonicTime
-  let logger: Logger
-  let pool: LeasePool
-  let line: EtcdLine
-  /// By the bytes of the token: etcd takes names for different that Swift takes for equal.
-  let held = Mutex<[[UInt8]: Held]>([:])
-  private let giveBacks = GiveBacks<GiveBack>.atEtcd
+  /// How long a start record outlives its last renewal.
+  private static let startRecordTTL = Duration.seconds(30 * 86_400)
+  private static let startRecordRenewalInterval = Duration.seconds(3600)
 
-  var keyPrefix: String { configuration.keyPrefix }
+  let etcd: EtcdBackend
+  /// Held locks by token. A missing entry is rebuilt on the next extension.
+  let held = EtcdKeyCache<HeldLock>()
+  private let time: any MonotonicTime
+  private let leasePool: LeasePool
+  private let waitQueue: EtcdWaitQueue
 
-  /// - Parameter client: the store runs it. ``EtcdClient/measured(configuration:eventLoopGroup:logger:)``
-  ///   makes one that counts in metrics.
+  /// - Parameter client: The client to use. ``run()`` runs it.
   package init(
     client: EtcdClient, configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
   ) {
-    self.client = client
-    self.configuration = configuration
     self.time = time
-    self.logger = logger
-    pool = LeasePool(client: client, time: time)
-    line = EtcdLine(client: client, time: time)
+    etcd = EtcdBackend(
+      client: client, keyPrefix: configuration.keyPrefix, time: time, logger: logger)
+    leasePool = LeasePool(etcd)
+    waitQueue = EtcdWaitQueue(etcd)
   }
 
-  package func run() async throws {
-    await giveBacks.run(over: client, logger: logger) { try await self.perform($0, timeout: $1) }
+  package func run() async throws { await etcd.run() }
+
+  private func keys(of key: NamespacedKey) -> EtcdLockKeys {
+    EtcdLockKeys(prefix: etcd.keyPrefix, key: key)
   }
 
-  func keys(of key: NamespacedKey) -> EtcdLockKeys {
-    EtcdLockKeys(prefix: keyPrefix, key: key)
-  }
+  // MARK: Acquiring
 
-  /// The contender that has the lock.
-  func owner(
-    _ keys: EtcdLockKeys, deadline: Duration
-  ) async throws(EtcdError) -> LockOwnership? {
-    let range = EtcdRange(.prefix(keys.contenders), limit: 1, order: .createRevision)
-    let first = try await client.range(range, timeout: timeout(until: deadline)).keyValues.first
-    guard let first else { return nil }
-    return await ownership(EtcdLockEntry(first), deadline: deadline)
-  }
-
-  /// With the time that is left of its lease, if that can be learnt.
-  func ownership(
-    _ entry: EtcdLockEntry, place: Place? = nil, deadline: Duration
-  ) async -> LockOwnership {
-    var timeLeft: Duration?
-    if let lease = entry.keyValue.lease {
-      timeLeft = try? await client.timeToLive(of: lease, timeout: timeout(until: deadline)).timeLeft
+  package func acquire(
+    _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
+  ) async throws(StoreError) -> LockAcquisition {
+    let keys = keys(of: key)
+    return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockAcquisition in
+      var entry: EtcdLockAttempt.QueueEntry?
+      if let waiter {
+        let (position, result) = try await waitQueue.join(
+          keys.waitQueue, waiter, as: holder,
+          reading: [.range(keys.ownerRange), EtcdWaitQueue.readWaiters(keys.waitQueue, limit: 1)],
+          deadline: deadline)
+        if let owner = result.keyValues(at: 0).first {
+          return .taken(await ownership(owner, position: position, deadline: deadline))
+        }
+        if position.ahead > 0 {
+          return .taken(.waiting(result.keyValues(at: 1).first?.holder, place: position))
+        }
+        entry = (keys.waiter(waiter), position)
+      }
+      do throws(EtcdError) {
+        return try await attempt(keys, as: holder, ttl: ttl, queueEntry: entry, deadline: deadline)
+      } catch  where error.kind == .leaseNotFound {
+        // The pooled lease expired or was lost. The retry gets a new one.
+        return try await attempt(keys, as: holder, ttl: ttl, queueEntry: entry, deadline: deadline)
+      }
     }
-    return LockOwnership(record: entry.record, timeLeft: timeLeft, place: place)
   }
 
-  // MARK: Giving back
+  private func attempt(
+    _ keys: EtcdLockKeys, as holder: Holder, ttl: Duration,
+    queueEntry: EtcdLockAttempt.QueueEntry?, deadline: Duration
+  ) async throws(EtcdError) -> LockAcquisition {
+    var shared: GrantedLease?
+    if holder.podUID == nil {
+      shared = try await leasePool.lease(for: keys.key, ttl: ttl, deadline: deadline)
+    }
+    let lease =
+      if let shared { shared } else { try await etcd.grantLease(ttl: ttl, deadline: deadline) }
+    let attempt = EtcdLockAttempt(
+      keys: keys, lease: lease, hasOwnLease: shared == nil, nonce: .random(), holder: holder,
+      queueEntry: queueEntry)
+    let result: EtcdTransactionResult
+    do throws(EtcdError) {
+      result = try await etcd.transact(attempt.transaction, deadline)
+    } catch {
+      if error.kind == .leaseNotFound { leasePool.drop(lease.id, ttl: ttl) }
+      discard(attempt, mayHaveRun: error.mayHaveRun, ttl: ttl)
+      throw error
+    }
+    if result.succeeded {
+      if result.mayHaveRunBefore { try await preventReplay(of: attempt, deadline: deadline) }
+      return try grant(attempt, revision: result.header.revision, ttl: ttl, deadline: deadline)
+    }
+    guard let owner = result.keyValues(at: 0).first else {
+      if !result.mayHaveRunBefore, let waiter = result.keyValues(at: 1).first {
+        discard(attempt, mayHaveRun: false, ttl: ttl)
+        return .taken(.waiting(waiter.holder, place: queueEntry?.position))
+      }
+      // The attempt is void, or the owner left between the requests to two members.
+      discard(attempt, mayHaveRun: true, ttl: ttl)
+      throw EtcdError(.unavailable, "the lock's owner just changed; try again", mayHaveRun: true)
+    }
+    if owner.key.elementsEqual(attempt.name.utf8), owner.value == attempt.value {
+      // An earlier request of this call succeeded, but its response was lost.
+      try await preventReplay(of: attempt, deadline: deadline)
+      return try grant(attempt, revision: owner.createRevision, ttl: ttl, deadline: deadline)
+    }
+    discard(attempt, mayHaveRun: result.mayHaveRunBefore, ttl: ttl)
+    return .taken(await ownership(owner, deadline: deadline))
+  }
 
-  enum GiveBack: Sendable {
-    case lock(NamespacedKey, Token, podUID: String?)
-    /// An attempt that may be under way: its key with exactly this value, and its future.
-    case attempt(Attempt)
-    case lease(EtcdLease)
+  /// Completes a successful attempt, or voids it if it is too late to use.
+  private func grant(
+    _ attempt: EtcdLockAttempt, revision: Int64, ttl: Duration, deadline: Duration
+  ) throws(EtcdError) -> LockAcquisition {
+    let validUntil = attempt.lease.validUntil
+    guard min(validUntil, deadline) > time.now, !Task.isCancelled else {
+      voidInBackground(attempt)
+      throw .lateResponse(Task.isCancelled ? .cancelled : .unavailable, mayHaveRun: true)
+    }
+    if let entry = attempt.queueEntry { waitQueue.forget(entry.name) }
+    let token = Token(attempt.name)
+    if attempt.hasOwnLease { remember(token, attempt.lease, ttl: ttl) }
+    return .granted(
+      LockLease(token: token, fencingToken: UInt64(clamping: revision), validUntil: validUntil))
+  }
+
+  /// Keeps an attempt that was sent to several members from succeeding again after the release.
+  private func preventReplay(
+    of attempt: EtcdLockAttempt, deadline: Duration
+  ) async throws(EtcdError) {
+    do throws(EtcdError) {
+      try await etcd.transact(then: [attempt.putVoidMarker], deadline: deadline)
+    } catch {
+      voidInBackground(attempt)
+      throw error
+    }
+  }
+
+  /// Cleans up after an attempt that is not known to have succeeded.
+  private func discard(_ attempt: EtcdLockAttempt, mayHaveRun: Bool, ttl: Duration) {
+    if mayHaveRun {
+      voidInBackground(attempt)
+    } else if attempt.hasOwnLease {
+      etcd.revokeInBackground(attempt.lease.id)
+    } else {
+      leasePool.putBack(attempt.lease.id, for: attempt.keys.key, ttl: ttl)
+    }
+  }
+
+  private func voidInBackground(_ attempt: EtcdLockAttempt) {
+    etcd.inBackground { [etcd] in try await attempt.void(in: etcd, deadline: $0) }
+  }
+
+  private func remember(_ token: Token, _ lease: GrantedLease, ttl: Duration) {
+    held.update(token.text) {
+      $0 = HeldLock(lease: lease, requestedTTL: ttl, startRecordRenewedAt: $0?.startRecordRenewedAt)
+    }
+  }
+
+  // MARK: Wait queue
+
+  package func leaveLine(
+    _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
+  ) async throws(StoreError) {
+    try await etcd.withStoreError(for: key) { () throws(EtcdError) in
+      try await waitQueue.leave(keys(of: key).waiter(waiter), deadline: deadline)
+    }
+  }
+
+  package func watchLine(
+    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  ) async {
+    await waitQueue.watch(keys(of: key).contenders, for: \.isDeletion, onWakeup: onTurn)
+  }
+
+  // MARK: Extending
+
+  package func extend(
+    _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> LockExtension {
+    let keys = keys(of: key)
+    return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockExtension in
+      if let podUID = holder.podUID, keys.mayOwn(lease.token) {
+        if let extended = try await extend(lease.token, as: holder, ttl: ttl, deadline: deadline) {
+          if lease.isOpened {
+            await renewStartRecord(keys, token: lease.token, podUID: podUID, deadline: deadline)
+          }
+          return .extended(extended)
+        }
+        held[lease.token.text] = nil
+      }
+      guard let owner = try await etcd.range(keys.ownerRange, deadline: deadline).keyValues.first
+      else { return .notHeld(nil) }
+      return .notHeld(await ownership(owner, deadline: deadline))
+    }
+  }
+
+  /// Returns nil if the lock is gone or bound to another Pod.
+  private func extend(
+    _ token: Token, as holder: Holder, ttl: Duration, deadline: Duration
+  ) async throws(EtcdError) -> LockLease? {
+    while true {
+      guard let cached = held[token.text], cached.requestedTTL == ttl else {
+        guard let entry = try await entry(token, deadline: deadline),
+          entry.isAvailable(to: holder.podUID)
+        else { return nil }
+        // Always move to a new lease, even if the lock is already bound: an abandoned attempt of
+        // this Pod may still revoke the current one.
+        if let moved = try await move(entry, token, as: holder, ttl: ttl, deadline: deadline) {
+          return moved
+        }
+        continue
+      }
+      switch try await renew(token, cached, as: holder, deadline: deadline) {
+      case .extended(let extended): return extended
+      case .lost: return nil
+      case .retry: held[token.text] = nil
+      }
+      try await etcd.pause(until: deadline)
+    }
+  }
+
+  private enum Renewal {
+    case extended(LockLease)
+    case lost
+    /// The responses are inconsistent, so the lock has to be read again.
+    case retry
+  }
+
+  /// Renews the cached lease and confirms that the lock still uses it.
+  private func renew(
+    _ token: Token, _ cached: HeldLock, as holder: Holder, deadline: Duration
+  ) async throws(EtcdError) -> Renewal {
+    let start = time.now
+    let renewal = try await etcd.keepAlive(cached.lease.id, reading: token.text, deadline: deadline)
+    guard let entry = renewal.keyValue.map(EtcdLockEntry.init),
+      entry.holder?.podUID == holder.podUID
+    else { return .lost }
+    if let moved = cached.completingMove(shownBy: entry.keyValue) {
+      held[token.text] = moved
+      return try await renew(token, moved, as: holder, deadline: deadline)
+    }
+    guard let ttl = renewal.ttl, entry.keyValue.lease == cached.lease.id else { return .retry }
+    if renewal.raftTerm != cached.lease.raftTerm {
+      do throws(EtcdError) {
+        let moved = try await move(
+          entry, token, as: holder, ttl: cached.requestedTTL, deadline: deadline)
+        return moved.map(Renewal.extended) ?? .retry
+      } catch  where error.kind == .noSpace {
+        // Keep the old lease. A full cluster cannot grant the lock to another contender either.
+      }
+    }
+    let validUntil = start + ttl.minusClockDrift
+    guard validUntil > time.now else { throw .lateResponse(mayHaveRun: false) }
+    return .extended(
+      LockLease(token: token, fencingToken: entry.fencingToken, validUntil: validUntil))
+  }
+
+  /// Moves the lock's key to a new lease and writes its holder.
+  ///
+  /// This binds a claim, changes the TTL, or follows a leader election. The create revision, and
+  /// with it the fencing token, stays the same.
+  ///
+  /// - Returns: Nil if the lock changed concurrently.
+  private func move(
+    _ entry: EtcdLockEntry, _ token: Token, as holder: Holder, ttl: Duration, deadline: Duration
+  ) async throws(EtcdError) -> LockLease? {
+    let lease = try await etcd.grantLease(ttl: ttl, deadline: deadline)
+    let value = EtcdLockEntry.value(nonce: .random(), holder: holder)
+    let name = token.text
+    let result: EtcdTransactionResult
+    do throws(EtcdError) {
+      result = try await etcd.transact(
+        if: [
+          .value(of: name, is: entry.keyValue.value),
+          EtcdCompare(.key(name), .equal, .createRevision(entry.keyValue.createRevision)),
+        ], then: [.put(name, value, lease: lease.id)], else: [.get(name)], deadline: deadline)
+    } catch {
+      // If the write may have been applied, the lock depends on the new lease.
+      if error.mayHaveRun || error.kind == .noSpace {
+        held.update(name) { if $0?.requestedTTL == ttl { $0?.pending = lease } }
+      } else {
+        etcd.revokeInBackground(lease.id)
+      }
+      throw error
+    }
+    guard result.succeeded || result.keyValues(at: 0).first?.value == value else {
+      etcd.revokeInBackground(lease.id)
+      return nil
+    }
+    // The lease of an unbound claim is shared, so it is left to expire.
+    if entry.isBound { etcd.revokeInBackground(entry.keyValue.lease) }
+    remember(token, lease, ttl: ttl)
+    guard lease.validUntil > time.now else { throw .lateResponse(mayHaveRun: true) }
+    return LockLease(token: token, fencingToken: entry.fencingToken, validUntil: lease.validUntil)
+  }
+
+  // MARK: Start records
+
+  package func recordOpened(
+    _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    try await etcd.withStoreError(for: key) { () throws(EtcdError) in
+      try await putStartRecord(keys(of: key), token: token, podUID: podUID, deadline: deadline)
+    }
+  }
+
+  private func putStartRecord(
+    _ keys: EtcdLockKeys, token: Token, podUID: String, deadline: Duration
+  ) async throws(EtcdError) -> Bool {
+    guard keys.mayOwn(token) else { return false }
+    let name = keys.startRecord(of: podUID)
+    while let entry = try await entry(token, deadline: deadline), entry.holder?.podUID == podUID {
+      let lease = try await etcd.grantLease(ttl: Self.startRecordTTL, deadline: deadline).id
+      let result: EtcdTransactionResult
+      do throws(EtcdError) {
+        result = try await etcd.transact(
+          if: [.value(of: token.text, is: entry.keyValue.value)],
+          then: [.get(name), .put(name, token.text, lease: lease)], deadline: deadline)
+      } catch {
+        if !error.mayHaveRun { etcd.revokeInBackground(lease) }
+        throw error
+      }
+      if result.succeeded {
+        // The previous record's lease is now unused, unless a retry of this request wrote it.
+        let previous = result.keyValues(at: 0).first?.lease
+        if previous != lease { etcd.revokeInBackground(previous) }
+        held.update(token.text) { $0?.startRecordRenewedAt = time.now }
+        return true
+      }
+      // The lock has a new owner, or only a new lease.
+      if !result.mayHaveRunBefore { etcd.revokeInBackground(lease) }
+      try await etcd.pause(until: deadline)
+    }
+    return false
+  }
+
+  /// Renews the start record on the first call and then hourly. The next call retries a failure.
+  private func renewStartRecord(
+    _ keys: EtcdLockKeys, token: Token, podUID: String, deadline: Duration
+  ) async {
+    let now = time.now
+    let last = held[token.text]?.startRecordRenewedAt
+    if let last, now - last < Self.startRecordRenewalInterval { return }
+    do throws(EtcdError) {
+      let record = try await etcd.get(keys.startRecord(of: podUID), deadline: deadline)
+      if let lease = record?.lease, try await etcd.keepAlive(lease, deadline: deadline) {
+        held.update(token.text) { $0?.startRecordRenewedAt = now }
+      } else {
+        _ = try await putStartRecord(keys, token: token, podUID: podUID, deadline: deadline)
+      }
+    } catch {
+      etcd.logger.info("start record could not be renewed", metadata: ["reason": "\(error)"])
+    }
+  }
+
+  package func forgetOpened(
+    _ key: NamespacedKey, podUID: String, deadline: Duration
+  ) async throws(StoreError) {
+    let name = keys(of: key).startRecord(of: podUID)
+    let result = try await etcd.withStoreError(for: key) { () throws(EtcdError) in
+      try await etcd.transact(then: [.get(name), .delete(.key(name))], deadline: deadline)
+    }
+    etcd.revokeInBackground(result.keyValues(at: 0).first?.lease)
+  }
+
+  // MARK: Releasing
+
+  package func release(
+    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    let keys = keys(of: key)
+    guard keys.mayOwn(token) else { return false }
+    var operations: [EtcdTransaction.Operation] = [.delete(.key(token.text))]
+    if let record = podUID.map(keys.startRecord) {
+      operations += [.get(record), .delete(.key(record))]
+    }
+    return try await etcd.withStoreError(for: key) { () throws(EtcdError) in
+      var mayBeReleased = false
+      while let entry = try await entry(token, deadline: deadline) {
+        guard entry.isAvailable(to: podUID) else { return false }
+        let result = try await etcd.transact(
+          if: [.value(of: token.text, is: entry.keyValue.value)], then: operations,
+          deadline: deadline)
+        if result.succeeded {
+          // The lease of an unbound claim is shared, unless this process granted it for the claim.
+          let hasOwnLease = entry.isBound || held[token.text] != nil
+          held[token.text] = nil
+          if hasOwnLease { etcd.revokeInBackground(entry.keyValue.lease) }
+          etcd.revokeInBackground(result.keyValues(at: 1).first?.lease)
+          return true
+        }
+        // The lock was bound or moved concurrently, or deleted by a request whose response was lost.
+        mayBeReleased = mayBeReleased || result.mayHaveRunBefore
+        try await etcd.pause(until: deadline)
+      }
+      held[token.text] = nil
+      return mayBeReleased
+    }
   }
 
   package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
-    giveBack(.lock(key, token, podUID: podUID))
+    etcd.inBackground { _ = try await self.release(key, token: token, podUID: podUID, deadline: $0) }
   }
 
-  func giveBack(_ item: GiveBack) { giveBacks.add(item) }
+  // MARK: Reading
 
-  private func perform(_ item: GiveBack, timeout: Duration) async throws {
-    switch item {
-    case .lock(let key, let token, let podUID):
-      _ = try await release(key, token: token, podUID: podUID, deadline: time.now + timeout)
-    case .attempt(let attempt): try await void(attempt, timeout: timeout)
-    case .lease(let lease): try await client.revoke(lease, timeout: timeout)
+  package func inspect(
+    _ key: NamespacedKey, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> LockSnapshot {
+    let keys = keys(of: key)
+    var reads = [.range(keys.ownerRange), EtcdWaitQueue.readWaiters(keys.waitQueue, limit: 1000)]
+    if let podUID { reads.append(.get(keys.startRecord(of: podUID))) }
+    let result = try await etcd.withStoreError(for: key) { () throws(EtcdError) in
+      try await etcd.transact(then: reads, deadline: deadline)
     }
+    let entry = result.keyValues(at: 0).first
+    var owner: LockOwnership?
+    if let entry { owner = await ownership(entry, deadline: deadline) }
+    return LockSnapshot(
+      owner: owner, fencingToken: UInt64(clamping: entry?.createRevision ?? 0),
+      isOpened: !result.keyValues(at: 2).isEmpty,
+      line: result.keyValues(at: 1).compactMap(\.holder))
+  }
+
+  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    var found: Set<NamespacedKey> = []
+    try await etcd.withStoreError(for: nil) { () throws(EtcdError) in
+      try await etcd.scan(etcd.keyPrefix, keysOnly: true, deadline: deadline) {
+        if let key = EtcdLockKeys.lockKey(of: $0.key, prefix: etcd.keyPrefix) { found.insert(key) }
+      }
+    }
+    return found.sortedByName()
+  }
+
+  private func entry(_ token: Token, deadline: Duration) async throws(EtcdError) -> EtcdLockEntry? {
+    try await etcd.get(token.text, deadline: deadline).map(EtcdLockEntry.init)
+  }
+
+  /// Describes the owner of a lock, with the remaining TTL if that can be read.
+  private func ownership(
+    _ owner: EtcdKeyValue, position: Place? = nil, deadline: Duration
+  ) async -> LockOwnership {
+    var timeLeft: Duration?
+    if let lease = owner.lease {
+      timeLeft = try? await etcd.timeToLive(of: lease, deadline: deadline).timeLeft
+    }
+    return LockOwnership(record: EtcdLockEntry(owner).record, timeLeft: timeLeft, place: position)
+  }
+
+  // MARK: Health
+
+  package func check(deadline: Duration) async throws(StoreError) {
+    try await storeCheck.checkWrites(deadline: deadline)
+  }
+
+  package func members(deadline: Duration) async -> [StoreMember] {
+    await storeCheck.members(deadline: deadline)
+  }
+
+  package func findings(deadline: Duration) async -> [StoreFinding] {
+    await storeCheck.findings(deadline: deadline)
+  }
+
+  private var storeCheck: EtcdStoreCheck {
+    let keys = keys(of: .probe)
+    let voidMarker = EtcdLockKeys.voidMarker(prefix: keys.prefix, nonce: Token("_check"))
+    return EtcdStoreCheck(
+      etcd: etcd,
+      probeKeys: [keys.contenders, keys.waitQueue, keys.startRecord(of: "pod"), voidMarker])
   }
 }
