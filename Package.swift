@@ -50,7 +50,8 @@ let shared: [Target] = [
 // MARK: - Components
 
 let hooks: [Target] = [
-  library("Hooks/Kubernetes", ["HTTPClient", "JSON", .logging]),
+  .systemLibrary(name: "CLibYAML", path: "Sources/Hooks/CLibYAML"),
+  library("Hooks/Kubernetes", ["CLibYAML", "HTTPClient", "JSON", .logging]),
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),
@@ -64,10 +65,10 @@ let hooks: [Target] = [
   executable("Hooks/exactly-one-pod-hook", ["PodHook"]),
   executable("Hooks/at-least-semaphore-pod-hook", ["PodHook"]),
 
-  tests("Hooks/Kubernetes", fixtures: true),
+  tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
   tests("Hooks/Coordination", ["LockHistories"]),
-  tests("Hooks/PodHook"),
+  tests("Hooks/PodHook", ["JSONPatchSupport"]),
   integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet", "LockHistories"]),
 ]
 
@@ -129,7 +130,8 @@ let chromiumServer: [Target] = [
 
 let support: [Target] = [
   supportLibrary("LocalServers", ["Core", .subprocess, .x509]),
-  supportLibrary("LocalKubelet", ["Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
+  supportLibrary("JSONPatchSupport", ["Kubernetes"]),
+  supportLibrary("LocalKubelet", ["JSONPatchSupport", "LocalServers", .asyncHTTPClient, .yams]),
   supportLibrary("LockHistories", []),
   supportLibrary(
     "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .nioEmbedded]),

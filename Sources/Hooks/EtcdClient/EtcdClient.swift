@@ -1,9 +1,6 @@
-import Core
-import GRPCCore
 package import Logging
 package import NIOCore
 import ServiceLifecycle
-import SwiftProtobuf
 import Synchronization
 
 /// A cluster of etcd, by its v3 interface: 3.4 and later.
@@ -17,126 +14,220 @@ import Synchronization
 /// ``EtcdTransactionResult/mayHaveRunBefore`` and ``EtcdError/mayHaveRun``.
 package final class EtcdClient: Service, Sendable {
   package let addresses: [EtcdAddress]
-  let configuration: EtcdConfiguration
-  /// The members, once for each event loop that has connections of its own to them: what runs there
-  /// uses these without a change of thread.
-  private let lanes: EventLoopLanes<[EtcdEndpoint]>
-  private let session = EtcdSession()
-  /// The member that calls begin with.
-  private let preferred: Atomic<Int>
-  /// That of the last read or transaction; 0: there was none.
-  let lastRaftTerm = Atomic<UInt64>(0)
+  private let cluster: EtcdCluster
+  /// The Raft term of the last read or transaction, or 0 before the first.
+  private let lastRaftTerm = Atomic<UInt64>(0)
   private let logger: Logger
 
-  /// A client that connects once ``run()`` is called. Calls made before wait for that.
+  /// Creates a client that connects when ``run()`` is called. Earlier calls wait for that.
   package init(
     configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
   ) {
-    precondition(!configuration.addresses.isEmpty, "a cluster has members")
-    self.configuration = configuration
     self.logger = logger
     addresses = configuration.addresses
-    lanes = EventLoopLanes(
-      eventLoopGroup.makeIterator().map { eventLoop in
-        let deadlines = CallDeadlines(eventLoop: eventLoop)
-        return (
-          eventLoop,
-          configuration.addresses.map {
-            EtcdEndpoint($0, configuration, on: eventLoop, deadlines: deadlines, logger: logger)
-          }
-        )
-      })
-    let first = configuration.preferredMember ?? Int.random(in: 0..<configuration.addresses.count)
-    preferred = Atomic(first % configuration.addresses.count)
+    cluster = EtcdCluster(
+      configuration: configuration, eventLoopGroup: eventLoopGroup, logger: logger)
   }
 
-  /// Keeps the client connected until the task is cancelled or a graceful shutdown begins. Call it
-  /// once.
+  /// Maintains the connections until cancellation or graceful shutdown. Call it once.
   package func run() async throws {
     await cancelWhenGracefulShutdown { await self.runUntilCancelled() }
   }
 
-  /// Like ``run()``, but a graceful shutdown does not end it: for an owner that still has to send
-  /// something then.
+  /// Like ``run()``, but ignores graceful shutdown, so that the owner can still send requests.
   package func runUntilCancelled() async {
-    await withDiscardingTaskGroup { group in
-      for endpoint in lanes.all.joined() { group.addTask { await endpoint.run() } }
-    }
-    logger.debug("etcd client ended")
+    await cluster.run()
+    logger.debug("etcd client stopped")
   }
 
-  /// The members, by the connections of the event loop that this runs on.
-  var endpoints: [EtcdEndpoint] { lanes[lanes.current] }
+  /// The members that failed on any connection and have not recovered since.
+  package var failingMembers: [EtcdAddress] { cluster.failingMembers }
 
-  /// The members that failed, on any connection, and have not been found well since.
-  package var failingMembers: [EtcdAddress] {
-    addresses.indices.filter { index in
-      lanes.all.contains { $0[index].failedAt != nil }
-    }.map { addresses[$0] }
+  // MARK: Keys
+
+  /// Runs a transaction.
+  ///
+  /// - Parameter isRepeatable: whether it may be sent to another member when one that did not answer
+  ///   may have run it. Then ``EtcdTransactionResult/mayHaveRunBefore`` tells.
+  package func transaction(
+    _ transaction: EtcdTransaction, isRepeatable: Bool, timeout: Duration
+  ) async throws(EtcdError) -> EtcdTransactionResult {
+    let answered: EtcdCluster.Answered<Etcdserverpb_TxnResponse> = try await cluster.call(
+      Etcdserverpb_KV.Method.Txn.descriptor, transaction.message, timeout: timeout,
+      isRepeatable: isRepeatable)
+    let expected = answered.answer.succeeded ? transaction.success : transaction.failure
+    guard answered.answer.responses.count == expected.count else {
+      throw EtcdError(
+        .malformedAnswer,
+        "Txn: \(answered.answer.responses.count) results for \(expected.count)"
+          + " operations", mayHaveRun: true)
+    }
+    lastRaftTerm.store(answered.answer.header.raftTerm, ordering: .relaxed)
+    return EtcdTransactionResult(answered.answer, mayHaveRunBefore: answered.mayHaveRunBefore)
   }
 
-  static func metadata(token: String?) -> Metadata {
-    // A member without a leader answers at once that it has none, rather than wait for one.
-    var metadata: Metadata = ["hasleader": "true"]
-    if let token { metadata.addString(token, forKey: "token") }
-    return metadata
+  /// Reads, linearizably: nothing older than what was there when the call was made.
+  package func range(
+    _ range: EtcdRange, timeout: Duration
+  ) async throws(EtcdError) -> EtcdRangeResult {
+    let answered: EtcdCluster.Answered<Etcdserverpb_RangeResponse> = try await cluster.call(
+      Etcdserverpb_KV.Method.Range.descriptor, range.message, timeout: timeout)
+    lastRaftTerm.store(answered.answer.header.raftTerm, ordering: .relaxed)
+    return EtcdRangeResult(answered.answer)
   }
 
-  /// Members in the order in which they are asked: the preferred one and those behind it, those that
-  /// failed last, the one that failed longest ago first.
-  func order(of endpoints: [EtcdEndpoint]) -> [Int] {
-    if endpoints.count == 1 { return [0] }
-    let first = preferred.load(ordering: .relaxed)
-    if endpoints[first].failedAt == nil {
-      // The usual case needs no sorting: the others only matter when this one fails.
-      return endpoints.indices.map { ($0 + first) % endpoints.count }
-    }
-    let failedAt = endpoints.map(\.failedAt)
-    return endpoints.indices.map { ($0 + first) % endpoints.count }.sorted { left, right in
-      switch (failedAt[left], failedAt[right]) {
-      case (nil, nil), (_?, nil): false
-      case (nil, _?): true
-      case (let left?, let right?): left < right
-      }
-    }
+  /// Reads one key; nil if it is not there.
+  package func get(_ key: String, timeout: Duration) async throws(EtcdError) -> EtcdKeyValue? {
+    try await range(EtcdRange(.key(key)), timeout: timeout).keyValues.first
   }
 
-  func prefer(_ index: Int) { preferred.store(index, ordering: .relaxed) }
-
-  // MARK: Authentication
-
-  func metadata(deadline: NIODeadline) async throws(EtcdError) -> (Metadata, token: String?) {
-    guard let credentials = configuration.credentials else {
-      return (Self.metadata(token: nil), nil)
-    }
-    if let known = session.known { return (Self.metadata(token: known), known) }
-    let timeout = Duration.nanoseconds((deadline - .now()).nanoseconds)
-    let token = try await session.token(within: timeout) { [self] in
-      // For all who wait for it, whatever their own deadlines are.
-      await authenticate(credentials, deadline: .now() + .seconds(5))
-    }
-    return (Self.metadata(token: token), token)
+  /// Hands every change in a range to `handle`, in order and none twice, until that returns false.
+  ///
+  /// The next changes are read when `handle` has returned, so nothing piles up here. If a member
+  /// fails, the watch goes on at another from the revision that it had reached.
+  ///
+  /// - Parameters:
+  ///   - revision: the first to report; nil: what changes from now on. `onStart` is called when the
+  ///     watch is set up: what changes after that is reported.
+  /// - Throws: ``EtcdError`` (`compacted` if a revision is gone: read all anew; `denied`, `refused`,
+  ///   and `unavailable` if no member could be watched for as long as `patience`), what `handle`
+  ///   throws, and `CancellationError`.
+  package func watch(
+    _ range: EtcdKeyRange, from revision: Int64? = nil, patience: Duration = .seconds(30),
+    onStart: @escaping @Sendable () -> Void = {},
+    handle: @escaping @Sendable ([EtcdEvent]) async throws -> Bool
+  ) async throws {
+    try await cluster.watch(
+      range, from: revision, patience: patience, onStart: onStart, handle: handle)
   }
 
-  func discard(token: String?) { session.discard(token) }
+  // MARK: Leases
 
-  private func authenticate(
-    _ credentials: EtcdCredentials, deadline: NIODeadline
-  ) async -> Result<String?, EtcdError> {
-    var request = Etcdserverpb_AuthenticateRequest()
-    request.name = credentials.username
-    request.password = credentials.password
+  /// Grants a lease. A repeated call may leave one behind that nobody knows; it runs out.
+  ///
+  /// - Parameters:
+  ///   - ttl: rounded up to whole seconds.
+  ///   - lease: the id to give it; nil: the server chooses. A repeated call with a chosen id may
+  ///     find it in use by its own first attempt, which is no error then.
+  package func grantLease(
+    ttl: Duration, as lease: EtcdLease? = nil, timeout: Duration
+  ) async throws(EtcdError) -> EtcdLeaseGrant {
+    var request = Etcdserverpb_LeaseGrantRequest()
+    request.ttl = seconds(ttl)
+    request.id = lease?.id ?? 0
+    let term = lastRaftTerm.load(ordering: .relaxed)
     do throws(EtcdError) {
-      let answer: Etcdserverpb_AuthenticateResponse = try await call(
-        Etcdserverpb_Auth.Method.Authenticate.descriptor, request, deadline: deadline,
-        isAuthenticated: false
+      let answer: Etcdserverpb_LeaseGrantResponse = try await cluster.call(
+        Etcdserverpb_Lease.Method.LeaseGrant.descriptor, request, timeout: timeout
       ).answer
-      return .success(answer.token)
-    } catch {
-      if error.kind == .refused, error.message.contains("authentication is not enabled") {
-        return .success(nil)
+      guard answer.id != 0, answer.ttl > 0 else {
+        throw EtcdError(.malformedAnswer, "LeaseGrant: \(answer.error)", mayHaveRun: true)
       }
-      return .failure(error)
+      return EtcdLeaseGrant(
+        lease: EtcdLease(answer.id), ttl: .seconds(answer.ttl),
+        raftTerm: term == 0 ? answer.header.raftTerm : term)
+    } catch  where error.kind == .leaseExists && error.mayHaveRun {
+      guard let lease else { throw error }
+      let state = try await timeToLive(of: lease, timeout: timeout)
+      guard state.timeLeft != nil else { throw error }
+      return EtcdLeaseGrant(lease: lease, ttl: state.grantedTTL, raftTerm: term)
     }
   }
+
+  /// Starts a lease's time anew.
+  ///
+  /// Each call is a stream of its own with one request: it fails over to another member like every
+  /// other call does, whereas a shared stream through a member that stands still would hold up all
+  /// leases until it is found out.
+  ///
+  /// A member that was the leader until just now may answer for a lease that its successor let run
+  /// out. Who must know compares ``EtcdState/raftTerm`` with that of a linearizable read after it.
+  package func keepAlive(
+    _ lease: EtcdLease, timeout: Duration
+  ) async throws(EtcdError) -> EtcdKeepAlive {
+    var request = Etcdserverpb_LeaseKeepAliveRequest()
+    request.id = lease.id
+    let answer: Etcdserverpb_LeaseKeepAliveResponse = try await cluster.call(
+      Etcdserverpb_Lease.Method.LeaseKeepAlive.descriptor, request, timeout: timeout
+    ).answer
+    guard answer.id == lease.id else {
+      throw EtcdError(.malformedAnswer, "LeaseKeepAlive: another lease", mayHaveRun: true)
+    }
+    return EtcdKeepAlive(
+      ttl: answer.ttl > 0 ? .seconds(answer.ttl) : nil, header: EtcdState(answer.header))
+  }
+
+  /// Ends a lease, and deletes the keys that have it.
+  ///
+  /// - Returns: false if there was none.
+  @discardableResult
+  package func revoke(_ lease: EtcdLease, timeout: Duration) async throws(EtcdError) -> Bool {
+    var request = Etcdserverpb_LeaseRevokeRequest()
+    request.id = lease.id
+    do throws(EtcdError) {
+      let _: EtcdCluster.Answered<Etcdserverpb_LeaseRevokeResponse> = try await cluster.call(
+        Etcdserverpb_Lease.Method.LeaseRevoke.descriptor, request, timeout: timeout)
+      return true
+    } catch  where error.kind == .leaseNotFound {
+      return error.mayHaveRun
+    }
+  }
+
+  package func timeToLive(
+    of lease: EtcdLease, timeout: Duration
+  ) async throws(EtcdError) -> EtcdLeaseState {
+    var request = Etcdserverpb_LeaseTimeToLiveRequest()
+    request.id = lease.id
+    let answer: Etcdserverpb_LeaseTimeToLiveResponse = try await cluster.call(
+      Etcdserverpb_Lease.Method.LeaseTimeToLive.descriptor, request, timeout: timeout
+    ).answer
+    return EtcdLeaseState(
+      timeLeft: answer.ttl >= 0 ? .seconds(answer.ttl) : nil,
+      grantedTTL: .seconds(max(0, answer.grantedTtl)))
+  }
+
+  private func seconds(_ duration: Duration) -> Int64 {
+    let (seconds, attoseconds) = duration.components
+    return max(1, seconds + (attoseconds > 0 ? 1 : 0))
+  }
+
+  // MARK: Maintenance
+
+  /// Asks every member for its status, each within `timeout`; those that do not answer are left out.
+  package func statuses(timeout: Duration) async -> [EtcdMemberStatus] {
+    await withTaskGroup(of: EtcdMemberStatus?.self) { group in
+      for endpoint in cluster.endpoints {
+        group.addTask {
+          let answer = await endpoint.status(deadline: .now() + TimeAmount(timeout))
+          guard case .success(let status) = answer else { return nil }
+          return EtcdMemberStatus(
+            member: endpoint.address, version: status.version,
+            isLeader: status.leader == status.header.memberID && status.leader != 0,
+            hasLeader: status.leader != 0, databaseBytes: status.dbSize)
+        }
+      }
+      var statuses: [EtcdMemberStatus] = []
+      for await case let status? in group { statuses.append(status) }
+      return statuses
+    }
+  }
+
+  /// Whether the cluster has run out of its space quota: then it only reads and deletes.
+  package func isOutOfSpace(timeout: Duration) async throws(EtcdError) -> Bool {
+    var request = Etcdserverpb_AlarmRequest()
+    request.action = .get
+    let answer: Etcdserverpb_AlarmResponse = try await cluster.call(
+      Etcdserverpb_Maintenance.Method.Alarm.descriptor, request, timeout: timeout
+    ).answer
+    return answer.alarms.contains { $0.alarm == .nospace }
+  }
+}
+
+/// What one member says of itself.
+package struct EtcdMemberStatus: Sendable, Hashable {
+  package let member: EtcdAddress
+  package let version: String
+  package let isLeader: Bool
+  package let hasLeader: Bool
+  package let databaseBytes: Int64
 }

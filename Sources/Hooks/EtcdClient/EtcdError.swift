@@ -48,6 +48,9 @@ package struct EtcdError: Error, Sendable, CustomStringConvertible {
     self.mayHaveRun = mayHaveRun
   }
 
+  /// The error for a cancelled task.
+  package static let cancelled = EtcdError(.cancelled, "cancelled")
+
   /// One line: what happened, and how each member failed.
   package var description: String {
     let list = failures.map { "\($0.member): \($0.reason)" }.joined(separator: "; ")

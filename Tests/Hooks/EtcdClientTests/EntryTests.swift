@@ -93,7 +93,7 @@ import Testing
         try await client.put("key", "2", lease: grant.lease)
         #expect(try await client.keepAlive(grant.lease, timeout: patience).ttl == .seconds(60))
         let seen = Mutex(0)
-        let revision = try await client.put("key", "3").state.revision
+        let revision = try await client.put("key", "3").header.revision
         try await client.watch(.key("key"), from: revision) { events in
           seen.withLock { $0 += events.count }
           return false

@@ -18,7 +18,7 @@ import Testing
       let owner = try #require(second.keyValues(at: 0).first)
       #expect(owner.keyText == "lock/a")
       #expect(owner.valueText == "1")
-      #expect(owner.createRevision == first.state.revision)
+      #expect(owner.createRevision == first.header.revision)
       #expect(owner.lease == nil)
 
       // A change keeps the revision of the creation.
@@ -65,7 +65,7 @@ import Testing
         EtcdRange(.prefix("p/", after: Array("p/a".utf8))), timeout: patience)
       #expect(page.keyValues.map(\.keyText) == ["p/b", "p/c"])
       let before = try await client.range(
-        EtcdRange(.key("p/c"), revision: byKey.state.revision), timeout: patience)
+        EtcdRange(.key("p/c"), revision: byKey.header.revision), timeout: patience)
       #expect(before.keyValues.count == 1)
     }
   }

@@ -16,7 +16,7 @@ import Testing
       #expect(try #require(state.timeLeft) <= .seconds(60))
       let kept = try await client.keepAlive(grant.lease, timeout: patience)
       #expect(kept.ttl == .seconds(60))
-      #expect(kept.state.raftTerm > 0)
+      #expect(kept.header.raftTerm > 0)
 
       #expect(try await client.revoke(grant.lease, timeout: patience))
       #expect(try await client.get("leased", timeout: patience) == nil)

@@ -7,7 +7,7 @@ import Testing
   @Test(arguments: EtcdVersion.allCases)
   func changesAreReportedInOrder(version: EtcdVersion) async throws {
     try await withCluster(1, version) { _, client in
-      let before = try await client.put("w/a", "0").state.revision
+      let before = try await client.put("w/a", "0").header.revision
       for number in 1...50 { try await client.put("w/a", "\(number)") }
       try await client.put("other", "")
       _ = try await client.transaction(
@@ -67,8 +67,8 @@ import Testing
 
   @Test func aRevisionThatIsGoneIsSaid() async throws {
     try await withCluster(1) { servers, client in
-      let first = try await client.put("w/a", "0").state.revision
-      let last = try await client.put("w/a", "1").state.revision
+      let first = try await client.put("w/a", "0").header.revision
+      let last = try await client.put("w/a", "1").header.revision
       try await servers[0].etcdctl("compact", "\(last)")
       let error = await #expect(throws: EtcdError.self) {
         try await client.watch(.prefix("w/"), from: first) { _ in true }
@@ -93,7 +93,7 @@ import Testing
   @Test func whatTheHandlerThrowsEndsTheWatch() async throws {
     struct Enough: Error {}
     try await withCluster(1) { _, client in
-      let revision = try await client.put("w/a", "").state.revision
+      let revision = try await client.put("w/a", "").header.revision
       await #expect(throws: Enough.self) {
         try await client.watch(.prefix("w/"), from: revision) { _ in throw Enough() }
       }

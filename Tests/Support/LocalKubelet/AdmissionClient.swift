@@ -1,6 +1,7 @@
 import AsyncHTTPClient
 import FoundationEssentials
 package import JSON
+import JSONPatchSupport
 import Kubernetes
 import NIOCore
 import NIOHTTP1

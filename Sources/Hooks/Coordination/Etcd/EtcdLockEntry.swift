@@ -19,12 +19,8 @@ struct EtcdLockEntry: Sendable {
   var fencingToken: UInt64 { UInt64(clamping: keyValue.createRevision) }
   var isBound: Bool { holder?.podUID != nil }
 
-  /// Whether this Pod, or somebody without a UID, may give it up: a claim is its token's, a bound
-  /// lock its Pod's.
-  func mayBeReleased(by podUID: String?) -> Bool {
-    guard let holder else { return false }
-    return holder.podUID == nil || holder.podUID == podUID
-  }
+  /// Whether this Pod may extend or release the lock. A lock of another program is never available.
+  func isAvailable(to podUID: String?) -> Bool { holder?.isAvailable(to: podUID) ?? false }
 
   /// `<nonce> <pod uid or -> <JSON>`: the nonce makes the value of every attempt unique, so that a
   /// comparison with it is one with the attempt.

@@ -13,6 +13,9 @@ struct EtcdLockKeys: Sendable {
   /// never meet and no name holds white space.
   var contenders: String { "\(prefix)\(key.namespace)/\(Self.encoded(key.key))/" }
 
+  /// The read that returns the owner: the contender with the lowest create revision.
+  var ownerRange: EtcdRange { EtcdRange(.prefix(contenders), limit: 1, order: .createRevision) }
+
   /// A contender's own key, which is its token.
   func contender(_ lease: EtcdLease) -> String { contenders + String(lease.id, radix: 16) }
 
@@ -24,17 +27,17 @@ struct EtcdLockKeys: Sendable {
   }
 
   /// The record that a Pod's application was started. No namespace begins with `_`.
-  func opened(by podUID: String) -> String {
+  func startRecord(of podUID: String) -> String {
     "\(prefix)_opened/\(key.namespace)/\(Self.encoded(key.key))/\(Self.encoded(podUID))"
   }
 
-  /// What the keys of all who wait begin with.
-  var line: String { "\(prefix)_line/\(key.namespace)/\(Self.encoded(key.key))/" }
+  /// The prefix of all waiters' keys.
+  var waitQueue: String { "\(prefix)_line/\(key.namespace)/\(Self.encoded(key.key))/" }
 
-  func waiter(_ waiter: Waiter) -> String { line + waiter.id }
+  func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
   /// Where an attempt is declared void that may still be under way.
-  static func void(prefix: String, nonce: Token) -> String { "\(prefix)_void/\(nonce.text)" }
+  static func voidMarker(prefix: String, nonce: Token) -> String { "\(prefix)_void/\(nonce.text)" }
 
   /// The lock that a contender's key belongs to; nil if the name is not of this layout.
   static func lockKey(of name: [UInt8], prefix: String) -> NamespacedKey? {

@@ -7,18 +7,10 @@ import Synchronization
 /// For locks a lease is handed out at most once for a key: the name that a contender's key gets from
 /// it, which is its token, must never come twice.
 final class LeasePool: Sendable {
-  /// A lease and since when it runs, at the latest.
-  struct Lease: Sendable {
-    let lease: EtcdLease
-    let start: Duration
-    let ttl: Duration
-    let raftTerm: UInt64
-  }
-
-  private typealias Grant = SharedAnswer<Result<Lease, EtcdError>>
+  private typealias Grant = SharedAnswer<Result<GrantedLease, EtcdError>>
 
   private struct Current {
-    var lease: Lease
+    var lease: GrantedLease
     var usedKeys: Set<NamespacedKey> = []
   }
 
@@ -37,22 +29,20 @@ final class LeasePool: Sendable {
   private let state = Mutex(State())
   private let time: any MonotonicTime
   /// Asks for a lease with a time to live, within a time-out.
-  private let grant: @Sendable (Duration, Duration) async -> Result<Lease, EtcdError>
+  private let grant: @Sendable (Duration, Duration) async -> Result<GrantedLease, EtcdError>
 
   init(
     time: any MonotonicTime,
-    grant: @escaping @Sendable (Duration, Duration) async -> Result<Lease, EtcdError>
+    grant: @escaping @Sendable (Duration, Duration) async -> Result<GrantedLease, EtcdError>
   ) {
     self.time = time
     self.grant = grant
   }
 
-  convenience init(client: EtcdClient, time: any MonotonicTime) {
-    self.init(time: time) { ttl, timeout in
-      let start = time.now
+  convenience init(_ etcd: EtcdBackend) {
+    self.init(time: etcd.time) { ttl, timeout in
       do throws(EtcdError) {
-        let grant = try await client.grantLease(ttl: ttl, timeout: timeout)
-        return .success(Lease(grant, start: start))
+        return .success(try await etcd.grantLease(ttl: ttl, deadline: etcd.time.now + timeout))
       } catch {
         return .failure(error)
       }
@@ -63,11 +53,11 @@ final class LeasePool: Sendable {
   /// already: several want the same lock, and each of the others needs a lease of its own.
   func lease(
     for key: NamespacedKey, ttl: Duration, deadline: Duration
-  ) async throws(EtcdError) -> Lease? {
+  ) async throws(EtcdError) -> GrantedLease? {
     let lease = try await lease(ttl: ttl, deadline: deadline)
     // In place: a copy of so many keys for each claim would cost more than the claim.
     let isNew = state.withLock { state in
-      guard state.current[ttl]?.lease.lease == lease.lease else { return false }
+      guard state.current[ttl]?.lease.id == lease.id else { return false }
       return state.current[ttl]?.usedKeys.insert(key).inserted == true
     }
     return isNew ? lease : nil
@@ -75,11 +65,11 @@ final class LeasePool: Sendable {
 
   /// A lease that lives for `ttl` at least, unless etcd is slow to grant it, shared with all who ask
   /// at about the same time.
-  func lease(ttl: Duration, deadline: Duration) async throws(EtcdError) -> Lease {
+  func lease(ttl: Duration, deadline: Duration) async throws(EtcdError) -> GrantedLease {
     while true {
       let now = time.now
       enum Next {
-        case use(Lease)
+        case use(GrantedLease)
         case wait(Grant, isOurs: Bool)
       }
       let next: Next = state.withLock { state in
@@ -106,7 +96,7 @@ final class LeasePool: Sendable {
       case .wait(let granting, let isOurs):
         guard deadline > now, let result = await granting.value(within: deadline - now) else {
           throw Task.isCancelled
-            ? EtcdError(.cancelled, "given up")
+            ? .cancelled
             : EtcdError(.unavailable, "no lease was granted in time")
         }
         switch result {
@@ -122,21 +112,15 @@ final class LeasePool: Sendable {
   /// The key was certainly not made with this lease: it may be used for it again.
   func putBack(_ lease: EtcdLease, for key: NamespacedKey, ttl: Duration) {
     state.withLock { state in
-      if state.current[ttl]?.lease.lease == lease { state.current[ttl]?.usedKeys.remove(key) }
+      if state.current[ttl]?.lease.id == lease { state.current[ttl]?.usedKeys.remove(key) }
     }
   }
 
   /// The server does not know the lease any more.
   func drop(_ lease: EtcdLease, ttl: Duration) {
     state.withLock { state in
-      if state.current[ttl]?.lease.lease == lease { state.current[ttl] = nil }
+      if state.current[ttl]?.lease.id == lease { state.current[ttl] = nil }
     }
   }
 }
 
-extension LeasePool.Lease {
-  /// - Parameter start: when it was asked for.
-  init(_ grant: EtcdLeaseGrant, start: Duration) {
-    self.init(lease: grant.lease, start: start, ttl: grant.ttl, raftTerm: grant.raftTerm)
-  }
-}

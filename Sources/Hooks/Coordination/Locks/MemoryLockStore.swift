@@ -25,8 +25,7 @@ package final class MemoryLockStore: LockStore {
       _ key: NamespacedKey, token: Token, podUID: String?, at now: Duration
     ) -> Entry? {
       guard let entry = live(key, at: now), entry.record.token == token else { return nil }
-      let bound = entry.record.holder?.podUID
-      return bound == nil || bound == podUID ? entry : nil
+      return entry.record.holder?.isAvailable(to: podUID) ?? true ? entry : nil
     }
   }
 
@@ -134,8 +133,7 @@ package final class MemoryLockStore: LockStore {
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     let now = time.now
     return state.withLock { state in
-      state.entries.filter { $0.value.expiresAt > now }.keys
-        .sorted { $0.description < $1.description }
+      state.entries.filter { $0.value.expiresAt > now }.keys.sortedByName()
     }
   }
 

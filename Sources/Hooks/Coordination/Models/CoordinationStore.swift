@@ -20,4 +20,35 @@ package protocol CoordinationStore: Sendable {
 extension CoordinationStore {
   package func findings(deadline: Duration) async -> [StoreFinding] { [] }
   package func members(deadline: Duration) async -> [StoreMember] { [] }
+
+  /// Reads one key of many.
+  ///
+  /// Whoever may write the values of some keys can write there what no script understands. That must
+  /// not hide the keys of others.
+  ///
+  /// - Returns: a failure if the store is well but for this key.
+  /// - Throws: if the store as a whole does not answer.
+  package func reading<Value: Sendable>(
+    deadline: Duration, _ body: () async throws(StoreError) -> Value
+  ) async throws(StoreError) -> Result<Value, StoreError> {
+    do throws(StoreError) {
+      return .success(try await body())
+    } catch {
+      if error.kind == .cancelled { throw error }
+      try await check(deadline: deadline)
+      return .failure(error)
+    }
+  }
+}
+
+/// How one server of a store is, for people.
+package struct StoreMember: Sendable, Hashable {
+  package let name: String
+  /// Nil: it answers.
+  package let fault: String?
+
+  package init(name: String, fault: String?) {
+    self.name = name
+    self.fault = fault
+  }
 }

@@ -31,11 +31,10 @@ package struct Holder: Sendable, Hashable {
 
   /// The Pod's name for messages.
   package var displayName: String { isGeneratedName ? pod + "…" : pod }
-}
 
-// MARK: - Text
+  /// Whether the lock or permit is an unbound claim or is bound to this Pod.
+  func isAvailable(to podUID: String?) -> Bool { self.podUID == nil || self.podUID == podUID }
 
-extension Holder {
   /// Reads what ``text`` wrote; nil for anything else, which another implementation may have left.
   package init?(parsing text: String) {
     let parts = text.split(separator: " ", maxSplits: 1, omittingEmptySubsequences: false)

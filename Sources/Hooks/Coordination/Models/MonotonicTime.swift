@@ -25,3 +25,8 @@ package struct SystemTime: MonotonicTime {
     try await ContinuousClock().sleep(until: Self.origin + instant)
   }
 }
+
+extension Duration {
+  /// This TTL minus an allowance for clock drift of 1 % plus 2 ms.
+  var minusClockDrift: Duration { self - self / 100 - .milliseconds(2) }
+}

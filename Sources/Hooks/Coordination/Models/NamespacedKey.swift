@@ -32,4 +32,12 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
   }
 
   package var description: String { "\(namespace)/\(key)" }
+
+  /// The key that store checks use. No Kubernetes namespace starts with an underscore, so it never
+  /// belongs to a lock or a semaphore.
+  static let probe = NamespacedKey(namespace: "_check", key: "probe")
+}
+
+extension Sequence<NamespacedKey> {
+  func sortedByName() -> [NamespacedKey] { sorted { $0.description < $1.description } }
 }

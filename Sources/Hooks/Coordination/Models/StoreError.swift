@@ -52,4 +52,8 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
       return "\(subject)\(need) must answer, but \(list.isEmpty ? "too few did" : list)"
     }
   }
+
+  static func cancelled(_ key: NamespacedKey) -> StoreError {
+    StoreError(.cancelled, key: key, quorum: 1, members: 1)
+  }
 }

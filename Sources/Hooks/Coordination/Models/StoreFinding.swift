@@ -22,9 +22,3 @@ package struct StoreFinding: Sendable, Hashable {
     StoreFinding(.unreachable, server: server, "it does not respond, and is checked when it does")
   }
 }
-
-extension NamespacedKey {
-  /// The key that store checks use. No Kubernetes namespace starts with an underscore, so it never
-  /// belongs to a lock or a semaphore.
-  static let probe = NamespacedKey(namespace: "_check", key: "probe")
-}

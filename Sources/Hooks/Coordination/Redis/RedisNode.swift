@@ -48,6 +48,30 @@ struct RedisNode: Sendable {
       throw error
     }
   }
+
+  /// Returns the locks or semaphores whose Redis keys have the given prefix and type.
+  ///
+  /// - Parameters:
+  ///   - timeout: Returns the time limit for the next `SCAN`.
+  ///   - parse: Maps a Redis key to a lock or semaphore, or to nil to skip it.
+  func scanKeys(
+    prefix: String, type: String, timeout: () -> Duration, parse: (String) -> NamespacedKey?
+  ) async throws(RedisError) -> Set<NamespacedKey> {
+    var keys: Set<NamespacedKey> = []
+    var cursor = "0"
+    // The prefix may hold what SCAN takes for a pattern.
+    let pattern = prefix.map { "*?[]\\^".contains($0) ? "\\\($0)" : "\($0)" }.joined() + "*/*"
+    repeat {
+      let reply = try await send(
+        RESPCommand(
+          "SCAN", .string(cursor), "MATCH", .string(pattern), "COUNT", "1000", "TYPE",
+          .string(type)),
+        timeout())
+      cursor = reply.array?.first?.string ?? "0"
+      keys.formUnion((reply.array?.last?.array ?? []).compactMap { $0.string.flatMap(parse) })
+    } while cursor != "0"
+    return keys
+  }
 }
 
 extension RedisError {

@@ -32,7 +32,7 @@ struct RedlockNode: Sendable {
         waiter.id, waiter.arrival.map { String($0) } ?? "", record.holder?.text ?? "",
       ]
     }
-    let reply = try await run(
+    let reply = try await server.run(
       RedlockScripts.acquire, [keys.lock, keys.fence] + keys.line.all, arguments, timeout)
     guard let parts = reply.array, parts.count >= 4 else { return verdict(reply) }
     let place = waiter == nil ? nil : Place(ahead: parts[parts.count - 2], arrival: parts.last)
@@ -45,7 +45,7 @@ struct RedlockNode: Sendable {
   func leaveLine(
     _ keys: RedlockKeys, _ waiter: Waiter, timeout: Duration
   ) async throws(RedisError) {
-    _ = try await run(
+    _ = try await server.run(
       RedlockScripts.leaveLine, [keys.lock] + keys.line.all, [waiter.id, keys.line.wake], timeout)
   }
 
@@ -54,7 +54,7 @@ struct RedlockNode: Sendable {
     ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Verdict {
     verdict(
-      try await run(
+      try await server.run(
         RedlockScripts.extend, [keys.lock, keys.fence, keys.opened(by: podUID)],
         [
           record.token.text, podUID, record.text, milliseconds(ttl),
@@ -67,7 +67,7 @@ struct RedlockNode: Sendable {
   func raise(
     _ keys: RedlockKeys, token: Token, to counter: UInt64, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> UInt64? {
-    let reply = try await run(
+    let reply = try await server.run(
       RedlockScripts.raise, [keys.lock, keys.fence],
       [token.text, String(counter), milliseconds(ttl + RedlockKeys.retention)], timeout)
     return reply.integer.flatMap { UInt64(exactly: $0) }
@@ -79,7 +79,7 @@ struct RedlockNode: Sendable {
     _ keys: RedlockKeys, record: LockRecord, podUID: String, counter: UInt64, isOpened: Bool,
     replacing stale: Token?, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Bool {
-    let reply = try await run(
+    let reply = try await server.run(
       RedlockScripts.restore, [keys.lock, keys.fence, keys.opened(by: podUID)],
       [
         record.text, milliseconds(ttl), String(counter),
@@ -92,7 +92,7 @@ struct RedlockNode: Sendable {
   func recordOpened(
     _ keys: RedlockKeys, token: Token, podUID: String, timeout: Duration
   ) async throws(RedisError) -> Bool {
-    let reply = try await run(
+    let reply = try await server.run(
       RedlockScripts.recordOpened, [keys.lock, keys.opened(by: podUID)],
       [token.text, podUID, milliseconds(RedlockKeys.retention)], timeout)
     return reply.integer == 1
@@ -108,7 +108,7 @@ struct RedlockNode: Sendable {
   func release(
     _ keys: RedlockKeys, token: Token, podUID: String?, isTold: Bool, timeout: Duration
   ) async throws(RedisError) -> Bool {
-    let reply = try await run(
+    let reply = try await server.run(
       RedlockScripts.release, [keys.lock, keys.opened(by: podUID ?? "")] + keys.line.all,
       [token.text, podUID ?? "", isTold ? keys.line.wake : ""], timeout)
     return reply.integer == 1
@@ -117,7 +117,7 @@ struct RedlockNode: Sendable {
   func inspect(
     _ keys: RedlockKeys, podUID: String?, timeout: Duration
   ) async throws(RedisError) -> Observation {
-    let reply = try await run(
+    let reply = try await server.run(
       RedlockScripts.inspect,
       [keys.lock, keys.fence, keys.opened(by: podUID ?? "")] + keys.line.all, [], timeout)
     let parts = reply.array ?? []
@@ -132,12 +132,6 @@ struct RedlockNode: Sendable {
   }
 
   func ping(timeout: Duration) async throws(RedisError) { try await server.ping(timeout: timeout) }
-
-  private func run(
-    _ script: RedisScript, _ keys: [String], _ arguments: [String], _ timeout: Duration
-  ) async throws(RedisError) -> RESPValue {
-    try await server.run(script, keys, arguments, timeout)
-  }
 
   private func verdict(_ reply: RESPValue) -> Verdict {
     let parts = reply.array ?? []

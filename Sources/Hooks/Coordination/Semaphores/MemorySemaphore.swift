@@ -75,7 +75,7 @@ struct MemorySemaphore: Sendable {
 
   mutating func heartbeat(_ token: Token, as holder: Holder, now: Duration) -> Heartbeat {
     guard var entry = entries[token] else { return .lost(overLength: mourn(token, now: now)) }
-    guard isOpen(entry, to: holder.podUID) else { return .lost(overLength: .zero) }
+    guard entry.holder.isAvailable(to: holder.podUID) else { return .lost(overLength: .zero) }
     entry.holder = holder
     entry.lastHeartbeat = max(entry.lastHeartbeat, now)
     entries[token] = entry
@@ -88,7 +88,7 @@ struct MemorySemaphore: Sendable {
       if podUID != nil { _ = mourn(token, now: now) }
       return false
     }
-    guard isOpen(entry, to: podUID) else { return false }
+    guard entry.holder.isAvailable(to: podUID) else { return false }
     entries[token] = nil
     if length.map({ queue + entries.count < $0 }) ?? true { queue += 1 }
     return true
@@ -104,11 +104,7 @@ struct MemorySemaphore: Sendable {
     return over
   }
 
-  private func isOpen(_ entry: Entry, to podUID: String?) -> Bool {
-    entry.holder.podUID == nil || entry.holder.podUID == podUID
-  }
-
-  // MARK: Looking
+  // MARK: Reading
 
   func counts(staleAfter: Duration, now: Duration) -> SemaphoreCounts {
     let oldest = entries.min { $0.value.lastHeartbeat < $1.value.lastHeartbeat }

@@ -102,8 +102,7 @@ package final class MemorySemaphoreStore: SemaphoreStore {
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
     state.withLock { state in
-      state.filter(\.value.isInUse).keys
-        .sorted { $0.description < $1.description }
+      state.filter(\.value.isInUse).keys.sortedByName()
     }
   }
 

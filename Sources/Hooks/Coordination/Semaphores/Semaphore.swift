@@ -1,3 +1,4 @@
+import Core
 import Glibc
 
 /// A semaphore's permits, taken as all implementations take them: the queue is settled under a
@@ -13,7 +14,7 @@ package final class Semaphore: Sendable {
   }
 
   /// Between two attempts to get the lock; doubles up to ten times that.
-  private static let firstPause = Duration.milliseconds(5)
+  private static let lockBackoff = Backoff(.milliseconds(5) ... .milliseconds(50), jitter: 0.5...1)
   /// How long the answer to letting go of the lock is waited for. After that it is let go of in the
   /// background, so that a member of the lock's store that is away costs no more than this.
   private static let unlockTime = Duration.milliseconds(100)
@@ -145,7 +146,7 @@ package final class Semaphore: Sendable {
     _ key: NamespacedKey, for lockTime: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> Token {
     let holder = Holder(pod: "", owner: name, since: Glibc.time(nil))
-    var pause = Self.firstPause
+    var backoff = Self.lockBackoff
     var owner: LockOwnership?
     while true {
       do throws(StoreError) {
@@ -167,18 +168,12 @@ package final class Semaphore: Sendable {
       }
       passes.wait(key, for: owner)
       // Replicas that wait for the same lock come back at different times.
-      let delay = pause * Double.random(in: 0.5...1)
+      let delay = backoff.next()
       guard time.now + delay < deadline, (try? await time.sleep(for: delay)) != nil else {
         if Task.isCancelled { throw .store(.cancelled(key)) }
         throw SharedPasses.late(key, owner)
       }
-      pause = min(pause * 2, Self.firstPause * 10)
     }
   }
 }
 
-extension StoreError {
-  fileprivate static func cancelled(_ key: NamespacedKey) -> StoreError {
-    StoreError(.cancelled, key: key, quorum: 1, members: 1)
-  }
-}

@@ -72,7 +72,7 @@ final class SharedPasses: Sendable {
           if let turn = board(key, rider, deadline) { continuation.resume(returning: turn) }
         }
       } onCancel: {
-        giveUp(key, id) { _ in Self.cancelled(key) }
+        giveUp(key, id) { _ in .store(.cancelled(key)) }
       }
       group.cancelAll()
       return turn
@@ -83,7 +83,7 @@ final class SharedPasses: Sendable {
   private func board(_ key: NamespacedKey, _ rider: Rider, _ deadline: Duration) -> Turn? {
     state.withLock { state in
       // Whoever gives up before this finds nobody to resume, and who does so later finds the rider.
-      if Task.isCancelled { return .ride(.failure(Self.cancelled(key))) }
+      if Task.isCancelled { return .ride(.failure(.store(.cancelled(key)))) }
       if time.now >= deadline { return .ride(.failure(Self.late(key, nil))) }
       if Self.open(key, &state) { return .lead }
       state.lines[key]?.waiting.append(rider)
@@ -172,12 +172,6 @@ final class SharedPasses: Sendable {
     let next = line.waiting.removeFirst()
     state.lines[key] = line
     return next
-  }
-}
-
-extension SharedPasses {
-  private static func cancelled(_ key: NamespacedKey) -> SemaphoreError {
-    .store(StoreError(.cancelled, key: key, quorum: 1, members: 1))
   }
 
   /// What a caller is told whose deadline came while it waited.

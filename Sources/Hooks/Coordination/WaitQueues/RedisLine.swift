@@ -1,3 +1,5 @@
+import Redis
+
 /// The line of those who wait for one key, on one Redis server.
 ///
 /// Two sorted sets have the same members, the waiters' ids: `line` by when they came and `seen` by when
@@ -104,4 +106,19 @@ enum RedisLineScripts {
     end
 
     """
+}
+
+extension Place {
+  /// As scripts return it.
+  init(ahead: RESPValue, arrival: RESPValue?) {
+    self.init(
+      ahead: Int(ahead.integer ?? 0), arrival: UInt64(clamping: arrival?.integer ?? 0))
+  }
+}
+
+extension RESPValue {
+  /// Those in an array of ``Holder/text``.
+  var holders: [Holder] {
+    (array ?? []).compactMap { $0.string.flatMap(Holder.init(parsing:)) }
+  }
 }

@@ -25,6 +25,16 @@ struct AttemptFailure: Error {
     self.mayHaveRun = mayHaveRun
   }
 
+  /// Classifies an error that the gRPC transport threw.
+  init(_ error: any Error, wasSent: Bool) {
+    if let error = error as? RPCError {
+      self.init(
+        code: Status.Code(error.code), message: error.message, cause: error.cause, wasSent: wasSent)
+    } else {
+      self.init(.passing, "\(error)", mayHaveRun: wasSent)
+    }
+  }
+
   /// What a member, or the connection to it, said instead of an answer.
   ///
   /// - Parameter wasSent: whether the request was on its way by then.
@@ -60,5 +70,38 @@ struct AttemptFailure: Error {
     let isTokenRefused = if case .tokenRefused = kind { true } else { false }
     self.init(
       kind, String(reason.prefix(500)), mayHaveRun: wasSent && !isRefusal && !isTokenRefused)
+  }
+}
+
+/// What the attempts of a call came to so far.
+struct Attempts {
+  private var reasons: [String?]
+  private(set) var mayHaveRun = false
+  private(set) var isEmpty = true
+
+  init(count: Int) { reasons = Array(repeating: nil, count: count) }
+
+  mutating func note(_ failure: AttemptFailure, at index: Int) {
+    isEmpty = false
+    mayHaveRun = mayHaveRun || failure.mayHaveRun
+    // That the last attempt was cut short while it connected says less than why others failed.
+    if case .timedOut = failure.kind, !failure.mayHaveRun, reasons[index] != nil { return }
+    reasons[index] = failure.reason
+  }
+
+  func unavailable(_ endpoints: [EtcdEndpoint]) -> EtcdError {
+    error(.unavailable, isEmpty ? "no time was left to ask a member" : "", endpoints)
+  }
+
+  func error(
+    _ kind: EtcdError.Kind, _ message: String, _ endpoints: [EtcdEndpoint],
+    failures: [EtcdError.MemberFailure] = []
+  ) -> EtcdError {
+    EtcdError(
+      kind, message,
+      failures: failures
+        + zip(endpoints, reasons).compactMap { endpoint, reason in
+          reason.map { EtcdError.MemberFailure(member: endpoint.name, reason: $0) }
+        }, mayHaveRun: mayHaveRun)
   }
 }

@@ -1,7 +1,10 @@
 import Core
+import GRPCCore
 import GRPCNIOTransportHTTP2Posix
+import GRPCProtobuf
 import Logging
 import NIOCore
+import SwiftProtobuf
 import Synchronization
 
 /// One member of the cluster: its connection, and whether it is well.
@@ -18,11 +21,11 @@ final class EtcdEndpoint: Sendable {
 
   let address: EtcdAddress
   let name: String
-  let configuration: EtcdConfiguration
+  private let configuration: EtcdConfiguration
   private let eventLoop: any EventLoop
   /// Where all work for this connection is done, without a change of thread.
-  let executor: EventLoopTaskExecutor
-  let deadlines: CallDeadlines
+  private let executor: EventLoopTaskExecutor
+  private let deadlines: CallDeadlines
   private let logger: Logger
   private let state: Mutex<State>
   /// Wakes the probing; one failure is as good as many.
@@ -51,7 +54,7 @@ final class EtcdEndpoint: Sendable {
   var failedAt: NIODeadline? { state.withLock { $0.failedAt } }
 
   /// The connection, or why there is none.
-  var transport: Result<Transport, EtcdError> { state.withLock { $0.transport } }
+  private var transport: Result<Transport, EtcdError> { state.withLock { $0.transport } }
 
   func noteSuccess() {
     let wasFailing = state.withLock { state in
@@ -137,15 +140,155 @@ final class EtcdEndpoint: Sendable {
 
   /// Asks the member whether it serves and has a leader.
   private func probe() async {
-    let answer: Result<Etcdserverpb_StatusResponse, AttemptFailure> = await exchange(
-      Etcdserverpb_Maintenance.Method.Status.descriptor, Etcdserverpb_StatusRequest(),
-      metadata: EtcdClient.metadata(token: nil),
-      deadline: .now() + TimeAmount(configuration.attemptTimeout))
-    switch answer {
+    switch await status(deadline: .now() + TimeAmount(configuration.attemptTimeout)) {
     case .success(let status): if status.leader != 0 { noteSuccess() }
     case .failure(let failure):
       // It does answer, only not this question.
       if case .final = failure.kind { noteSuccess() }
     }
+  }
+
+  // MARK: Calls
+
+  private var callOptions: CallOptions {
+    var options = CallOptions.defaults
+    options.waitForReady = false
+    options.maxRequestMessageBytes = configuration.maximumMessageBytes
+    options.maxResponseMessageBytes = configuration.maximumMessageBytes
+    return options
+  }
+
+  /// Requests the member's status. The call needs no authentication.
+  func status(deadline: NIODeadline) async -> Result<Etcdserverpb_StatusResponse, AttemptFailure> {
+    await exchange(
+      Etcdserverpb_Maintenance.Method.Status.descriptor, Etcdserverpb_StatusRequest(),
+      metadata: .etcd(token: nil), deadline: deadline)
+  }
+
+  /// Sends one request and waits for its one answer, until the deadline or cancellation.
+  func exchange<Request: Message, Answer: Message>(
+    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, deadline: NIODeadline
+  ) async -> Result<Answer, AttemptFailure> {
+    let current: Transport
+    switch transport {
+    case .success(let transport): current = transport
+    case .failure(let error):
+      return .failure(AttemptFailure(.passing, error.message, mayHaveRun: false))
+    }
+    let options = callOptions
+    // A task of its own, so that there is something to cancel when its time is up. It does not
+    // outlive this function, which waits for it.
+    let task = Task<Result<Answer, AttemptFailure>, Never>(executorPreference: executor) {
+      await Self.exchange(
+        method, request, metadata: metadata, over: current, options: options)
+    }
+    let entry = deadlines.add(deadline) { task.cancel() }
+    let result = await withTaskCancellationHandler {
+      await task.value
+    } onCancel: {
+      task.cancel()
+    }
+    deadlines.remove(entry)
+    guard case .failure(let failure) = result, task.isCancelled else { return result }
+    return .failure(
+      Task.isCancelled
+        ? AttemptFailure(.cancelled, "given up", mayHaveRun: failure.mayHaveRun)
+        : AttemptFailure(
+          .timedOut, failure.mayHaveRun ? "no answer in time" : "no connection in time",
+          mayHaveRun: failure.mayHaveRun))
+  }
+
+  private static func exchange<Request: Message, Answer: Message>(
+    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, over transport: Transport,
+    options: CallOptions
+  ) async -> Result<Answer, AttemptFailure> {
+    func malformed(_ reason: String) -> Result<Answer, AttemptFailure> {
+      .failure(
+        AttemptFailure(.final(.malformedAnswer), "\(method.method): \(reason)", mayHaveRun: true))
+    }
+    var wasSent = false
+    do {
+      let bytes: Transport.Bytes = try ProtobufSerializer<Request>().serialize(request)
+      return try await transport.withStream(descriptor: method, options: options) {
+        stream, _ -> Result<Answer, AttemptFailure> in
+        wasSent = true
+        try await stream.outbound.write(contentsOf: [.metadata(metadata), .message(bytes)])
+        await stream.outbound.finish()
+        var answer: Answer?
+        for try await part in stream.inbound {
+          switch part {
+          case .metadata: break
+          case .message(let bytes):
+            do {
+              answer = try ProtobufDeserializer<Answer>().deserialize(bytes)
+            } catch {
+              return malformed("the response cannot be decoded")
+            }
+          case .status(let status, _):
+            guard status.code == .ok else {
+              return .failure(
+                AttemptFailure(code: status.code, message: status.message, wasSent: true))
+            }
+            return answer.map(Result.success) ?? malformed("the status is OK but there is no response")
+          }
+        }
+        return .failure(AttemptFailure(.passing, "the answer broke off", mayHaveRun: true))
+      }
+    } catch {
+      return .failure(AttemptFailure(error, wasSent: wasSent))
+    }
+  }
+
+  /// Opens a stream, sends one request on it and hands every answer to `handle`, until that says
+  /// false. No deadline: keepalive ends the stream of a member that went away.
+  func stream<Request: Message, Answer: Message>(
+    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, as answer: Answer.Type,
+    handle: @escaping @Sendable (Answer) async throws -> Bool
+  ) async throws -> AttemptFailure? {
+    let current: Transport
+    switch transport {
+    case .success(let transport): current = transport
+    case .failure(let error): return AttemptFailure(.passing, error.message, mayHaveRun: false)
+    }
+    let bytes: Transport.Bytes = try ProtobufSerializer<Request>().serialize(request)
+    let handlerError = Mutex<(any Error)?>(nil)
+    do {
+      return try await current.withStream(descriptor: method, options: callOptions) {
+        stream, _ -> AttemptFailure? in
+        try await stream.outbound.write(contentsOf: [.metadata(metadata), .message(bytes)])
+        for try await part in stream.inbound {
+          switch part {
+          case .metadata: break
+          case .message(let bytes):
+            let answer = try ProtobufDeserializer<Answer>().deserialize(bytes)
+            do {
+              guard try await handle(answer) else { return nil }
+            } catch {
+              handlerError.withLock { $0 = error }
+              throw error
+            }
+          case .status(let status, _):
+            return AttemptFailure(
+              code: status.code == .ok ? .unavailable : status.code,
+              message: status.message.isEmpty ? "the stream ended" : status.message, wasSent: true)
+          }
+        }
+        return AttemptFailure(.passing, "the stream broke off", mayHaveRun: true)
+      }
+    } catch {
+      if let error = handlerError.withLock({ $0 }) { throw error }
+      if Task.isCancelled { throw CancellationError() }
+      return AttemptFailure(error, wasSent: true)
+    }
+  }
+}
+
+extension Metadata {
+  /// The metadata of a request. `hasleader` makes a member without a leader fail at once instead of
+  /// waiting for an election.
+  static func etcd(token: String?) -> Metadata {
+    var metadata: Metadata = ["hasleader": "true"]
+    if let token { metadata.addString(token, forKey: "token") }
+    return metadata
   }
 }

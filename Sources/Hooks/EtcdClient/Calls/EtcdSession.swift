@@ -38,7 +38,7 @@ final class EtcdSession: Sendable {
     }
     guard let result = await answer.value(within: timeout) else {
       throw Task.isCancelled
-        ? EtcdError(.cancelled, "given up")
+        ? .cancelled
         : EtcdError(.unavailable, "no token for user and password in time")
     }
     return try result.get()

@@ -2,27 +2,23 @@ import Synchronization
 
 /// What one task finds out and others wait for, each only as long as it wants to.
 package final class SharedAnswer<Value: Sendable>: Sendable {
-  private enum State {
-    case pending([UInt64: CheckedContinuation<Value?, Never>])
-    case known(Value)
-  }
-
-  private struct Waiters {
-    var state = State.pending([:])
+  private struct State {
+    var value: Value?
+    var waiters: [UInt64: CheckedContinuation<Value?, Never>] = [:]
     var lastID: UInt64 = 0
   }
 
-  private let waiters = Mutex(Waiters())
+  private let state = Mutex(State())
 
   /// Starts finding out. The task belongs to all who wait, so it cannot be the child of one of them;
   /// `find` has to end by a deadline of its own.
   package init(_ find: @escaping @Sendable () async -> Value) {
     Task {
       let value = await find()
-      let waiting = waiters.withLock { waiters -> [UInt64: CheckedContinuation<Value?, Never>] in
-        guard case .pending(let waiting) = waiters.state else { return [:] }
-        waiters.state = .known(value)
-        return waiting
+      let waiting = state.withLock { state in
+        defer { state.waiters = [:] }
+        state.value = value
+        return state.waiters
       }
       for waiter in waiting.values { waiter.resume(returning: value) }
     }
@@ -43,35 +39,22 @@ package final class SharedAnswer<Value: Sendable>: Sendable {
   }
 
   private func value() async -> Value? {
-    let id = waiters.withLock { waiters in
-      waiters.lastID += 1
-      return waiters.lastID
+    let id = state.withLock { state in
+      state.lastID += 1
+      return state.lastID
     }
     return await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
-        let answer: Value?? = waiters.withLock { waiters in
-          switch waiters.state {
-          case .known(let value): return .some(value)
-          case .pending(var waiting):
-            // Checked under the lock: a cancellation from here on finds the waiter.
-            if Task.isCancelled { return .some(nil) }
-            waiting[id] = continuation
-            waiters.state = .pending(waiting)
-            return nil
-          }
+        let (isDone, value) = state.withLock { state in
+          // Checked under the lock, so that a later cancellation finds the waiter.
+          let isDone = state.value != nil || Task.isCancelled
+          if !isDone { state.waiters[id] = continuation }
+          return (isDone, state.value)
         }
-        if let answer { continuation.resume(returning: answer) }
+        if isDone { continuation.resume(returning: value) }
       }
     } onCancel: {
-      let waiter = waiters.withLock { waiters in
-        guard case .pending(var waiting) = waiters.state else {
-          return CheckedContinuation<Value?, Never>?.none
-        }
-        let waiter = waiting.removeValue(forKey: id)
-        waiters.state = .pending(waiting)
-        return waiter
-      }
-      waiter?.resume(returning: nil)
+      state.withLock { $0.waiters.removeValue(forKey: id) }?.resume(returning: nil)
     }
   }
 }

@@ -1,11 +1,3 @@
-/// A lease: keys that were put with it are deleted when it runs out or is revoked.
-package struct EtcdLease: Sendable, Hashable {
-  /// Positive.
-  package let id: Int64
-
-  package init(_ id: Int64) { self.id = id }
-}
-
 /// A key as etcd keeps it.
 package struct EtcdKeyValue: Sendable, Hashable {
   package let key: [UInt8]

@@ -57,13 +57,13 @@ package struct EtcdRangeResult: Sendable {
   package let hasMore: Bool
   /// All keys in the range, whatever the limit.
   package let count: Int
-  package let state: EtcdState
+  package let header: EtcdState
 
   init(_ message: Etcdserverpb_RangeResponse) {
     keyValues = message.kvs.map(EtcdKeyValue.init)
     hasMore = message.more
     count = Int(message.count)
-    state = EtcdState(message.header)
+    header = EtcdState(message.header)
   }
 }
 

@@ -14,6 +14,10 @@ package struct EtcdTransaction: Sendable {
       .put(key: Array(key.utf8), value: Array(value.utf8), lease: lease)
     }
 
+    package static func put(_ key: String, _ value: [UInt8], lease: EtcdLease?) -> Operation {
+      .put(key: Array(key.utf8), value: value, lease: lease)
+    }
+
     /// Reads one key.
     package static func get(_ key: String) -> Operation { .range(EtcdRange(.key(key))) }
   }
@@ -73,21 +77,21 @@ package struct EtcdTransactionResult: Sendable {
   package let succeeded: Bool
   /// One for each operation of the branch that was run.
   package let results: [OperationResult]
-  package let state: EtcdState
+  package let header: EtcdState
   /// An earlier attempt of the same call, to a member that did not answer, may have been run too.
   package let mayHaveRunBefore: Bool
 
-  /// What the range at this place of the branch found; empty where no range was.
-  package func keyValues(at index: Int) -> [EtcdKeyValue] {
-    guard results.indices.contains(index), case .range(let range) = results[index] else {
-      return []
-    }
-    return range.keyValues
+  /// Returns the result of the operation at `index`, or nil if that was not a range.
+  package func range(at index: Int) -> EtcdRangeResult? {
+    if results.indices.contains(index), case .range(let range) = results[index] { range } else { nil }
   }
+
+  /// Returns the keys that the operation at `index` read. Empty if that was not a range.
+  package func keyValues(at index: Int) -> [EtcdKeyValue] { range(at: index)?.keyValues ?? [] }
 
   init(_ message: Etcdserverpb_TxnResponse, mayHaveRunBefore: Bool) {
     succeeded = message.succeeded
-    state = EtcdState(message.header)
+    header = EtcdState(message.header)
     self.mayHaveRunBefore = mayHaveRunBefore
     results = message.responses.map { response in
       switch response.response {

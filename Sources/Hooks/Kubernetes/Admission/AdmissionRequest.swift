@@ -73,7 +73,10 @@ package struct AdmissionRequest: Sendable {
   }
 }
 
-extension AdmissionReviewError {
+/// Why bytes are not an AdmissionReview request. The text fits on one line and names the field.
+package struct AdmissionReviewError: Error, Hashable, CustomStringConvertible {
+  package let description: String
+
   fileprivate static func wrong(_ field: String, _ allowed: String) -> Self {
     Self(description: "not an AdmissionReview: \(field) must be \(allowed)")
   }

@@ -5,21 +5,6 @@ package struct JSONPointer: Sendable, Hashable, CustomStringConvertible {
   package init(_ tokens: String...) { self.tokens = tokens }
   package init(tokens: [String]) { self.tokens = tokens }
 
-  /// - Returns: nil if `text` is neither empty nor starts with a slash, or has a bad escape.
-  package init?(parsing text: String) {
-    guard !text.isEmpty else {
-      tokens = []
-      return
-    }
-    guard text.first == "/" else { return nil }
-    var tokens: [String] = []
-    for token in text.dropFirst().split(separator: "/", omittingEmptySubsequences: false) {
-      guard let unescaped = Self.unescape(token) else { return nil }
-      tokens.append(unescaped)
-    }
-    self.tokens = tokens
-  }
-
   /// The escaped form: `~` becomes `~0` and `/` becomes `~1`.
   package var description: String {
     var text: [UInt8] = []
@@ -34,22 +19,5 @@ package struct JSONPointer: Sendable, Hashable, CustomStringConvertible {
       }
     }
     return String(decoding: text, as: UTF8.self)
-  }
-
-  private static func unescape(_ token: Substring) -> String? {
-    var text = ""
-    var scalars = token.unicodeScalars.makeIterator()
-    while let scalar = scalars.next() {
-      guard scalar == "~" else {
-        text.unicodeScalars.append(scalar)
-        continue
-      }
-      switch scalars.next() {
-      case "0": text += "~"
-      case "1": text += "/"
-      default: return nil
-      }
-    }
-    return text
   }
 }

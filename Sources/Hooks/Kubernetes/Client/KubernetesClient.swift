@@ -27,6 +27,174 @@ package final class KubernetesClient: Sendable {
       access, eventLoopGroup: eventLoopGroup, readFile: readFile)
   }
 
+  package func version() async throws(KubernetesError) -> KubernetesVersion {
+    let body = try await perform(Request(target: "/version", limit: 64 << 10, timeout: .seconds(5)))
+    guard let version = KubernetesVersion(parsing: body) else {
+      throw KubernetesError(.malformed, "the answer of /version names no version")
+    }
+    return version
+  }
+
+  // MARK: Pods
+
+  /// Whether there is a Pod like this now, whatever caches hold.
+  package func hasPod(_ selection: PodSelection) async throws(KubernetesError) -> Bool {
+    let body = try await perform(
+      Request(
+        target: selection.target(("limit", "1")),
+        accept: "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json",
+        limit: 8 << 20, timeout: .seconds(10)))
+    return try !PodPage(parsing: body).pods.isEmpty
+  }
+
+  /// Whether this very Pod is there now: not another one of its name.
+  package func hasPod(_ pod: PodReference) async throws(KubernetesError) -> Bool {
+    try await object(
+      pod, accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json")
+      != nil
+  }
+
+  /// This very Pod as it is now, whatever caches hold; nil: it is gone, or another has its name.
+  package func pod(_ pod: PodReference) async throws(KubernetesError) -> KubernetesPod? {
+    guard let object = try await object(pod, accept: "application/json") else { return nil }
+    return try KubernetesPod(decoding: object)
+  }
+
+  private func object(
+    _ pod: PodReference, accept: String
+  ) async throws(KubernetesError) -> JSONNode? {
+    do throws(KubernetesError) {
+      let body = try await perform(
+        Request(
+          target: PodSelection.path(pod.namespace, pod: pod.name), accept: accept, limit: 8 << 20,
+          timeout: .seconds(5)))
+      guard let root = try? JSONDocument(parsing: body).root,
+        let uid = (try? root.field("metadata", "uid"))?.string
+      else { throw KubernetesError(.malformed, "the answer is no Pod") }
+      return uid == pod.uid ? root : nil
+    } catch {
+      if error.kind == .notFound { return nil }
+      throw error
+    }
+  }
+
+  /// Deletes exactly this Pod, in good order.
+  ///
+  /// - Parameter version: its `resourceVersion`, if only the Pod as it was then is meant.
+  /// - Returns: false if it was gone, or has changed since, or another has its name.
+  package func delete(
+    _ pod: PodReference, version: String? = nil
+  ) async throws(KubernetesError) -> Bool {
+    var options = JSONWriter()
+    options.object {
+      $0.field("apiVersion", "v1")
+      $0.field("kind", "DeleteOptions")
+      $0.object("preconditions") {
+        $0.field("uid", pod.uid)
+        if let version { $0.field("resourceVersion", version) }
+      }
+    }
+    do throws(KubernetesError) {
+      _ = try await perform(
+        Request(
+          method: .DELETE, target: PodSelection.path(pod.namespace, pod: pod.name),
+          body: options.bytes, limit: 8 << 20, timeout: .seconds(10)))
+      return true
+    } catch {
+      if error.kind == .notFound || error.kind == .conflict { return false }
+      throw error
+    }
+  }
+
+  /// Reads a list page by page. Without a resource version it is a consistent one: of what is there
+  /// now, not of what some cache holds (https://kubernetes.io/docs/reference/using-api/api-concepts).
+  ///
+  /// - Parameter receive: is given each Pod as JSON.
+  /// - Returns: the version of the list.
+  func list(
+    _ selection: PodSelection, _ receive: (JSONNode) async throws(KubernetesError) -> Void
+  ) async throws(KubernetesError) -> String {
+    var size = Self.pageSize
+    var next: String?
+    while true {
+      let target =
+        next.map { selection.target(("limit", String(size)), ("continue", $0)) }
+        ?? selection.target(("limit", String(size)))
+      let page: PodPage
+      do throws(KubernetesError) {
+        page = try PodPage(parsing: await perform(Request(target: target, limit: Self.pageBytes)))
+      } catch {
+        guard error.kind == .tooLarge, size > 1 else { throw error }
+        // Pods may have a MiB each. A smaller page goes on where the last one ended.
+        size = max(1, size / 8)
+        continue
+      }
+      for pod in page.pods { try await receive(pod) }
+      guard let more = page.next else { return page.resourceVersion }
+      next = more
+    }
+  }
+
+  /// Some 10 KB each, and about as much again to read them.
+  private static let pageSize = 100
+  private static let pageBytes = 8 << 20
+
+  // MARK: Events
+
+  private static let events = "/apis/events.k8s.io/v1/namespaces/"
+
+  /// - Parameter time: now, in RFC 3339 with six digits behind the seconds.
+  func create(
+    _ event: PodEvent, name: String, by reporter: EventReporter, time: String
+  ) async throws(KubernetesError) {
+    var body = JSONWriter(reserving: 768)
+    body.object {
+      $0.field("apiVersion", "events.k8s.io/v1")
+      $0.field("kind", "Event")
+      $0.object("metadata") {
+        $0.field("name", name)
+        $0.field("namespace", event.pod.namespace)
+      }
+      $0.field("eventTime", time)
+      $0.field("reportingController", reporter.controller)
+      $0.field("reportingInstance", reporter.instance)
+      $0.field("action", event.action)
+      $0.field("reason", event.reason)
+      $0.field("type", event.severity.rawValue)
+      $0.field("note", event.note.prefix(utf8: 1024))
+      $0.object("regarding") {
+        $0.field("apiVersion", "v1")
+        $0.field("kind", "Pod")
+        $0.field("namespace", event.pod.namespace)
+        $0.field("name", event.pod.name)
+        $0.field("uid", event.pod.uid)
+      }
+    }
+    let target = Self.events + PercentEncoding.encode(event.pod.namespace) + "/events"
+    _ = try await perform(
+      Request(method: .POST, target: target, body: body.bytes, timeout: .seconds(10)))
+  }
+
+  /// Says that an event has happened again.
+  func `repeat`(
+    _ event: PodEvent, name: String, count: Int, time: String
+  ) async throws(KubernetesError) {
+    var body = JSONWriter()
+    body.object {
+      $0.object("series") {
+        $0.field("count", count)
+        $0.field("lastObservedTime", time)
+      }
+    }
+    let namespace = PercentEncoding.encode(event.pod.namespace)
+    _ = try await perform(
+      Request(
+        method: .PATCH, target: Self.events + "\(namespace)/events/\(PercentEncoding.encode(name))",
+        body: body.bytes, contentType: "application/merge-patch+json", timeout: .seconds(10)))
+  }
+
+  // MARK: Requests
+
   /// A request to the API.
   struct Request: Sendable {
     var method = HTTPMethod.GET
@@ -133,5 +301,17 @@ package final class KubernetesClient: Sendable {
     } catch {
       throw failure(error)
     }
+  }
+}
+
+extension String {
+  /// As much of it as has so many bytes.
+  fileprivate func prefix(utf8 count: Int) -> String {
+    guard utf8.count > count else { return self }
+    var end = utf8.index(utf8.startIndex, offsetBy: count)
+    while end > startIndex, end.samePosition(in: unicodeScalars) == nil {
+      end = utf8.index(before: end)
+    }
+    return String(self[..<end])
   }
 }

@@ -55,10 +55,10 @@ import Testing
   @Test func aLockStaysWhereAMoveWithoutAnswerHasPutIt() async throws {
     try await withEtcdStore(1) { servers, store in
       let token = try await store.take(key, as: holder).token
-      let grant = try await move(token.text, with: store.client, at: servers[0])
-      store.held.withLock { $0[token.bytes]?.pending = grant }
+      let grant = try await move(token.text, with: store.etcd, at: servers[0])
+      store.held[token.text]?.pending = grant
       #expect(try await store.extend(key, token, as: holder).lease != nil)
-      #expect(try await lease(at: servers[0]) == String(grant.lease.id, radix: 16))
+      #expect(try await lease(at: servers[0]) == String(grant.id.id, radix: 16))
     }
   }
 
@@ -67,19 +67,19 @@ import Testing
       let store = stores[0]
       let token = try await store.permit(key, of: 1, as: holder)
       let name = store.keys(of: key).permit(token)
-      let grant = try await move(name, with: store.client, at: servers[0])
-      store.held.withLock { $0[Array(name.utf8)]?.pending = grant }
+      let grant = try await move(name, with: store.etcd, at: servers[0])
+      store.held[name]?.pending = grant
       #expect(try await store.heartbeat(key, token, as: holder) == .alive)
-      #expect(try await lease(at: servers[0]) == String(grant.lease.id, radix: 16))
+      #expect(try await lease(at: servers[0]) == String(grant.id.id, radix: 16))
     }
   }
 
-  private func move(_ name: String, with client: EtcdClient, at server: EtcdServer) async throws
-    -> EtcdLeaseGrant
+  private func move(_ name: String, with etcd: EtcdBackend, at server: EtcdServer) async throws
+    -> GrantedLease
   {
-    let grant = try await client.grantLease(ttl: .seconds(600), timeout: .seconds(60))
+    let grant = try await etcd.grantLease(ttl: .seconds(600), deadline: later)
     try await server.etcdctl(
-      "put", name, "--ignore-value", "--lease", String(grant.lease.id, radix: 16))
+      "put", name, "--ignore-value", "--lease", String(grant.id.id, radix: 16))
     return grant
   }
 

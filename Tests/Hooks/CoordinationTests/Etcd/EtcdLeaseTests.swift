@@ -113,22 +113,13 @@ import Testing
 
   @Test func aVoidAttemptIsNotRunAnyMore() async throws {
     try await withEtcdStore(1) { servers, store in
-      try await withEtcdClient(servers) { client in
-        try await withThrowingTaskGroup(of: Void.self) { group in
-          defer { group.cancelAll() }
-          group.addTask { try await client.run() }
-          let grant = try await client.grantLease(ttl: .seconds(300), timeout: .seconds(60))
-          let attempt = EtcdLockStore.Attempt(
-            keys: EtcdLockKeys(prefix: "", key: key),
-            lease: LeasePool.Lease(grant, start: time.now),
-            hasOwnLease: false, nonce: .random(), holder: .pod("ghost"), turn: nil)
-          try await store.void(attempt, timeout: .seconds(60))
-          let late = try await client.transaction(
-            attempt.transaction, isRepeatable: true, timeout: .seconds(60))
-          #expect(!late.succeeded)
-          #expect(try await store.isFree(key))
-        }
-      }
+      let attempt = EtcdLockAttempt(
+        keys: EtcdLockKeys(prefix: "", key: key),
+        lease: try await store.etcd.grantLease(ttl: .seconds(300), deadline: later),
+        hasOwnLease: false, nonce: .random(), holder: .pod("ghost"), queueEntry: nil)
+      try await attempt.void(in: store.etcd, deadline: later)
+      #expect(try await !store.etcd.transact(attempt.transaction, later).succeeded)
+      #expect(try await store.isFree(key))
     }
   }
 }

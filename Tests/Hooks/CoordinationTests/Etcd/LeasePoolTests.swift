@@ -18,7 +18,7 @@ import Testing
         return $0
       }
       return .success(
-        LeasePool.Lease(lease: EtcdLease(Int64(number)), start: start, ttl: ttl, raftTerm: 1))
+        GrantedLease(id: EtcdLease(Int64(number)), start: start, ttl: ttl, raftTerm: 1))
     }
   }
 
@@ -31,15 +31,15 @@ import Testing
     #expect(first.ttl == ttl + LeasePool.sharingTime)
     for _ in 0..<3 {
       let next = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-      #expect(next.lease == first.lease)
+      #expect(next.id == first.id)
     }
     // For a lock once for each key.
     let deadline = clock.now + .seconds(60)
-    #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline)?.lease == first.lease)
+    #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline)?.id == first.id)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline) == nil)
     clock.advance(by: LeasePool.sharingTime)
     let later = clock.now + .seconds(60)
-    #expect(try await pool.lease(for: key, ttl: ttl, deadline: later)?.lease == EtcdLease(2))
+    #expect(try await pool.lease(for: key, ttl: ttl, deadline: later)?.id == EtcdLease(2))
     #expect(granted.current == 2)
   }
 
@@ -49,10 +49,10 @@ import Testing
     let pool = pool(delay: LeasePool.sharingTime * 3, clock, granted)
     let ttl = Duration.seconds(60)
     let lease = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(lease.lease == EtcdLease(1))
+    #expect(lease.id == EtcdLease(1))
     let key = NamespacedKey(namespace: "team", key: "a")
     let keyed = try await pool.lease(for: key, ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(keyed?.lease == EtcdLease(2))
+    #expect(keyed?.id == EtcdLease(2))
     #expect(granted.current == 2)
   }
 }

@@ -1,4 +1,5 @@
 import JSON
+import JSONPatchSupport
 import Kubernetes
 import Testing
 

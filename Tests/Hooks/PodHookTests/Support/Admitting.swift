@@ -1,5 +1,6 @@
 import Coordination
 import JSON
+import JSONPatchSupport
 import Kubernetes
 import PodHook
 import Testing

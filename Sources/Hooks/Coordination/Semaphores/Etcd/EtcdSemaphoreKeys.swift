@@ -27,10 +27,10 @@ struct EtcdSemaphoreKeys: Sendable {
   var record: String { "\(prefix)_semaphore/\(path)" }
   var queue: String { all(.queue) }
   var inFlight: String { all(.inFlight) }
-  /// What the keys of all who wait begin with.
-  var line: String { "\(prefix)_permit_line/\(path)/" }
+  /// The prefix of all waiters' keys.
+  var waitQueue: String { "\(prefix)_permit_line/\(path)/" }
 
-  func waiter(_ waiter: Waiter) -> String { line + waiter.id }
+  func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
   /// What all names of this kind begin with.
   func all(_ part: Part) -> String { "\(prefix)\(part.rawValue)\(path)/" }
@@ -38,6 +38,11 @@ struct EtcdSemaphoreKeys: Sendable {
   func permit(_ token: Token) -> String { inFlight + EtcdLockKeys.encoded(token.text) }
 
   func newPlaceholder() -> [UInt8] { Array((queue + Token.uuid().text).utf8) }
+
+  /// The write that adds one free permit.
+  func putPlaceholder(lease: EtcdLease?) -> EtcdTransaction.Operation {
+    .put(key: newPlaceholder(), value: [], lease: lease)
+  }
 
   /// The token in the name of a permit in flight.
   func token(of name: [UInt8]) -> Token {
@@ -53,34 +58,38 @@ struct EtcdSemaphoreKeys: Sendable {
     return EtcdLockKeys.namespacedKey(name[start.count..<slash])
   }
 
-  // MARK: Places in the queue
-
-  /// A part of the queue, and in it a place to begin at: whoever takes the first placeholder from
-  /// there on seldom meets another who does the same. Names are random, so that a part with fewer of
-  /// them is as good as the whole, and is found without going over ten thousands.
-  struct Place: Sendable {
-    let part: String
+  /// A random position in the queue, so that concurrent callers seldom pick the same placeholder.
+  ///
+  /// Placeholder names are random, so a narrow prefix is as likely to have one as the whole queue,
+  /// and etcd searches it without walking tens of thousands of keys.
+  struct Sample: Sendable {
+    let record: String
+    let prefix: String
     let start: [UInt8]
+
+    /// Reads the record, the first placeholder after `start` and the first one under `prefix`.
+    var reads: [EtcdTransaction.Operation] {
+      [
+        .get(record), .range(EtcdRange(.prefix(prefix, after: start), limit: 1)),
+        .range(EtcdRange(.prefix(prefix), limit: 1)),
+      ]
+    }
+
+    /// Extracts the record and a placeholder from a transaction that began with `reads`.
+    static func parse(_ result: EtcdTransactionResult) -> (EtcdSemaphoreState, EtcdKeyValue?) {
+      let placeholder = result.keyValues(at: 1).first ?? result.keyValues(at: 2).first
+      return (EtcdSemaphoreState(result.keyValues(at: 0).first), placeholder)
+    }
   }
 
-  /// - Parameter expected: how many placeholders there may be; 0: look in the whole queue.
-  func place(expecting expected: Int) -> Place {
+  /// - Parameter expected: The expected number of placeholders, or 0 to search the whole queue.
+  func sample(expecting expected: Int) -> Sample {
     let name = Token.uuid().text
     var digits = 0
-    // At least 16 of them in a part, were the queue full.
+    // The prefix covers at least 16 placeholders of a full queue.
     while digits < 4, expected >> (4 * digits) >= 256 { digits += 1 }
-    let part = queue + name.prefix(digits)
-    return Place(part: part, start: Array((queue + name).utf8))
-  }
-}
-
-extension EtcdSemaphoreKeys.Place {
-  /// The first placeholder from the start on, and the first of all if there is none.
-  var operations: [EtcdTransaction.Operation] {
-    [
-      .range(EtcdRange(.prefix(part, after: start), limit: 1)),
-      .range(EtcdRange(.prefix(part), limit: 1)),
-    ]
+    return Sample(
+      record: record, prefix: queue + name.prefix(digits), start: Array((queue + name).utf8))
   }
 }
 

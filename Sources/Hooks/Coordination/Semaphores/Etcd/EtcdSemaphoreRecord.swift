@@ -51,8 +51,6 @@ struct EtcdSemaphoreRecord: Sendable, Hashable {
   }
 }
 
-// MARK: - Text
-
 extension EtcdSemaphoreRecord {
   /// Nil if it is none.
   init?(_ value: [UInt8]) {

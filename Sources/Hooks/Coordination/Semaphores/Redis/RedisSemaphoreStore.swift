@@ -31,19 +31,11 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     }
   }
 
-  struct GiveBack: Sendable {
-    let key: NamespacedKey
-    let token: Token
-    let podUID: String?
-    /// On whose connection the permit was asked for: there the release follows the request.
-    let lane: Int
-  }
-
-  let configuration: Configuration
+  private let configuration: Configuration
   /// The server, once for each event loop that has a connection of its own to it.
-  let lanes: EventLoopLanes<RedisNode>
-  let giveBacks = GiveBacks<GiveBack>.atRedis
-  let time: any MonotonicTime
+  private let lanes: EventLoopLanes<RedisNode>
+  private let releaser = BackgroundReleaser(concurrency: 1024)
+  private let time: any MonotonicTime
   private let logger: Logger
 
   package var staleAfter: Duration { configuration.staleAfter }
@@ -60,16 +52,250 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   }
 
   package func run() async throws {
-    await giveBacks.run(over: lanes.all.map(\.client), time: time) {
-      (item, timeout) async throws(RedisError) in
-      if try await self.release(item, timeout: timeout) {
-        self.logger.info("permit given back", metadata: ["key": "\(item.key)"])
+    await releaser.run(clients: lanes.all.map { node in { await node.client.runUntilCancelled() } })
+  }
+
+  // MARK: Permits
+
+  package func settle(
+    _ key: NamespacedKey, length: Int, deadline: Duration
+  ) async throws(StoreError) -> SemaphoreCounts {
+    // The last 12 digits are a running number.
+    let placeholder = Token.uuid().text.dropLast(12)
+    return SemaphoreCounts(
+      try await run(
+        RedisSemaphoreScripts.settle, key,
+        [String(length), seconds(reclaimedAfter), String(placeholder)], deadline))
+  }
+
+  /// Usually ``staleAfter``. When the server has been away, nobody could send a heartbeat, and all
+  /// look dead: until they had time to come back, nobody is taken for dead.
+  private var reclaimedAfter: Duration {
+    guard configuration.isReclaiming else { return Self.never }
+    let now = ContinuousClock.now
+    let isBackLately = lanes.all.contains { node in
+      node.client.lastOutage.map {
+        Self.excuses($0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
+      } ?? false
+    }
+    return isBackLately ? Self.never : staleAfter
+  }
+
+  private static let never = Duration.seconds(100 * 365 * 86_400)
+
+  /// Whether an outage may be why a holder has not been heard of.
+  ///
+  /// Heartbeats come more than twice in `staleAfter`, so a holder that lives is not silent for
+  /// longer because of a shorter outage. Afterwards clients connect within two seconds.
+  static func excuses(_ outage: Duration, endedAgo: Duration, staleAfter: Duration) -> Bool {
+    outage >= staleAfter / 4 && endedAgo < max(staleAfter / 8, .seconds(5))
+  }
+
+  package func pop(
+    _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> Token? {
+    let token = Token.uuid()
+    let lane = lanes.current
+    let age = max(.zero, staleAfter - lifetime)
+    do throws(RedisError) {
+      let reply = try await lanes[lane].run(
+        RedisSemaphoreScripts.pop, keys(of: key).all,
+        [
+          String(length), token.text, seconds(age), holder.text, ahead.map { String($0) } ?? "",
+        ], timeout(until: deadline))
+      return reply.integer == 1 ? token : nil
+    } catch {
+      if error.mayHaveRun { scheduleRelease(key, token: token, podUID: holder.podUID, lane: lane) }
+      throw failure(error, key)
+    }
+  }
+
+  package func heartbeat(
+    _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> Heartbeat {
+    let reply =
+      try await run(
+        RedisSemaphoreScripts.heartbeat, key, [token.text, holder.podUID ?? "", holder.text],
+        deadline
+      ).array ?? []
+    if reply.first?.integer == 1 { return .alive }
+    return .lost(overLength: .milliseconds(reply.last?.integer ?? 0))
+  }
+
+  package func release(
+    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    do throws(RedisError) {
+      return try await release(
+        key, token, podUID: podUID, lane: lanes.current,
+        timeout: timeout(until: deadline))
+    } catch {
+      throw failure(error, key)
+    }
+  }
+
+  private func release(
+    _ key: NamespacedKey, _ token: Token, podUID: String?, lane: Int, timeout: Duration
+  ) async throws(RedisError) -> Bool {
+    let keys = keys(of: key)
+    let reply = try await lanes[lane].run(
+      RedisSemaphoreScripts.release, keys.all,
+      [token.text, podUID ?? "", Token.uuid().text, keys.line.wake], timeout)
+    return reply.integer == 1
+  }
+
+  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+    scheduleRelease(key, token: token, podUID: podUID, lane: lanes.current)
+  }
+
+  /// - Parameter lane: The connection that carried the original request. A connection preserves
+  ///   order, so the release cannot overtake it.
+  private func scheduleRelease(_ key: NamespacedKey, token: Token, podUID: String?, lane: Int) {
+    releaser.submit(time: time) { [self] timeout throws(RedisError) in
+      if try await release(key, token, podUID: podUID, lane: lane, timeout: timeout) {
+        logger.info("permit released in the background", metadata: ["key": "\(key)"])
       }
     }
   }
 
+  // MARK: Wait queue
+
+  package func joinLine(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
+    let parts =
+      try await run(
+        RedisSemaphoreScripts.joinLine, key,
+        [
+          seconds(staleAfter), waiter.id, waiter.arrival.map { String($0) } ?? "", holder.text,
+        ], deadline
+      ).array ?? []
+    guard parts.count == 3 else {
+      throw StoreError(
+        .noQuorum, key: key, quorum: 1, members: 1,
+        failures: [.init(member: lanes[0].name, reason: "joining the wait queue: unexpected reply")])
+    }
+    return (Place(ahead: parts[0], arrival: parts[1]), SemaphoreCounts(parts[2]))
+  }
+
+  package func leaveLine(
+    _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
+  ) async throws(StoreError) {
+    _ = try await run(
+      RedisSemaphoreScripts.leaveLine, key, [waiter.id, keys(of: key).line.wake], deadline)
+  }
+
+  package func watchLine(
+    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  ) async {
+    await lanes[0].client.takeAll(from: keys(of: key).line.wake(waiter), onTurn)
+  }
+
+  package func line(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> [Holder] {
+    try await run(RedisSemaphoreScripts.line, key, [], deadline).holders
+  }
+
+  // MARK: Reading
+
+  package func counts(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> SemaphoreCounts {
+    SemaphoreCounts(
+      try await run(RedisSemaphoreScripts.counts, key, [seconds(staleAfter)], deadline))
+  }
+
+  package func permit(
+    _ key: NamespacedKey, token: Token, deadline: Duration
+  ) async throws(StoreError) -> Permit? {
+    let reply = try await run(RedisSemaphoreScripts.permit, key, [token.text], deadline)
+    guard let parts = reply.array, parts.count == 2 else { return nil }
+    return Permit(token: token.text, holder: parts[1], silence: parts[0])
+  }
+
+  /// Who sends a heartbeat between two pages moves to the end and comes twice: the later one counts.
+  package func permits(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> [Permit] {
+    let pageSize = 1000
+    var found: [Token: (score: Double, permit: Permit)] = [:]
+    var from = "-inf"
+    var known = 0
+    while true {
+      let reply = try await run(
+        RedisSemaphoreScripts.permits, key, [from, String(known), String(pageSize)], deadline)
+      guard let parts = reply.array, parts.count == 3, let page = parts[0].entries,
+        let holders = parts[1].array, let now = parts[2].string.flatMap(Double.init)
+      else { break }
+      for (entry, holder) in zip(page, holders) {
+        let score = entry.value.string.flatMap(Double.init) ?? now
+        let permit = Permit(
+          token: Token(entry.key.string ?? ""), holder: Holder(reply: holder),
+          silence: .seconds(min(max(0, now - score), 1e9)))
+        found[permit.token] = (score, permit)
+      }
+      guard page.count == pageSize, let last = page.last?.value.string else { break }
+      let ties = page.reversed().prefix { $0.value.string == last }.count
+      known = last == from ? known + ties : ties
+      from = last
+    }
+    return found.values.sorted {
+      ($0.score, $0.permit.token.text) < ($1.score, $1.permit.token.text)
+    }
+    .map(\.permit)
+  }
+
+  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    var keys: Set<NamespacedKey> = []
+    do throws(RedisError) {
+      for (name, type) in [
+        (RedisSemaphoreKeys.queuePrefix, "list"), (RedisSemaphoreKeys.heartbeatPrefix, "zset"),
+      ] {
+        let prefix = configuration.keyPrefix + name
+        let found = try await lanes[lanes.current].scanKeys(
+          prefix: prefix, type: type, timeout: { timeout(until: deadline) }
+        ) { name in
+          // Drop bytes, not characters: a combining character would merge with the prefix.
+          String(name.utf8.dropFirst(prefix.utf8.count)).flatMap(NamespacedKey.init(parsing:))
+        }
+        keys.formUnion(found)
+      }
+    } catch {
+      throw failure(error, nil)
+    }
+    return keys.sortedByName()
+  }
+
+  package func check(deadline: Duration) async throws(StoreError) {
+    do throws(RedisError) {
+      try await RedisStoreCheck.permits(keyPrefix: configuration.keyPrefix)
+        .probe(lanes[lanes.current], timeout: timeout(until: deadline))
+    } catch {
+      throw failure(error, nil)
+    }
+  }
+
+  package func members(deadline: Duration) async -> [StoreMember] {
+    let server = lanes[lanes.current]
+    do throws(RedisError) {
+      try await server.ping(timeout: timeout(until: deadline))
+      return [StoreMember(name: server.name, fault: nil)]
+    } catch {
+      return [StoreMember(name: server.name, fault: error.reason)]
+    }
+  }
+
+  package func findings(deadline: Duration) async -> [StoreFinding] {
+    await RedisStoreCheck.permits(keyPrefix: configuration.keyPrefix)
+      .findings(of: lanes[lanes.current], timeout: deadline - time.now)
+  }
+
+  // MARK: Requests
+
   /// Asks on the connection of the current event loop.
-  func run(
+  private func run(
     _ script: RedisScript, _ key: NamespacedKey, _ arguments: [String], _ deadline: Duration
   ) async throws(StoreError) -> RESPValue {
     do throws(RedisError) {
@@ -80,16 +306,16 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     }
   }
 
-  func keys(of key: NamespacedKey) -> RedisSemaphoreKeys {
+  private func keys(of key: NamespacedKey) -> RedisSemaphoreKeys {
     RedisSemaphoreKeys(prefix: configuration.keyPrefix, key: key)
   }
 
   /// What is left for one command until `deadline`.
-  func timeout(until deadline: Duration) -> Duration {
+  private func timeout(until deadline: Duration) -> Duration {
     min(configuration.commandTimeout, deadline - time.now)
   }
 
-  func failure(_ error: RedisError, _ key: NamespacedKey?) -> StoreError {
+  private func failure(_ error: RedisError, _ key: NamespacedKey?) -> StoreError {
     StoreError(
       error.kind == .cancelled ? .cancelled : .noQuorum, key: key, quorum: 1, members: 1,
       failures: [.init(member: lanes[0].name, reason: error.reason)])
@@ -97,10 +323,43 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 }
 
 /// As scripts take it: with microseconds, rounded up.
-func seconds(_ duration: Duration) -> String {
+private func seconds(_ duration: Duration) -> String {
   let (seconds, attoseconds) = duration.components
   let microseconds = (attoseconds + 999_999_999_999) / 1_000_000_000_000
   if microseconds == 1_000_000 { return "\(seconds + 1).000000" }
   let digits = String(microseconds)
   return "\(seconds)." + String(repeating: "0", count: 6 - digits.utf8.count) + digits
+}
+
+extension SemaphoreCounts {
+  /// Reads what the scripts' `counts` returns.
+  fileprivate init(_ reply: RESPValue) {
+    let parts = reply.array ?? []
+    // What no store of ours writes must not overflow where others reckon with it.
+    func number(_ place: Int) -> Int? {
+      place < parts.count ? parts[place].integer.map { Int(min(max($0, 0), 1 << 40)) } : nil
+    }
+    let token = parts.count == 11 ? parts[7].string : nil
+    self.init(
+      length: number(0), queue: number(4) ?? 0, inFlight: number(5) ?? 0, stale: number(6) ?? 0,
+      waiting: number(10) ?? 0,
+      oldest: token.map { Permit(token: $0, holder: parts[9], silence: parts[8]) },
+      reclaimed: number(1) ?? 0, lost: number(2) ?? 0,
+      overLength: .milliseconds(number(3) ?? 0))
+  }
+}
+
+extension Permit {
+  fileprivate init(token: String, holder: RESPValue, silence: RESPValue) {
+    self.init(
+      token: Token(token), holder: Holder(reply: holder),
+      silence: .microseconds(silence.integer ?? 0))
+  }
+}
+
+extension Holder {
+  fileprivate init?(reply: RESPValue) {
+    guard let text = reply.string else { return nil }
+    self.init(parsing: text)
+  }
 }

@@ -50,9 +50,9 @@ import Testing
   @Test func aPlaceIsAPartOfTheQueue() {
     let keys = EtcdSemaphoreKeys(prefix: "", key: .init(namespace: "team", key: "a"))
     for (expected, digits) in [(0, 0), (10, 0), (255, 0), (256, 1), (10_000, 2), (100_000, 3)] {
-      let place = keys.place(expecting: expected)
-      #expect(place.part.utf8.count == keys.queue.utf8.count + digits)
-      #expect(place.start.starts(with: place.part.utf8))
+      let sample = keys.sample(expecting: expected)
+      #expect(sample.prefix.utf8.count == keys.queue.utf8.count + digits)
+      #expect(sample.start.starts(with: sample.prefix.utf8))
     }
   }
 

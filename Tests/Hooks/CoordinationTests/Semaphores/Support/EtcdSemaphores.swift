@@ -50,10 +50,10 @@ extension EtcdSemaphoreStore {
     where isExpired: (String, EtcdLease) async throws -> Bool = { _, _ in true }
   ) async throws {
     let range = EtcdRange(.prefix(keys(of: key).inFlight))
-    for entry in try await client.range(range, timeout: .seconds(60)).keyValues {
+    for entry in try await etcd.client.range(range, timeout: .seconds(60)).keyValues {
       guard let name = entry.keyText, let lease = entry.lease, try await isExpired(name, lease)
       else { continue }
-      try await client.revoke(lease, timeout: .seconds(60))
+      try await etcd.client.revoke(lease, timeout: .seconds(60))
     }
   }
 }

@@ -25,8 +25,8 @@ struct KubeconfigFile {
     guard bytes.count <= limits.bytes, let text = String(validating: bytes, as: UTF8.self) else {
       throw fault("it is no text of at most \(limits.bytes) bytes")
     }
-    do throws(PlainYAML.Fault) {
-      let value = try PlainYAML.parse(text)
+    do throws(KubeconfigYAML.ParseError) {
+      let value = try KubeconfigYAML.parse(text)
       // As kubectl has it, an empty file says nothing, and does not keep others from it.
       return value == .null ? Array("{}".utf8) : value.encoded
     } catch {

@@ -4,7 +4,7 @@ import Testing
 @testable import Kubernetes
 
 @Suite("Kubernetes: YAML of kubeconfig files")
-struct PlainYAMLTests {
+struct KubeconfigYAMLTests {
   @Test(
     "It reads what programs write",
     arguments: [
@@ -23,22 +23,22 @@ struct PlainYAMLTests {
       ("", "null"),
     ])
   func texts(_ yaml: String, _ json: String) throws {
-    #expect(try PlainYAML.parse(yaml) == JSONValue(parsing: json))
+    #expect(try KubeconfigYAML.parse(yaml) == JSONValue(parsing: json))
   }
 
   @Test(
     "What it does not read has a line and a reason",
     arguments: [
-      ("a: 1\nb: |\n  c", 2, "begins with |"), ("a: &b c", 1, "begins with &"),
-      ("a: b: c", 1, "needs quotes"), ("a:\n\tb: c", 2, "tab"), ("a: 1\na: 2", 2, "twice"),
-      ("a: 1\n  b: 2", 2, "indentation"), ("a:\n    b: 1\n  c: 2", 3, "indentation"),
-      ("a: 'b", 1, "not closed"), ("a: 'b' c", 1, "behind a closing quote"),
-      ("a: b\n\n  c", 3, "empty line"), ("a: {b: c}", 1, "no JSON"), ("hello", 1, "name: value"),
+      ("a: 1\nb: |\n  c", 2, "block scalars"), ("a: &b c", 1, "anchors"),
+      ("a: b: c", 1, "mapping values"), ("a:\n\tb: c", 2, "cannot start any token"), ("a: 1\na: 2", 2, "twice"),
+      ("a: 1\n  b: 2", 2, "mapping values"), ("a:\n    b: 1\n  c: 2", 3, "expected key"),
+      ("a: 'b", 1, "end of stream"), ("a: 'b' c", 1, "expected key"),
+      ("a: b\n\n  c", 3, "empty line"), ("a: {b: c}", 1, "not JSON"), ("hello", 1, "name: value"),
       ("a: 1\n---\nb: 2", 2, "more than one document"),
       (String(repeating: "- ", count: 100) + "a", 1, "nested"),
     ])
   func faults(_ yaml: String, _ line: Int, _ words: String) {
-    let fault = #expect(throws: PlainYAML.Fault.self) { try PlainYAML.parse(yaml) }
+    let fault = #expect(throws: KubeconfigYAML.ParseError.self) { try KubeconfigYAML.parse(yaml) }
     #expect(fault?.line == line)
     #expect(fault?.reason.contains(words) == true, "\(fault?.reason ?? "")")
   }

@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import JSON
 package import Logging
@@ -56,10 +57,14 @@ package struct PodWatch: Sendable {
   private static let watchSeconds = 45...60
   /// The version of a list that is no older cannot have expired in good order.
   private static let fresh = Duration.seconds(5)
+  /// The values of client-go's reflector, so that a recovering API server is not overloaded.
+  private static let backoff = Backoff(.milliseconds(800) ... .seconds(30), jitter: 1...2)
+  private static let backoffResetInterval = Duration.seconds(120)
 
   /// Runs until the task is cancelled.
   package func run(_ receive: (Change) async -> Void) async throws {
-    var backoff = Backoff()
+    var backoff = Self.backoff
+    var lastFailure: Duration?
     var version: String?
     var listedAt: Duration?
     while true {
@@ -86,7 +91,10 @@ package struct PodWatch: Sendable {
         onFailure()
         logger.warning("Pods could not be watched", metadata: ["reason": "\(error)"])
       }
-      try await time.sleep(backoff.pause(now: time.now(), random: .random(in: 0...1)))
+      let now = time.now()
+      if let lastFailure, now - lastFailure > Self.backoffResetInterval { backoff.reset() }
+      lastFailure = now
+      try await time.sleep(backoff.next())
     }
   }
 
@@ -95,7 +103,7 @@ package struct PodWatch: Sendable {
   ) async throws(KubernetesError) -> String {
     await receive(.listing)
     let version = try await client.list(selection) { node throws(KubernetesError) in
-      await receive(.present(try Self.pod(node)))
+      await receive(.present(try KubernetesPod(decoding: node)))
     }
     await receive(.listed)
     return version
@@ -117,8 +125,8 @@ package struct PodWatch: Sendable {
       while let line = try Self.line(&lines) {
         let (event, next) = try WatchEvent.parse(line)
         switch event {
-        case .present(let node): await receive(.present(try Self.pod(node)))
-        case .deleted(let node): await receive(.deleted(try Self.pod(node)))
+        case .present(let node): await receive(.present(try KubernetesPod(decoding: node)))
+        case .deleted(let node): await receive(.deleted(try KubernetesPod(decoding: node)))
         case .bookmark: await receive(nil)
         }
         if !next.isEmpty { version = next }
@@ -134,11 +142,4 @@ package struct PodWatch: Sendable {
     }
   }
 
-  private static func pod(_ node: JSONNode) throws(KubernetesError) -> KubernetesPod {
-    do throws(JSONError) {
-      return try KubernetesPod(node)
-    } catch {
-      throw KubernetesError(.malformed, "a Pod cannot be read: \(error)")
-    }
-  }
 }

@@ -29,13 +29,3 @@ package struct KubernetesVersion: Sendable, Hashable, Comparable, CustomStringCo
 
   package var description: String { "\(major).\(minor)" }
 }
-
-extension KubernetesClient {
-  package func version() async throws(KubernetesError) -> KubernetesVersion {
-    let body = try await perform(Request(target: "/version", limit: 64 << 10, timeout: .seconds(5)))
-    guard let version = KubernetesVersion(parsing: body) else {
-      throw KubernetesError(.malformed, "the answer of /version names no version")
-    }
-    return version
-  }
-}

@@ -1,4 +1,5 @@
 package import JSON
+package import Kubernetes
 
 /// Why a patch could not be applied.
 package struct JSONPatchError: Error, CustomStringConvertible {
@@ -117,5 +118,39 @@ private enum Edit {
     guard token == "0" || (token.first != "0" && token.allSatisfy { ("0"..."9").contains($0) })
     else { return nil }
     return Int(token)
+  }
+}
+
+extension JSONPointer {
+  /// - Returns: nil if `text` is neither empty nor starts with a slash, or has a bad escape.
+  package init?(parsing text: String) {
+    guard !text.isEmpty else {
+      self.init(tokens: [])
+      return
+    }
+    guard text.first == "/" else { return nil }
+    var tokens: [String] = []
+    for token in text.dropFirst().split(separator: "/", omittingEmptySubsequences: false) {
+      guard let unescaped = Self.unescape(token) else { return nil }
+      tokens.append(unescaped)
+    }
+    self.init(tokens: tokens)
+  }
+
+  private static func unescape(_ token: Substring) -> String? {
+    var text = ""
+    var scalars = token.unicodeScalars.makeIterator()
+    while let scalar = scalars.next() {
+      guard scalar == "~" else {
+        text.unicodeScalars.append(scalar)
+        continue
+      }
+      switch scalars.next() {
+      case "0": text += "~"
+      case "1": text += "/"
+      default: return nil
+      }
+    }
+    return text
   }
 }

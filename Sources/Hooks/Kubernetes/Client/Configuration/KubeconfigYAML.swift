@@ -1,0 +1,136 @@
+import CLibYAML
+import JSON
+
+/// Converts the YAML of a kubeconfig file to JSON values, using libyaml's event parser.
+///
+/// It accepts the subset that tools write. Aliases, anchors, tags, block scalars and flow
+/// collections that are not JSON are rejected, so the result cannot be larger than the input
+/// implies. Plain scalars are strings, except for `true`, `false` and `null`.
+final class KubeconfigYAML {
+  /// A syntax error or an unsupported construct.
+  struct ParseError: Error {
+    /// The line number, starting at 1.
+    let line: Int
+    let reason: String
+  }
+
+  private static let maximumDepth = 32
+
+  /// libyaml keeps pointers to its parser, so the address must be stable.
+  private let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
+  private var event = yaml_event_t()
+
+  private init() { yaml_parser_initialize(parser) }
+
+  deinit {
+    yaml_event_delete(&event)
+    yaml_parser_delete(parser)
+    parser.deallocate()
+  }
+
+  /// Parses a single document. An empty text is null.
+  static func parse(_ text: String) throws(ParseError) -> JSONValue {
+    if text.isEmpty { return .null }
+    return try Array(text.utf8).withUnsafeBufferPointer { bytes throws(ParseError) in
+      let reader = KubeconfigYAML()
+      yaml_parser_set_input_string(reader.parser, bytes.baseAddress, bytes.count)
+      return try reader.document()
+    }
+  }
+
+  private func document() throws(ParseError) -> JSONValue {
+    try advance()  // The start of the stream.
+    guard try advance() == YAML_DOCUMENT_START_EVENT else { return .null }
+    if try advance() == YAML_SCALAR_EVENT, event.data.scalar.length > 0 {
+      throw failure("expected `name: value`")
+    }
+    let root = try node(depth: 1, isInFlow: false)
+    try advance()  // The end of the document.
+    guard try advance() == YAML_STREAM_END_EVENT else {
+      throw failure("there is more than one document")
+    }
+    return root
+  }
+
+  /// Reads the node that starts at the current event.
+  private func node(depth: Int, isInFlow: Bool) throws(ParseError) -> JSONValue {
+    if event.type == YAML_SCALAR_EVENT { return try scalar(isInFlow: isInFlow) }
+    guard depth <= Self.maximumDepth else {
+      throw failure("it is nested more than \(Self.maximumDepth) levels deep")
+    }
+    switch event.type {
+    case YAML_SEQUENCE_START_EVENT:
+      let start = event.data.sequence_start
+      try reject(anchor: start.anchor, tag: start.tag)
+      var items: [JSONValue] = []
+      while try advance() != YAML_SEQUENCE_END_EVENT {
+        items.append(try node(depth: depth + 1, isInFlow: start.style == YAML_FLOW_SEQUENCE_STYLE))
+      }
+      return .array(items)
+    case YAML_MAPPING_START_EVENT:
+      let start = event.data.mapping_start
+      try reject(anchor: start.anchor, tag: start.tag)
+      let isFlow = start.style == YAML_FLOW_MAPPING_STYLE
+      var object = JSONObject()
+      while try advance() != YAML_MAPPING_END_EVENT {
+        guard event.type == YAML_SCALAR_EVENT else { throw failure("a key is not a string") }
+        _ = try scalar(isInFlow: isFlow)
+        let key = scalarText
+        guard object[key] == nil else { throw failure("\(key) appears twice") }
+        try advance()
+        object[key] = try node(depth: depth + 1, isInFlow: isFlow)
+      }
+      return .object(object)
+    default: throw failure("aliases are not supported")
+    }
+  }
+
+  private var scalarText: String {
+    let scalar = event.data.scalar
+    return String(
+      decoding: UnsafeBufferPointer(start: scalar.value, count: scalar.length), as: UTF8.self)
+  }
+
+  private func scalar(isInFlow: Bool) throws(ParseError) -> JSONValue {
+    let (style, text) = (event.data.scalar.style, scalarText)
+    try reject(anchor: event.data.scalar.anchor, tag: event.data.scalar.tag)
+    if style == YAML_DOUBLE_QUOTED_SCALAR_STYLE { return .string(text) }
+    if isInFlow {
+      guard style == YAML_PLAIN_SCALAR_STYLE, let value = try? JSONValue(parsing: text) else {
+        throw failure("the text in brackets is not JSON")
+      }
+      return value
+    }
+    if style == YAML_SINGLE_QUOTED_SCALAR_STYLE { return .string(text) }
+    guard style == YAML_PLAIN_SCALAR_STYLE else { throw failure("block scalars are not supported") }
+    guard !text.contains("\n") else {
+      throw ParseError(line: event.end_mark.line + 1, reason: "a value continues after an empty line")
+    }
+    switch text {
+    case "", "~", "null": return .null
+    case "true", "false": return .bool(text == "true")
+    default: return .string(text)
+    }
+  }
+
+  private func reject(
+    anchor: UnsafeMutablePointer<UInt8>?, tag: UnsafeMutablePointer<UInt8>?
+  ) throws(ParseError) {
+    if anchor != nil || tag != nil { throw failure("anchors and tags are not supported") }
+  }
+
+  /// Moves to the next event and returns its type.
+  @discardableResult
+  private func advance() throws(ParseError) -> yaml_event_type_t {
+    yaml_event_delete(&event)
+    guard yaml_parser_parse(parser, &event) == 1 else {
+      let problem = parser.pointee.problem.map { String(cString: $0) } ?? "invalid YAML"
+      throw ParseError(line: parser.pointee.problem_mark.line + 1, reason: problem)
+    }
+    return event.type
+  }
+
+  private func failure(_ reason: String) -> ParseError {
+    ParseError(line: event.start_mark.line + 1, reason: reason)
+  }
+}
