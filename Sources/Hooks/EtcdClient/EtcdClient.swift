@@ -52,28 +52,28 @@ package final class EtcdClient: Service, Sendable {
   package func transaction(
     _ transaction: EtcdTransaction, isRepeatable: Bool, timeout: Duration
   ) async throws(EtcdError) -> EtcdTransactionResult {
-    let answered: EtcdCluster.Answered<Etcdserverpb_TxnResponse> = try await cluster.call(
+    let result: EtcdCluster.CallResult<Etcdserverpb_TxnResponse> = try await cluster.call(
       Etcdserverpb_KV.Method.Txn.descriptor, transaction.message, timeout: timeout,
       isRepeatable: isRepeatable)
-    let expected = answered.answer.succeeded ? transaction.success : transaction.failure
-    guard answered.answer.responses.count == expected.count else {
+    let expected = result.response.succeeded ? transaction.success : transaction.failure
+    guard result.response.responses.count == expected.count else {
       throw EtcdError(
-        .malformedAnswer,
-        "Txn: \(answered.answer.responses.count) results for \(expected.count)"
+        .malformedResponse,
+        "Txn: \(result.response.responses.count) results for \(expected.count)"
           + " operations", mayHaveRun: true)
     }
-    lastRaftTerm.store(answered.answer.header.raftTerm, ordering: .relaxed)
-    return EtcdTransactionResult(answered.answer, mayHaveRunBefore: answered.mayHaveRunBefore)
+    lastRaftTerm.store(result.response.header.raftTerm, ordering: .relaxed)
+    return EtcdTransactionResult(result.response, mayHaveRunBefore: result.mayHaveRunBefore)
   }
 
   /// Reads, linearizably: nothing older than what was there when the call was made.
   package func range(
     _ range: EtcdRange, timeout: Duration
   ) async throws(EtcdError) -> EtcdRangeResult {
-    let answered: EtcdCluster.Answered<Etcdserverpb_RangeResponse> = try await cluster.call(
+    let result: EtcdCluster.CallResult<Etcdserverpb_RangeResponse> = try await cluster.call(
       Etcdserverpb_KV.Method.Range.descriptor, range.message, timeout: timeout)
-    lastRaftTerm.store(answered.answer.header.raftTerm, ordering: .relaxed)
-    return EtcdRangeResult(answered.answer)
+    lastRaftTerm.store(result.response.header.raftTerm, ordering: .relaxed)
+    return EtcdRangeResult(result.response)
   }
 
   /// Reads one key; nil if it is not there.
@@ -90,15 +90,15 @@ package final class EtcdClient: Service, Sendable {
   ///   - revision: the first to report; nil: what changes from now on. `onStart` is called when the
   ///     watch is set up: what changes after that is reported.
   /// - Throws: ``EtcdError`` (`compacted` if a revision is gone: read all anew; `denied`, `refused`,
-  ///   and `unavailable` if no member could be watched for as long as `patience`), what `handle`
+  ///   and `unavailable` if no member could be watched for as long as `retryTimeout`), what `handle`
   ///   throws, and `CancellationError`.
   package func watch(
-    _ range: EtcdKeyRange, from revision: Int64? = nil, patience: Duration = .seconds(30),
+    _ range: EtcdKeyRange, from revision: Int64? = nil, retryTimeout: Duration = .seconds(30),
     onStart: @escaping @Sendable () -> Void = {},
     handle: @escaping @Sendable ([EtcdEvent]) async throws -> Bool
   ) async throws {
     try await cluster.watch(
-      range, from: revision, patience: patience, onStart: onStart, handle: handle)
+      range, from: revision, retryTimeout: retryTimeout, onStart: onStart, handle: handle)
   }
 
   // MARK: Leases
@@ -117,15 +117,15 @@ package final class EtcdClient: Service, Sendable {
     request.id = lease?.id ?? 0
     let term = lastRaftTerm.load(ordering: .relaxed)
     do throws(EtcdError) {
-      let answer: Etcdserverpb_LeaseGrantResponse = try await cluster.call(
+      let response: Etcdserverpb_LeaseGrantResponse = try await cluster.call(
         Etcdserverpb_Lease.Method.LeaseGrant.descriptor, request, timeout: timeout
-      ).answer
-      guard answer.id != 0, answer.ttl > 0 else {
-        throw EtcdError(.malformedAnswer, "LeaseGrant: \(answer.error)", mayHaveRun: true)
+      ).response
+      guard response.id != 0, response.ttl > 0 else {
+        throw EtcdError(.malformedResponse, "LeaseGrant: \(response.error)", mayHaveRun: true)
       }
       return EtcdLeaseGrant(
-        lease: EtcdLease(answer.id), ttl: .seconds(answer.ttl),
-        raftTerm: term == 0 ? answer.header.raftTerm : term)
+        lease: EtcdLease(response.id), ttl: .seconds(response.ttl),
+        raftTerm: term == 0 ? response.header.raftTerm : term)
     } catch  where error.kind == .leaseExists && error.mayHaveRun {
       guard let lease else { throw error }
       let state = try await timeToLive(of: lease, timeout: timeout)
@@ -141,20 +141,20 @@ package final class EtcdClient: Service, Sendable {
   /// leases until it is found out.
   ///
   /// A member that was the leader until just now may answer for a lease that its successor let run
-  /// out. Who must know compares ``EtcdState/raftTerm`` with that of a linearizable read after it.
+  /// out. Who must know compares ``EtcdResponseHeader/raftTerm`` with that of a linearizable read after it.
   package func keepAlive(
     _ lease: EtcdLease, timeout: Duration
   ) async throws(EtcdError) -> EtcdKeepAlive {
     var request = Etcdserverpb_LeaseKeepAliveRequest()
     request.id = lease.id
-    let answer: Etcdserverpb_LeaseKeepAliveResponse = try await cluster.call(
+    let response: Etcdserverpb_LeaseKeepAliveResponse = try await cluster.call(
       Etcdserverpb_Lease.Method.LeaseKeepAlive.descriptor, request, timeout: timeout
-    ).answer
-    guard answer.id == lease.id else {
-      throw EtcdError(.malformedAnswer, "LeaseKeepAlive: another lease", mayHaveRun: true)
+    ).response
+    guard response.id == lease.id else {
+      throw EtcdError(.malformedResponse, "LeaseKeepAlive: another lease", mayHaveRun: true)
     }
     return EtcdKeepAlive(
-      ttl: answer.ttl > 0 ? .seconds(answer.ttl) : nil, header: EtcdState(answer.header))
+      ttl: response.ttl > 0 ? .seconds(response.ttl) : nil, header: EtcdResponseHeader(response.header))
   }
 
   /// Ends a lease, and deletes the keys that have it.
@@ -165,7 +165,7 @@ package final class EtcdClient: Service, Sendable {
     var request = Etcdserverpb_LeaseRevokeRequest()
     request.id = lease.id
     do throws(EtcdError) {
-      let _: EtcdCluster.Answered<Etcdserverpb_LeaseRevokeResponse> = try await cluster.call(
+      let _: EtcdCluster.CallResult<Etcdserverpb_LeaseRevokeResponse> = try await cluster.call(
         Etcdserverpb_Lease.Method.LeaseRevoke.descriptor, request, timeout: timeout)
       return true
     } catch  where error.kind == .leaseNotFound {
@@ -178,12 +178,12 @@ package final class EtcdClient: Service, Sendable {
   ) async throws(EtcdError) -> EtcdLeaseState {
     var request = Etcdserverpb_LeaseTimeToLiveRequest()
     request.id = lease.id
-    let answer: Etcdserverpb_LeaseTimeToLiveResponse = try await cluster.call(
+    let response: Etcdserverpb_LeaseTimeToLiveResponse = try await cluster.call(
       Etcdserverpb_Lease.Method.LeaseTimeToLive.descriptor, request, timeout: timeout
-    ).answer
+    ).response
     return EtcdLeaseState(
-      timeLeft: answer.ttl >= 0 ? .seconds(answer.ttl) : nil,
-      grantedTTL: .seconds(max(0, answer.grantedTtl)))
+      timeLeft: response.ttl >= 0 ? .seconds(response.ttl) : nil,
+      grantedTTL: .seconds(max(0, response.grantedTtl)))
   }
 
   private func seconds(_ duration: Duration) -> Int64 {
@@ -198,8 +198,8 @@ package final class EtcdClient: Service, Sendable {
     await withTaskGroup(of: EtcdMemberStatus?.self) { group in
       for endpoint in cluster.endpoints {
         group.addTask {
-          let answer = await endpoint.status(deadline: .now() + TimeAmount(timeout))
-          guard case .success(let status) = answer else { return nil }
+          let response = await endpoint.status(deadline: .now() + TimeAmount(timeout))
+          guard case .success(let status) = response else { return nil }
           return EtcdMemberStatus(
             member: endpoint.address, version: status.version,
             isLeader: status.leader == status.header.memberID && status.leader != 0,
@@ -216,10 +216,10 @@ package final class EtcdClient: Service, Sendable {
   package func isOutOfSpace(timeout: Duration) async throws(EtcdError) -> Bool {
     var request = Etcdserverpb_AlarmRequest()
     request.action = .get
-    let answer: Etcdserverpb_AlarmResponse = try await cluster.call(
+    let response: Etcdserverpb_AlarmResponse = try await cluster.call(
       Etcdserverpb_Maintenance.Method.Alarm.descriptor, request, timeout: timeout
-    ).answer
-    return answer.alarms.contains { $0.alarm == .nospace }
+    ).response
+    return response.alarms.contains { $0.alarm == .nospace }
   }
 }
 

@@ -10,7 +10,7 @@ package struct EtcdConfiguration: Sendable {
   /// the call has.
   package var attemptTimeout = Duration.milliseconds(500)
   /// Between rounds in which no member could do what was asked, such as during an election.
-  package var roundPause = Duration.milliseconds(50)
+  package var retryInterval = Duration.milliseconds(50)
   /// How often a member that failed is asked whether it is well again. Until then it is asked last.
   package var probeInterval = Duration.milliseconds(500)
   /// The first and the longest wait between attempts to connect; jittered.

@@ -18,7 +18,7 @@ package struct EtcdError: Error, Sendable, CustomStringConvertible {
     /// etcd refused the call for another reason: trying again will not help.
     case refused
     /// A member sent what is no answer to the call.
-    case malformedAnswer
+    case malformedResponse
     /// An address, a certificate file or a setting is wrong: trying again will not help.
     case configuration
   }

@@ -4,8 +4,8 @@ import Metrics
 package import NIOCore
 
 extension EtcdClient {
-  /// A client that counts what its members do: `lock_store_errors_total` and
-  /// `lock_store_duration_seconds`, by node.
+  /// Creates a client that reports `lock_store_errors_total` and `lock_store_duration_seconds` for
+  /// each member.
   package static func measured(
     configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
   ) -> EtcdClient {

@@ -1,6 +1,6 @@
 import EtcdClient
 
-/// A contender's key as it stands in etcd.
+/// The etcd key and value of one contender for a lock.
 struct EtcdLockEntry: Sendable {
   let keyValue: EtcdKeyValue
   /// Nil if another program took the lock, such as `etcdctl lock`.
@@ -11,7 +11,7 @@ struct EtcdLockEntry: Sendable {
     holder = keyValue.valueText.flatMap { LockRecord(parsing: $0).holder }
   }
 
-  /// The token is the whole name of the key.
+  /// The lock's record. Its token is the full etcd key.
   var record: LockRecord {
     LockRecord(token: Token(String(decoding: keyValue.key, as: UTF8.self)), holder: holder)
   }
@@ -22,8 +22,8 @@ struct EtcdLockEntry: Sendable {
   /// Whether this Pod may extend or release the lock. A lock of another program is never available.
   func isAvailable(to podUID: String?) -> Bool { holder?.isAvailable(to: podUID) ?? false }
 
-  /// `<nonce> <pod uid or -> <JSON>`: the nonce makes the value of every attempt unique, so that a
-  /// comparison with it is one with the attempt.
+  /// Encodes `<nonce> <pod uid or -> <JSON>`. The nonce makes each attempt's value unique, so
+  /// comparing the value identifies the attempt.
   static func value(nonce: Token, holder: Holder) -> [UInt8] {
     Array(LockRecord(token: nonce, holder: holder).text.utf8)
   }

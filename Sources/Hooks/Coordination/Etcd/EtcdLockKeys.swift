@@ -1,32 +1,33 @@
 import Core
 import EtcdClient
 
-/// The names of a lock in etcd: those of etcd's own concurrency recipe
-/// (https://github.com/etcd-io/etcd/tree/main/client/v3/concurrency), so that `etcdctl lock
+/// The etcd keys of one lock.
+///
+/// The layout is that of etcd's concurrency recipe
+/// (https://github.com/etcd-io/etcd/tree/main/client/v3/concurrency), so `etcdctl lock
 /// <namespace>/<key>` contends for the same lock.
 struct EtcdLockKeys: Sendable {
-  /// Goes in front of everything.
   let prefix: String
   let key: NamespacedKey
 
-  /// What all contenders' keys begin with. The key part is encoded, so that the locks `a` and `a/b`
-  /// never meet and no name holds white space.
+  /// The prefix of all contenders' keys. The lock's key is percent-encoded, so the locks `a` and
+  /// `a/b` never overlap and no name contains whitespace.
   var contenders: String { "\(prefix)\(key.namespace)/\(Self.encoded(key.key))/" }
 
   /// The read that returns the owner: the contender with the lowest create revision.
   var ownerRange: EtcdRange { EtcdRange(.prefix(contenders), limit: 1, order: .createRevision) }
 
-  /// A contender's own key, which is its token.
+  /// The key of one contender, which is also its token.
   func contender(_ lease: EtcdLease) -> String { contenders + String(lease.id, radix: 16) }
 
-  /// Whether a token can be one of this lock.
+  /// Whether the token has the form of a contender key of this lock.
   func mayOwn(_ token: Token) -> Bool {
     let contenders = contenders.utf8
     guard token.text.utf8.starts(with: contenders) else { return false }
     return Self.isLeaseID(token.text.utf8.dropFirst(contenders.count))
   }
 
-  /// The record that a Pod's application was started. No namespace begins with `_`.
+  /// The key that records that a Pod's application was started. No namespace starts with `_`.
   func startRecord(of podUID: String) -> String {
     "\(prefix)_opened/\(key.namespace)/\(Self.encoded(key.key))/\(Self.encoded(podUID))"
   }
@@ -36,10 +37,10 @@ struct EtcdLockKeys: Sendable {
 
   func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
-  /// Where an attempt is declared void that may still be under way.
+  /// The key that voids an attempt that may still be in flight.
   static func voidMarker(prefix: String, nonce: Token) -> String { "\(prefix)_void/\(nonce.text)" }
 
-  /// The lock that a contender's key belongs to; nil if the name is not of this layout.
+  /// Returns the lock that a contender key belongs to, or nil for any other key.
   static func lockKey(of name: [UInt8], prefix: String) -> NamespacedKey? {
     guard name.starts(with: prefix.utf8) else { return nil }
     let rest = name.dropFirst(prefix.utf8.count)
@@ -49,7 +50,7 @@ struct EtcdLockKeys: Sendable {
     return namespacedKey(rest[..<slash])
   }
 
-  /// Reads `<namespace>/<encoded key>`.
+  /// Parses `<namespace>/<encoded key>`.
   static func namespacedKey(_ path: some Collection<UInt8>) -> NamespacedKey? {
     let parts = path.split(separator: UInt8(ascii: "/"), omittingEmptySubsequences: false)
     guard parts.count == 2, !parts[0].isEmpty, parts[0].allSatisfy(isNamespaceByte),
@@ -68,8 +69,7 @@ struct EtcdLockKeys: Sendable {
     }
   }
 
-  /// A positive 64-bit number in lower-case hexadecimal digits without leading zeros, as `%x` of Go
-  /// writes it.
+  /// Whether the bytes are a lease ID as Go's `%x` prints it: lower-case hex without leading zeros.
   private static func isLeaseID(_ digits: some Collection<UInt8>) -> Bool {
     guard (1...16).contains(digits.count), digits.first != UInt8(ascii: "0") else { return false }
     return digits.allSatisfy { byte in

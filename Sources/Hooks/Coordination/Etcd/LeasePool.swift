@@ -1,13 +1,13 @@
 import EtcdClient
 import Synchronization
 
-/// Leases for claims, shared by those that are made within a second, so that granting one does not
-/// cost every claim a write of its own.
+/// Shares one etcd lease among the claims that are made within a second, which saves a write per
+/// claim.
 ///
-/// For locks a lease is handed out at most once for a key: the name that a contender's key gets from
-/// it, which is its token, must never come twice.
+/// A lock's token is derived from its lease and must be unique, so a lease is handed out at most
+/// once for each lock.
 final class LeasePool: Sendable {
-  private typealias Grant = SharedAnswer<Result<GrantedLease, EtcdError>>
+  private typealias Grant = SharedTask<Result<GrantedLease, EtcdError>>
 
   private struct Current {
     var lease: GrantedLease
@@ -19,16 +19,16 @@ final class LeasePool: Sendable {
     var granting: [Duration: Grant] = [:]
   }
 
-  /// How long a lease is handed out. It is granted for so much longer than was asked for.
-  static let sharingTime = Duration.seconds(1)
-  /// Times to live that are in use at once; more are a mistake, and forgotten.
+  /// How long a lease is handed out. Its TTL is longer than requested by the same amount.
+  static let sharingWindow = Duration.seconds(1)
+  /// The maximum number of distinct TTLs. The pool is emptied when it is reached.
   private static let capacity = 64
-  /// How long granting one may take, for all who wait for it.
-  private static let grantTime = Duration.seconds(5)
+  /// The time limit for a grant request, which all waiting callers share.
+  private static let grantTimeout = Duration.seconds(5)
 
   private let state = Mutex(State())
   private let time: any MonotonicTime
-  /// Asks for a lease with a time to live, within a time-out.
+  /// Requests a lease, given a TTL and a timeout.
   private let grant: @Sendable (Duration, Duration) async -> Result<GrantedLease, EtcdError>
 
   init(
@@ -49,13 +49,13 @@ final class LeasePool: Sendable {
     }
   }
 
-  /// A lease that lives for at least `ttl`; nil if the current one was handed out for this key
-  /// already: several want the same lock, and each of the others needs a lease of its own.
+  /// Returns a shared lease for a lock, or nil if the current one was already used for this key.
+  /// The caller then needs its own lease.
   func lease(
     for key: NamespacedKey, ttl: Duration, deadline: Duration
   ) async throws(EtcdError) -> GrantedLease? {
     let lease = try await lease(ttl: ttl, deadline: deadline)
-    // In place: a copy of so many keys for each claim would cost more than the claim.
+    // Mutate in place. Copying the set for each claim would cost more than the claim.
     let isNew = state.withLock { state in
       guard state.current[ttl]?.lease.id == lease.id else { return false }
       return state.current[ttl]?.usedKeys.insert(key).inserted == true
@@ -63,24 +63,23 @@ final class LeasePool: Sendable {
     return isNew ? lease : nil
   }
 
-  /// A lease that lives for `ttl` at least, unless etcd is slow to grant it, shared with all who ask
-  /// at about the same time.
+  /// Returns a shared lease. It has at least `ttl` left, unless etcd was slow to grant it.
   func lease(ttl: Duration, deadline: Duration) async throws(EtcdError) -> GrantedLease {
     while true {
       let now = time.now
       enum Next {
         case use(GrantedLease)
-        case wait(Grant, isOurs: Bool)
+        case wait(Grant, isInitiator: Bool)
       }
       let next: Next = state.withLock { state in
-        if let running = state.granting[ttl] { return .wait(running, isOurs: false) }
-        if let lease = state.current[ttl]?.lease, now - lease.start < Self.sharingTime {
+        if let running = state.granting[ttl] { return .wait(running, isInitiator: false) }
+        if let lease = state.current[ttl]?.lease, now - lease.start < Self.sharingWindow {
           return .use(lease)
         }
-        // It ends a little before who began it gives up, so that its reasons are heard.
-        let timeout = min(Self.grantTime, (deadline - now) * 0.9)
+        // Time out just before the initiating caller does, so that it sees the members' errors.
+        let timeout = min(Self.grantTimeout, (deadline - now) * 0.9)
         let granting = Grant { [grant] in
-          let result = await grant(ttl + Self.sharingTime, timeout)
+          let result = await grant(ttl + Self.sharingWindow, timeout)
           self.state.withLock { state in
             state.granting[ttl] = nil
             if state.current.count >= Self.capacity { state.current = [:] }
@@ -89,34 +88,34 @@ final class LeasePool: Sendable {
           return result
         }
         state.granting[ttl] = granting
-        return .wait(granting, isOurs: true)
+        return .wait(granting, isInitiator: true)
       }
       switch next {
       case .use(let lease): return lease
-      case .wait(let granting, let isOurs):
+      case .wait(let granting, let isInitiator):
         guard deadline > now, let result = await granting.value(within: deadline - now) else {
           throw Task.isCancelled
             ? .cancelled
             : EtcdError(.unavailable, "no lease was granted in time")
         }
         switch result {
-        // Also one that took longer to be granted than it is shared: the next would not be faster.
+        // Use it even if the grant outlasted the sharing window. Another would be no faster.
         case .success(let lease): return lease
-        // Another's deadline may have been shorter than ours.
-        case .failure(let error): if isOurs || error.kind != .unavailable { throw error }
+        // Retry another caller's timeout, because its deadline may have been earlier.
+        case .failure(let error): if isInitiator || error.kind != .unavailable { throw error }
         }
       }
     }
   }
 
-  /// The key was certainly not made with this lease: it may be used for it again.
+  /// Allows the lease to be used for `key` again, after an attempt that certainly wrote nothing.
   func putBack(_ lease: EtcdLease, for key: NamespacedKey, ttl: Duration) {
     state.withLock { state in
       if state.current[ttl]?.lease.id == lease { state.current[ttl]?.usedKeys.remove(key) }
     }
   }
 
-  /// The server does not know the lease any more.
+  /// Stops handing out a lease that etcd no longer has.
   func drop(_ lease: EtcdLease, ttl: Duration) {
     state.withLock { state in
       if state.current[ttl]?.lease.id == lease { state.current[ttl] = nil }

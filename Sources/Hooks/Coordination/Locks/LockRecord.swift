@@ -1,10 +1,10 @@
-/// What a store keeps for a lock: the token, the Pod that it is bound to, and who that is.
+/// The stored value of a lock: its token and its holder.
 ///
-/// The text form is `<token> <pod uid or -> <JSON>`. A value without the other parts is a bare
-/// token, as other implementations of the same layout write it.
+/// The text form is `<token> <pod uid or -> <JSON>`. Other implementations of the same layout write
+/// only the token.
 package struct LockRecord: Sendable, Hashable {
   package let token: Token
-  /// Nil if another implementation took the lock and left no name.
+  /// Nil if another implementation took the lock.
   package let holder: Holder?
 
   package init(token: Token, holder: Holder?) {

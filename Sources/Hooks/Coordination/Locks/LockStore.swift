@@ -1,74 +1,76 @@
-/// Where locks live.
+/// A store of distributed locks with TTLs, fencing tokens and wait queues.
 ///
-/// Every call takes a deadline on the store's ``MonotonicTime`` and ends before it, with an answer
-/// or with an error; what a call that fails may have taken is given back in the background, on a
-/// deadline of its own. "Taken" and "unavailable" are different answers: the first is a result, the
-/// second an error.
+/// Every call takes a deadline on the store's ``MonotonicTime`` and returns or throws by then. A
+/// lock that a failed call may have taken is released in the background. A lock that is already
+/// taken is a result, whereas an unavailable store is an error.
 package protocol LockStore: CoordinationStore {
-  /// Takes the lock if it is free and nobody in front waits for it.
+  /// Acquires the lock if it is free and no earlier waiter is queued.
   ///
   /// - Parameters:
-  ///   - holder: with a `podUID` the lock is bound to that Pod at once, without one it is a claim
-  ///     that the first sidecar with the token may bind.
-  ///   - ttl: how long the lock lives without an extension.
-  ///   - waiter: who joins the line with this call, or keeps a place there for ``Waiter/lifetime``;
-  ///     the lock ends the waiting. Nil: somebody who does not wait, and is behind all who do.
+  ///   - key: The lock.
+  ///   - holder: With a `podUID`, the lock is bound to that Pod at once. Without one it is a claim,
+  ///     which the first sidecar that presents the token binds.
+  ///   - ttl: How long the lock lives without an extension.
+  ///   - waiter: Joins the wait queue, or renews its entry for ``Waiter/lifetime``. Acquiring the
+  ///     lock removes the entry. With nil, the caller does not queue and ranks behind all waiters.
+  ///   - deadline: When the call fails at the latest.
   func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
   ) async throws(StoreError) -> LockAcquisition
 
-  /// Gives a place in line up.
+  /// Removes a waiter from the wait queue.
   func leaveLine(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
     async throws(StoreError)
 
-  /// Calls `onTurn` when the lock may have become this waiter's to take, until the task is cancelled.
-  /// A hint that can fail to come: who waits asks now and then anyway.
+  /// Calls `onWakeup` when the lock may be available to this waiter, until the task is cancelled.
+  /// Notifications can be lost, so waiters must also poll.
   func watchLine(
     _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void) async
 
-  /// Renews a lock and, if it is an unbound claim, binds it to `holder.podUID`, in one atomic step.
+  /// Renews a lock and, if it is an unbound claim, binds it to `holder.podUID`, atomically.
   ///
-  /// - Parameter lease: what is known of the lock: only its token after a start, the last lease
-  ///   later on.
+  /// After a restart `lease` has only the token. Later it also has the last fencing token.
   func extend(
     _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension
 
-  /// Records that the application of a Pod is about to start under this lock. The record outlives
-  /// the lock, so that a sidecar which comes back too late knows that the application ran on.
-  /// - Returns: false if the lock is not held by this token and Pod.
+  /// Writes the start record, which says that a Pod's application is about to start under this
+  /// lock.
+  ///
+  /// The record outlives the lock, so a sidecar that restarts after the lock has expired knows that
+  /// the application kept running.
+  ///
+  /// - Returns: False if the lock is not held by this token and Pod.
   func recordOpened(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool
 
-  /// Deletes what ``recordOpened(_:token:podUID:deadline:)`` wrote.
+  /// Deletes a Pod's start record.
   func forgetOpened(_ key: NamespacedKey, podUID: String, deadline: Duration)
     async throws(StoreError)
 
-  /// Gives the lock up. Only the lock with this token, and bound to this Pod or, without a UID, not
-  /// bound at all, is touched.
-  /// - Returns: false if there was nothing to give up.
+  /// Releases the lock if it has this token and is unbound or bound to this Pod.
+  ///
+  /// - Returns: False if there was nothing to release.
   func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool
 
-  /// Releases in the background, as ``release(_:token:podUID:deadline:)`` does. Never waits, also
-  /// works in a cancelled task.
+  /// Schedules ``release(_:token:podUID:deadline:)`` and returns at once, even in a cancelled task.
   func giveBack(_ key: NamespacedKey, token: Token, podUID: String?)
 
-  /// Reads a lock without changing anything.
-  /// - Parameter podUID: whose record of having opened is looked up.
+  /// Reads a lock, and the start record of `podUID` if given, without changing anything.
   func inspect(
     _ key: NamespacedKey, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> LockSnapshot
 
-  /// All keys that are locked now, sorted. Walks over the whole store: for people, not for rules.
+  /// Returns all locked keys, sorted. It scans the whole store, so use it only for diagnostics.
   func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
 }
 
 extension LockStore {
-  /// Takes the lock for somebody who does not wait for it.
+  /// Acquires the lock without joining its wait queue.
   package func acquire(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, deadline: Duration
   ) async throws(StoreError) -> LockAcquisition {
@@ -76,25 +78,27 @@ extension LockStore {
   }
 }
 
+/// The result of an attempt to acquire a lock.
 package enum LockAcquisition: Sendable {
   case granted(LockLease)
-  /// Another holds it, or waits for it in front.
+  /// Another client holds the lock or is ahead in its wait queue.
   case taken(LockOwnership)
 }
 
+/// The result of an attempt to extend a lock.
 package enum LockExtension: Sendable {
   case extended(LockLease)
-  /// The lock is not ours: free (nil) or another's. Final for this token.
+  /// The lock is free (nil) or has another owner. The token will never be valid again.
   case notHeld(LockOwnership?)
 }
 
-/// A lock as its holder knows it.
+/// A granted or extended lock, as its holder sees it.
 package struct LockLease: Sendable, Hashable {
   package let token: Token
-  /// Grows from holder to holder of a key.
+  /// A number that increases with each new holder of the key.
   package let fencingToken: UInt64
-  /// Until when the lock is certainly ours, on the store's ``MonotonicTime``: counted from before
-  /// the request was sent, less drift.
+  /// The time on the store's ``MonotonicTime`` until which the lock is certainly held. It is
+  /// counted from before the request was sent, minus clock drift.
   package let validUntil: Duration
 
   package init(token: Token, fencingToken: UInt64, validUntil: Duration) {
@@ -103,12 +107,13 @@ package struct LockLease: Sendable, Hashable {
     self.validUntil = validUntil
   }
 
-  /// What a holder knows before it extends.
+  /// Identifies the lock to extend.
   package struct Known: Sendable {
     package let token: Token
-    /// Nil when only the token is known: the extension then finds the fencing token out.
+    /// Nil if only the token is known. The extension then reads the fencing token.
     package let fencingToken: UInt64?
-    /// Whether the application was let in, so that the record of it is kept alive.
+    /// Whether the application was started, in which case the extension also renews the start
+    /// record.
     package let isOpened: Bool
 
     package init(token: Token, fencingToken: UInt64? = nil, isOpened: Bool = false) {
@@ -119,14 +124,14 @@ package struct LockLease: Sendable, Hashable {
   }
 }
 
-/// Who holds a lock, as others see it.
+/// The owner of a lock, as other clients see it.
 package struct LockOwnership: Sendable, Hashable {
   package let record: LockRecord
-  /// Nil if the lock has no time to live.
+  /// The remaining TTL, or nil if the lock has none.
   package let timeLeft: Duration?
-  /// The lock is free, and this is who waits for it in front of who asks.
+  /// Whether the lock is free and `record` describes the first waiter instead of an owner.
   package let isWaiting: Bool
-  /// Where in line stands who asks; nil: not in line.
+  /// The caller's position in the wait queue, or nil if it is not queued.
   package let place: Place?
 
   package init(
@@ -138,7 +143,7 @@ package struct LockOwnership: Sendable, Hashable {
     self.place = place
   }
 
-  /// The first of a line, as others see it while the lock is free.
+  /// Describes the first waiter of a free lock.
   package static func waiting(_ holder: Holder?, place: Place?) -> LockOwnership {
     LockOwnership(
       record: LockRecord(token: Token(""), holder: holder), timeLeft: nil, isWaiting: true,
@@ -146,14 +151,15 @@ package struct LockOwnership: Sendable, Hashable {
   }
 }
 
+/// The state of a lock at one moment.
 package struct LockSnapshot: Sendable {
-  /// Nil: free.
+  /// Nil if the lock is free.
   package let owner: LockOwnership?
-  /// The greatest fencing token given so far; 0 if none is known.
+  /// The greatest fencing token issued so far, or 0 if none is known.
   package let fencingToken: UInt64
-  /// Whether the Pod that was asked about had its application started.
+  /// Whether the Pod named in the request has a start record.
   package let isOpened: Bool
-  /// Who waits for the lock, the first first: the beginning of a long line.
+  /// The waiters in arrival order. A long queue is truncated.
   package let line: [Holder]
 
   package init(

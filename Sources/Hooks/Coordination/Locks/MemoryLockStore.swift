@@ -1,8 +1,8 @@
 import ServiceLifecycle
 import Synchronization
 
-/// Locks in this process's memory, by the same rules as the distributed ones: for tests, and for
-/// trying the webhook without a store.
+/// An in-memory lock store with the semantics of the distributed ones, for tests and for trying the
+/// webhook without a store.
 package final class MemoryLockStore: LockStore {
   private struct Entry {
     var record: LockRecord
@@ -13,14 +13,14 @@ package final class MemoryLockStore: LockStore {
   private struct State {
     var entries: [NamespacedKey: Entry] = [:]
     var counters: [NamespacedKey: UInt64] = [:]
-    var opened: [NamespacedKey: Set<String>] = [:]
-    var lines: [NamespacedKey: MemoryLine] = [:]
+    var startRecords: [NamespacedKey: Set<String>] = [:]
+    var waitQueues: [NamespacedKey: MemoryWaitQueue] = [:]
 
     func live(_ key: NamespacedKey, at now: Duration) -> Entry? {
       entries[key].flatMap { $0.expiresAt > now ? $0 : nil }
     }
 
-    /// The entry, if it is this token's and bound to this Pod or not bound.
+    /// Returns the entry if it has this token and is unbound or bound to this Pod.
     func entry(
       _ key: NamespacedKey, token: Token, podUID: String?, at now: Duration
     ) -> Entry? {
@@ -31,7 +31,7 @@ package final class MemoryLockStore: LockStore {
 
   private let time: any MonotonicTime
   private let state = Mutex(State())
-  private let turns = MemoryTurns()
+  private let wakeups = WakeupBroadcast()
 
   package init(time: any MonotonicTime = SystemTime()) { self.time = time }
 
@@ -40,13 +40,13 @@ package final class MemoryLockStore: LockStore {
   ) async throws(StoreError) -> LockAcquisition {
     let now = time.now
     return state.withLock { state in
-      let place = waiter.map { state.lines[key, default: MemoryLine()].join($0, holder, now: now) }
+      let place = waiter.map { state.waitQueues[key, default: MemoryWaitQueue()].join($0, holder, now: now) }
       if let entry = state.live(key, at: now) {
         return .taken(ownership(entry, place: place, at: now))
       }
-      let first = state.lines[key]?.holders(now: now).first
+      let first = state.waitQueues[key]?.holders(now: now).first
       if let first, place?.ahead != 0 { return .taken(.waiting(first, place: place)) }
-      if let waiter { state.lines[key]?.leave(waiter) }
+      if let waiter { state.waitQueues[key]?.leave(waiter) }
       let token = Token.random()
       let fencingToken = (state.counters[key] ?? 0) + 1
       state.counters[key] = fencingToken
@@ -61,14 +61,14 @@ package final class MemoryLockStore: LockStore {
   package func leaveLine(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
-    state.withLock { $0.lines[key]?.leave(waiter) }
-    turns.come()
+    state.withLock { $0.waitQueues[key]?.leave(waiter) }
+    wakeups.signal()
   }
 
   package func watchLine(
     _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
   ) async {
-    await turns.watch(onTurn)
+    await wakeups.watch(onTurn)
   }
 
   package func extend(
@@ -96,7 +96,7 @@ package final class MemoryLockStore: LockStore {
       guard let entry = state.entry(key, token: token, podUID: podUID, at: now),
         entry.record.holder?.podUID == podUID
       else { return false }
-      state.opened[key, default: []].insert(podUID)
+      state.startRecords[key, default: []].insert(podUID)
       return true
     }
   }
@@ -104,7 +104,7 @@ package final class MemoryLockStore: LockStore {
   package func forgetOpened(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
-    state.withLock { _ = $0.opened[key]?.remove(podUID) }
+    state.withLock { _ = $0.startRecords[key]?.remove(podUID) }
   }
 
   package func release(
@@ -125,8 +125,8 @@ package final class MemoryLockStore: LockStore {
       LockSnapshot(
         owner: state.live(key, at: now).map { ownership($0, at: now) },
         fencingToken: state.counters[key] ?? 0,
-        isOpened: podUID.map { state.opened[key]?.contains($0) ?? false } ?? false,
-        line: state.lines[key]?.holders(now: now) ?? [])
+        isOpened: podUID.map { state.startRecords[key]?.contains($0) ?? false } ?? false,
+        line: state.waitQueues[key]?.holders(now: now) ?? [])
     }
   }
 
@@ -145,10 +145,10 @@ package final class MemoryLockStore: LockStore {
     let isReleased = state.withLock { state in
       guard state.entry(key, token: token, podUID: podUID, at: now) != nil else { return false }
       state.entries[key] = nil
-      if let podUID { state.opened[key]?.remove(podUID) }
+      if let podUID { state.startRecords[key]?.remove(podUID) }
       return true
     }
-    if isReleased { turns.come() }
+    if isReleased { wakeups.signal() }
     return isReleased
   }
 

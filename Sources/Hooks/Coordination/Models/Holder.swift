@@ -1,20 +1,20 @@
 import JSON
 
-/// Who holds a lock, for people and for the rules about copies: it proves nothing by itself.
+/// The Pod that holds or waits for a lock or a permit. It is descriptive and proves no ownership.
 package struct Holder: Sendable, Hashable {
-  /// The Pod's name; for a Pod that has none yet, what it will start with (`generateName`).
+  /// The Pod's name, or its `generateName` if it has no name yet.
   package var pod: String
-  /// Whether `pod` is only the start of the name.
+  /// Whether `pod` is a `generateName` prefix.
   package var isGeneratedName: Bool
-  /// The Pod that the token is bound to; nil for a claim that no sidecar has taken over.
+  /// The UID of the Pod that the token is bound to. Nil for a claim, which is a lock or permit that
+  /// the webhook took at admission and that no sidecar has bound yet.
   package var podUID: String?
   package var node: String?
   /// The controller, as `Kind/name`.
   package var owner: String?
-  /// The public id of the claim that the Pod's sidecar was given: tells the sidecars of one Pod
-  /// apart, which may share a key.
+  /// The public ID of the sidecar's claim. It distinguishes sidecars of one Pod that share a key.
   package var claimID: String?
-  /// When the lock was taken, in seconds since 1970 by the clock of who took it.
+  /// When the lock or permit was taken, in Unix seconds by the holder's clock.
   package var since: Int
 
   package init(
@@ -35,7 +35,7 @@ package struct Holder: Sendable, Hashable {
   /// Whether the lock or permit is an unbound claim or is bound to this Pod.
   func isAvailable(to podUID: String?) -> Bool { self.podUID == nil || self.podUID == podUID }
 
-  /// Reads what ``text`` wrote; nil for anything else, which another implementation may have left.
+  /// Parses ``text``. Returns nil for anything else, such as another implementation's value.
   package init?(parsing text: String) {
     let parts = text.split(separator: " ", maxSplits: 1, omittingEmptySubsequences: false)
     guard parts.count == 2, let json = try? JSONValue(parsing: String(parts[1])) else { return nil }
@@ -45,12 +45,12 @@ package struct Holder: Sendable, Hashable {
       podUID: parts[0] == "-" || parts[0].isEmpty ? nil : String(parts[0]),
       node: json["node"]?.string,
       owner: json["owner"]?.string,
-      // To the end of the year 9999: others reckon with it, whoever wrote it.
+      // Clamp to the year 9999, so that values written by other clients cannot cause an overflow.
       since: min(max(json["since"]?.integer ?? 0, 0), 253_402_300_799))
     claimID = json["claim"]?.string
   }
 
-  /// `<pod uid or -> <JSON>`, so that a script can tell the Pod without reading JSON.
+  /// The stored form, `<pod uid or -> <JSON>`. Lua scripts read the UID without parsing JSON.
   package var text: String {
     var writer = JSONWriter(reserving: 128)
     writer.object { object in

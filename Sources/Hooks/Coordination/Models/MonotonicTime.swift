@@ -1,8 +1,8 @@
-/// Time that only moves forward, also while the machine sleeps; what leases are counted in.
+/// A monotonic clock that keeps running while the machine sleeps. Leases and deadlines use it.
 ///
-/// Injected wherever time is part of the rule, so that tests decide what time it is.
+/// Tests inject their own implementation to control time.
 package protocol MonotonicTime: Sendable {
-  /// The time since an arbitrary origin that all values of one source share.
+  /// The time since an arbitrary origin that is fixed for this clock.
   var now: Duration { get }
   /// Waits until `now` is at least `instant`.
   /// - Throws: `CancellationError` as soon as the task is cancelled.
@@ -13,7 +13,7 @@ extension MonotonicTime {
   package func sleep(for duration: Duration) async throws { try await sleep(until: now + duration) }
 }
 
-/// The machine's clock, counted from the first use in this process.
+/// The system's continuous clock, counted from its first use in this process.
 package struct SystemTime: MonotonicTime {
   private static let origin = ContinuousClock.now
 

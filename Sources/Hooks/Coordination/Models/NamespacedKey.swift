@@ -1,4 +1,4 @@
-/// What is locked: a key in a Kubernetes namespace.
+/// The name of a lock or a semaphore: a key in a Kubernetes namespace.
 package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
   package let namespace: String
   package let key: String
@@ -8,16 +8,17 @@ package struct NamespacedKey: Sendable, Hashable, CustomStringConvertible {
     self.key = key
   }
 
-  /// Reads `<namespace>/<key>`; the key itself may contain slashes.
+  /// Parses `<namespace>/<key>`. The key may contain slashes.
   package init?(parsing text: String) {
-    // As bytes: a combining character at the start of the key would merge with the slash.
+    // Search bytes, because a combining character at the start of the key would merge with the
+    // slash.
     guard let slash = text.utf8.firstIndex(of: UInt8(ascii: "/")) else { return nil }
     namespace = String(text[..<slash])
     key = String(text[text.utf8.index(after: slash)...])
     if namespace.isEmpty || key.isEmpty { return nil }
   }
 
-  /// Byte by byte, as stores compare: letters that look alike may be different keys.
+  /// Compares bytes, as the stores do, and not Unicode equivalence.
   package static func == (left: NamespacedKey, right: NamespacedKey) -> Bool {
     left.namespace.utf8.elementsEqual(right.namespace.utf8)
       && left.key.utf8.elementsEqual(right.key.utf8)

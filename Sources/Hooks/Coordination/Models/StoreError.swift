@@ -1,6 +1,6 @@
-/// The store could not decide. Nothing was granted, and what was half-taken is given back.
+/// A failed store operation. Nothing was granted, and anything partly acquired is released.
 package struct StoreError: Error, Sendable, CustomStringConvertible {
-  /// One member of the store that did not do its part.
+  /// The failure of one member of the store.
   package struct MemberFailure: Sendable, Hashable {
     package let member: String
     package let reason: String
@@ -12,21 +12,19 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
   }
 
   package enum Kind: Sendable, Hashable {
-    /// Too few members answered.
+    /// Too few members responded.
     case noQuorum
-    /// Enough members answered, but until the deadline they were split between contenders, or a
-    /// stale lock stood on one. A member that failed had a part in it.
+    /// Enough members responded, but contenders or a stale lock split the vote until the deadline.
     case contended
-    /// The caller gave up.
+    /// The task was cancelled.
     case cancelled
   }
 
   package let kind: Kind
   package let key: NamespacedKey?
-  /// How many members must agree, and of how many.
+  /// The number of members that must agree, out of `members`.
   package let quorum: Int
   package let members: Int
-  /// Who failed, and how.
   package let failures: [MemberFailure]
 
   package init(
@@ -43,7 +41,7 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     let subject = key.map { "\($0): " } ?? ""
     let list = failures.map { "\($0.member): \($0.reason)" }.joined(separator: "; ")
     switch kind {
-    case .cancelled: return subject + "given up before the store had answered"
+    case .cancelled: return subject + "cancelled before the store responded"
     case .contended:
       return subject + "the answers were split (contenders at once, or a stale lock that runs out"
         + " by itself); try again" + (list.isEmpty ? "" : "; did not answer: \(list)")

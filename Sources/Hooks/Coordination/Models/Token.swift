@@ -1,13 +1,13 @@
 import Crypto
 
-/// The unguessable value that proves a lock: whoever knows it and is bound to it is the holder.
+/// An unguessable value that proves ownership of a lock or a permit.
 package struct Token: Sendable, Hashable {
-  /// Printable, without white space.
+  /// Printable text without whitespace.
   package let text: String
 
   package init(_ text: String) { self.text = text }
 
-  /// A new token of 128 random bits.
+  /// Creates a token of 128 random bits.
   package static func random() -> Token {
     var generator = SystemRandomNumberGenerator()
     return random(using: &generator)
@@ -17,8 +17,7 @@ package struct Token: Sendable, Hashable {
     Token(hex(generator.next() as UInt64) + hex(generator.next() as UInt64))
   }
 
-  /// What may be shown of the token: the first 64 bits of its SHA-256. It names a lock in labels
-  /// and probe paths and proves nothing.
+  /// A non-secret ID for labels and probe paths: the first 64 bits of the token's SHA-256.
   package var publicID: String {
     Self.hex(
       SHA256.hash(data: Array(text.utf8)).prefix(8).reduce(0 as UInt64) { $0 << 8 | UInt64($1) })
@@ -29,8 +28,8 @@ package struct Token: Sendable, Hashable {
     return String(repeating: "0", count: 16 - digits.utf8.count) + digits
   }
 
-  /// A new token of 122 random bits as a version 4 UUID (RFC 9562, section 5.4): what permits are
-  /// named in the layout that they share with other implementations.
+  /// Creates a version 4 UUID (RFC 9562, section 5.4), the permit format that other implementations
+  /// use.
   package static func uuid() -> Token {
     var generator = SystemRandomNumberGenerator()
     return uuid(using: &generator)

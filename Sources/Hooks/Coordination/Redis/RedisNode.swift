@@ -1,7 +1,7 @@
 import Metrics
 import Redis
 
-/// A Redis server as stores ask it: every answer is timed, every failure counted.
+/// A client of one Redis server that records latency and error metrics.
 struct RedisNode: Sendable {
   let client: RedisClient
   let name: String
@@ -59,7 +59,7 @@ struct RedisNode: Sendable {
   ) async throws(RedisError) -> Set<NamespacedKey> {
     var keys: Set<NamespacedKey> = []
     var cursor = "0"
-    // The prefix may hold what SCAN takes for a pattern.
+    // Escape the characters that SCAN treats as a pattern.
     let pattern = prefix.map { "*?[]\\^".contains($0) ? "\\\($0)" : "\($0)" }.joined() + "*/*"
     repeat {
       let reply = try await send(
@@ -75,7 +75,7 @@ struct RedisNode: Sendable {
 }
 
 extension RedisError {
-  /// What happened, without the server's name.
+  /// The error's message and cause, without the server's address.
   var reason: String {
     guard let cause else { return message }
     return "\(message): \((cause as? RedisError)?.message ?? "\(cause)")"

@@ -17,7 +17,7 @@ struct RedisStoreCheck: Sendable {
     let keys = RedlockKeys(prefix: keyPrefix, key: .probe)
     return RedisStoreCheck(
       contents: "locks and fencing counters", keyPrefix: keyPrefix,
-      keys: [keys.lock, keys.fence, keys.opened(by: "pod")] + keys.line.all,
+      keys: [keys.lock, keys.fence, keys.startRecord(of: "pod")] + keys.waitQueue.all,
       scripts: RedlockScripts.all, essentialCommands: "exists get incr pexpire set",
       write: "'SET', KEYS[1], '', 'XX'")
   }

@@ -1,13 +1,13 @@
 import Synchronization
 
-/// Tokens of attempts that this process gives back.
+/// The tokens of failed attempts that this process is releasing.
 ///
-/// One whose answer was lost may have been granted all the same, and stands on the servers until the
-/// release that follows it has come through. Who finds it there must not go on with it: that release
-/// would then take the lock from under a running application.
+/// An attempt whose response was lost may have been granted, and stays on the servers until its
+/// release arrives. A sidecar that finds such a token must not adopt it, because the release would
+/// then remove the lock from a running application.
 final class AbandonedTokens: Sendable {
-  /// Longer than a release may be under way: Linux goes on sending what was written to a connection
-  /// for some 100 s after that was closed, more over slow links (`tcp_orphan_retries` in tcp(7)).
+  /// Longer than a release can be in flight. Linux keeps sending data for about 100 s after a
+  /// connection is closed, and longer on slow links (`tcp_orphan_retries` in tcp(7)).
   private static let lifetime = Duration.seconds(240)
 
   private let since = Mutex<[Token: Duration]>([:])

@@ -1,26 +1,24 @@
-/// Counts what the servers say about one lock, and tells as soon as the count decides.
-///
-/// A pure value: it sends nothing and waits for nothing.
+/// Counts the servers' votes on one lock and reports as soon as the outcome is decided.
 struct QuorumTally {
   enum Decision {
-    /// A quorum has the lock as ours.
+    /// A quorum holds the lock for this client.
     case ours
-    /// A quorum has it as one other holder's.
+    /// A quorum holds the lock for one other client.
     case others(LockOwnership)
-    /// We cannot reach a quorum any more, and it is nobody's for certain.
+    /// All servers have responded or failed, and no client has a quorum.
     case split
-    /// So many servers failed that those left could not make a quorum even together.
+    /// Too many servers failed for the rest to form a quorum.
     case unavailable
   }
 
   let members: Int
   let quorum: Int
-  private(set) var answered = 0
-  /// The servers that have the lock as ours, with their counters.
+  private(set) var responses = 0
+  /// The servers that hold the lock for this client, with their fencing counters.
   private(set) var ours: [(node: Int, counter: UInt64)] = []
   private(set) var free: [Int] = []
   private(set) var others: [(node: Int, owner: LockOwnership)] = []
-  /// The servers that gave no answer, and whether they may have done what was asked all the same.
+  /// The servers that failed, and whether each may still have run the request.
   private(set) var failures: [(node: Int, reason: String, mayHaveRun: Bool)] = []
 
   init(members: Int) {
@@ -28,9 +26,9 @@ struct QuorumTally {
     quorum = members / 2 + 1
   }
 
-  mutating func add(_ verdict: RedlockNode.Verdict, from node: Int) {
-    answered += 1
-    switch verdict {
+  mutating func add(_ vote: RedlockNode.Vote, from node: Int) {
+    responses += 1
+    switch vote {
     case .ours(let counter): ours.append((node, counter))
     case .free: free.append(node)
     case .others(let owner): others.append((node, owner))
@@ -38,22 +36,22 @@ struct QuorumTally {
   }
 
   mutating func add(failure reason: String, mayHaveRun: Bool = true, from node: Int) {
-    answered += 1
+    responses += 1
     failures.append((node, reason, mayHaveRun))
   }
 
-  /// Nil: the next answer may still change the outcome.
+  /// Nil while another response could change the outcome.
   var decision: Decision? {
     if ours.count >= quorum { return .ours }
     if let owner = majorityOwner { return .others(owner) }
     if members - failures.count < quorum { return .unavailable }
-    return answered == members ? .split : nil
+    return responses == members ? .split : nil
   }
 
-  /// Whether our token can no longer have a quorum, even if the silent servers had it.
+  /// Whether this client cannot have a quorum, even with all servers that have not responded.
   var isCertainlyNotOurs: Bool { members - free.count - others.count < quorum }
 
-  /// Where in line stands who asks, by the servers that tell, and the last of the places they tell.
+  /// The caller's position in the wait queue: the worst one that any server reported.
   var place: Place? {
     let places = others.compactMap(\.owner.place)
     guard let ahead = places.map(\.ahead).max(), let arrival = places.map(\.arrival).max() else {
@@ -62,7 +60,7 @@ struct QuorumTally {
     return Place(ahead: ahead, arrival: arrival)
   }
 
-  /// The one other holder whom a quorum knows, with the longest time left among them.
+  /// The other client that has a quorum, with the longest TTL that its servers reported.
   var majorityOwner: LockOwnership? {
     for (_, owner) in others {
       let same = others.filter { $0.owner.record.token == owner.record.token }

@@ -1,24 +1,25 @@
-/// The names under which one lock lives in Redis.
+/// The Redis keys of one lock.
 struct RedlockKeys: Sendable {
-  /// How long fencing counters and records of started applications outlive their lock.
+  /// How long fencing counters and start records outlive their lock.
   static let retention = Duration.seconds(30 * 24 * 3600)
 
   let lock: String
   let fence: String
-  let line: RedisLineKeys
-  private let openedPrefix: String
+  let waitQueue: RedisWaitQueueKeys
+  private let startRecordPrefix: String
 
-  /// No Kubernetes namespace starts with an underscore, so these never meet a lock.
+  /// No Kubernetes namespace starts with an underscore, so auxiliary keys never collide with a
+  /// lock.
   init(prefix: String, key: NamespacedKey) {
     lock = "\(prefix)\(key)"
     fence = "\(prefix)_fence/\(key)"
-    line = RedisLineKeys(prefix: "\(prefix)_line", key: key)
-    openedPrefix = "\(prefix)_opened/\(key)/"
+    waitQueue = RedisWaitQueueKeys(prefix: "\(prefix)_line", key: key)
+    startRecordPrefix = "\(prefix)_opened/\(key)/"
   }
 
-  func opened(by podUID: String) -> String { openedPrefix + podUID }
+  func startRecord(of podUID: String) -> String { startRecordPrefix + podUID }
 
-  /// The lock that a Redis key stands for, if it is one of ours.
+  /// Returns the lock that a Redis key names, or nil for any other key.
   static func lockKey(of redisKey: String, prefix: String) -> NamespacedKey? {
     guard redisKey.hasPrefix(prefix) else { return nil }
     let rest = redisKey.dropFirst(prefix.count)

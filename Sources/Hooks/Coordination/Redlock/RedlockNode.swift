@@ -1,16 +1,17 @@
 import Redis
 
-/// One of the independent Redis servers, in the words of locks.
+/// Runs the lock scripts on one of Redlock's independent Redis servers and decodes the replies.
 struct RedlockNode: Sendable {
-  /// What one server says of a lock.
-  enum Verdict: Sendable {
-    /// The lock is ours there; the server's fencing counter.
+  /// One server's view of who holds a lock.
+  enum Vote: Sendable {
+    /// This client holds the lock. The payload is the server's fencing counter.
     case ours(counter: UInt64)
     case free
     case others(LockOwnership)
   }
 
-  struct Observation: Sendable {
+  /// The state of a lock on one server.
+  struct Snapshot: Sendable {
     let owner: LockOwnership?
     let counter: UInt64
     let isOpened: Bool
@@ -25,7 +26,7 @@ struct RedlockNode: Sendable {
 
   func acquire(
     _ keys: RedlockKeys, record: LockRecord, ttl: Duration, waiter: Waiter?, timeout: Duration
-  ) async throws(RedisError) -> Verdict {
+  ) async throws(RedisError) -> Vote {
     var arguments = [record.text, milliseconds(ttl), milliseconds(ttl + RedlockKeys.retention)]
     if let waiter {
       arguments += [
@@ -33,8 +34,8 @@ struct RedlockNode: Sendable {
       ]
     }
     let reply = try await server.run(
-      RedlockScripts.acquire, [keys.lock, keys.fence] + keys.line.all, arguments, timeout)
-    guard let parts = reply.array, parts.count >= 4 else { return verdict(reply) }
+      RedlockScripts.acquire, [keys.lock, keys.fence] + keys.waitQueue.all, arguments, timeout)
+    guard let parts = reply.array, parts.count >= 4 else { return vote(reply) }
     let place = waiter == nil ? nil : Place(ahead: parts[parts.count - 2], arrival: parts.last)
     if parts[0].integer == 2 {
       return .others(.waiting(parts[1].string.flatMap(Holder.init(parsing:)), place: place))
@@ -46,16 +47,16 @@ struct RedlockNode: Sendable {
     _ keys: RedlockKeys, _ waiter: Waiter, timeout: Duration
   ) async throws(RedisError) {
     _ = try await server.run(
-      RedlockScripts.leaveLine, [keys.lock] + keys.line.all, [waiter.id, keys.line.wake], timeout)
+      RedlockScripts.leaveLine, [keys.lock] + keys.waitQueue.all, [waiter.id, keys.waitQueue.wake], timeout)
   }
 
   func extend(
     _ keys: RedlockKeys, record: LockRecord, podUID: String, fencingToken: UInt64?, isOpened: Bool,
     ttl: Duration, timeout: Duration
-  ) async throws(RedisError) -> Verdict {
-    verdict(
+  ) async throws(RedisError) -> Vote {
+    vote(
       try await server.run(
-        RedlockScripts.extend, [keys.lock, keys.fence, keys.opened(by: podUID)],
+        RedlockScripts.extend, [keys.lock, keys.fence, keys.startRecord(of: podUID)],
         [
           record.token.text, podUID, record.text, milliseconds(ttl),
           milliseconds(ttl + RedlockKeys.retention), String(fencingToken ?? 0),
@@ -63,24 +64,24 @@ struct RedlockNode: Sendable {
         ], timeout))
   }
 
-  /// - Returns: the counter afterwards; nil if the lock is not ours there.
-  func raise(
+  /// - Returns: The resulting counter, or nil if the token does not hold the lock on this server.
+  func raiseCounter(
     _ keys: RedlockKeys, token: Token, to counter: UInt64, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> UInt64? {
     let reply = try await server.run(
-      RedlockScripts.raise, [keys.lock, keys.fence],
+      RedlockScripts.raiseCounter, [keys.lock, keys.fence],
       [token.text, String(counter), milliseconds(ttl + RedlockKeys.retention)], timeout)
     return reply.integer.flatMap { UInt64(exactly: $0) }
   }
 
-  /// - Parameter stale: the token that may be replaced; nil: none.
-  /// - Returns: whether the lock is there now.
+  /// - Parameter stale: A token that may be overwritten.
+  /// - Returns: Whether the lock was written.
   func restore(
     _ keys: RedlockKeys, record: LockRecord, podUID: String, counter: UInt64, isOpened: Bool,
     replacing stale: Token?, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
-      RedlockScripts.restore, [keys.lock, keys.fence, keys.opened(by: podUID)],
+      RedlockScripts.restore, [keys.lock, keys.fence, keys.startRecord(of: podUID)],
       [
         record.text, milliseconds(ttl), String(counter),
         milliseconds(ttl + RedlockKeys.retention), isOpened ? record.token.text : "",
@@ -93,7 +94,7 @@ struct RedlockNode: Sendable {
     _ keys: RedlockKeys, token: Token, podUID: String, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
-      RedlockScripts.recordOpened, [keys.lock, keys.opened(by: podUID)],
+      RedlockScripts.recordOpened, [keys.lock, keys.startRecord(of: podUID)],
       [token.text, podUID, milliseconds(RedlockKeys.retention)], timeout)
     return reply.integer == 1
   }
@@ -101,30 +102,30 @@ struct RedlockNode: Sendable {
   func forgetOpened(
     _ keys: RedlockKeys, podUID: String, timeout: Duration
   ) async throws(RedisError) {
-    _ = try await server.send(RESPCommand("DEL", .string(keys.opened(by: podUID))), timeout)
+    _ = try await server.send(RESPCommand("DEL", .string(keys.startRecord(of: podUID))), timeout)
   }
 
-  /// - Parameter isTold: whether the first of the line learns of it.
+  /// - Parameter wakesWaiter: Whether to notify the first waiter.
   func release(
-    _ keys: RedlockKeys, token: Token, podUID: String?, isTold: Bool, timeout: Duration
+    _ keys: RedlockKeys, token: Token, podUID: String?, wakesWaiter: Bool, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
-      RedlockScripts.release, [keys.lock, keys.opened(by: podUID ?? "")] + keys.line.all,
-      [token.text, podUID ?? "", isTold ? keys.line.wake : ""], timeout)
+      RedlockScripts.release, [keys.lock, keys.startRecord(of: podUID ?? "")] + keys.waitQueue.all,
+      [token.text, podUID ?? "", wakesWaiter ? keys.waitQueue.wake : ""], timeout)
     return reply.integer == 1
   }
 
   func inspect(
     _ keys: RedlockKeys, podUID: String?, timeout: Duration
-  ) async throws(RedisError) -> Observation {
+  ) async throws(RedisError) -> Snapshot {
     let reply = try await server.run(
       RedlockScripts.inspect,
-      [keys.lock, keys.fence, keys.opened(by: podUID ?? "")] + keys.line.all, [], timeout)
+      [keys.lock, keys.fence, keys.startRecord(of: podUID ?? "")] + keys.waitQueue.all, [], timeout)
     let parts = reply.array ?? []
     guard parts.count == 5 else {
-      return Observation(owner: nil, counter: 0, isOpened: false, line: [])
+      return Snapshot(owner: nil, counter: 0, isOpened: false, line: [])
     }
-    return Observation(
+    return Snapshot(
       owner: parts[1].integer == -2 ? nil : ownership(parts[0].string ?? "", parts[1]),
       counter: parts[2].integer.flatMap { UInt64(exactly: $0) } ?? 0,
       isOpened: !(parts[3].string ?? "").isEmpty,
@@ -133,7 +134,7 @@ struct RedlockNode: Sendable {
 
   func ping(timeout: Duration) async throws(RedisError) { try await server.ping(timeout: timeout) }
 
-  private func verdict(_ reply: RESPValue) -> Verdict {
+  private func vote(_ reply: RESPValue) -> Vote {
     let parts = reply.array ?? []
     if parts.first?.integer == 1, parts.count == 2, let counter = parts[1].integer {
       return .ours(counter: UInt64(clamping: counter))
@@ -152,7 +153,7 @@ struct RedlockNode: Sendable {
   }
 }
 
-/// Rounded up, so that a lock never lives shorter on the server than its holder asked for.
+/// Rounds up, so that a lock never expires earlier than requested.
 private func milliseconds(_ duration: Duration) -> String {
   let (seconds, attoseconds) = duration.components
   return String(seconds * 1000 + (attoseconds + 999_999_999_999_999) / 1_000_000_000_000_000)

@@ -1,35 +1,38 @@
 import Redis
 
-/// What happens on one Redis server: each script is one atomic step.
+/// The Lua scripts that implement a lock on one Redis server. Each runs atomically.
 ///
-/// Keys, always in this order as far as a script needs them: the lock, its fencing counter, the
-/// record that a Pod's application was started, the line (``RedisLineKeys/all``). The value of a lock
-/// is a ``LockRecord``.
+/// A script takes the KEYS that it needs in this order: the lock, its fencing counter, a Pod's
+/// start record, and the wait queue's keys. The value of a lock is a ``LockRecord``.
 enum RedlockScripts {
   /// Every script; ``RedisStoreCheck`` verifies that their commands are allowed.
   static let all: [RedisScript] = [
-    acquire, leaveLine, extend, raise, restore, recordOpened, release, inspect,
+    acquire, leaveLine, extend, raiseCounter, restore, recordOpened, release, inspect,
   ]
 
-  /// `mine(value, token, uid)`: whether a lock is this token's, unbound or bound to this Pod.
-  private static let mine = """
-    local function mine(value, token, uid)
+  /// Defines `owns(value, token, uid)`: whether a lock has this token and is unbound or bound to
+  /// this Pod.
+  private static let ownership = """
+    local function owns(value, token, uid)
       local t, u = string.match(value, '^(%S+) ?(%S*)')
       return t == token and (u == '' or u == '-' or u == uid)
     end
 
     """
 
-  /// KEYS: lock, counter, line. ARGV: value, TTL in ms, TTL of the counter in ms; for who waits also
-  /// its id, its arrival or '', and who it is.
-  /// Returns {1, counter}; {0, value, TTL, ahead, arrival} of the lock that is there; or
-  /// {2, who, ahead, arrival} if it is free and somebody in front waits for it.
+  /// Acquires the lock.
+  ///
+  /// - KEYS: lock, counter, wait queue.
+  /// - ARGV: value, TTL in ms, counter TTL in ms. A waiter adds its ID, its arrival or '', and its
+  ///   holder text.
+  /// - Returns: {1, counter} if granted, {0, value, TTL, ahead, arrival} if taken, or {2, first
+  ///   waiter, ahead, arrival} if free but another waiter is ahead.
   static let acquire = RedisScript(
     name: "acquire",
-    source: "local line, seen, names = KEYS[3], KEYS[4], KEYS[5]\n" + RedisLineScripts.terms + """
+    source: "local arrivals, seen, names = KEYS[3], KEYS[4], KEYS[5]\n" + RedisWaitQueueScripts.prelude + """
       local ahead, arrival = 0, 0
       if ARGV[4] then
-        local now = moment()
+        local now = microseconds()
         prune(now)
         ahead, arrival = join(ARGV[4], ARGV[5], ARGV[6], now)
       else
@@ -49,27 +52,30 @@ enum RedlockScripts {
       return {1, counter}
       """)
 
-  /// KEYS: lock, line. ARGV: id, what the names of waiters' lists start with.
+  /// KEYS: lock, wait queue. ARGV: waiter ID, prefix of the wakeup lists.
   static let leaveLine = RedisScript(
     name: "leaveLine",
-    source: "local line, seen, names = KEYS[2], KEYS[3], KEYS[4]\n" + RedisLineScripts.terms + """
+    source: "local arrivals, seen, names = KEYS[2], KEYS[3], KEYS[4]\n" + RedisWaitQueueScripts.prelude + """
       leave(ARGV[1])
       if redis.call('EXISTS', KEYS[1]) == 0 then wake(ARGV[2], 1) end
       return 1
       """)
 
-  /// ARGV: token, Pod UID, value, TTL in ms, TTL of counter and record in ms, fencing token or 0,
-  /// token of the record or ''. With a token the record is written, as this server may have been
-  /// away when the others got it; without one it only lives on where it is.
-  /// Where the counter is behind the fencing token (the server came late to the lock), it is raised
-  /// to it, so that fewer servers have to keep their data for the next one to be greater.
-  /// Returns {1, counter}, {0} if the lock is free, or {0, value, TTL} if it is another's.
+  /// Renews and binds the lock.
+  ///
+  /// Given a record token, it writes the start record, which this server may have missed while it
+  /// was unavailable. Otherwise it only renews an existing one. It also raises a lagging counter to
+  /// the fencing token, so that the next token is greater even if more servers lose their data.
+  ///
+  /// - ARGV: token, Pod UID, value, TTL in ms, counter and record TTL in ms, fencing token or 0,
+  ///   record token or ''.
+  /// - Returns: {1, counter} if extended, {0} if free, or {0, value, TTL} if taken.
   static let extend = RedisScript(
     name: "extend",
-    source: mine + """
+    source: ownership + """
       local current = redis.call('GET', KEYS[1])
       if not current then return {0} end
-      if not mine(current, ARGV[1], ARGV[2]) then
+      if not owns(current, ARGV[1], ARGV[2]) then
         return {0, current, redis.call('PTTL', KEYS[1])}
       end
       if current == ARGV[3] then
@@ -91,9 +97,11 @@ enum RedlockScripts {
       return {1, counter}
       """)
 
-  /// Raises the counter to ARGV[2] while the lock is ours. ARGV: token, counter, TTL of the
-  /// counter in ms. Returns the counter afterwards, or -1 if the lock is not ours.
-  static let raise = RedisScript(
+  /// Raises the counter if the token holds the lock.
+  ///
+  /// - ARGV: token, minimum counter, counter TTL in ms.
+  /// - Returns: The resulting counter, or -1 if the token does not hold the lock.
+  static let raiseCounter = RedisScript(
     name: "raise",
     source: """
       local current = redis.call('GET', KEYS[1])
@@ -106,9 +114,11 @@ enum RedlockScripts {
       return counter
       """)
 
-  /// Puts a lock that a quorum holds onto a server that lost it, or that has a stale one instead.
-  /// ARGV: value, TTL in ms, counter, TTL of counter and record in ms, token of the record or '',
-  /// the stale token or ''. Returns 1, or 0 if any other lock is there: it is not touched.
+  /// Copies a lock that has a quorum to a server that lost it or has a stale one.
+  ///
+  /// - ARGV: value, TTL in ms, counter, counter and record TTL in ms, record token or '', stale
+  ///   token or ''.
+  /// - Returns: 1, or 0 if the server has any other lock, which is left unchanged.
   static let restore = RedisScript(
     name: "restore",
     source: """
@@ -123,8 +133,10 @@ enum RedlockScripts {
       return 1
       """)
 
-  /// ARGV: token, Pod UID, TTL of the record in ms. KEYS: lock, record. Returns 1, or 0 if the
-  /// lock is not bound to this Pod under this token.
+  /// Writes the start record.
+  ///
+  /// - KEYS: lock, record. ARGV: token, Pod UID, record TTL in ms.
+  /// - Returns: 1, or 0 if the lock is not bound to this token and Pod.
   static let recordOpened = RedisScript(
     name: "recordOpened",
     source: """
@@ -136,25 +148,27 @@ enum RedlockScripts {
       return 1
       """)
 
-  /// ARGV: token, Pod UID or '', what the names of waiters' lists start with or '': nobody is told.
-  /// KEYS: lock, record, line. Returns 1, or 0 if there was nothing of ours.
+  /// Deletes the lock and the start record.
+  ///
+  /// - KEYS: lock, record, wait queue.
+  /// - ARGV: token, Pod UID or '', prefix of the wakeup lists or '' to notify no waiter.
+  /// - Returns: 1, or 0 if there was nothing to release.
   static let release = RedisScript(
     name: "release",
-    source: "local line, seen, names = KEYS[3], KEYS[4], KEYS[5]\n" + RedisLineScripts.terms + mine
+    source: "local arrivals, seen, names = KEYS[3], KEYS[4], KEYS[5]\n" + RedisWaitQueueScripts.prelude + ownership
       + """
       local current = redis.call('GET', KEYS[1])
-      if not current or not mine(current, ARGV[1], ARGV[2]) then return 0 end
+      if not current or not owns(current, ARGV[1], ARGV[2]) then return 0 end
       redis.call('DEL', KEYS[1])
       if ARGV[2] ~= '' then redis.call('DEL', KEYS[2]) end
       if ARGV[3] ~= '' then wake(ARGV[3], 1) end
       return 1
       """)
 
-  /// KEYS: lock, counter, record, line. Returns {value or '', TTL (-2 if there is no lock), counter,
-  /// record or '', who waits}; changes nothing.
+  /// Returns {value or '', TTL (-2 if free), counter, start record or '', waiters}. Read-only.
   static let inspect = RedisScript(
     name: "inspect",
-    source: "local line, seen, names = KEYS[4], KEYS[5], KEYS[6]\n" + RedisLineScripts.terms + """
+    source: "local arrivals, seen, names = KEYS[4], KEYS[5], KEYS[6]\n" + RedisWaitQueueScripts.prelude + """
       return {
         redis.call('GET', KEYS[1]) or '', redis.call('PTTL', KEYS[1]),
         tonumber(redis.call('GET', KEYS[2]) or '0') or 0, redis.call('GET', KEYS[3]) or '',

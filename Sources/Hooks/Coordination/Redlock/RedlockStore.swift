@@ -4,31 +4,35 @@ package import NIOCore
 package import Redis
 import Synchronization
 
-/// Locks on N independent Redis servers: the Redlock algorithm
+/// A lock store on independent Redis servers, using the Redlock algorithm
 /// (https://redis.io/docs/latest/develop/use/patterns/distributed-locks/) with fencing tokens.
 ///
-/// A lock is granted when a quorum of servers set it for us and its time to live is not used up.
-/// Servers are asked in parallel, each within its own short time, and a decision falls as soon as a
-/// quorum has made it: a slow or dead server of three changes nothing.
+/// A lock is granted when a majority of the servers has set it and its TTL has not run out.
+/// Requests go to all servers in parallel with a short timeout, and an acquisition is decided as
+/// soon as a majority agrees. One slow or dead server out of three therefore has no effect.
+///
+/// Each server has its own wait queue. A waiter sends all of them the arrival that it was first
+/// given, so they converge on one order. Until then, simultaneous arrivals may be ordered
+/// differently.
 package final class RedlockStore: LockStore {
+  /// The settings of a ``RedlockStore``.
   package struct Configuration: Sendable {
-    /// Goes in front of every key in Redis.
+    /// The prefix of every key in Redis.
     package var keyPrefix = ""
-    /// How long one server may take for one command.
+    /// The timeout for one command on one server.
     package var nodeTimeout = Duration.milliseconds(500)
-    /// The longest first pause between two attempts that split the vote; doubles up to eight times
-    /// that.
+    /// The initial backoff after a split vote. It doubles up to eight times this value, with
+    /// jitter.
     package var retryDelay = Duration.milliseconds(40)
 
     package init() {}
 
-    /// Longer than any attempt waits for the servers' answers, also one by a process that gives
-    /// them more time than this one does.
-    var attemptTime: Duration { nodeTimeout * 10 }
+    /// An upper bound on the duration of an attempt, even by a process with a longer `nodeTimeout`.
+    var maximumAttemptDuration: Duration { nodeTimeout * 10 }
   }
 
   private let configuration: Configuration
-  /// The servers, once for each event loop that has connections of its own to them.
+  /// One set of connections for each event loop.
   private let lanes: EventLoopLanes<[RedlockNode]>
   private let time: any MonotonicTime
   private let logger: Logger
@@ -36,23 +40,23 @@ package final class RedlockStore: LockStore {
   let abandonedTokens = AbandonedTokens()
   private let releaser = BackgroundReleaser(concurrency: 1024)
 
-  /// The servers, by the first lane.
+  /// The servers, through the first event loop's connections.
   var nodes: [RedlockNode] { lanes[0] }
   private var quorum: Int { nodes.count / 2 + 1 }
 
-  /// Connections on one event loop: what runs there uses them without a change of thread.
+  /// The connections of one event loop. Tasks on that loop use them without a thread hop.
   package struct Lane: Sendable {
     let eventLoop: any EventLoop
     let clients: [RedisClient]
 
-    /// - Parameter clients: one for each server, in the same order in every lane.
+    /// Pass one client for each server, in the same order in every lane.
     package init(eventLoop: any EventLoop, clients: [RedisClient]) {
       self.eventLoop = eventLoop
       self.clients = clients
     }
   }
 
-  /// - Parameter lanes: at least one; the store runs their clients.
+  /// Creates a store with at least one lane. ``run()`` runs the lanes' clients.
   package init(
     lanes: [Lane], configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
@@ -77,19 +81,19 @@ package final class RedlockStore: LockStore {
       initial: configuration.retryDelay, maximum: configuration.retryDelay * 8, jitter: 0.1...1)
     var lastSplit: QuorumTally?
     while true {
-      let isCutShort = deadline - time.now < configuration.nodeTimeout
+      let isNearDeadline = deadline - time.now < configuration.nodeTimeout
       let (outcome, tally) = await attempt(
         key, as: holder, ttl: ttl, waiter: waiter, deadline: deadline)
       switch outcome {
       case .granted(let lease): return .granted(lease)
       case .taken(let owner): return .taken(owner)
       case .unavailable:
-        // The deadline came into the last attempt: what it did not hear says nothing of the servers.
-        if let lastSplit, isCutShort, !Task.isCancelled { throw error(.contended, lastSplit, key) }
+        // The deadline shortened this attempt, so its timeouts say nothing about the servers.
+        if let lastSplit, isNearDeadline, !Task.isCancelled { throw error(.contended, lastSplit, key) }
         throw unavailable(tally, key)
-      case .split: lastSplit = isCutShort ? lastSplit ?? tally : tally
+      case .split: lastSplit = isNearDeadline ? lastSplit ?? tally : tally
       }
-      // Contenders that split the vote come back at different times, so that one is alone.
+      // Jitter separates the contenders that split the vote.
       let delay = backoff.next()
       guard time.now + delay < deadline, (try? await time.sleep(for: delay)) != nil else {
         throw Task.isCancelled ? unavailable(tally, key) : error(.contended, lastSplit ?? tally, key)
@@ -104,7 +108,7 @@ package final class RedlockStore: LockStore {
     case unavailable
   }
 
-  /// One try with a token of its own. What is not granted is given back.
+  /// Makes one attempt with a new token, and releases it in the background unless it is granted.
   private func attempt(
     _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
   ) async -> (Outcome, QuorumTally) {
@@ -121,23 +125,22 @@ package final class RedlockStore: LockStore {
           keys, record: record, ttl: ttl, waiter: waiter, timeout: timeout)
       }, until: { $0.decision != nil })
     if case .ours? = tally.decision, !Task.isCancelled {
-      let fencingToken = await settleFence(
+      let fencingToken = await agreeOnFencingToken(
         keys, token: token, tally: tally, ttl: ttl, deadline: deadline)
       let lease = fencingToken.map {
         LockLease(token: token, fencingToken: $0, validUntil: start + ttl.minusClockDrift)
       }
       if let lease, lease.validUntil > time.now { return (.granted(lease), tally) }
     }
-    // Servers that said "another's" have nothing of ours, nor have those that nothing was sent to;
-    // all others may.
+    // Any server may hold the token, unless it reported another owner or never got the request.
     let unreached = tally.failures.filter { !$0.mayHaveRun }.map(\.node)
     let clean = Set(tally.others.map(\.node) + unreached)
-    let doubtful = nodes.indices.filter { !clean.contains($0) }
-    // Only locks that are bound to a Pod are found and gone on with.
-    if holder.podUID != nil, !doubtful.isEmpty { abandonedTokens.add(token, now: time.now) }
-    // Nobody in line is told: a lock that a quorum has not is no lock that became free.
+    let possiblyLocked = nodes.indices.filter { !clean.contains($0) }
+    // Only a lock that is bound to a Pod can be found and adopted by its sidecar.
+    if holder.podUID != nil, !possiblyLocked.isEmpty { abandonedTokens.add(token, now: time.now) }
+    // Do not wake a waiter. A token without a quorum never held the lock, so nothing becomes free.
     scheduleRelease(
-      key, token: token, podUID: holder.podUID, on: doubtful, lane: lane, isTold: false)
+      key, token: token, podUID: holder.podUID, on: possiblyLocked, lane: lane, wakesWaiter: false)
     switch tally.decision {
     case .others(let owner):
       let owner = LockOwnership(
@@ -149,15 +152,15 @@ package final class RedlockStore: LockStore {
     }
   }
 
-  /// Makes the greatest counter that any granting server reported the counter of a quorum.
+  /// Raises the counters of a quorum to the greatest one that a granting server reported.
   ///
-  /// Why fencing tokens grow: the quorum of the next grant shares a server with this one, and on it
-  /// our lock went away only after the counter had reached this token. That needs servers that keep
-  /// their data. A server that took the lock late may have a greater counter: then an extension that
-  /// knows only the token finds a greater fencing token for the same holder, never a smaller one.
+  /// This is why fencing tokens increase: the next grant's quorum shares a server with this one,
+  /// and that server's counter reached this token before the lock was removed. It requires servers
+  /// that keep their data. A server that took the lock late may have a greater counter, so an
+  /// extension that knows only the token may find a greater fencing token, but never a smaller one.
   ///
-  /// - Returns: the fencing token, or nil if no quorum could be brought to it in time.
-  private func settleFence(
+  /// - Returns: The fencing token, or nil if no quorum reached it in time.
+  private func agreeOnFencingToken(
     _ keys: RedlockKeys, token: Token, tally: QuorumTally, ttl: Duration, deadline: Duration
   ) async -> UInt64? {
     var counters = tally.ours
@@ -168,7 +171,7 @@ package final class RedlockStore: LockStore {
       guard timeout > .zero, !Task.isCancelled else { return nil }
       let raised = await vote(
         { node throws(RedisError) in
-          let counter = try await node.raise(
+          let counter = try await node.raiseCounter(
             keys, token: token, to: target, ttl: ttl, timeout: timeout)
           return counter.map { .ours(counter: $0) } ?? .free
         }, until: { tally in tally.ours.count(where: { $0.counter == target }) >= tally.quorum })
@@ -194,7 +197,7 @@ package final class RedlockStore: LockStore {
   package func watchLine(
     _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
   ) async {
-    let list = keys(of: key).line.wake(waiter)
+    let list = keys(of: key).waitQueue.wake(waiter)
     await withDiscardingTaskGroup { group in
       for node in nodes {
         group.addTask { await node.server.client.takeAll(from: list, onTurn) }
@@ -204,21 +207,19 @@ package final class RedlockStore: LockStore {
 
   // MARK: Holding
 
-  /// Also puts the lock onto the servers that do not have it: those that came back empty, and those
-  /// where another token stands.
+  /// Also restores the lock on servers that restarted empty or that hold a stale token.
   ///
-  /// The latter are there after a server was away while its lock was released, and came back with
-  /// it. Left alone, they make the quorum depend on every other server. While a quorum is ours, a
-  /// token on a minority can only become a quorum's if its attempt is still being counted while we
-  /// let go; when it is known for longer than an attempt takes (``StrayTokens``), it never can.
-  /// Then it is replaced, by comparison with exactly the token that was seen: what came there since
-  /// stays.
+  /// A stale token remains when a server was unavailable during a release, and would make the
+  /// quorum depend on every other server. A minority token can still gain a quorum only if its
+  /// attempt is in progress while this holder releases. It is therefore replaced only after it has
+  /// been seen for longer than an attempt takes, and only if the server still has exactly that
+  /// token.
   package func extend(
     _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     if abandonedTokens.contains(lease.token, now: time.now) {
-      // It stands there still: the release was lost, or is under way.
+      // The token's release was lost or is still in flight.
       giveBack(key, token: lease.token, podUID: holder.podUID)
       return .notHeld(nil)
     }
@@ -227,7 +228,7 @@ package final class RedlockStore: LockStore {
     let keys = keys(of: key)
     let start = time.now
     let timeout = timeout(until: deadline)
-    // Waits for every server, within its time: what lost the lock is to get it back.
+    // Wait for every server, to find the ones that lost the lock.
     let tally = await vote { node throws(RedisError) in
         try await node.extend(
           keys, record: record, podUID: podUID, fencingToken: lease.fencingToken,
@@ -241,7 +242,7 @@ package final class RedlockStore: LockStore {
     }
     var fencingToken = lease.fencingToken
     if fencingToken == nil {
-      fencingToken = await settleFence(
+      fencingToken = await agreeOnFencingToken(
         keys, token: lease.token, tally: tally, ttl: ttl, deadline: deadline)
     }
     let validUntil = start + ttl.minusClockDrift
@@ -254,21 +255,21 @@ package final class RedlockStore: LockStore {
       LockLease(token: lease.token, fencingToken: fencingToken, validUntil: validUntil))
   }
 
-  /// The servers with another's token, and that token if it can be no quorum's any more. The others
-  /// may be votes of attempts that have failed meanwhile: then those servers are free by now.
+  /// Returns the servers that hold another token, with that token if it is safe to replace. The
+  /// rest may be votes of attempts that have failed since, in which case the server is now free.
   private func staleTokens(
     _ tally: QuorumTally, _ key: NamespacedKey, since start: Duration
   ) -> [(node: Int, stale: Token?)] {
     let others = tally.others.map { (node: $0.node, stale: $0.owner.record.token) }
-    let settled = strayTokens.withLock {
-      $0.see(
+    let replaceable = strayTokens.withLock {
+      $0.observe(
         Set(others.map(\.stale)), of: key, start: start, now: time.now,
-        settling: configuration.attemptTime)
+        minimumAge: configuration.maximumAttemptDuration)
     }
-    return others.map { ($0.node, settled.contains($0.stale) ? $0.stale : nil) }
+    return others.map { ($0.node, replaceable.contains($0.stale) ? $0.stale : nil) }
   }
 
-  /// Puts the lock onto servers that do not have it, so that the quorum does not erode.
+  /// Writes the lock to servers that lack it, so that the quorum does not erode.
   private func restore(
     _ keys: RedlockKeys, _ record: LockRecord, podUID: String, counter: UInt64, isOpened: Bool,
     ttl: Duration, on targets: [(node: Int, stale: Token?)], deadline: Duration
@@ -322,7 +323,7 @@ package final class RedlockStore: LockStore {
         try await node.forgetOpened(keys, podUID: podUID, timeout: timeout)
         return .free
       }
-    // A quorum must have forgotten, or the next look may still find it.
+    // Without a quorum, a later read could still find the record.
     if tally.free.count < quorum { throw unavailable(tally, key) }
   }
 
@@ -333,14 +334,14 @@ package final class RedlockStore: LockStore {
     let timeout = timeout(until: deadline)
     let lane = lanes.current
     strayTokens.withLock { $0.forget(key) }
-    // Also the servers that seem to fail are asked; a quorum without the lock frees it.
+    // Send to all servers, even failing ones. The lock is free once a quorum has deleted it.
     let tally = await vote(on: lane) { node throws(RedisError) in
         try await node.release(
-          keys, token: token, podUID: podUID, isTold: true, timeout: timeout)
+          keys, token: token, podUID: podUID, wakesWaiter: true, timeout: timeout)
           ? .ours(counter: 0) : .free
       }
     if tally.failures.count > nodes.count - quorum { throw unavailable(tally, key) }
-    // A server that is away may come back with the lock, which is nobody's then.
+    // An unavailable server may come back with the lock, so keep trying it in the background.
     scheduleRelease(key, token: token, podUID: podUID, on: tally.failures.map(\.node), lane: lane)
     return !tally.ours.isEmpty
   }
@@ -371,20 +372,20 @@ package final class RedlockStore: LockStore {
   ) async throws(StoreError) -> LockSnapshot {
     let keys = keys(of: key)
     let timeout = timeout(until: deadline)
-    let (observations, tally) = await collect { node throws(RedisError) in
+    let (snapshots, tally) = await collect { node throws(RedisError) in
       try await node.inspect(keys, podUID: podUID, timeout: timeout)
     }
-    guard observations.count >= quorum else { throw unavailable(tally, key) }
+    guard snapshots.count >= quorum else { throw unavailable(tally, key) }
     var owners = QuorumTally(members: nodes.count)
-    for (node, observation) in observations {
-      owners.add(observation.owner.map { .others($0) } ?? .free, from: node)
+    for (node, snapshot) in snapshots {
+      owners.add(snapshot.owner.map { .others($0) } ?? .free, from: node)
     }
     return LockSnapshot(
       owner: owners.majorityOwner,
-      fencingToken: observations.map(\.value.counter).max() ?? 0,
-      isOpened: observations.contains { $0.value.isOpened },
-      // Who has come just now is not known everywhere yet.
-      line: observations.map(\.value.line).max { $0.count < $1.count } ?? [])
+      fencingToken: snapshots.map(\.value.counter).max() ?? 0,
+      isOpened: snapshots.contains { $0.value.isOpened },
+      // The newest waiters may not have reached every server yet.
+      line: snapshots.map(\.value.line).max { $0.count < $1.count } ?? [])
   }
 
   package func check(deadline: Duration) async throws(StoreError) {
@@ -434,7 +435,7 @@ package final class RedlockStore: LockStore {
     RedlockKeys(prefix: configuration.keyPrefix, key: key)
   }
 
-  /// What is left for one command until `deadline`.
+  /// The timeout for one command, limited by `deadline`.
   private func timeout(until deadline: Duration) -> Duration {
     min(configuration.nodeTimeout, deadline - time.now)
   }
@@ -452,11 +453,12 @@ package final class RedlockStore: LockStore {
       failures: failures.map { .init(member: nodes[$0.node].name, reason: $0.reason) })
   }
 
-  /// Asks all servers at once and counts until `isDecided`.
-  /// - Parameter lane: nil: that of the current event loop.
+  /// Sends a request to all servers in parallel and counts their votes until `isDecided`.
+  ///
+  /// - Parameter lane: The connections to use, or nil for those of the current event loop.
   private func vote(
     on lane: Int? = nil,
-    _ request: @escaping @Sendable (RedlockNode) async throws(RedisError) -> RedlockNode.Verdict,
+    _ request: @escaping @Sendable (RedlockNode) async throws(RedisError) -> RedlockNode.Vote,
     until isDecided: (QuorumTally) -> Bool = { _ in false }
   ) async -> QuorumTally {
     let nodes = lanes[lane ?? lanes.current]
@@ -465,14 +467,14 @@ package final class RedlockStore: LockStore {
       tally.add(await Self.result(of: request, from: nodes[0]), from: 0)
       return tally
     }
-    await withTaskGroup(of: (Int, Result<RedlockNode.Verdict, RedisError>).self) { group in
+    await withTaskGroup(of: (Int, Result<RedlockNode.Vote, RedisError>).self) { group in
       for (index, node) in nodes.enumerated() {
         group.addTask { (index, await Self.result(of: request, from: node)) }
       }
       for await (node, result) in group {
         tally.add(result, from: node)
         if isDecided(tally) {
-          // Those still waiting for an answer give up the answer, not what they sent.
+          // Cancelling abandons the outstanding responses. The commands still run.
           group.cancelAll()
           break
         }
@@ -514,10 +516,10 @@ package final class RedlockStore: LockStore {
 
 extension QuorumTally {
   fileprivate mutating func add(
-    _ result: Result<RedlockNode.Verdict, RedisError>, from node: Int
+    _ result: Result<RedlockNode.Vote, RedisError>, from node: Int
   ) {
     switch result {
-    case .success(let verdict): add(verdict, from: node)
+    case .success(let vote): add(vote, from: node)
     case .failure(let error):
       add(failure: error.reason, mayHaveRun: error.mayHaveRun, from: node)
     }

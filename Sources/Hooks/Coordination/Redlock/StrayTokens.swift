@@ -1,24 +1,23 @@
-/// Tokens that stand on a minority of servers while our lock has a quorum, and since when they are
-/// known.
+/// Tracks how long other tokens have been on a minority of servers while this process has a quorum.
 ///
-/// Such a token is what is left of an earlier holder, or the vote of an attempt that failed or is
-/// about to. Only the last is a danger: the attempt may have been counted on this server and wait
-/// for another, on which we are just letting go. Every attempt has a token of its own, so once a
-/// token is known for longer than an attempt takes, its attempt is over.
+/// Such a token is left from an earlier holder, or is the vote of another client's attempt. An
+/// attempt in progress is dangerous: it may have counted this server and still win another one that
+/// is being released. Every attempt has a new token, so a token that has been seen for longer than
+/// an attempt takes is safe to replace.
 struct StrayTokens {
-  /// Beyond that, what is known is forgotten: it costs one more renewal.
+  /// The maximum number of locks. Reaching it clears the history, which only delays a replacement.
   private static let capacity = 10_000
 
   private var firstSeen: [NamespacedKey: [Token: Duration]] = [:]
 
-  /// Notes the tokens that one extension saw; what an earlier one saw and this one did not is over.
+  /// Records the tokens that one extension saw, and forgets the ones that have disappeared.
   ///
   /// - Parameters:
-  ///   - start: from before the servers were asked.
-  ///   - now: from after they answered.
-  /// - Returns: those tokens that were seen at least `settling` before `start`.
-  mutating func see(
-    _ tokens: Set<Token>, of key: NamespacedKey, start: Duration, now: Duration, settling: Duration
+  ///   - start: The time before the requests were sent.
+  ///   - now: The time after the responses arrived.
+  /// - Returns: The tokens that were first seen at least `minimumAge` before `start`.
+  mutating func observe(
+    _ tokens: Set<Token>, of key: NamespacedKey, start: Duration, now: Duration, minimumAge: Duration
   ) -> Set<Token> {
     if tokens.isEmpty {
       forget(key)
@@ -27,7 +26,7 @@ struct StrayTokens {
     let known = firstSeen[key] ?? [:]
     if known.isEmpty, firstSeen.count >= Self.capacity { firstSeen.removeAll() }
     firstSeen[key] = Dictionary(uniqueKeysWithValues: tokens.map { ($0, known[$0] ?? now) })
-    return tokens.filter { known[$0].map { start - $0 >= settling } ?? false }
+    return tokens.filter { known[$0].map { start - $0 >= minimumAge } ?? false }
   }
 
   mutating func forget(_ key: NamespacedKey) { firstSeen[key] = nil }

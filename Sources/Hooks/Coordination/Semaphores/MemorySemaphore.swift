@@ -12,15 +12,15 @@ struct MemorySemaphore: Sendable {
     var retakenAt: Duration?
   }
 
-  private static let tombstones = 1000
+  private static let maximumTombstones = 1000
   private static let day = Duration.seconds(24 * 3600)
 
   private(set) var length: Int?
   private(set) var queue = 0
   /// Permits in flight.
   private var entries: [Token: Entry] = [:]
-  private var graves: [Token: Tombstone] = [:]
-  var line = MemoryLine()
+  private var tombstones: [Token: Tombstone] = [:]
+  var waitQueue = MemoryWaitQueue()
   private var reclaimed = 0
   private var lost = 0
   private var overLength = Duration.zero
@@ -37,21 +37,21 @@ struct MemorySemaphore: Sendable {
     let stale = entries.filter { $0.value.lastHeartbeat < now - staleAfter }
       .sorted { $0.value.lastHeartbeat < $1.value.lastHeartbeat }
     if stale.isEmpty { return }
-    for (place, entry) in stale.enumerated() {
+    for (index, entry) in stale.enumerated() {
       entries[entry.key] = nil
       // The longest silent first, also among those who are reclaimed at once.
-      graves[entry.key] = Tombstone(reclaimedAt: now + .microseconds(place))
+      tombstones[entry.key] = Tombstone(reclaimedAt: now + .microseconds(index))
     }
     reclaimed += stale.count
-    graves = graves.filter { ($0.value.retakenAt ?? $0.value.reclaimedAt) > now - Self.day }
-    let excess = graves.count - Self.tombstones
+    tombstones = tombstones.filter { ($0.value.retakenAt ?? $0.value.reclaimedAt) > now - Self.day }
+    let excess = tombstones.count - Self.maximumTombstones
     if excess > 0 {
       // First those whose slot is taken again, then the others; of each the oldest.
-      func rank(_ grave: Tombstone) -> (Int, Duration) {
-        grave.retakenAt.map { (0, $0) } ?? (1, grave.reclaimedAt)
+      func rank(_ tombstone: Tombstone) -> (Int, Duration) {
+        tombstone.retakenAt.map { (0, $0) } ?? (1, tombstone.reclaimedAt)
       }
-      for (token, _) in graves.sorted(by: { rank($0.value) < rank($1.value) }).prefix(excess) {
-        graves[token] = nil
+      for (token, _) in tombstones.sorted(by: { rank($0.value) < rank($1.value) }).prefix(excess) {
+        tombstones[token] = nil
       }
     }
   }
@@ -60,21 +60,21 @@ struct MemorySemaphore: Sendable {
     length: Int, ahead: Int?, as holder: Holder, lastHeartbeat: Duration, now: Duration
   ) -> Token? {
     let free = min(length - entries.count, queue)
-    guard free > ahead ?? line.holders(now: now).count, free > 0 else { return nil }
+    guard free > ahead ?? waitQueue.holders(now: now).count, free > 0 else { return nil }
     queue -= 1
     let token = Token.uuid()
     entries[token] = Entry(holder: holder, lastHeartbeat: lastHeartbeat)
-    let untaken = graves.filter { $0.value.retakenAt == nil }
-    if entries.count + untaken.count > length,
-      let oldest = untaken.min(by: { $0.value.reclaimedAt < $1.value.reclaimedAt })?.key
+    let notRetaken = tombstones.filter { $0.value.retakenAt == nil }
+    if entries.count + notRetaken.count > length,
+      let oldest = notRetaken.min(by: { $0.value.reclaimedAt < $1.value.reclaimedAt })?.key
     {
-      graves[oldest]?.retakenAt = now
+      tombstones[oldest]?.retakenAt = now
     }
     return token
   }
 
   mutating func heartbeat(_ token: Token, as holder: Holder, now: Duration) -> Heartbeat {
-    guard var entry = entries[token] else { return .lost(overLength: mourn(token, now: now)) }
+    guard var entry = entries[token] else { return .lost(overLength: recordLoss(token, now: now)) }
     guard entry.holder.isAvailable(to: holder.podUID) else { return .lost(overLength: .zero) }
     entry.holder = holder
     entry.lastHeartbeat = max(entry.lastHeartbeat, now)
@@ -85,7 +85,7 @@ struct MemorySemaphore: Sendable {
   mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
     guard let entry = entries[token] else {
       // A Pod whose permit was reclaimed is back here too, if it ends before its next heartbeat.
-      if podUID != nil { _ = mourn(token, now: now) }
+      if podUID != nil { _ = recordLoss(token, now: now) }
       return false
     }
     guard entry.holder.isAvailable(to: podUID) else { return false }
@@ -96,12 +96,12 @@ struct MemorySemaphore: Sendable {
 
   /// A reclaimed holder is back.
   /// - Returns: for how long another had its slot.
-  private mutating func mourn(_ token: Token, now: Duration) -> Duration {
-    guard let grave = graves.removeValue(forKey: token) else { return .zero }
-    let over = grave.retakenAt.map { now - $0 } ?? .zero
+  private mutating func recordLoss(_ token: Token, now: Duration) -> Duration {
+    guard let tombstone = tombstones.removeValue(forKey: token) else { return .zero }
+    let overLength = tombstone.retakenAt.map { now - $0 } ?? .zero
     lost += 1
-    overLength += over
-    return over
+    overLength += overLength
+    return overLength
   }
 
   // MARK: Reading
@@ -111,7 +111,7 @@ struct MemorySemaphore: Sendable {
     return SemaphoreCounts(
       length: length, queue: queue, inFlight: entries.count,
       stale: entries.values.count { $0.lastHeartbeat < now - staleAfter },
-      waiting: line.holders(now: now).count,
+      waiting: waitQueue.holders(now: now).count,
       oldest: oldest.map { permit($0.key, $0.value, now: now) }, reclaimed: reclaimed, lost: lost,
       overLength: overLength)
   }

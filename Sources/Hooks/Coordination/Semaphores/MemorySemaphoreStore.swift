@@ -1,13 +1,13 @@
 import ServiceLifecycle
 import Synchronization
 
-/// Permits in this process's memory, by the same rules as the distributed ones: for tests, and for
+/// An in-memory semaphore store with the semantics of the distributed ones, for tests and for
 /// trying the webhook without a store.
 package final class MemorySemaphoreStore: SemaphoreStore {
   package let staleAfter: Duration
   private let time: any MonotonicTime
   private let state = Mutex<[NamespacedKey: MemorySemaphore]>([:])
-  private let turns = MemoryTurns()
+  private let wakeups = WakeupBroadcast()
 
   package init(staleAfter: Duration = .seconds(120), time: any MonotonicTime = SystemTime()) {
     self.staleAfter = staleAfter
@@ -18,7 +18,7 @@ package final class MemorySemaphoreStore: SemaphoreStore {
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     let now = time.now
-    return change(key) { semaphore in
+    return update(key) { semaphore in
       semaphore.settle(length: length, staleAfter: staleAfter, now: now)
       return semaphore.counts(staleAfter: staleAfter, now: now)
     }
@@ -30,7 +30,7 @@ package final class MemorySemaphoreStore: SemaphoreStore {
   ) async throws(StoreError) -> Token? {
     let now = time.now
     let lastHeartbeat = now - max(.zero, staleAfter - lifetime)
-    return change(key) {
+    return update(key) {
       $0.pop(
         length: length, ahead: ahead, as: holder, lastHeartbeat: lastHeartbeat, now: now)
     }
@@ -40,35 +40,35 @@ package final class MemorySemaphoreStore: SemaphoreStore {
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
     let now = time.now
-    return change(key) {
-      ($0.line.join(waiter, holder, now: now), $0.counts(staleAfter: staleAfter, now: now))
+    return update(key) {
+      ($0.waitQueue.join(waiter, holder, now: now), $0.counts(staleAfter: staleAfter, now: now))
     }
   }
 
   package func leaveLine(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
-    change(key) { $0.line.leave(waiter) }
-    turns.come()
+    update(key) { $0.waitQueue.leave(waiter) }
+    wakeups.signal()
   }
 
   package func watchLine(
     _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
   ) async {
-    await turns.watch(onTurn)
+    await wakeups.watch(onTurn)
   }
 
   package func line(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Holder] {
-    look(key).line.holders(now: time.now)
+    snapshot(key).waitQueue.holders(now: time.now)
   }
 
   package func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> Heartbeat {
     let now = time.now
-    return change(key) { $0.heartbeat(token, as: holder, now: now) }
+    return update(key) { $0.heartbeat(token, as: holder, now: now) }
   }
 
   package func release(
@@ -85,19 +85,19 @@ package final class MemorySemaphoreStore: SemaphoreStore {
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     let now = time.now
-    return look(key).counts(staleAfter: staleAfter, now: now)
+    return snapshot(key).counts(staleAfter: staleAfter, now: now)
   }
 
   package func permit(
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws(StoreError) -> Permit? {
-    look(key).permit(token, now: time.now)
+    snapshot(key).permit(token, now: time.now)
   }
 
   package func permits(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Permit] {
-    look(key).permits(now: time.now)
+    snapshot(key).permits(now: time.now)
   }
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
@@ -111,18 +111,18 @@ package final class MemorySemaphoreStore: SemaphoreStore {
 
   private func releaseNow(_ key: NamespacedKey, token: Token, podUID: String?) -> Bool {
     let now = time.now
-    let isReleased = change(key) { $0.release(token, podUID: podUID, now: now) }
-    if isReleased { turns.come() }
+    let isReleased = update(key) { $0.release(token, podUID: podUID, now: now) }
+    if isReleased { wakeups.signal() }
     return isReleased
   }
 
-  private func change<Result: Sendable>(
+  private func update<Result: Sendable>(
     _ key: NamespacedKey, _ body: (inout MemorySemaphore) -> Result
   ) -> Result {
     state.withLock { body(&$0[key, default: MemorySemaphore()]) }
   }
 
-  private func look(_ key: NamespacedKey) -> MemorySemaphore {
+  private func snapshot(_ key: NamespacedKey) -> MemorySemaphore {
     state.withLock { $0[key] } ?? MemorySemaphore()
   }
 }

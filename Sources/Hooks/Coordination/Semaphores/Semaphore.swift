@@ -1,33 +1,38 @@
 import Core
 import Glibc
 
-/// A semaphore's permits, taken as all implementations take them: the queue is settled under a
-/// distributed lock, then a permit is popped.
+/// A distributed counting semaphore.
 ///
-/// What comes at the same time for the same key shares one settling (``SharedPasses``), so that a
-/// hundred Pods at once need a few locks, not a hundred.
+/// It follows the protocol that other implementations use: reconcile the queue of free permits
+/// under a distributed lock, then pop a permit. Concurrent calls for a key share one
+/// reconciliation, so a burst of a hundred Pods takes the lock only a few times.
 package final class Semaphore: Sendable {
+  /// The result of an attempt to acquire a permit.
   package enum Take: Sendable {
     case granted(Token)
-    /// No permit is free; the numbers from just before.
+    /// No permit is available. The payload is the most recent counts.
     case exhausted(SemaphoreCounts)
   }
 
-  /// Between two attempts to get the lock; doubles up to ten times that.
+  /// The delays between attempts to take the lock. Jitter separates competing replicas.
   private static let lockBackoff = Backoff(.milliseconds(5) ... .milliseconds(50), jitter: 0.5...1)
-  /// How long the answer to letting go of the lock is waited for. After that it is let go of in the
-  /// background, so that a member of the lock's store that is away costs no more than this.
-  private static let unlockTime = Duration.milliseconds(100)
+  /// How long to wait for the lock's release before continuing it in the background. This bounds
+  /// the delay that an unavailable member of the lock store causes.
+  private static let unlockTimeout = Duration.milliseconds(100)
 
   package let store: any SemaphoreStore
   private let locks: any LockStore
   private let name: String
   private let time: any MonotonicTime
-  let passes: SharedPasses
+  let coalescer: RequestCoalescer
 
+  /// Creates a semaphore.
+  ///
   /// - Parameters:
-  ///   - locks: where the lock around a key is taken, under the key's own name.
-  ///   - name: who takes the lock, for those who wait for it.
+  ///   - store: The store of the permits.
+  ///   - locks: The store of the lock that guards reconciliation. The lock has the semaphore's key.
+  ///   - name: The owner name that other clients see while this one holds the lock.
+  ///   - time: The clock that deadlines refer to.
   package init(
     store: any SemaphoreStore, locks: any LockStore, name: String,
     time: any MonotonicTime = SystemTime()
@@ -36,29 +41,33 @@ package final class Semaphore: Sendable {
     self.locks = locks
     self.name = name
     self.time = time
-    passes = SharedPasses(time: time)
+    coalescer = RequestCoalescer(time: time)
   }
 
-  /// Takes a permit. Waits for others who are at work on the key, not for a permit.
+  /// Acquires a permit if one is available. It waits for the semaphore's lock, but not for a
+  /// permit.
   ///
-  /// A permit that may have been taken by a call that fails or is cancelled is given back.
+  /// If the call fails or is cancelled, a permit that it may have taken is released.
   ///
   /// - Parameters:
-  ///   - length: number of permits. If others state another one, the last counts.
-  ///   - lockTime: after what time the lock frees itself should this process crash.
-  ///   - lifetime: for how long the permit needs no heartbeat.
-  ///   - ahead: how many in front wait for a permit; nil: all who do.
+  ///   - key: The semaphore.
+  ///   - length: The number of permits. If callers disagree, the last value wins.
+  ///   - lockTTL: How long the lock lives if this process crashes.
+  ///   - holder: The Pod that the permit is for.
+  ///   - lifetime: How long the permit lives without a heartbeat.
+  ///   - ahead: The number of waiters ahead of the caller, or nil to rank behind all of them.
+  ///   - deadline: When the call fails at the latest.
   package func take(
     _ key: NamespacedKey, length: Int, lockTime: Duration, as holder: Holder, lifetime: Duration,
     ahead: Int? = nil, deadline: Duration
   ) async throws(SemaphoreError) -> Take {
-    let pass = try await settle(key, length: length, lockTime: lockTime, deadline: deadline)
-    // The lock is let go of while the permit is taken.
+    let batch = try await settle(key, length: length, lockTime: lockTime, deadline: deadline)
+    // Release the lock concurrently with taking the permit.
     async let unlocked: Void = unlock(
-      key, pass.lock, until: min(deadline, time.now + Self.unlockTime))
+      key, batch.lock, until: min(deadline, time.now + Self.unlockTimeout))
     do throws(SemaphoreError) {
       let take = try await take(
-        key, length: length, after: pass.counts, ahead: ahead, as: holder, lifetime: lifetime,
+        key, length: length, after: batch.counts, ahead: ahead, as: holder, lifetime: lifetime,
         deadline: deadline)
       await unlocked
       return take
@@ -68,14 +77,13 @@ package final class Semaphore: Sendable {
     }
   }
 
-  /// Changes the number of permits, as ``take(_:length:lockTime:as:lifetime:ahead:deadline:)`` does
-  /// without taking one. The next Pod that states a length changes it again.
+  /// Changes the number of permits without acquiring one. The next Pod's length overrides it.
   package func resize(
     _ key: NamespacedKey, to length: Int, lockTime: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> SemaphoreCounts {
-    let pass = try await settle(key, length: length, lockTime: lockTime, deadline: deadline)
-    await unlock(key, pass.lock, until: deadline)
-    return pass.counts
+    let batch = try await settle(key, length: length, lockTime: lockTime, deadline: deadline)
+    await unlock(key, batch.lock, until: deadline)
+    return batch.counts
   }
 
   private func take(
@@ -90,7 +98,7 @@ package final class Semaphore: Sendable {
       let token = try await store.pop(
         key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
       guard let token else {
-        // Others who were served by the same settling were faster.
+        // Other callers of the same batch took the last permits.
         return .exhausted(try await store.counts(key, deadline: deadline))
       }
       if Task.isCancelled {
@@ -103,34 +111,34 @@ package final class Semaphore: Sendable {
     }
   }
 
-  // MARK: Settling
+  // MARK: Reconciling
 
-  /// - Returns: the numbers, and the lock if it is this call's to let go of.
+  /// - Returns: The counts, and the lock's token if this call was the leader and must release it.
   private func settle(
     _ key: NamespacedKey, length: Int, lockTime: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> (counts: SemaphoreCounts, lock: Token?) {
-    switch await passes.turn(of: key, length: length, deadline: deadline) {
-    case .ride(let result): return (try result.get(), nil)
-    case .lead: break
+    switch await coalescer.role(of: key, length: length, deadline: deadline) {
+    case .follower(let result): return (try result.get(), nil)
+    case .leader: break
     }
     do throws(SemaphoreError) {
       let lock = try await lock(key, for: lockTime, deadline: deadline)
       do throws(StoreError) {
         let counts = try await store.settle(
-          key, length: passes.depart(key) ?? length, deadline: deadline)
-        passes.arrive(key, counts)
+          key, length: coalescer.closeBatch(key) ?? length, deadline: deadline)
+        coalescer.completeBatch(key, counts)
         return (counts, lock)
       } catch {
         locks.giveBack(key, token: lock, podUID: nil)
         throw SemaphoreError.store(error)
       }
     } catch {
-      passes.fail(key, error, isOver: deadline)
+      coalescer.fail(key, error, deadline: deadline)
       throw error
     }
   }
 
-  /// Lets the next pass begin.
+  /// Releases the lock and lets the next batch start.
   private func unlock(_ key: NamespacedKey, _ lock: Token?, until deadline: Duration) async {
     guard let lock else { return }
     do throws(StoreError) {
@@ -138,10 +146,10 @@ package final class Semaphore: Sendable {
     } catch {
       locks.giveBack(key, token: lock, podUID: nil)
     }
-    passes.leave(key)
+    coalescer.finish(key)
   }
 
-  /// Takes the lock around the key; waits while others have it.
+  /// Acquires the semaphore's lock, retrying while another client holds it.
   private func lock(
     _ key: NamespacedKey, for lockTime: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> Token {
@@ -157,8 +165,8 @@ package final class Semaphore: Sendable {
         case .taken(let other): owner = other
         }
       } catch {
-        // The deadline may have come into the last of several attempts.
-        guard let owner, error.kind == .noQuorum, SharedPasses.isOver(deadline, time.now) else {
+        // If the deadline interrupted a retry, report the lock's owner and not the timeout.
+        guard let owner, error.kind == .noQuorum, RequestCoalescer.isAtDeadline(deadline, time.now) else {
           throw .store(error)
         }
         throw .lockHeld(key, by: owner.record, timeLeft: owner.timeLeft)
@@ -166,12 +174,11 @@ package final class Semaphore: Sendable {
       if let other = owner?.record.holder, !other.pod.isEmpty || other.podUID != nil {
         throw .foreignLock(key, by: other)
       }
-      passes.wait(key, for: owner)
-      // Replicas that wait for the same lock come back at different times.
+      coalescer.recordOwner(key, for: owner)
       let delay = backoff.next()
       guard time.now + delay < deadline, (try? await time.sleep(for: delay)) != nil else {
         if Task.isCancelled { throw .store(.cancelled(key)) }
-        throw SharedPasses.late(key, owner)
+        throw RequestCoalescer.timeoutError(key, owner)
       }
     }
   }

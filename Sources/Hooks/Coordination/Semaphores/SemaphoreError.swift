@@ -1,13 +1,13 @@
-/// Why a semaphore could not be asked. Nothing is taken.
+/// The reason that a semaphore operation failed. No permit was taken.
 package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
-  /// The store of the permits, or that of the lock around them, could not decide.
+  /// The semaphore store or the lock store failed.
   case store(StoreError)
-  /// Until the deadline somebody else was at work on this semaphore, or crashed while at it: then
-  /// its lock frees itself after `timeLeft`.
+  /// Another client held the semaphore's lock until the deadline. If that client crashed, the lock
+  /// expires after `timeLeft`.
   case lockHeld(NamespacedKey, by: LockRecord, timeLeft: Duration?)
-  /// The lock's place is taken by a Pod of exactly-one-pod-hook, which uses the same store.
+  /// A Pod of exactly-one-pod-hook holds a lock with the same key in the same store.
   case foreignLock(NamespacedKey, by: Holder)
-  /// Until the deadline this process was at work on the semaphore for earlier callers.
+  /// Earlier calls in this process occupied the semaphore until the deadline.
   case busy(NamespacedKey)
 
   package var description: String {
@@ -25,7 +25,7 @@ package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
         "\(key): \(pod) holds a lock of exactly-one-pod-hook under this name; give the two hooks"
         + " different stores or a different --key-prefix"
     case .busy(let key):
-      return "\(key): earlier requests for the semaphore took all the time there was; try again"
+      return "\(key): earlier requests for the semaphore used up the timeout; try again"
     }
   }
 }

@@ -1,12 +1,12 @@
-/// One who waits for a lock or a permit, in line with others: first come, first served.
+/// A client in the first-come, first-served wait queue of a lock or a semaphore.
 package struct Waiter: Sendable, Hashable {
-  /// How long a place in line lives after its waiter was last heard of.
+  /// How long a waiter stays in the queue without renewing its entry.
   package static let lifetime = Duration.seconds(5)
 
-  /// Tells the waiters of a line apart, and is the same after a restart, which then costs no place.
-  /// Letters and digits.
+  /// An alphanumeric ID that is unique in the queue. It is stable across restarts, so a restarted
+  /// waiter keeps its position.
   package let id: String
-  /// What orders the line, as a store told it (``Place/arrival``); nil before its first answer.
+  /// The sort key from the store's last `QueuePosition`, or nil before the first response.
   package var arrival: UInt64?
 
   package init(id: String, arrival: UInt64? = nil) {
@@ -15,11 +15,12 @@ package struct Waiter: Sendable, Hashable {
   }
 }
 
-/// Where in line a waiter stands.
+/// A waiter's position in a wait queue.
 package struct Place: Sendable, Hashable {
-  /// How many are in front.
+  /// The number of waiters ahead.
   package let ahead: Int
-  /// To be stated with the next question, so that independent servers come to the same order.
+  /// The sort key. The waiter sends it with its next request, so that independent servers agree on
+  /// the order.
   package let arrival: UInt64
 
   package init(ahead: Int, arrival: UInt64) {

@@ -4,14 +4,14 @@ import GRPCCore
 struct AttemptFailure: Error {
   enum Kind {
     /// It may be another's turn: the member is away, silent, or has no leader.
-    case passing
+    case transient
     /// The time of the attempt was up.
     case timedOut
     case cancelled
     /// The token that was sent is unknown or too old there.
-    case tokenRefused
+    case tokenRejected
     /// An answer that any other member would give too.
-    case final(EtcdError.Kind)
+    case permanent(EtcdError.Kind)
   }
 
   let kind: Kind
@@ -31,7 +31,7 @@ struct AttemptFailure: Error {
       self.init(
         code: Status.Code(error.code), message: error.message, cause: error.cause, wasSent: wasSent)
     } else {
-      self.init(.passing, "\(error)", mayHaveRun: wasSent)
+      self.init(.transient, "\(error)", mayHaveRun: wasSent)
     }
   }
 
@@ -48,40 +48,40 @@ struct AttemptFailure: Error {
       switch code {
       case .unavailable, .deadlineExceeded, .cancelled, .internalError, .unknown, .aborted,
         .dataLoss:
-        .passing
+        .transient
       case .resourceExhausted:
         message.contains("database space exceeded")
-          ? .final(.noSpace)
-          : message.contains("too many requests") ? .passing : .final(.refused)
-      case .unauthenticated: .tokenRefused
+          ? .permanent(.noSpace)
+          : message.contains("too many requests") ? .transient : .permanent(.refused)
+      case .unauthenticated: .tokenRejected
       case .invalidArgument
       where message.contains("user name is empty")
         || message.contains("revision of auth store is old"):
-        .tokenRefused
-      case .invalidArgument where message.contains("authentication failed"): .final(.denied)
-      case .permissionDenied: .final(.denied)
-      case .notFound where message.contains("lease not found"): .final(.leaseNotFound)
+        .tokenRejected
+      case .invalidArgument where message.contains("authentication failed"): .permanent(.denied)
+      case .permissionDenied: .permanent(.denied)
+      case .notFound where message.contains("lease not found"): .permanent(.leaseNotFound)
       case .failedPrecondition where message.contains("lease already exists"):
-        .final(.leaseExists)
-      case .outOfRange where message.contains("compacted"): .final(.compacted(oldest: 0))
-      default: .final(.refused)
+        .permanent(.leaseExists)
+      case .outOfRange where message.contains("compacted"): .permanent(.compacted(oldest: 0))
+      default: .permanent(.refused)
       }
-    let isRefusal = if case .final = kind { true } else { false }
-    let isTokenRefused = if case .tokenRefused = kind { true } else { false }
+    let isRefusal = if case .permanent = kind { true } else { false }
+    let isTokenRejected = if case .tokenRejected = kind { true } else { false }
     self.init(
-      kind, String(reason.prefix(500)), mayHaveRun: wasSent && !isRefusal && !isTokenRefused)
+      kind, String(reason.prefix(500)), mayHaveRun: wasSent && !isRefusal && !isTokenRejected)
   }
 }
 
 /// What the attempts of a call came to so far.
-struct Attempts {
+struct AttemptLog {
   private var reasons: [String?]
   private(set) var mayHaveRun = false
   private(set) var isEmpty = true
 
   init(count: Int) { reasons = Array(repeating: nil, count: count) }
 
-  mutating func note(_ failure: AttemptFailure, at index: Int) {
+  mutating func record(_ failure: AttemptFailure, at index: Int) {
     isEmpty = false
     mayHaveRun = mayHaveRun || failure.mayHaveRun
     // That the last attempt was cut short while it connected says less than why others failed.

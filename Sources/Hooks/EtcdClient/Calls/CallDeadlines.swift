@@ -44,13 +44,13 @@ final class CallDeadlines: Sendable {
 
   private func tick() {
     let now = eventLoop.now
-    let (overdue, goesOn) = state.withLock { state in
+    let (overdue, keepsTicking) = state.withLock { state in
       let overdue = state.entries.filter { $0.value.deadline <= now }
       for id in overdue.keys { state.entries[id] = nil }
       state.isTicking = !state.entries.isEmpty
       return (overdue, state.isTicking)
     }
     for entry in overdue.values { entry.cancel() }
-    if goesOn { scheduleTick() }
+    if keepsTicking { scheduleTick() }
   }
 }

@@ -12,7 +12,7 @@ final class EtcdCluster: Sendable {
   /// The members, once for each event loop that has connections of its own to them: what runs there
   /// uses these without a change of thread.
   private let lanes: EventLoopLanes<[EtcdEndpoint]>
-  private let session = EtcdSession()
+  private let tokenCache = EtcdTokenCache()
   /// The member that calls begin with.
   private let preferred: Atomic<Int>
 
@@ -74,8 +74,8 @@ final class EtcdCluster: Sendable {
   // MARK: Calls
 
   /// An answer, and whether an earlier attempt may have been run too.
-  struct Answered<Answer: Message> {
-    let answer: Answer
+  struct CallResult<Response: Message> {
+    let response: Response
     let mayHaveRunBefore: Bool
   }
 
@@ -83,16 +83,16 @@ final class EtcdCluster: Sendable {
   ///
   /// - Parameter isRepeatable: whether another member may be asked when one may have done it
   ///   already.
-  func call<Request: Message, Answer: Message>(
+  func call<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, timeout: Duration,
     isRepeatable: Bool = true, isAuthenticated: Bool = true
-  ) async throws(EtcdError) -> Answered<Answer> {
+  ) async throws(EtcdError) -> CallResult<Response> {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
     let endpoints = endpoints
-    var attempts = Attempts(count: endpoints.count)
+    var attempts = AttemptLog(count: endpoints.count)
     while true {
       for index in order(of: endpoints) {
-        var tokenRefusals = 0
+        var tokenRejections = 0
         repeat {
           let now = NIODeadline.now()
           guard now < deadline else { throw attempts.unavailable(endpoints) }
@@ -105,36 +105,36 @@ final class EtcdCluster: Sendable {
             }
           }
           let attemptEnd = attemptDeadline(from: now, until: deadline)
-          let result: Result<Answer, AttemptFailure> = await endpoints[index].exchange(
+          let result: Result<Response, AttemptFailure> = await endpoints[index].unaryCall(
             method, request, metadata: .etcd(token: token), deadline: attemptEnd)
           report(result, of: endpoints[index], since: now)
           switch result {
-          case .success(let answer):
-            endpoints[index].noteSuccess()
+          case .success(let response):
+            endpoints[index].recordSuccess()
             if !attempts.isEmpty { preferred.store(index, ordering: .relaxed) }
-            return Answered(answer: answer, mayHaveRunBefore: attempts.mayHaveRun)
+            return CallResult(response: response, mayHaveRunBefore: attempts.mayHaveRun)
           case .failure(let failure):
-            attempts.note(failure, at: index)
+            attempts.record(failure, at: index)
             switch failure.kind {
             case .cancelled: throw attempts.error(.cancelled, "given up", endpoints)
-            case .final(let kind):
-              endpoints[index].noteSuccess()
+            case .permanent(let kind):
+              endpoints[index].recordSuccess()
               throw EtcdError(
                 kind, "\(method.method): \(failure.reason)", mayHaveRun: attempts.mayHaveRun)
-            case .tokenRefused:
+            case .tokenRejected:
               // A member that was restarted has forgotten all tokens.
-              session.discard(token)
-              tokenRefusals += 1
-              if tokenRefusals > 2 || configuration.credentials == nil {
+              tokenCache.discard(token)
+              tokenRejections += 1
+              if tokenRejections > 2 || configuration.credentials == nil {
                 throw attempts.error(.denied, "\(method.method): \(failure.reason)", endpoints)
               }
               continue
             case .timedOut:
               // Cut short by the deadline it says nothing of the member.
               if attemptEnd - now >= TimeAmount(configuration.attemptTimeout) {
-                endpoints[index].noteFailure(failure.reason)
+                endpoints[index].recordFailure(failure.reason)
               }
-            case .passing: endpoints[index].noteFailure(failure.reason)
+            case .transient: endpoints[index].recordFailure(failure.reason)
             }
             if attempts.mayHaveRun, !isRepeatable { throw attempts.unavailable(endpoints) }
           }
@@ -143,7 +143,7 @@ final class EtcdCluster: Sendable {
       }
       // All have failed: an election perhaps, or the whole cluster is away.
       do {
-        try await Task.sleep(for: configuration.roundPause)
+        try await Task.sleep(for: configuration.retryInterval)
       } catch {
         throw attempts.error(.cancelled, "given up", endpoints)
       }
@@ -159,8 +159,8 @@ final class EtcdCluster: Sendable {
     if case .failure(let failure) = result {
       switch failure.kind {
       case .cancelled: return
-      case .passing, .timedOut: isFailure = true
-      case .tokenRefused, .final: break
+      case .transient, .timedOut: isFailure = true
+      case .tokenRejected, .permanent: break
       }
     }
     let duration = Duration.nanoseconds((.now() - start).nanoseconds)
@@ -175,33 +175,33 @@ final class EtcdCluster: Sendable {
 
   /// Runs a watch, and resumes it on another member after a failure.
   func watch(
-    _ range: EtcdKeyRange, from revision: Int64?, patience: Duration,
+    _ range: EtcdKeyRange, from revision: Int64?, retryTimeout: Duration,
     onStart: @escaping @Sendable () -> Void,
     handle: @escaping @Sendable ([EtcdEvent]) async throws -> Bool
   ) async throws {
     let progress = WatchProgress(next: revision)
     let endpoints = endpoints
-    var attempts = Attempts(count: endpoints.count)
+    var attempts = AttemptLog(count: endpoints.count)
     while true {
       for index in order(of: endpoints) {
         try Task.checkCancellation()
         let failure = try await watch(
           range, at: endpoints[index], progress, onStart: onStart, handle: handle)
         guard let failure else { return }
-        attempts.note(failure, at: index)
+        attempts.record(failure, at: index)
         switch failure.kind {
         case .cancelled: throw CancellationError()
-        case .final(let kind): throw EtcdError(kind, "Watch: \(failure.reason)")
-        case .tokenRefused where configuration.credentials == nil:
+        case .permanent(let kind): throw EtcdError(kind, "Watch: \(failure.reason)")
+        case .tokenRejected where configuration.credentials == nil:
           throw EtcdError(.denied, "Watch: \(failure.reason)")
-        case .tokenRefused: break
-        case .passing, .timedOut: endpoints[index].noteFailure(failure.reason)
+        case .tokenRejected: break
+        case .transient, .timedOut: endpoints[index].recordFailure(failure.reason)
         }
-        guard .now() - progress.lastAnswer < TimeAmount(patience) else {
+        guard .now() - progress.lastResponse < TimeAmount(retryTimeout) else {
           throw attempts.unavailable(endpoints)
         }
       }
-      try await Task.sleep(for: configuration.roundPause)
+      try await Task.sleep(for: configuration.retryInterval)
     }
   }
 
@@ -214,7 +214,7 @@ final class EtcdCluster: Sendable {
     let deadline = NIODeadline.now() + TimeAmount(configuration.attemptTimeout)
     // A stream has no deadline, so ask first whether the member serves at all.
     if case .failure(let failure) = await endpoint.status(deadline: deadline) {
-      if case .final = failure.kind {} else { return failure }
+      if case .permanent = failure.kind {} else { return failure }
     }
     let token = try await authToken(deadline: deadline + .seconds(5))
     var create = Etcdserverpb_WatchCreateRequest()
@@ -227,19 +227,19 @@ final class EtcdCluster: Sendable {
     let failure = try await endpoint.stream(
       Etcdserverpb_Watch.Method.Watch.descriptor, request, metadata: .etcd(token: token),
       as: Etcdserverpb_WatchResponse.self
-    ) { answer in
-      switch progress.take(answer) {
+    ) { response in
+      switch progress.process(response) {
       case .started:
-        endpoint.noteSuccess()
+        endpoint.recordSuccess()
         onStart()
         return true
-      case .nothingYet: return true
+      case .incomplete: return true
       case .events(let events): return try await handle(events)
       case .ended: return false
       }
     }
     let end = progress.end ?? failure
-    if case .tokenRefused? = end?.kind { session.discard(token) }
+    if case .tokenRejected? = end?.kind { tokenCache.discard(token) }
     return end
   }
 
@@ -248,9 +248,9 @@ final class EtcdCluster: Sendable {
   /// Returns the auth token, or nil if there are no credentials or authentication is disabled.
   private func authToken(deadline: NIODeadline) async throws(EtcdError) -> String? {
     guard let credentials = configuration.credentials else { return nil }
-    if let known = session.known { return known }
+    if let cached = tokenCache.cached { return cached }
     let timeout = Duration.nanoseconds((deadline - .now()).nanoseconds)
-    return try await session.token(within: timeout) { [self] in
+    return try await tokenCache.token(within: timeout) { [self] in
       // For all who wait for it, whatever their own deadlines are.
       await authenticate(credentials)
     }
@@ -261,11 +261,11 @@ final class EtcdCluster: Sendable {
     request.name = credentials.username
     request.password = credentials.password
     do throws(EtcdError) {
-      let answer: Etcdserverpb_AuthenticateResponse = try await call(
+      let response: Etcdserverpb_AuthenticateResponse = try await call(
         Etcdserverpb_Auth.Method.Authenticate.descriptor, request, timeout: .seconds(5),
         isAuthenticated: false
-      ).answer
-      return .success(answer.token)
+      ).response
+      return .success(response.token)
     } catch {
       if error.kind == .refused, error.message.contains("authentication is not enabled") {
         return .success(nil)

@@ -12,11 +12,10 @@ final class EtcdEndpoint: Sendable {
   typealias Transport = HTTP2ClientTransport.Posix
 
   private struct State {
-    var material: TransportMaterial?
+    var settings: TransportSettings?
     var transport: Result<Transport, EtcdError>
     /// When the member failed last; nil while it is well.
     var failedAt: NIODeadline?
-    var isEnded = false
   }
 
   let address: EtcdAddress
@@ -45,7 +44,7 @@ final class EtcdEndpoint: Sendable {
     logger[metadataKey: "etcd.member"] = "\(address)"
     self.logger = logger
     failures = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
-    var state = State(material: nil, transport: .failure(EtcdError(.configuration, "")))
+    var state = State(settings: nil, transport: .failure(EtcdError(.configuration, "")))
     Self.renew(&state, configuration, address, eventLoop)
     self.state = Mutex(state)
   }
@@ -56,7 +55,7 @@ final class EtcdEndpoint: Sendable {
   /// The connection, or why there is none.
   private var transport: Result<Transport, EtcdError> { state.withLock { $0.transport } }
 
-  func noteSuccess() {
+  func recordSuccess() {
     let wasFailing = state.withLock { state in
       defer { state.failedAt = nil }
       return state.failedAt != nil
@@ -64,7 +63,7 @@ final class EtcdEndpoint: Sendable {
     if wasFailing { logger.info("Member of etcd is well again") }
   }
 
-  func noteFailure(_ reason: String) {
+  func recordFailure(_ reason: String) {
     let now = NIODeadline.now()
     let isNew = state.withLock { state in
       defer { state.failedAt = now }
@@ -98,7 +97,6 @@ final class EtcdEndpoint: Sendable {
       group.cancelAll()
     }
     state.withLock { state in
-      state.isEnded = true
       state.transport = .failure(EtcdError(.unavailable, "the client has ended"))
     }
   }
@@ -122,10 +120,10 @@ final class EtcdEndpoint: Sendable {
     _ eventLoop: any EventLoop
   ) -> Bool {
     do throws(EtcdError) {
-      let material = try TransportMaterial(configuration, for: address)
-      if material == state.material, case .success = state.transport { return false }
-      let transport = try material.transport(configuration, to: address, on: eventLoop)
-      state.material = material
+      let settings = try TransportSettings(configuration, for: address)
+      if settings == state.settings, case .success = state.transport { return false }
+      let transport = try settings.transport(configuration, to: address, on: eventLoop)
+      state.settings = settings
       state.transport = .success(transport)
       return true
     } catch {
@@ -141,10 +139,10 @@ final class EtcdEndpoint: Sendable {
   /// Asks the member whether it serves and has a leader.
   private func probe() async {
     switch await status(deadline: .now() + TimeAmount(configuration.attemptTimeout)) {
-    case .success(let status): if status.leader != 0 { noteSuccess() }
+    case .success(let status): if status.leader != 0 { recordSuccess() }
     case .failure(let failure):
       // It does answer, only not this question.
-      if case .final = failure.kind { noteSuccess() }
+      if case .permanent = failure.kind { recordSuccess() }
     }
   }
 
@@ -160,26 +158,26 @@ final class EtcdEndpoint: Sendable {
 
   /// Requests the member's status. The call needs no authentication.
   func status(deadline: NIODeadline) async -> Result<Etcdserverpb_StatusResponse, AttemptFailure> {
-    await exchange(
+    await unaryCall(
       Etcdserverpb_Maintenance.Method.Status.descriptor, Etcdserverpb_StatusRequest(),
       metadata: .etcd(token: nil), deadline: deadline)
   }
 
   /// Sends one request and waits for its one answer, until the deadline or cancellation.
-  func exchange<Request: Message, Answer: Message>(
+  func unaryCall<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, metadata: Metadata, deadline: NIODeadline
-  ) async -> Result<Answer, AttemptFailure> {
+  ) async -> Result<Response, AttemptFailure> {
     let current: Transport
     switch transport {
     case .success(let transport): current = transport
     case .failure(let error):
-      return .failure(AttemptFailure(.passing, error.message, mayHaveRun: false))
+      return .failure(AttemptFailure(.transient, error.message, mayHaveRun: false))
     }
     let options = callOptions
     // A task of its own, so that there is something to cancel when its time is up. It does not
     // outlive this function, which waits for it.
-    let task = Task<Result<Answer, AttemptFailure>, Never>(executorPreference: executor) {
-      await Self.exchange(
+    let task = Task<Result<Response, AttemptFailure>, Never>(executorPreference: executor) {
+      await Self.unaryCall(
         method, request, metadata: metadata, over: current, options: options)
     }
     let entry = deadlines.add(deadline) { task.cancel() }
@@ -198,29 +196,29 @@ final class EtcdEndpoint: Sendable {
           mayHaveRun: failure.mayHaveRun))
   }
 
-  private static func exchange<Request: Message, Answer: Message>(
+  private static func unaryCall<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, metadata: Metadata, over transport: Transport,
     options: CallOptions
-  ) async -> Result<Answer, AttemptFailure> {
-    func malformed(_ reason: String) -> Result<Answer, AttemptFailure> {
+  ) async -> Result<Response, AttemptFailure> {
+    func malformed(_ reason: String) -> Result<Response, AttemptFailure> {
       .failure(
-        AttemptFailure(.final(.malformedAnswer), "\(method.method): \(reason)", mayHaveRun: true))
+        AttemptFailure(.permanent(.malformedResponse), "\(method.method): \(reason)", mayHaveRun: true))
     }
     var wasSent = false
     do {
       let bytes: Transport.Bytes = try ProtobufSerializer<Request>().serialize(request)
       return try await transport.withStream(descriptor: method, options: options) {
-        stream, _ -> Result<Answer, AttemptFailure> in
+        stream, _ -> Result<Response, AttemptFailure> in
         wasSent = true
         try await stream.outbound.write(contentsOf: [.metadata(metadata), .message(bytes)])
         await stream.outbound.finish()
-        var answer: Answer?
+        var response: Response?
         for try await part in stream.inbound {
           switch part {
           case .metadata: break
           case .message(let bytes):
             do {
-              answer = try ProtobufDeserializer<Answer>().deserialize(bytes)
+              response = try ProtobufDeserializer<Response>().deserialize(bytes)
             } catch {
               return malformed("the response cannot be decoded")
             }
@@ -229,10 +227,10 @@ final class EtcdEndpoint: Sendable {
               return .failure(
                 AttemptFailure(code: status.code, message: status.message, wasSent: true))
             }
-            return answer.map(Result.success) ?? malformed("the status is OK but there is no response")
+            return response.map(Result.success) ?? malformed("the status is OK but there is no response")
           }
         }
-        return .failure(AttemptFailure(.passing, "the answer broke off", mayHaveRun: true))
+        return .failure(AttemptFailure(.transient, "the answer broke off", mayHaveRun: true))
       }
     } catch {
       return .failure(AttemptFailure(error, wasSent: wasSent))
@@ -241,14 +239,14 @@ final class EtcdEndpoint: Sendable {
 
   /// Opens a stream, sends one request on it and hands every answer to `handle`, until that says
   /// false. No deadline: keepalive ends the stream of a member that went away.
-  func stream<Request: Message, Answer: Message>(
-    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, as answer: Answer.Type,
-    handle: @escaping @Sendable (Answer) async throws -> Bool
+  func stream<Request: Message, Response: Message>(
+    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, as response: Response.Type,
+    handle: @escaping @Sendable (Response) async throws -> Bool
   ) async throws -> AttemptFailure? {
     let current: Transport
     switch transport {
     case .success(let transport): current = transport
-    case .failure(let error): return AttemptFailure(.passing, error.message, mayHaveRun: false)
+    case .failure(let error): return AttemptFailure(.transient, error.message, mayHaveRun: false)
     }
     let bytes: Transport.Bytes = try ProtobufSerializer<Request>().serialize(request)
     let handlerError = Mutex<(any Error)?>(nil)
@@ -260,9 +258,9 @@ final class EtcdEndpoint: Sendable {
           switch part {
           case .metadata: break
           case .message(let bytes):
-            let answer = try ProtobufDeserializer<Answer>().deserialize(bytes)
+            let response = try ProtobufDeserializer<Response>().deserialize(bytes)
             do {
-              guard try await handle(answer) else { return nil }
+              guard try await handle(response) else { return nil }
             } catch {
               handlerError.withLock { $0 = error }
               throw error
@@ -273,7 +271,7 @@ final class EtcdEndpoint: Sendable {
               message: status.message.isEmpty ? "the stream ended" : status.message, wasSent: true)
           }
         }
-        return AttemptFailure(.passing, "the stream broke off", mayHaveRun: true)
+        return AttemptFailure(.transient, "the stream broke off", mayHaveRun: true)
       }
     } catch {
       if let error = handlerError.withLock({ $0 }) { throw error }

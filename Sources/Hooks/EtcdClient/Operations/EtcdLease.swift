@@ -28,5 +28,5 @@ package struct EtcdKeepAlive: Sendable, Hashable {
   /// The lease runs for so long from the moment when the server got the request, not when its answer
   /// came. Nil: it has ended.
   package let ttl: Duration?
-  package let header: EtcdState
+  package let header: EtcdResponseHeader
 }

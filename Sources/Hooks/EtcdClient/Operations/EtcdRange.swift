@@ -57,18 +57,18 @@ package struct EtcdRangeResult: Sendable {
   package let hasMore: Bool
   /// All keys in the range, whatever the limit.
   package let count: Int
-  package let header: EtcdState
+  package let header: EtcdResponseHeader
 
   init(_ message: Etcdserverpb_RangeResponse) {
     keyValues = message.kvs.map(EtcdKeyValue.init)
     hasMore = message.more
     count = Int(message.count)
-    header = EtcdState(message.header)
+    header = EtcdResponseHeader(message.header)
   }
 }
 
 /// Of when an answer is.
-package struct EtcdState: Sendable, Hashable {
+package struct EtcdResponseHeader: Sendable, Hashable {
   /// The store's revision.
   package let revision: Int64
   /// The election that the answering member knew to be the last. Two answers with the same term,

@@ -77,7 +77,7 @@ package struct EtcdTransactionResult: Sendable {
   package let succeeded: Bool
   /// One for each operation of the branch that was run.
   package let results: [OperationResult]
-  package let header: EtcdState
+  package let header: EtcdResponseHeader
   /// An earlier attempt of the same call, to a member that did not answer, may have been run too.
   package let mayHaveRunBefore: Bool
 
@@ -91,7 +91,7 @@ package struct EtcdTransactionResult: Sendable {
 
   init(_ message: Etcdserverpb_TxnResponse, mayHaveRunBefore: Bool) {
     succeeded = message.succeeded
-    header = EtcdState(message.header)
+    header = EtcdResponseHeader(message.header)
     self.mayHaveRunBefore = mayHaveRunBefore
     results = message.responses.map { response in
       switch response.response {

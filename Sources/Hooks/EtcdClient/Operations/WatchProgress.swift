@@ -6,7 +6,7 @@ final class WatchProgress: Sendable {
   enum Step {
     case started
     /// Part of a change that is spread over several answers, or only a sign of life.
-    case nothingYet
+    case incomplete
     case events([EtcdEvent])
     case ended
   }
@@ -15,14 +15,14 @@ final class WatchProgress: Sendable {
     var next: Int64?
     var pending: [EtcdEvent] = []
     var end: AttemptFailure?
-    var lastAnswer = NIODeadline.now()
+    var lastResponse = NIODeadline.now()
   }
 
   private let state: Mutex<State>
 
   init(next: Int64?) { state = Mutex(State(next: next)) }
 
-  var lastAnswer: NIODeadline { state.withLock { $0.lastAnswer } }
+  var lastResponse: NIODeadline { state.withLock { $0.lastResponse } }
   /// Why the server ended the last stream.
   var end: AttemptFailure? { state.withLock { $0.end } }
 
@@ -35,41 +35,41 @@ final class WatchProgress: Sendable {
     }
   }
 
-  func take(_ answer: Etcdserverpb_WatchResponse) -> Step {
+  func process(_ response: Etcdserverpb_WatchResponse) -> Step {
     state.withLock { state in
-      state.lastAnswer = .now()
-      if answer.canceled || answer.compactRevision != 0 {
-        state.end = Self.reasonOfEnd(answer)
+      state.lastResponse = .now()
+      if response.canceled || response.compactRevision != 0 {
+        state.end = Self.cancellationReason(response)
         return .ended
       }
-      if answer.created {
+      if response.created {
         // From here on a new stream must not lose what changes in between.
-        if state.next == nil { state.next = answer.header.revision + 1 }
+        if state.next == nil { state.next = response.header.revision + 1 }
         return .started
       }
-      state.pending += answer.events.map(EtcdEvent.init)
-      guard !answer.fragment, let last = state.pending.last else { return .nothingYet }
+      state.pending += response.events.map(EtcdEvent.init)
+      guard !response.fragment, let last = state.pending.last else { return .incomplete }
       defer { state.pending = [] }
       state.next = last.revision + 1
       return .events(state.pending)
     }
   }
 
-  private static func reasonOfEnd(_ answer: Etcdserverpb_WatchResponse) -> AttemptFailure {
-    if answer.compactRevision != 0 {
+  private static func cancellationReason(_ response: Etcdserverpb_WatchResponse) -> AttemptFailure {
+    if response.compactRevision != 0 {
       return AttemptFailure(
-        .final(.compacted(oldest: answer.compactRevision)),
-        "the revision is gone; the oldest that is there is \(answer.compactRevision)",
+        .permanent(.compacted(oldest: response.compactRevision)),
+        "the revision is gone; the oldest that is there is \(response.compactRevision)",
         mayHaveRun: false)
     }
-    let reason = answer.cancelReason
+    let reason = response.cancelReason
     if reason.contains("permission denied") {
-      return AttemptFailure(.final(.denied), reason, mayHaveRun: false)
+      return AttemptFailure(.permanent(.denied), reason, mayHaveRun: false)
     }
     if reason.contains("auth token") || reason.contains("user name is empty") {
-      return AttemptFailure(.tokenRefused, reason, mayHaveRun: false)
+      return AttemptFailure(.tokenRejected, reason, mayHaveRun: false)
     }
     return AttemptFailure(
-      .passing, reason.isEmpty ? "the watch was ended" : reason, mayHaveRun: false)
+      .transient, reason.isEmpty ? "the watch was ended" : reason, mayHaveRun: false)
   }
 }

@@ -32,15 +32,15 @@ package struct AdmissionRequest: Sendable {
   ) throws(AdmissionReviewError) {
     do {
       let review = try JSONDocument(parsing: bytes, limits: limits).root
-      guard review.isObject else { throw AdmissionReviewError.wrong("the body", "an object") }
+      guard review.isObject else { throw AdmissionReviewError.invalid("the body", "an object") }
       guard try review.field("kind")?.string == "AdmissionReview" else {
-        throw AdmissionReviewError.wrong("kind", "AdmissionReview")
+        throw AdmissionReviewError.invalid("kind", "AdmissionReview")
       }
       guard try review.field("apiVersion")?.string == "admission.k8s.io/v1" else {
-        throw AdmissionReviewError.wrong("apiVersion", "admission.k8s.io/v1")
+        throw AdmissionReviewError.invalid("apiVersion", "admission.k8s.io/v1")
       }
       guard let request = try review.field("request"), request.isObject else {
-        throw AdmissionReviewError.wrong("request", "an object")
+        throw AdmissionReviewError.invalid("request", "an object")
       }
       try self.init(request: request)
     } catch {
@@ -51,13 +51,13 @@ package struct AdmissionRequest: Sendable {
 
   private init(request: JSONNode) throws {
     guard let uid = try request.field("uid")?.string, !uid.isEmpty, uid.utf8.count <= 128 else {
-      throw AdmissionReviewError.wrong("request.uid", "a string of 1 to 128 bytes")
+      throw AdmissionReviewError.invalid("request.uid", "a string of 1 to 128 bytes")
     }
     guard let kind = try request.field("kind"), let kindName = try kind.field("kind")?.string else {
-      throw AdmissionReviewError.wrong("request.kind.kind", "a string")
+      throw AdmissionReviewError.invalid("request.kind.kind", "a string")
     }
     guard let operation = try request.field("operation")?.string else {
-      throw AdmissionReviewError.wrong("request.operation", "a string")
+      throw AdmissionReviewError.invalid("request.operation", "a string")
     }
     self.uid = uid
     self.kind = Kind(
@@ -77,7 +77,7 @@ package struct AdmissionRequest: Sendable {
 package struct AdmissionReviewError: Error, Hashable, CustomStringConvertible {
   package let description: String
 
-  fileprivate static func wrong(_ field: String, _ allowed: String) -> Self {
+  fileprivate static func invalid(_ field: String, _ allowed: String) -> Self {
     Self(description: "not an AdmissionReview: \(field) must be \(allowed)")
   }
 }

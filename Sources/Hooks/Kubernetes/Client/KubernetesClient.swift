@@ -11,19 +11,19 @@ import NIOHTTP1
 package final class KubernetesClient: Sendable {
   /// How long a watch, or an answer, may say nothing before its connection counts as dead. Watches are
   /// asked to end earlier by themselves.
-  static let longestSilence = Duration.seconds(75)
+  static let idleTimeout = Duration.seconds(75)
   /// For a whole answer that is no watch.
-  private static let answerTime = Duration.seconds(30)
+  private static let requestTimeout = Duration.seconds(30)
 
   private let access: KubernetesAccess
-  private let connections: KubernetesConnections
+  private let connections: KubernetesConnectionPool
 
   /// - Parameter readFile: reads tokens and certificates again as they are renewed.
   package init(
     _ access: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
   ) {
     self.access = access
-    connections = KubernetesConnections(
+    connections = KubernetesConnectionPool(
       access, eventLoopGroup: eventLoopGroup, readFile: readFile)
   }
 
@@ -205,7 +205,7 @@ package final class KubernetesClient: Sendable {
     var body: [UInt8]?
     var contentType = "application/json"
     var limit = 1 << 20
-    var timeout = KubernetesClient.answerTime
+    var timeout = KubernetesClient.requestTimeout
   }
 
   /// Sends a request.
@@ -242,12 +242,12 @@ package final class KubernetesClient: Sendable {
     } catch {
       throw Self.failure(error)
     }
-    guard (200..<300).contains(response.status) else { throw await refusal(response) }
+    guard (200..<300).contains(response.status) else { throw await statusError(response) }
     return response
   }
 
   /// What an answer that is no success says (`Status` in the API's reference).
-  private func refusal(_ response: HTTPUpstreamResponse) async -> KubernetesError {
+  private func statusError(_ response: HTTPUpstreamResponse) async -> KubernetesError {
     let body = try? await Self.collect(response, upTo: 64 << 10)
     let document = body.flatMap { try? JSONDocument(parsing: $0) }
     let message = try? document?.root.field("message")?.string

@@ -28,7 +28,7 @@ import Testing
     let ttl = Duration.seconds(60)
     let key = NamespacedKey(namespace: "team", key: "a")
     let first = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(first.ttl == ttl + LeasePool.sharingTime)
+    #expect(first.ttl == ttl + LeasePool.sharingWindow)
     for _ in 0..<3 {
       let next = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
       #expect(next.id == first.id)
@@ -37,7 +37,7 @@ import Testing
     let deadline = clock.now + .seconds(60)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline)?.id == first.id)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline) == nil)
-    clock.advance(by: LeasePool.sharingTime)
+    clock.advance(by: LeasePool.sharingWindow)
     let later = clock.now + .seconds(60)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: later)?.id == EtcdLease(2))
     #expect(granted.current == 2)
@@ -46,7 +46,7 @@ import Testing
   /// Else nobody would ever get one from an etcd that takes so long.
   @Test func aLeaseThatWasSlowToComeIsUsedAllTheSame() async throws {
     let (clock, granted) = (StoppedTime(), Observed(0))
-    let pool = pool(delay: LeasePool.sharingTime * 3, clock, granted)
+    let pool = pool(delay: LeasePool.sharingWindow * 3, clock, granted)
     let ttl = Duration.seconds(60)
     let lease = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
     #expect(lease.id == EtcdLease(1))

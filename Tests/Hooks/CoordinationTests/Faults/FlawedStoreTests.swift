@@ -93,7 +93,7 @@ import Testing
       let now = time.now
       if now < lease.validUntil {
         register.note {
-          $0.statements.append(.init(name, token: lease.fencingToken, asked: now, answered: now))
+          $0.statements.append(.init(name, token: lease.fencingToken, asked: now, responses: now))
         }
       }
       // Without another look at the clock: that is what the register is there for.

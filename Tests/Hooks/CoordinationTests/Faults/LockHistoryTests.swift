@@ -13,7 +13,7 @@ import Testing
 
   private func said(_ holder: String, _ token: UInt64, at second: Int) -> LockHistory.Statement {
     LockHistory.Statement(
-      holder, token: token, asked: .seconds(second), answered: .milliseconds(second * 1000 + 500))
+      holder, token: token, asked: .seconds(second), responses: .milliseconds(second * 1000 + 500))
   }
 
   @Test func oneAfterTheOtherIsWell() {
@@ -65,7 +65,7 @@ import Testing
       kinds {
         $0.statements = [
           said("a", 1, at: 1), said("b", 2, at: 3),
-          .init("a", token: 1, asked: .seconds(2), answered: .seconds(4)),
+          .init("a", token: 1, asked: .seconds(2), responses: .seconds(4)),
         ]
       }.isEmpty)
   }

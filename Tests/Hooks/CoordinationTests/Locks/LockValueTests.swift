@@ -64,6 +64,6 @@ import Testing
         .description.hasSuffix("; try again; did not answer: r2:6379: refused"))
     #expect(
       StoreError(.cancelled, key: key, quorum: 2, members: 3).description
-        == "team/a: given up before the store had answered")
+        == "team/a: cancelled before the store responded")
   }
 }

@@ -39,27 +39,27 @@ import Testing
       #expect(owner.record == record)
       #expect(
         try await subject.node.release(
-          subject.keys, token: record.token, podUID: "u1", isTold: true, timeout: subject.timeout))
+          subject.keys, token: record.token, podUID: "u1", wakesWaiter: true, timeout: subject.timeout))
     }
   }
 
   @Test func raisingNeverLowersAndNeedsTheLock() async throws {
     let subject = try subject("raise")
     let token = Token.random()
-    func raise(_ token: Token, _ counter: UInt64) async throws -> UInt64? {
-      try await subject.node.raise(
+    func raiseCounter(_ token: Token, _ counter: UInt64) async throws -> UInt64? {
+      try await subject.node.raiseCounter(
         subject.keys, token: token, to: counter, ttl: .seconds(90), timeout: subject.timeout)
     }
-    #expect(try await raise(token, 5) == nil)
+    #expect(try await raiseCounter(token, 5) == nil)
     #expect(try await subject.redis.ask("EXISTS", subject.keys.fence).integer == 0)
     _ = try await subject.node.acquire(
       subject.keys, record: LockRecord(token: token, holder: holder), ttl: .seconds(90),
       waiter: nil, timeout: subject.timeout)
-    #expect(try await raise(token, 5) == 5)
-    #expect(try await raise(token, 5) == 5)
-    #expect(try await raise(token, 3) == 5)
-    #expect(try await raise(.random(), 9) == nil)
-    #expect(try await raise(token, 1 << 53) == 1 << 53)
+    #expect(try await raiseCounter(token, 5) == 5)
+    #expect(try await raiseCounter(token, 5) == 5)
+    #expect(try await raiseCounter(token, 3) == 5)
+    #expect(try await raiseCounter(.random(), 9) == nil)
+    #expect(try await raiseCounter(token, 1 << 53) == 1 << 53)
     let life = try await subject.redis.ask("PTTL", subject.keys.fence).integer
     #expect(try #require(life) > 29 * 24 * 3_600_000)
   }
@@ -76,7 +76,7 @@ import Testing
     }
     try await subject.redis.ask("SET", subject.keys.fence, "20")
     #expect(try await restore(7, opened: false))
-    func look() async throws -> RedlockNode.Observation {
+    func look() async throws -> RedlockNode.Snapshot {
       try await subject.node.inspect(subject.keys, podUID: "u1", timeout: subject.timeout)
     }
     #expect(try await look().owner?.record == record)
@@ -113,7 +113,7 @@ import Testing
         waiter: nil, timeout: subject.timeout)
       #expect(
         try await subject.node.release(
-          subject.keys, token: token, podUID: "u1", isTold: true, timeout: subject.timeout))
+          subject.keys, token: token, podUID: "u1", wakesWaiter: true, timeout: subject.timeout))
     }
   }
 

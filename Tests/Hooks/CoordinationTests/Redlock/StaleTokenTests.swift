@@ -26,7 +26,7 @@ import Testing
   }
 
   private func passAttempts() {
-    clock.advance(by: RedlockStore.Configuration.patient.attemptTime)
+    clock.advance(by: RedlockStore.Configuration.patient.maximumAttemptDuration)
   }
 
   @Test func aLockFromBeforeARestartDoesNotCostTheNextHolderItsQuorum() async throws {
@@ -87,9 +87,9 @@ import Testing
   @Test func aTokenIsStaleOnceItIsKnownForLongEnough() {
     var strays = StrayTokens()
     func see(_ tokens: String..., at now: Duration) -> Set<String> {
-      let settled = strays.see(
+      let settled = strays.observe(
         Set(tokens.map(Token.init)), of: key, start: now, now: now + .seconds(1),
-        settling: .seconds(5))
+        minimumAge: .seconds(5))
       return Set(settled.map(\.text))
     }
     #expect(see("a", at: .seconds(0)) == [])

@@ -16,7 +16,7 @@ extension RedlockStore {
 extension RedisClient {
   /// Spares the first use of a script its second round trip.
   func loadScripts() async throws {
-    for script in [RedlockScripts.acquire, RedlockScripts.release, RedlockScripts.raise] {
+    for script in [RedlockScripts.acquire, RedlockScripts.release, RedlockScripts.raiseCounter] {
       try await ask("SCRIPT", "LOAD", script.source)
     }
   }

@@ -38,8 +38,8 @@ struct KubeconfigYAMLTests {
       (String(repeating: "- ", count: 100) + "a", 1, "nested"),
     ])
   func faults(_ yaml: String, _ line: Int, _ words: String) {
-    let fault = #expect(throws: KubeconfigYAML.ParseError.self) { try KubeconfigYAML.parse(yaml) }
-    #expect(fault?.line == line)
-    #expect(fault?.reason.contains(words) == true, "\(fault?.reason ?? "")")
+    let configurationError = #expect(throws: KubeconfigYAML.ParseError.self) { try KubeconfigYAML.parse(yaml) }
+    #expect(configurationError?.line == line)
+    #expect(configurationError?.reason.contains(words) == true, "\(configurationError?.reason ?? "")")
   }
 }

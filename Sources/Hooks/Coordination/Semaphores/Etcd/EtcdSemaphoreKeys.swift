@@ -1,24 +1,21 @@
 import EtcdClient
 
-/// The names under which one semaphore lives in etcd:
+/// The etcd keys of one semaphore:
 ///
-/// - `_queue/<namespace>/<key>/<UUID>`: a placeholder for each free permit;
-/// - `_heartbeat/<namespace>/<key>/<token>`: a permit in flight, its value ``Holder/text``, with the
-///   lease that its holder keeps alive;
-/// - `_permit_line/<namespace>/<key>/<id>`: one who waits for a permit;
-/// - `_semaphore/<namespace>/<key>`: an ``EtcdSemaphoreRecord``.
+/// - `_queue/<namespace>/<key>/<UUID>`: A placeholder for each free permit.
+/// - `_heartbeat/<namespace>/<key>/<token>`: An in-flight permit. Its value is ``Holder/text``, and
+///   its holder renews its lease.
+/// - `_permit_line/<namespace>/<key>/<id>`: A waiter.
+/// - `_semaphore/<namespace>/<key>`: An ``EtcdSemaphoreRecord``.
 ///
-/// Locks in the same etcd are called `<namespace>/<key>/…`, and no namespace begins with `_`: without
-/// that sign, the queue of a namespace `team` would consist of contenders for a lock `team` in a
-/// namespace `queue`.
+/// No namespace starts with `_`, so these keys never collide with locks (`<namespace>/<key>/…`).
 struct EtcdSemaphoreKeys: Sendable {
-  /// The kinds of names of which there are several for a key.
+  /// The two groups of keys that represent permits.
   enum Part: String, Sendable, CaseIterable {
     case queue = "_queue/"
     case inFlight = "_heartbeat/"
   }
 
-  /// Goes in front of everything.
   let prefix: String
   let key: NamespacedKey
 
@@ -32,7 +29,7 @@ struct EtcdSemaphoreKeys: Sendable {
 
   func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
-  /// What all names of this kind begin with.
+  /// The prefix of all of this semaphore's keys in a group.
   func all(_ part: Part) -> String { "\(prefix)\(part.rawValue)\(path)/" }
 
   func permit(_ token: Token) -> String { inFlight + EtcdLockKeys.encoded(token.text) }
@@ -44,12 +41,12 @@ struct EtcdSemaphoreKeys: Sendable {
     .put(key: newPlaceholder(), value: [], lease: lease)
   }
 
-  /// The token in the name of a permit in flight.
+  /// Returns the token in the key of an in-flight permit.
   func token(of name: [UInt8]) -> Token {
     Token(String(decoding: name.dropFirst(inFlight.utf8.count), as: UTF8.self))
   }
 
-  /// The semaphore that a placeholder or a permit belongs to; nil if the name is not of this layout.
+  /// Returns the semaphore that a placeholder or permit belongs to, or nil for any other key.
   static func key(of name: [UInt8], _ part: Part, prefix: String) -> NamespacedKey? {
     let start = (prefix + part.rawValue).utf8
     guard name.starts(with: start), let slash = name.lastIndex(of: UInt8(ascii: "/")),
@@ -94,8 +91,8 @@ struct EtcdSemaphoreKeys: Sendable {
 }
 
 extension Token {
-  /// A new token, by which permits are in the order in which they were taken: a version 8 UUID
-  /// (RFC 9562, section 5.8) that begins with 48 bits of etcd's revision; the other 74 are random.
+  /// Creates a permit token that sorts in the order of acquisition. It is a version 8 UUID (RFC
+  /// 9562, section 5.8) with 48 bits of etcd's revision followed by 74 random bits.
   static func permit(revision: Int64) -> Token {
     let random = uuid().text
     let digits = String(UInt64(truncatingIfNeeded: revision) & 0xFFFF_FFFF_FFFF, radix: 16)

@@ -1,40 +1,40 @@
 import EtcdClient
 import JSON
 
-/// What is known about a semaphore apart from its permits, as it stands in etcd.
+/// The length and counters of a semaphore, stored as JSON in etcd.
 ///
-/// Whoever changes how many permits there are, free or in flight, writes it in the same transaction,
-/// on the condition that nobody else has. Taking and giving back leave it alone, and so does a lease
-/// that runs out: hence `total` is never less than what there is, and what is missing was reclaimed.
+/// Every transaction that changes the total number of permits also updates the record, with a
+/// compare-and-swap. Moving a permit between free and in flight does not, and neither does a lease
+/// that expires. `total` is therefore never too low, and any missing permits were reclaimed.
 struct EtcdSemaphoreRecord: Sendable, Hashable {
-  /// The length that was stated last.
+  /// The most recently requested length.
   var length: Int
-  /// The sum of free permits and those in flight.
+  /// The number of free and in-flight permits.
   var total: Int
-  /// So many of them, at most, are missing because a trimming has taken them out of the queue.
+  /// How many missing permits, at most, the last step trimmed. They do not count as reclaimed.
   var trimmed = 0
   var reclaimed = 0
   var lost = 0
   var overLengthMilliseconds = 0
 
-  /// How many permits are made or trimmed in one step: a thousand, or fewer if their names would not
-  /// fit into a request, which etcd limits to 1.5 MiB.
+  /// The number of permits to add or trim in one step: 1,000, or fewer if their keys would exceed
+  /// etcd's request limit of 1.5 MiB.
   static func step(nameLength: Int) -> Int { min(1000, (1 << 20) / (nameLength + 64)) }
 
-  /// What one step of settling does.
+  /// One step of a reconciliation.
   struct Change: Sendable, Hashable {
     let record: EtcdSemaphoreRecord
-    /// New placeholders.
+    /// The number of placeholders to add.
     let filled: Int
-    /// Placeholders that go.
+    /// The number of placeholders to delete.
     let trimmed: Int
   }
 
-  /// The next step on the way to `length` permits.
+  /// Returns the next step towards `length` permits, or nil if there is nothing to do.
+  ///
   /// - Parameters:
-  ///   - known: the record of before, if there is one.
-  ///   - step: the most permits that are made or trimmed.
-  /// - Returns: nil if nothing is left to do.
+  ///   - known: The current record, if there is one.
+  ///   - step: The maximum number of permits to add or trim.
   static func change(
     of known: EtcdSemaphoreRecord?, queue: Int, inFlight: Int, length: Int, step: Int = 1000
   ) -> Change? {
@@ -52,12 +52,12 @@ struct EtcdSemaphoreRecord: Sendable, Hashable {
 }
 
 extension EtcdSemaphoreRecord {
-  /// Nil if it is none.
+  /// Decodes a record. Returns nil if the value is not one.
   init?(_ value: [UInt8]) {
     guard let text = String(validating: value, as: UTF8.self),
       let json = try? JSONValue(parsing: text), json["length"]?.integer != nil
     else { return nil }
-    // What no store of ours writes is as good as nothing.
+    // Clamp, so that values written by other clients cannot cause an overflow.
     func number(_ name: String) -> Int { min(max(0, json[name]?.integer ?? 0), 1 << 40) }
     self.init(
       length: number("length"), total: number("total"), trimmed: number("trimmed"),
@@ -79,10 +79,10 @@ extension EtcdSemaphoreRecord {
   }
 }
 
-/// A record with what is needed to change it.
+/// A semaphore's record with the revision and lease that are needed to update it.
 struct EtcdSemaphoreState: Sendable {
   let record: EtcdSemaphoreRecord?
-  /// Of the record; 0 if there is none.
+  /// The record's modification revision, or 0 if there is no record.
   let revision: Int64
   /// The lease of the record and of all placeholders.
   let lease: EtcdLease?
@@ -93,7 +93,7 @@ struct EtcdSemaphoreState: Sendable {
     lease = keyValue?.lease
   }
 
-  /// Nobody has written the record since.
+  /// The condition that the record has not changed since it was read.
   func unchanged(_ name: String) -> EtcdCompare {
     EtcdCompare(.key(name), .equal, .modRevision(revision))
   }

@@ -3,24 +3,25 @@ package import Logging
 package import NIOCore
 package import Redis
 
-/// Permits on one Redis server, in a layout that other implementations share
-/// (``RedisSemaphoreKeys``).
+/// A semaphore store on one Redis server. `RedisSemaphoreKeys` describes the layout, which other
+/// implementations share.
 package final class RedisSemaphoreStore: SemaphoreStore {
+  /// The settings of a ``RedisSemaphoreStore``.
   package struct Configuration: Sendable {
-    /// Goes in front of every key in Redis.
+    /// The prefix of every key in Redis.
     package var keyPrefix = ""
-    /// How long the server may take for one command.
+    /// The timeout for one command.
     package var commandTimeout = Duration.milliseconds(500)
     /// How long after its last heartbeat a holder counts as dead.
     package var staleAfter = Duration.seconds(120)
-    /// Whether settling takes permits from holders that count as dead. Only for who knows
-    /// `staleAfter` as the holders do: a command that an operator runs may not.
+    /// Whether reconciliation reclaims the permits of stale holders. Disable it where `staleAfter`
+    /// may differ from the holders' setting, such as in an operator's command.
     package var isReclaiming = true
 
     package init() {}
   }
 
-  /// A connection on one event loop: what runs there uses it without a change of thread.
+  /// The connection of one event loop. Tasks on that loop use it without a thread hop.
   package struct Lane: Sendable {
     let eventLoop: any EventLoop
     let client: RedisClient
@@ -32,7 +33,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   }
 
   private let configuration: Configuration
-  /// The server, once for each event loop that has a connection of its own to it.
+  /// One connection for each event loop.
   private let lanes: EventLoopLanes<RedisNode>
   private let releaser = BackgroundReleaser(concurrency: 1024)
   private let time: any MonotonicTime
@@ -40,7 +41,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   package var staleAfter: Duration { configuration.staleAfter }
 
-  /// - Parameter lanes: at least one, all to the same server; the store runs their clients.
+  /// Creates a store with at least one lane, all to the same server. ``run()`` runs their clients.
   package init(
     lanes: [Lane], configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
@@ -60,34 +61,34 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   package func settle(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
-    // The last 12 digits are a running number.
+    // The script appends a 12-digit serial number.
     let placeholder = Token.uuid().text.dropLast(12)
     return SemaphoreCounts(
       try await run(
         RedisSemaphoreScripts.settle, key,
-        [String(length), seconds(reclaimedAfter), String(placeholder)], deadline))
+        [String(length), seconds(reclaimAfter), String(placeholder)], deadline))
   }
 
-  /// Usually ``staleAfter``. When the server has been away, nobody could send a heartbeat, and all
-  /// look dead: until they had time to come back, nobody is taken for dead.
-  private var reclaimedAfter: Duration {
+  /// The stale threshold for reclaiming. After an outage every holder looks dead, so reclaiming is
+  /// suspended until they have had time to reconnect.
+  private var reclaimAfter: Duration {
     guard configuration.isReclaiming else { return Self.never }
     let now = ContinuousClock.now
-    let isBackLately = lanes.all.contains { node in
+    let hasJustRecovered = lanes.all.contains { node in
       node.client.lastOutage.map {
-        Self.excuses($0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
+        Self.outageExplainsSilence($0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
       } ?? false
     }
-    return isBackLately ? Self.never : staleAfter
+    return hasJustRecovered ? Self.never : staleAfter
   }
 
   private static let never = Duration.seconds(100 * 365 * 86_400)
 
-  /// Whether an outage may be why a holder has not been heard of.
+  /// Whether an outage may be the reason that a live holder has sent no heartbeat.
   ///
-  /// Heartbeats come more than twice in `staleAfter`, so a holder that lives is not silent for
-  /// longer because of a shorter outage. Afterwards clients connect within two seconds.
-  static func excuses(_ outage: Duration, endedAgo: Duration, staleAfter: Duration) -> Bool {
+  /// Holders send more than two heartbeats per `staleAfter`, so a shorter outage cannot make them
+  /// stale. Clients reconnect within two seconds of its end.
+  static func outageExplainsSilence(_ outage: Duration, endedAgo: Duration, staleAfter: Duration) -> Bool {
     outage >= staleAfter / 4 && endedAgo < max(staleAfter / 8, .seconds(5))
   }
 
@@ -141,7 +142,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     let keys = keys(of: key)
     let reply = try await lanes[lane].run(
       RedisSemaphoreScripts.release, keys.all,
-      [token.text, podUID ?? "", Token.uuid().text, keys.line.wake], timeout)
+      [token.text, podUID ?? "", Token.uuid().text, keys.waitQueue.wake], timeout)
     return reply.integer == 1
   }
 
@@ -183,13 +184,13 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     _ = try await run(
-      RedisSemaphoreScripts.leaveLine, key, [waiter.id, keys(of: key).line.wake], deadline)
+      RedisSemaphoreScripts.leaveLine, key, [waiter.id, keys(of: key).waitQueue.wake], deadline)
   }
 
   package func watchLine(
     _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
   ) async {
-    await lanes[0].client.takeAll(from: keys(of: key).line.wake(waiter), onTurn)
+    await lanes[0].client.takeAll(from: keys(of: key).waitQueue.wake(waiter), onTurn)
   }
 
   package func line(
@@ -215,7 +216,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     return Permit(token: token.text, holder: parts[1], silence: parts[0])
   }
 
-  /// Who sends a heartbeat between two pages moves to the end and comes twice: the later one counts.
+  /// A permit whose heartbeat arrives between two pages is read twice. The later entry wins.
   package func permits(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Permit] {
@@ -294,7 +295,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   // MARK: Requests
 
-  /// Asks on the connection of the current event loop.
+  /// Runs a script on the current event loop's connection.
   private func run(
     _ script: RedisScript, _ key: NamespacedKey, _ arguments: [String], _ deadline: Duration
   ) async throws(StoreError) -> RESPValue {
@@ -310,7 +311,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     RedisSemaphoreKeys(prefix: configuration.keyPrefix, key: key)
   }
 
-  /// What is left for one command until `deadline`.
+  /// The timeout for one command, limited by `deadline`.
   private func timeout(until deadline: Duration) -> Duration {
     min(configuration.commandTimeout, deadline - time.now)
   }
@@ -322,7 +323,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   }
 }
 
-/// As scripts take it: with microseconds, rounded up.
+/// Formats seconds for a script, rounded up to microseconds.
 private func seconds(_ duration: Duration) -> String {
   let (seconds, attoseconds) = duration.components
   let microseconds = (attoseconds + 999_999_999_999) / 1_000_000_000_000
@@ -332,12 +333,12 @@ private func seconds(_ duration: Duration) -> String {
 }
 
 extension SemaphoreCounts {
-  /// Reads what the scripts' `counts` returns.
+  /// Decodes the result of the Lua function `counts`.
   fileprivate init(_ reply: RESPValue) {
     let parts = reply.array ?? []
-    // What no store of ours writes must not overflow where others reckon with it.
-    func number(_ place: Int) -> Int? {
-      place < parts.count ? parts[place].integer.map { Int(min(max($0, 0), 1 << 40)) } : nil
+    // Clamp, so that values written by other clients cannot cause an overflow.
+    func number(_ index: Int) -> Int? {
+      index < parts.count ? parts[index].integer.map { Int(min(max($0, 0), 1 << 40)) } : nil
     }
     let token = parts.count == 11 ? parts[7].string : nil
     self.init(

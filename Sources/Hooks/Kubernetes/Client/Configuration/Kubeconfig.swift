@@ -11,12 +11,12 @@ struct Kubeconfig {
   func access() throws(KubernetesError) -> KubernetesAccess {
     var current: String?
     for file in files where current == nil { current = try file.root.text("current-context") }
-    guard let current else { throw KubeconfigFile.fault("no current-context is set") }
+    guard let current else { throw KubeconfigFile.configurationError("no current-context is set") }
     let (context, _) = try entry("context", current)
     let clusterName = try context.text("cluster") ?? ""
     let (cluster, file) = try entry("cluster", clusterName)
     guard let text = try cluster.text("server"), let (origin, path) = HTTPOrigin.parse(text)
-    else { throw KubeconfigFile.fault("cluster \(clusterName) has no server as https://host:port") }
+    else { throw KubeconfigFile.configurationError("cluster \(clusterName) has no server as https://host:port") }
     var access = KubernetesAccess(server: origin)
     access.path = path
     if let name = try cluster.text("tls-server-name") {
@@ -24,14 +24,14 @@ struct Kubeconfig {
       access.address = origin.host
     }
     if try cluster.setting("insecure-skip-tls-verify")?.bool == true {
-      throw KubeconfigFile.fault(
+      throw KubeconfigFile.configurationError(
         "cluster \(clusterName) has insecure-skip-tls-verify, which anybody on the way could use: "
           + "give certificate-authority-data instead")
     }
     if try cluster.text("proxy-url") != nil {
-      throw KubeconfigFile.fault("cluster \(clusterName) has a proxy-url, which is not supported")
+      throw KubeconfigFile.configurationError("cluster \(clusterName) has a proxy-url, which is not supported")
     }
-    access.authorities = try file.material(cluster, "certificate-authority")
+    access.authorities = try file.source(cluster, "certificate-authority")
     if let name = try context.text("user") {
       let (user, file) = try entry("user", name)
       try read(user, name, of: file, into: &access)
@@ -42,9 +42,9 @@ struct Kubeconfig {
   private func read(
     _ user: JSONNode, _ name: String, of file: KubeconfigFile, into access: inout KubernetesAccess
   ) throws(KubernetesError) {
-    if let way = try unsupported(user) {
-      throw KubeconfigFile.fault(
-        "user \(name) has \(way), which is not supported: give a token, a tokenFile or a client "
+    if let method = try unsupportedAuthMethod(user) {
+      throw KubeconfigFile.configurationError(
+        "user \(name) has \(method), which is not supported: give a token, a tokenFile or a client "
           + "certificate, such as `kubectl create token` makes")
     }
     // As kubectl has it, the file goes first: it is the one that is renewed.
@@ -53,18 +53,18 @@ struct Kubeconfig {
     } else if let token = try user.text("token") {
       access.token = .bytes(Array(token.utf8))
     }
-    let chain = try file.material(user, "client-certificate")
-    let key = try file.material(user, "client-key")
+    let chain = try file.source(user, "client-certificate")
+    let key = try file.source(user, "client-key")
     switch (chain, key) {
     case (nil, nil): break
     case (let chain?, let key?): access.certificate = (chain, key)
     default:
-      throw KubeconfigFile.fault("user \(name) has only one of client-certificate and client-key")
+      throw KubeconfigFile.configurationError("user \(name) has only one of client-certificate and client-key")
     }
   }
 
   /// How a user proves who it is, if nobody here can do that: by a program, say.
-  private func unsupported(_ user: JSONNode) throws(KubernetesError) -> String? {
+  private func unsupportedAuthMethod(_ user: JSONNode) throws(KubernetesError) -> String? {
     if let plugin = try user.setting("exec") {
       return "exec (the program \(try plugin.text("command") ?? "without a name"))"
     }
@@ -80,7 +80,7 @@ struct Kubeconfig {
     for file in files {
       if let entry = try file.entry(kind, name) { return (entry, file) }
     }
-    throw KubeconfigFile.fault("there is no \(kind) \(name)")
+    throw KubeconfigFile.configurationError("there is no \(kind) \(name)")
   }
 }
 
@@ -98,7 +98,7 @@ extension KubernetesAccess {
     for path in paths {
       let bytes: [UInt8]
       do throws(KubernetesError) {
-        bytes = try Material.file(path).read(readFile, "kubeconfig")
+        bytes = try Source.file(path).read(readFile, "kubeconfig")
       } catch {
         missing = error
         continue
@@ -114,8 +114,8 @@ extension KubernetesAccess {
     do throws(KubernetesError) {
       self = try Kubeconfig(files: files).access()
     } catch {
-      let place = "kubeconfig \(paths.joined(separator: ":")): \(error.message)"
-      throw KubernetesError(error.kind, missing.map { "\(place); \($0.message)" } ?? place)
+      let message = "kubeconfig \(paths.joined(separator: ":")): \(error.message)"
+      throw KubernetesError(error.kind, missing.map { "\(message); \($0.message)" } ?? message)
     }
   }
 }

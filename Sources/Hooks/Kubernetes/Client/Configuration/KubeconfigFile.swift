@@ -15,22 +15,22 @@ struct KubeconfigFile {
     do throws(JSONError) {
       root = try JSONDocument(parsing: json, limits: Self.limits).root
     } catch {
-      throw Self.fault("it is no JSON: \(error)")
+      throw Self.configurationError("it is no JSON: \(error)")
     }
-    guard root.isObject else { throw Self.fault("there is no `name: value` in it") }
+    guard root.isObject else { throw Self.configurationError("there is no `name: value` in it") }
     self.directory = directory
   }
 
   private static func json(yaml bytes: [UInt8]) throws(KubernetesError) -> [UInt8] {
     guard bytes.count <= limits.bytes, let text = String(validating: bytes, as: UTF8.self) else {
-      throw fault("it is no text of at most \(limits.bytes) bytes")
+      throw configurationError("it is no text of at most \(limits.bytes) bytes")
     }
     do throws(KubeconfigYAML.ParseError) {
       let value = try KubeconfigYAML.parse(text)
       // As kubectl has it, an empty file says nothing, and does not keep others from it.
       return value == .null ? Array("{}".utf8) : value.encoded
     } catch {
-      throw fault(
+      throw configurationError(
         "line \(error.line) cannot be read: \(error.reason). "
           + "`kubectl config view --raw --flatten -o json` writes the same in a form that can")
     }
@@ -46,12 +46,12 @@ struct KubeconfigFile {
   }
 
   /// `<name>-data` in Base64, else the file `<name>`.
-  func material(
+  func source(
     _ node: JSONNode, _ name: String
-  ) throws(KubernetesError) -> KubernetesAccess.Material? {
+  ) throws(KubernetesError) -> KubernetesAccess.Source? {
     if let text = try node.text(name + "-data") {
       guard let data = Data(base64Encoded: text) else {
-        throw Self.fault("\(name)-data is no Base64")
+        throw Self.configurationError("\(name)-data is no Base64")
       }
       return .bytes(Array(data))
     }
@@ -60,7 +60,7 @@ struct KubeconfigFile {
 
   func path(_ text: String) -> String { text.hasPrefix("/") ? text : "\(directory)/\(text)" }
 
-  static func fault(_ message: String) -> KubernetesError {
+  static func configurationError(_ message: String) -> KubernetesError {
     KubernetesError(.configuration, message)
   }
 }
@@ -72,7 +72,7 @@ extension JSONNode {
       let value = try field(name)
       return value?.isNull == true ? nil : value
     } catch {
-      throw KubeconfigFile.fault("\(error)")
+      throw KubeconfigFile.configurationError("\(error)")
     }
   }
 

@@ -6,7 +6,7 @@ package typealias FileReader = @Sendable (_ path: String) throws -> [UInt8]
 /// Where the API server is, whom it is believed, and as whom it is asked.
 package struct KubernetesAccess: Sendable, CustomStringConvertible {
   /// Something that is there, or in a file that is read again for each request: others replace it.
-  package enum Material: Sendable, Hashable {
+  package enum Source: Sendable, Hashable {
     case bytes([UInt8])
     case file(String)
 
@@ -29,10 +29,10 @@ package struct KubernetesAccess: Sendable, CustomStringConvertible {
   /// In front of the paths of the API, without a slash at its end.
   package var path = ""
   /// PEM; nil: the system's.
-  package var authorities: Material?
-  package var token: Material?
+  package var authorities: Source?
+  package var token: Source?
   /// PEM, of a client that shows one.
-  package var certificate: (chain: Material, key: Material)?
+  package var certificate: (chain: Source, key: Source)?
 
   package init(server: HTTPOrigin) { self.server = server }
 

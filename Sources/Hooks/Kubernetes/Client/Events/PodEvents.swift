@@ -12,7 +12,7 @@ package struct PodEvents: Sendable {
   private let wallClock: @Sendable () -> String
   private let logger: Logger
   private let queue: AsyncStream<PodEvent>
-  private let entrance: AsyncStream<PodEvent>.Continuation
+  private let continuation: AsyncStream<PodEvent>.Continuation
 
   private static let capacity = 1000
   /// So many at once, then one each ``interval``.
@@ -28,36 +28,36 @@ package struct PodEvents: Sendable {
     self.time = time
     self.wallClock = wallClock
     self.logger = logger
-    (queue, entrance) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.capacity))
+    (queue, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.capacity))
   }
 
   /// Never waits.
-  package func report(_ event: PodEvent) { entrance.yield(event) }
+  package func report(_ event: PodEvent) { continuation.yield(event) }
 
   /// Reports what comes until the task is cancelled. Run it once.
   package func run() async throws {
-    var book = EventBook()
-    // When the last event would have been sent if each had waited its turn.
-    var turn = Duration.zero
+    var deduplicator = EventDeduplicator()
+    // When the last event would have been sent if each had waited its sendTime.
+    var sendTime = Duration.zero
     for await event in queue {
       let now = time.now()
-      let entry = book.enter(event, now: now, suffix: .random(in: 0 ... .max))
-      if entry == .keepQuiet { continue }
-      turn = max(turn + Self.interval, now - Self.interval * Self.burst)
-      if turn > now { try await time.sleep(turn - now) }
-      await send(event, entry)
+      let action = deduplicator.record(event, now: now, suffix: .random(in: 0 ... .max))
+      if action == .suppress { continue }
+      sendTime = max(sendTime + Self.interval, now - Self.interval * Self.burst)
+      if sendTime > now { try await time.sleep(sendTime - now) }
+      await send(event, action)
     }
     try Task.checkCancellation()
   }
 
-  private func send(_ event: PodEvent, _ entry: EventBook.Entry) async {
+  private func send(_ event: PodEvent, _ action: EventDeduplicator.Action) async {
     do throws(KubernetesError) {
-      switch entry {
+      switch action {
       case .create(let name):
         try await client.create(event, name: name, by: reporter, time: wallClock())
       case .repeat(let name, let count):
         try await client.repeat(event, name: name, count: count, time: wallClock())
-      case .keepQuiet: break
+      case .suppress: break
       }
     } catch {
       logger.info(

@@ -56,7 +56,7 @@ package struct PodWatch: Sendable {
   /// Between two watches: a connection that died unnoticed is noticed by then.
   private static let watchSeconds = 45...60
   /// The version of a list that is no older cannot have expired in good order.
-  private static let fresh = Duration.seconds(5)
+  private static let freshListAge = Duration.seconds(5)
   /// The values of client-go's reflector, so that a recovering API server is not overloaded.
   private static let backoff = Backoff(.milliseconds(800) ... .seconds(30), jitter: 1...2)
   private static let backoffResetInterval = Duration.seconds(120)
@@ -87,7 +87,7 @@ package struct PodWatch: Sendable {
         // A server that is away or overrun knows the version still when it is back.
         if error.kind != .unreachable, error.kind != .busy { version = nil }
         // Nobody failed: the way back was long. Unless the versions of new lists are too old as well.
-        if error.kind == .expired, let listedAt, start - listedAt > Self.fresh { continue }
+        if error.kind == .expired, let listedAt, start - listedAt > Self.freshListAge { continue }
         onFailure()
         logger.warning("Pods could not be watched", metadata: ["reason": "\(error)"])
       }
@@ -119,7 +119,7 @@ package struct PodWatch: Sendable {
       ("watch", "1"), ("allowWatchBookmarks", "true"), ("resourceVersion", version ?? ""),
       ("timeoutSeconds", String(Int.random(in: Self.watchSeconds))))
     let response = try await client.open(.init(target: target))
-    var lines = LineSplitter(limit: WatchEvent.largest)
+    var lines = LineSplitter(limit: WatchEvent.maximumBytes)
     while let part = try await KubernetesClient.next(of: response) {
       lines.append(part.readableBytesView)
       while let line = try Self.line(&lines) {

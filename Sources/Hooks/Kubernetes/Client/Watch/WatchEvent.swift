@@ -11,7 +11,7 @@ enum WatchEvent {
   case bookmark
 
   /// The largest event: an object has at most some MiB.
-  static let largest = 8 << 20
+  static let maximumBytes = 8 << 20
 
   /// - Returns: the event, and the version from which a new watch would go on after it.
   /// - Throws: what the server says in an event `ERROR`, such as that a version is too old.
@@ -21,14 +21,14 @@ enum WatchEvent {
     let type: String
     let object: JSONNode
     let version: String
-    let refusal: (code: Int?, message: String?)
+    let status: (code: Int?, message: String?)
     do throws(JSONError) {
       let root = try JSONDocument(parsing: line).root
       type = try root.field("type")?.string ?? ""
       guard let node = try root.field("object") else { throw JSONError(.unexpectedEnd, at: 0) }
       object = node
       version = try object.field("metadata", "resourceVersion")?.string ?? ""
-      refusal = (try object.field("code")?.integer, try object.field("message")?.string)
+      status = (try object.field("code")?.integer, try object.field("message")?.string)
     } catch {
       throw KubernetesError(.malformed, "an event of a watch cannot be read: \(error)")
     }
@@ -38,7 +38,7 @@ enum WatchEvent {
     case "BOOKMARK": return (.bookmark, version)
     case "ERROR":
       throw KubernetesClient.error(
-        status: refusal.code ?? 500, "the watch ended: \(refusal.message ?? "no reason given")")
+        status: status.code ?? 500, "the watch ended: \(status.message ?? "no reason given")")
     default: throw KubernetesError(.malformed, "a watch has an event of unknown type \(type)")
     }
   }

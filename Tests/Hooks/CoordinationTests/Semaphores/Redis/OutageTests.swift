@@ -21,7 +21,7 @@ import Testing
     outage: Int, endedAgo: Int, isExcuse: Bool
   ) {
     #expect(
-      RedisSemaphoreStore.excuses(
+      RedisSemaphoreStore.outageExplainsSilence(
         .seconds(outage), endedAgo: .seconds(endedAgo), staleAfter: .seconds(120)) == isExcuse)
   }
 

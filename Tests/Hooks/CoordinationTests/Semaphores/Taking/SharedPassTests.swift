@@ -17,7 +17,7 @@ import Testing
 
   private func follow(_ count: Int) async throws {
     let (semaphore, key) = (semaphore, key)
-    try await waitUntil("\(count) callers wait") { semaphore.passes.followers(of: key) == count }
+    try await waitUntil("\(count) callers wait") { semaphore.coalescer.followers(of: key) == count }
   }
 
   private func asked(_ count: Int) async throws {
@@ -97,7 +97,7 @@ import Testing
     if let token { try await freeLock(token) }
     store.state.update { $0.isOpen = true }
     for other in others { #expect(await other.value.token != nil) }
-    #expect(semaphore.passes.followers(of: key) == nil)
+    #expect(semaphore.coalescer.followers(of: key) == nil)
     #expect(try await locks.isFree(key))
   }
 
@@ -208,6 +208,6 @@ import Testing
     }
     try await freeLock(token)
     #expect(await callers[10].value.token != nil)
-    #expect(semaphore.passes.followers(of: key) == nil)
+    #expect(semaphore.coalescer.followers(of: key) == nil)
   }
 }

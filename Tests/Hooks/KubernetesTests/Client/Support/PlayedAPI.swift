@@ -42,7 +42,7 @@ final class PlayedAPI: Sendable {
 
   /// Runs `body` with a client of a server that gives these answers.
   static func with<Result: Sendable>(
-    _ answers: [Answer], token: KubernetesAccess.Material? = nil,
+    _ answers: [Answer], token: KubernetesAccess.Source? = nil,
     readFile: @escaping FileReader = { _ in [] },
     _ body: (KubernetesClient, PlayedAPI) async throws -> Result
   ) async throws -> Result {

@@ -1,7 +1,7 @@
 import Synchronization
 
 /// What one task finds out and others wait for, each only as long as it wants to.
-package final class SharedAnswer<Value: Sendable>: Sendable {
+package final class SharedTask<Value: Sendable>: Sendable {
   private struct State {
     var value: Value?
     var waiters: [UInt64: CheckedContinuation<Value?, Never>] = [:]
@@ -11,10 +11,10 @@ package final class SharedAnswer<Value: Sendable>: Sendable {
   private let state = Mutex(State())
 
   /// Starts finding out. The task belongs to all who wait, so it cannot be the child of one of them;
-  /// `find` has to end by a deadline of its own.
-  package init(_ find: @escaping @Sendable () async -> Value) {
+  /// `operation` has to end by a deadline of its own.
+  package init(_ operation: @escaping @Sendable () async -> Value) {
     Task {
-      let value = await find()
+      let value = await operation()
       let waiting = state.withLock { state in
         defer { state.waiters = [:] }
         state.value = value

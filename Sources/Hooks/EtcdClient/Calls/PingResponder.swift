@@ -8,7 +8,7 @@ import NIOCore
 /// is bounded by what the server sends, which is the one that we chose to talk to.
 ///
 /// Frames: RFC 9113, sections 4.1 and 6.7.
-final class PingAnswering: ChannelInboundHandler {
+final class PingResponder: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -19,29 +19,29 @@ final class PingAnswering: ChannelInboundHandler {
   private static let acknowledgement: UInt8 = 1
 
   /// What is still to come of the frame that is passing.
-  private var passing = 0
+  private var remainingPayload = 0
   /// The start of a frame whose header, or whose PING, is not complete.
-  private var rest: ByteBuffer?
-  private var hasAnswered = false
+  private var partialFrame: ByteBuffer?
+  private var needsFlush = false
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     var input = unwrapInboundIn(data)
-    if var rest = rest.take() {
-      rest.writeBuffer(&input)
-      input = rest
+    if var partialFrame = partialFrame.take() {
+      partialFrame.writeBuffer(&input)
+      input = partialFrame
     }
     var start = input.readerIndex
     var index = start
     let end = input.writerIndex
-    func pass() {
+    func forward() {
       if index > start, let slice = input.getSlice(at: start, length: index - start) {
         context.fireChannelRead(wrapInboundOut(slice))
       }
     }
     while index < end {
-      if passing > 0 {
-        let count = min(passing, end - index)
-        passing -= count
+      if remainingPayload > 0 {
+        let count = min(remainingPayload, end - index)
+        remainingPayload -= count
         index += count
         continue
       }
@@ -50,24 +50,24 @@ final class PingAnswering: ChannelInboundHandler {
       }
       guard header.isPing else {
         index += Self.headerBytes
-        passing = header.length
+        remainingPayload = header.length
         continue
       }
       guard end - index >= Self.headerBytes + Self.pingBytes,
         let opaque = input.getSlice(at: index + Self.headerBytes, length: Self.pingBytes)
       else { break }
-      pass()
-      answer(opaque, context)
+      forward()
+      acknowledge(opaque, context)
       index += Self.headerBytes + Self.pingBytes
       start = index
     }
-    pass()
-    if index < end { rest = input.getSlice(at: index, length: end - index) }
+    forward()
+    if index < end { partialFrame = input.getSlice(at: index, length: end - index) }
   }
 
   func channelReadComplete(context: ChannelHandlerContext) {
-    if hasAnswered {
-      hasAnswered = false
+    if needsFlush {
+      needsFlush = false
       context.flush()
     }
     context.fireChannelReadComplete()
@@ -85,12 +85,12 @@ final class PingAnswering: ChannelInboundHandler {
     return (length, isPing)
   }
 
-  private func answer(_ opaque: ByteBuffer, _ context: ChannelHandlerContext) {
+  private func acknowledge(_ opaque: ByteBuffer, _ context: ChannelHandlerContext) {
     var frame = context.channel.allocator.buffer(capacity: Self.headerBytes + Self.pingBytes)
     frame.writeBytes([0, 0, UInt8(Self.pingBytes), Self.pingType, Self.acknowledgement])
     frame.writeInteger(0 as UInt32)
     frame.writeImmutableBuffer(opaque)
     context.write(wrapOutboundOut(frame), promise: nil)
-    hasAnswered = true
+    needsFlush = true
   }
 }

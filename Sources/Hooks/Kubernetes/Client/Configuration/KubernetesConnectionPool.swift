@@ -7,8 +7,8 @@ import Synchronization
 ///
 /// Files are read for each request, which is a few a minute: what is replaced in them counts from the
 /// next one on, and connections are opened anew only when certificates are others.
-final class KubernetesConnections: Sendable {
-  private struct Trust: Hashable {
+final class KubernetesConnectionPool: Sendable {
+  private struct TLSMaterial: Hashable {
     let authorities: [UInt8]?
     let identity: HTTPClientIdentity?
   }
@@ -16,7 +16,7 @@ final class KubernetesConnections: Sendable {
   private let access: KubernetesAccess
   private let eventLoopGroup: any EventLoopGroup
   private let readFile: FileReader
-  private let current = Mutex<(trust: Trust, upstream: HTTPUpstream)?>(nil)
+  private let current = Mutex<(material: TLSMaterial, upstream: HTTPUpstream)?>(nil)
 
   init(
     _ access: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
@@ -35,28 +35,28 @@ final class KubernetesConnections: Sendable {
         certificates: try chain.read(readFile, "client certificate"),
         key: try key.read(readFile, "client key"))
     }
-    let trust = Trust(
+    let material = TLSMaterial(
       authorities: try access.authorities?.read(readFile, "certificate authority"),
       identity: identity)
     // Made under the lock: of two that were made at once, one would be closed under its request.
     let (upstream, last) = try current.withLock { current throws(KubernetesError) in
-      if let current, current.trust == trust { return (current.upstream, nil as HTTPUpstream?) }
-      let upstream = try make(trust)
-      defer { current = (trust, upstream) }
+      if let current, current.material == material { return (current.upstream, nil as HTTPUpstream?) }
+      let upstream = try make(material)
+      defer { current = (material, upstream) }
       return (upstream, current?.upstream)
     }
     last?.shutDown()
     return upstream
   }
 
-  private func make(_ trust: Trust) throws(KubernetesError) -> HTTPUpstream {
+  private func make(_ material: TLSMaterial) throws(KubernetesError) -> HTTPUpstream {
     var configuration = HTTPUpstreamConfiguration(origin: access.server)
     configuration.address = access.address
-    configuration.authorities = trust.authorities
-    configuration.identity = trust.identity
+    configuration.authorities = material.authorities
+    configuration.identity = material.identity
     // One watch, and what is asked beside it.
     configuration.maximumConnections = 8
-    configuration.bodyIdleTimeout = KubernetesClient.longestSilence
+    configuration.bodyIdleTimeout = KubernetesClient.idleTimeout
     do throws(HTTPUpstreamError) {
       return try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup)
     } catch {

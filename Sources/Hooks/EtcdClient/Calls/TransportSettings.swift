@@ -5,7 +5,7 @@ import NIOCore
 import NIOSSL
 
 /// All that a connection to a member is made of, with the TLS files as they are on disk.
-struct TransportMaterial: Sendable, Equatable {
+struct TransportSettings: Sendable, Equatable {
   struct Files: Sendable, Equatable {
     var authority: [UInt8]?
     var certificate: [UInt8]?
@@ -67,7 +67,7 @@ struct TransportMaterial: Sendable, Equatable {
         channel.eventLoop.makeCompletedFuture {
           let pipeline = channel.pipeline.syncOperations
           let tls = try? pipeline.handler(type: NIOSSLClientHandler.self)
-          try pipeline.addHandler(PingAnswering(), position: tls.map { .after($0) } ?? .first)
+          try pipeline.addHandler(PingResponder(), position: tls.map { .after($0) } ?? .first)
         }
       }
       if let name = configuration.tls(for: address)?.serverName, name != address.host {

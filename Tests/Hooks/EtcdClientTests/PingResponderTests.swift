@@ -5,7 +5,7 @@ import Testing
 
 @testable import EtcdClient
 
-@Suite struct PingAnsweringTests {
+@Suite struct PingResponderTests {
   private static func frame(_ type: UInt8, flags: UInt8 = 0, _ payload: [UInt8]) -> [UInt8] {
     [UInt8(payload.count >> 16), UInt8(payload.count >> 8 & 0xFF), UInt8(payload.count & 0xFF)]
       + [type, flags, 0, 0, 0, 0] + payload
@@ -22,7 +22,7 @@ import Testing
     let input = others.flatMap { ping + $0 + ping }
     for size in Array(1..<Soak.size(40, soaking: input.count)) + [input.count] {
       let channel = EmbeddedChannel()
-      try channel.pipeline.syncOperations.addHandler(PingAnswering())
+      try channel.pipeline.syncOperations.addHandler(PingResponder())
       for start in stride(from: 0, to: input.count, by: size) {
         try channel.writeInbound(ByteBuffer(bytes: input[start..<min(start + size, input.count)]))
       }

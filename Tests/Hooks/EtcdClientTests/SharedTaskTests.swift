@@ -1,10 +1,10 @@
 import EtcdClient
 import Testing
 
-@Suite struct SharedAnswerTests {
+@Suite struct SharedTaskTests {
   @Test func allWhoWaitGetTheSameAnswer() async {
     let (gate, open) = AsyncStream.makeStream(of: Int.self)
-    let answer = SharedAnswer { await gate.first { _ in true } }
+    let answer = SharedTask { await gate.first { _ in true } }
     async let first = answer.value(within: .seconds(60))
     async let second = answer.value(within: .seconds(60))
     open.yield(7)
@@ -15,7 +15,7 @@ import Testing
 
   @Test func whoGivesUpDoesNotWait() async {
     let (gate, open) = AsyncStream.makeStream(of: Int.self)
-    let answer = SharedAnswer { await gate.first { _ in true } }
+    let answer = SharedTask { await gate.first { _ in true } }
     #expect(await answer.value(within: .milliseconds(1)) == nil)
     let task = Task { await answer.value(within: .seconds(3600)) }
     task.cancel()

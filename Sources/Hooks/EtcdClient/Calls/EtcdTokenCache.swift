@@ -1,30 +1,30 @@
 import Synchronization
 
 /// The token that stands for user and password, fetched once for all calls that need it.
-final class EtcdSession: Sendable {
-  typealias Answer = SharedAnswer<Result<String?, EtcdError>>
+final class EtcdTokenCache: Sendable {
+  typealias Fetch = SharedTask<Result<String?, EtcdError>>
 
   private enum State {
     case none
-    case fetching(Answer)
+    case fetching(Fetch)
     /// Nil: the cluster has authentication switched off.
-    case known(String?)
+    case cached(String?)
   }
 
   private let state = Mutex(State.none)
 
-  /// The token, by `fetch` if none is known and nobody is fetching it.
+  /// The token, by `fetch` if none is cached and nobody is fetching it.
   func token(
     within timeout: Duration, _ fetch: @escaping @Sendable () async -> Result<String?, EtcdError>
   ) async throws(EtcdError) -> String? {
-    let answer: Answer
+    let task: Fetch
     let current = state.withLock { state -> State in
       if case .none = state {
         state = .fetching(
-          Answer {
+          Fetch {
             let result = await fetch()
             self.state.withLock { state in
-              if case .success(let token) = result { state = .known(token) } else { state = .none }
+              if case .success(let token) = result { state = .cached(token) } else { state = .none }
             }
             return result
           })
@@ -32,11 +32,11 @@ final class EtcdSession: Sendable {
       return state
     }
     switch current {
-    case .known(let token): return token
-    case .fetching(let running): answer = running
+    case .cached(let token): return token
+    case .fetching(let running): task = running
     case .none: return nil
     }
-    guard let result = await answer.value(within: timeout) else {
+    guard let result = await task.value(within: timeout) else {
       throw Task.isCancelled
         ? .cancelled
         : EtcdError(.unavailable, "no token for user and password in time")
@@ -47,14 +47,14 @@ final class EtcdSession: Sendable {
   /// Forgets a token that a member refused, unless it was replaced meanwhile.
   func discard(_ token: String?) {
     state.withLock { state in
-      if case .known(token) = state { state = .none }
+      if case .cached(token) = state { state = .none }
     }
   }
 
-  /// The token if it is known; the outer nil: it has to be fetched.
-  var known: String?? {
+  /// The token if it is cached; the outer nil: it has to be fetched.
+  var cached: String?? {
     state.withLock { state in
-      if case .known(let token) = state { .some(token) } else { nil }
+      if case .cached(let token) = state { .some(token) } else { nil }
     }
   }
 }
