@@ -38,7 +38,9 @@ package struct EtcdAddress: Sendable, Hashable, CustomStringConvertible {
         problems.append(error.message)
       }
     }
-    guard problems.isEmpty else { throw EtcdError(.configuration, problems.joined(separator: "; ")) }
+    guard problems.isEmpty else {
+      throw EtcdError(.configuration, problems.joined(separator: "; "))
+    }
     return addresses
   }
 
@@ -48,7 +50,9 @@ package struct EtcdAddress: Sendable, Hashable, CustomStringConvertible {
     var text = text.drop(while: \.isWhitespace)
     while text.last?.isWhitespace == true { text.removeLast() }
     let subject = mayQuote ? "\(subject) '\(text.prefix(100))'" : subject
-    func invalid(_ reason: String) -> EtcdError { EtcdError(.configuration, "\(subject) \(reason)") }
+    func invalid(_ reason: String) -> EtcdError {
+      EtcdError(.configuration, "\(subject) \(reason)")
+    }
 
     guard !text.contains("@") else {
       throw invalid("has credentials: set them with their own options, not in an address")

@@ -3,14 +3,13 @@ package import NIOCore
 import ServiceLifecycle
 import Synchronization
 
-/// A cluster of etcd, by its v3 interface: 3.4 and later.
+/// A client for the v3 gRPC API of an etcd cluster, version 3.4 or later.
 ///
-/// One connection to each member from each event loop of the group. A call goes to one member; if
-/// that does not answer within its attempt time, or says that it cannot serve now, the next one is
-/// asked, until the deadline. A member that failed is asked last until a probe in the background
-/// finds it well.
+/// It has one connection to each member from each event loop. A call goes to one member and fails
+/// over to the next if that member times out or is unavailable, until the call's timeout. A failed
+/// member is tried last until a background probe finds it healthy.
 ///
-/// A call that was repeated may have been run by several members: see
+/// A retried call may be applied by more than one member. See
 /// ``EtcdTransactionResult/mayHaveRunBefore`` and ``EtcdError/mayHaveRun``.
 package final class EtcdClient: Service, Sendable {
   package let addresses: [EtcdAddress]
@@ -47,8 +46,8 @@ package final class EtcdClient: Service, Sendable {
 
   /// Runs a transaction.
   ///
-  /// - Parameter isRepeatable: whether it may be sent to another member when one that did not answer
-  ///   may have run it. Then ``EtcdTransactionResult/mayHaveRunBefore`` tells.
+  /// If `isRepeatable` is true, it is retried on another member even if an unresponsive one may
+  /// have applied it. ``EtcdTransactionResult/mayHaveRunBefore`` reports that case.
   package func transaction(
     _ transaction: EtcdTransaction, isRepeatable: Bool, timeout: Duration
   ) async throws(EtcdError) -> EtcdTransactionResult {
@@ -66,7 +65,7 @@ package final class EtcdClient: Service, Sendable {
     return EtcdTransactionResult(result.response, mayHaveRunBefore: result.mayHaveRunBefore)
   }
 
-  /// Reads, linearizably: nothing older than what was there when the call was made.
+  /// Performs a linearizable read, which sees every write that completed before the call.
   package func range(
     _ range: EtcdRange, timeout: Duration
   ) async throws(EtcdError) -> EtcdRangeResult {
@@ -76,22 +75,25 @@ package final class EtcdClient: Service, Sendable {
     return EtcdRangeResult(result.response)
   }
 
-  /// Reads one key; nil if it is not there.
+  /// Reads one key. Returns nil if it does not exist.
   package func get(_ key: String, timeout: Duration) async throws(EtcdError) -> EtcdKeyValue? {
     try await range(EtcdRange(.key(key)), timeout: timeout).keyValues.first
   }
 
-  /// Hands every change in a range to `handle`, in order and none twice, until that returns false.
+  /// Passes every change in a range to `handle`, in order and exactly once, until that returns
+  /// false.
   ///
-  /// The next changes are read when `handle` has returned, so nothing piles up here. If a member
-  /// fails, the watch goes on at another from the revision that it had reached.
+  /// The next changes are read only after `handle` returns, which applies backpressure. If a member
+  /// fails, the watch resumes on another from the revision that it had reached.
   ///
   /// - Parameters:
-  ///   - revision: the first to report; nil: what changes from now on. `onStart` is called when the
-  ///     watch is set up: what changes after that is reported.
-  /// - Throws: ``EtcdError`` (`compacted` if a revision is gone: read all anew; `denied`, `refused`,
-  ///   and `unavailable` if no member could be watched for as long as `retryTimeout`), what `handle`
-  ///   throws, and `CancellationError`.
+  ///   - range: The keys to watch.
+  ///   - revision: The first revision to report, or nil for changes from now on.
+  ///   - retryTimeout: How long to keep retrying while no member responds.
+  ///   - onStart: Called when the watch is established. Every later change is reported.
+  ///   - handle: Receives each batch of changes.
+  /// - Throws: ``EtcdError``, `CancellationError`, or the error of `handle`. After `compacted`,
+  ///   read the range again and start a new watch.
   package func watch(
     _ range: EtcdKeyRange, from revision: Int64? = nil, retryTimeout: Duration = .seconds(30),
     onStart: @escaping @Sendable () -> Void = {},
@@ -103,12 +105,13 @@ package final class EtcdClient: Service, Sendable {
 
   // MARK: Leases
 
-  /// Grants a lease. A repeated call may leave one behind that nobody knows; it runs out.
+  /// Grants a lease. A retry may leave an unused lease behind, which expires.
   ///
   /// - Parameters:
-  ///   - ttl: rounded up to whole seconds.
-  ///   - lease: the id to give it; nil: the server chooses. A repeated call with a chosen id may
-  ///     find it in use by its own first attempt, which is no error then.
+  ///   - ttl: The TTL, rounded up to whole seconds.
+  ///   - lease: The ID to use, or nil to let the server choose. It is not an error if a retry finds
+  ///     the ID in use by its own first attempt.
+  ///   - timeout: The time limit, including retries.
   package func grantLease(
     ttl: Duration, as lease: EtcdLease? = nil, timeout: Duration
   ) async throws(EtcdError) -> EtcdLeaseGrant {
@@ -134,14 +137,13 @@ package final class EtcdClient: Service, Sendable {
     }
   }
 
-  /// Starts a lease's time anew.
+  /// Resets a lease's TTL.
   ///
-  /// Each call is a stream of its own with one request: it fails over to another member like every
-  /// other call does, whereas a shared stream through a member that stands still would hold up all
-  /// leases until it is found out.
+  /// Each call opens its own stream, so it fails over like any other call. A shared stream to a
+  /// stalled member would block all leases until the stall is detected.
   ///
-  /// A member that was the leader until just now may answer for a lease that its successor let run
-  /// out. Who must know compares ``EtcdResponseHeader/raftTerm`` with that of a linearizable read after it.
+  /// A recently deposed leader may renew a lease that its successor has expired. To detect this,
+  /// compare ``EtcdResponseHeader/raftTerm`` with that of a later linearizable read.
   package func keepAlive(
     _ lease: EtcdLease, timeout: Duration
   ) async throws(EtcdError) -> EtcdKeepAlive {
@@ -151,15 +153,17 @@ package final class EtcdClient: Service, Sendable {
       Etcdserverpb_Lease.Method.LeaseKeepAlive.descriptor, request, timeout: timeout
     ).response
     guard response.id == lease.id else {
-      throw EtcdError(.malformedResponse, "LeaseKeepAlive: another lease", mayHaveRun: true)
+      throw EtcdError(
+        .malformedResponse, "LeaseKeepAlive: the response is for another lease", mayHaveRun: true)
     }
     return EtcdKeepAlive(
-      ttl: response.ttl > 0 ? .seconds(response.ttl) : nil, header: EtcdResponseHeader(response.header))
+      ttl: response.ttl > 0 ? .seconds(response.ttl) : nil,
+      header: EtcdResponseHeader(response.header))
   }
 
-  /// Ends a lease, and deletes the keys that have it.
+  /// Revokes a lease and deletes its keys.
   ///
-  /// - Returns: false if there was none.
+  /// - Returns: False if the lease did not exist.
   @discardableResult
   package func revoke(_ lease: EtcdLease, timeout: Duration) async throws(EtcdError) -> Bool {
     var request = Etcdserverpb_LeaseRevokeRequest()
@@ -193,7 +197,7 @@ package final class EtcdClient: Service, Sendable {
 
   // MARK: Maintenance
 
-  /// Asks every member for its status, each within `timeout`; those that do not answer are left out.
+  /// Requests every member's status in parallel. Members that do not respond in time are omitted.
   package func statuses(timeout: Duration) async -> [EtcdMemberStatus] {
     await withTaskGroup(of: EtcdMemberStatus?.self) { group in
       for endpoint in cluster.endpoints {
@@ -212,7 +216,7 @@ package final class EtcdClient: Service, Sendable {
     }
   }
 
-  /// Whether the cluster has run out of its space quota: then it only reads and deletes.
+  /// Whether the cluster has exceeded its space quota, so that it accepts only reads and deletes.
   package func isOutOfSpace(timeout: Duration) async throws(EtcdError) -> Bool {
     var request = Etcdserverpb_AlarmRequest()
     request.action = .get
@@ -223,7 +227,7 @@ package final class EtcdClient: Service, Sendable {
   }
 }
 
-/// What one member says of itself.
+/// The status that one member reports.
 package struct EtcdMemberStatus: Sendable, Hashable {
   package let member: EtcdAddress
   package let version: String

@@ -1,29 +1,29 @@
-/// How to reach a cluster, and how long to wait for its members.
+/// The addresses, credentials and timeouts of an ``EtcdClient``.
 package struct EtcdConfiguration: Sendable {
-  /// Members of one cluster. At least one.
+  /// The members of one cluster. There must be at least one.
   package var addresses: [EtcdAddress]
   package var credentials: EtcdCredentials?
-  /// TLS with these files; nil for plain TCP, or for TLS with the system's authorities where the
-  /// address says `https://`.
+  /// The TLS files. If nil, `https://` addresses use the system's trust roots and others use plain
+  /// TCP.
   package var tls: EtcdTLS?
-  /// How long one member may take before the next is asked. A lone member gets all the time that
-  /// the call has.
+  /// The timeout for one member before the next is tried. A single member gets the call's whole
+  /// timeout.
   package var attemptTimeout = Duration.milliseconds(500)
-  /// Between rounds in which no member could do what was asked, such as during an election.
+  /// The pause after every member has failed, such as during an election.
   package var retryInterval = Duration.milliseconds(50)
-  /// How often a member that failed is asked whether it is well again. Until then it is asked last.
+  /// How often a failed member's health is probed.
   package var probeInterval = Duration.milliseconds(500)
-  /// The first and the longest wait between attempts to connect; jittered.
+  /// The initial and maximum backoff between connection attempts, before jitter.
   package var reconnectDelays: ClosedRange<Duration> = .milliseconds(50) ... .seconds(1)
-  /// A connection on which calls wait and nothing came for so long is asked for a sign of life.
+  /// How long a connection with outstanding calls may be idle before it is pinged.
   package var keepaliveInterval = Duration.seconds(10)
-  /// How long that sign may take before the connection is closed.
+  /// How long to wait for the ping's acknowledgement before closing the connection.
   package var keepaliveTimeout = Duration.seconds(5)
-  /// The largest message that is read; a larger one fails its call.
+  /// The size limit of a request or response. A larger message fails its call.
   package var maximumMessageBytes = 8 << 20
-  /// Told of every attempt at a member, except those that the caller gave up. Must not block.
+  /// Called after every attempt that was not cancelled. It must not block.
   package var observer: (@Sendable (EtcdAttempt) -> Void)?
-  /// Which of the addresses to prefer; nil: any, so that clients spread over the members.
+  /// The index of the member to try first. If nil, a random one is chosen to spread the load.
   package var preferredMember: Int?
 
   package init(
@@ -37,24 +37,25 @@ package struct EtcdConfiguration: Sendable {
   func tls(for address: EtcdAddress) -> EtcdTLS? { tls ?? (address.usesTLS ? EtcdTLS() : nil) }
 }
 
-/// What became of one call to one member.
+/// The outcome of one attempt of a call on one member, for metrics.
 package struct EtcdAttempt: Sendable {
   package let member: EtcdAddress
   package let duration: Duration
-  /// It did not answer, or could not serve. What etcd refuses is no failure of the member.
+  /// Whether the member timed out or was unavailable. A rejected request does not count.
   package let isFailure: Bool
 }
 
-/// Files and names for TLS. When calls fail, the files are looked at again and what changed is used
-/// for the next connection, so that replaced certificates are picked up.
+/// The TLS settings of an ``EtcdClient``.
+///
+/// The files are read again when calls fail, so rotated certificates are picked up.
 package struct EtcdTLS: Sendable, Hashable {
-  /// PEM: who may sign the server's certificate; nil for the system's authorities.
+  /// The path of the PEM trust roots, or nil for the system's.
   package var authorityFile: String?
-  /// PEM: the client's certificate chain, leaf first. Needs a key.
+  /// The path of the PEM client certificate chain, leaf first. Requires `keyFile`.
   package var certificateFile: String?
-  /// PEM: the client's private key.
+  /// The path of the PEM client private key.
   package var keyFile: String?
-  /// The DNS name that the server's certificate has to bear, if not the address's host.
+  /// The DNS name to verify in the server's certificate, if it differs from the address's host.
   package var serverName: String?
 
   package init(
@@ -68,7 +69,7 @@ package struct EtcdTLS: Sendable, Hashable {
   }
 }
 
-/// What the client says to be let in. Secret: descriptions and mirrors never show it.
+/// An etcd user and password. Descriptions and reflection redact them.
 package struct EtcdCredentials: Sendable, Hashable {
   package let username: String
   package let password: String

@@ -1,42 +1,43 @@
-/// Why a call has no answer, or what etcd answered instead of one.
+/// A failed etcd call.
 package struct EtcdError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// No member did what was asked until the deadline; ``EtcdError/failures`` says why.
+    /// No member completed the call before its deadline. See ``EtcdError/failures``.
     case unavailable
-    /// The calling task was cancelled: neither a failure nor an answer.
+    /// The calling task was cancelled.
     case cancelled
-    /// User and password are wrong, or do not allow the call.
+    /// The credentials are wrong or lack permission.
     case denied
-    /// There is no such lease (any more).
+    /// The lease does not exist or has expired.
     case leaseNotFound
     /// The lease id is in use.
     case leaseExists
-    /// A revision was asked for that is gone; the oldest that is there, 0 if unknown.
+    /// The revision has been compacted. The payload is the oldest available one, or 0 if unknown.
     case compacted(oldest: Int64)
-    /// The cluster's quota is used up: it only reads and deletes until an operator makes room.
+    /// The cluster has exceeded its space quota and accepts only reads and deletes.
     case noSpace
-    /// etcd refused the call for another reason: trying again will not help.
+    /// etcd rejected the call for another reason. Retrying will not help.
     case refused
-    /// A member sent what is no answer to the call.
+    /// A member sent an invalid response.
     case malformedResponse
-    /// An address, a certificate file or a setting is wrong: trying again will not help.
+    /// An address, a certificate file or a setting is invalid. Retrying will not help.
     case configuration
   }
 
-  /// One member that did not do its part.
+  /// The failure of one member.
   package struct MemberFailure: Sendable, Hashable {
     package let member: String
     package let reason: String
   }
 
   package let kind: Kind
-  /// What was tried and what came of it; empty where the members' failures say it all.
+  /// What failed. It is empty if `failures` is the whole explanation.
   package let message: String
-  /// Who failed, and how: the last failure of each member.
+  /// The last failure of each member.
   package let failures: [MemberFailure]
-  /// The call was handed to a member that may have run it, or may run it yet. False means that it
-  /// certainly has not and will not; but the write that exceeds the quota is done, and then answered
-  /// with ``Kind/noSpace``.
+  /// Whether a member may have applied the call, or may still apply it.
+  ///
+  /// If false, the call has no effect, with one exception: the write that exceeds the quota is
+  /// applied and then fails with ``Kind/noSpace``.
   package let mayHaveRun: Bool
 
   package init(
@@ -51,10 +52,9 @@ package struct EtcdError: Error, Sendable, CustomStringConvertible {
   /// The error for a cancelled task.
   package static let cancelled = EtcdError(.cancelled, "cancelled")
 
-  /// One line: what happened, and how each member failed.
   package var description: String {
     let list = failures.map { "\($0.member): \($0.reason)" }.joined(separator: "; ")
-    if message.isEmpty { return "etcd: \(list.isEmpty ? "no member answered" : list)" }
+    if message.isEmpty { return "etcd: \(list.isEmpty ? "no member responded" : list)" }
     return list.isEmpty ? "etcd: \(message)" : "etcd: \(message) (\(list))"
   }
 }

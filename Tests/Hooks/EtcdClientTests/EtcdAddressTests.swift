@@ -20,7 +20,8 @@ import Testing
   @Test(arguments: [
     ("", "is empty"), ("redis://host", "scheme"), ("host:0", "port"), ("host:65536", "port"),
     ("host:x", "port"), ("host:+1", "port"), ("host:", "port"), (":2379", "no host"),
-    ("ho st", "neither a DNS name"), ("::1", "brackets"), ("[::1", "brackets"), ("[host]:1", "brackets"),
+    ("ho st", "neither a DNS name"), ("::1", "brackets"), ("[::1", "brackets"),
+    ("[host]:1", "brackets"),
     ("[::1]2379", "brackets"), ("host/1", "path"), ("http://host/v3", "path"),
     ("http://host?a=b", "path"), ("http://", "no host"), ("user:secret@host", "credentials"),
     ("https://user:secret@host", "credentials"),

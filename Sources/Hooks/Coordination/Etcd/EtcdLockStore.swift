@@ -421,7 +421,9 @@ package final class EtcdLockStore: LockStore {
   }
 
   package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
-    etcd.inBackground { _ = try await self.release(key, token: token, podUID: podUID, deadline: $0) }
+    etcd.inBackground {
+      _ = try await self.release(key, token: token, podUID: podUID, deadline: $0)
+    }
   }
 
   // MARK: Reading

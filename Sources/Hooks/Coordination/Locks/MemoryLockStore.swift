@@ -40,7 +40,9 @@ package final class MemoryLockStore: LockStore {
   ) async throws(StoreError) -> LockAcquisition {
     let now = time.now
     return state.withLock { state in
-      let place = waiter.map { state.waitQueues[key, default: MemoryWaitQueue()].join($0, holder, now: now) }
+      let place = waiter.map {
+        state.waitQueues[key, default: MemoryWaitQueue()].join($0, holder, now: now)
+      }
       if let entry = state.live(key, at: now) {
         return .taken(ownership(entry, place: place, at: now))
       }

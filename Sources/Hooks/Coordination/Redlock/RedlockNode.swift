@@ -47,7 +47,8 @@ struct RedlockNode: Sendable {
     _ keys: RedlockKeys, _ waiter: Waiter, timeout: Duration
   ) async throws(RedisError) {
     _ = try await server.run(
-      RedlockScripts.leaveLine, [keys.lock] + keys.waitQueue.all, [waiter.id, keys.waitQueue.wake], timeout)
+      RedlockScripts.leaveLine, [keys.lock] + keys.waitQueue.all, [waiter.id, keys.waitQueue.wake],
+      timeout)
   }
 
   func extend(

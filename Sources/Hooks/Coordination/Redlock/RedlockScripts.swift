@@ -29,37 +29,39 @@ enum RedlockScripts {
   ///   waiter, ahead, arrival} if free but another waiter is ahead.
   static let acquire = RedisScript(
     name: "acquire",
-    source: "local arrivals, seen, names = KEYS[3], KEYS[4], KEYS[5]\n" + RedisWaitQueueScripts.prelude + """
-      local ahead, arrival = 0, 0
-      if ARGV[4] then
-        local now = microseconds()
-        prune(now)
-        ahead, arrival = join(ARGV[4], ARGV[5], ARGV[6], now)
-      else
-        ahead = length()
-      end
-      local current = redis.call('GET', KEYS[1])
-      if current then
-        return {0, current, redis.call('PTTL', KEYS[1]), ahead, arrival}
-      end
-      if ahead > 0 then
-        return {2, waiting()[1] or '', ahead, arrival}
-      end
-      local counter = redis.call('INCR', KEYS[2])
-      redis.call('PEXPIRE', KEYS[2], ARGV[3])
-      redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
-      if ARGV[4] then leave(ARGV[4]) end
-      return {1, counter}
-      """)
+    source: "local arrivals, seen, names = KEYS[3], KEYS[4], KEYS[5]\n"
+      + RedisWaitQueueScripts.prelude + """
+        local ahead, arrival = 0, 0
+        if ARGV[4] then
+          local now = microseconds()
+          prune(now)
+          ahead, arrival = join(ARGV[4], ARGV[5], ARGV[6], now)
+        else
+          ahead = length()
+        end
+        local current = redis.call('GET', KEYS[1])
+        if current then
+          return {0, current, redis.call('PTTL', KEYS[1]), ahead, arrival}
+        end
+        if ahead > 0 then
+          return {2, waiting()[1] or '', ahead, arrival}
+        end
+        local counter = redis.call('INCR', KEYS[2])
+        redis.call('PEXPIRE', KEYS[2], ARGV[3])
+        redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
+        if ARGV[4] then leave(ARGV[4]) end
+        return {1, counter}
+        """)
 
   /// KEYS: lock, wait queue. ARGV: waiter ID, prefix of the wakeup lists.
   static let leaveLine = RedisScript(
     name: "leaveLine",
-    source: "local arrivals, seen, names = KEYS[2], KEYS[3], KEYS[4]\n" + RedisWaitQueueScripts.prelude + """
-      leave(ARGV[1])
-      if redis.call('EXISTS', KEYS[1]) == 0 then wake(ARGV[2], 1) end
-      return 1
-      """)
+    source: "local arrivals, seen, names = KEYS[2], KEYS[3], KEYS[4]\n"
+      + RedisWaitQueueScripts.prelude + """
+        leave(ARGV[1])
+        if redis.call('EXISTS', KEYS[1]) == 0 then wake(ARGV[2], 1) end
+        return 1
+        """)
 
   /// Renews and binds the lock.
   ///
@@ -155,24 +157,26 @@ enum RedlockScripts {
   /// - Returns: 1, or 0 if there was nothing to release.
   static let release = RedisScript(
     name: "release",
-    source: "local arrivals, seen, names = KEYS[3], KEYS[4], KEYS[5]\n" + RedisWaitQueueScripts.prelude + ownership
-      + """
-      local current = redis.call('GET', KEYS[1])
-      if not current or not owns(current, ARGV[1], ARGV[2]) then return 0 end
-      redis.call('DEL', KEYS[1])
-      if ARGV[2] ~= '' then redis.call('DEL', KEYS[2]) end
-      if ARGV[3] ~= '' then wake(ARGV[3], 1) end
-      return 1
-      """)
+    source: "local arrivals, seen, names = KEYS[3], KEYS[4], KEYS[5]\n"
+      + RedisWaitQueueScripts.prelude + ownership
+        + """
+        local current = redis.call('GET', KEYS[1])
+        if not current or not owns(current, ARGV[1], ARGV[2]) then return 0 end
+        redis.call('DEL', KEYS[1])
+        if ARGV[2] ~= '' then redis.call('DEL', KEYS[2]) end
+        if ARGV[3] ~= '' then wake(ARGV[3], 1) end
+        return 1
+        """)
 
   /// Returns {value or '', TTL (-2 if free), counter, start record or '', waiters}. Read-only.
   static let inspect = RedisScript(
     name: "inspect",
-    source: "local arrivals, seen, names = KEYS[4], KEYS[5], KEYS[6]\n" + RedisWaitQueueScripts.prelude + """
-      return {
-        redis.call('GET', KEYS[1]) or '', redis.call('PTTL', KEYS[1]),
-        tonumber(redis.call('GET', KEYS[2]) or '0') or 0, redis.call('GET', KEYS[3]) or '',
-        waiting()
-      }
-      """)
+    source: "local arrivals, seen, names = KEYS[4], KEYS[5], KEYS[6]\n"
+      + RedisWaitQueueScripts.prelude + """
+        return {
+          redis.call('GET', KEYS[1]) or '', redis.call('PTTL', KEYS[1]),
+          tonumber(redis.call('GET', KEYS[2]) or '0') or 0, redis.call('GET', KEYS[3]) or '',
+          waiting()
+        }
+        """)
 }

@@ -89,14 +89,17 @@ package final class RedlockStore: LockStore {
       case .taken(let owner): return .taken(owner)
       case .unavailable:
         // The deadline shortened this attempt, so its timeouts say nothing about the servers.
-        if let lastSplit, isNearDeadline, !Task.isCancelled { throw error(.contended, lastSplit, key) }
+        if let lastSplit, isNearDeadline, !Task.isCancelled {
+          throw error(.contended, lastSplit, key)
+        }
         throw unavailable(tally, key)
       case .split: lastSplit = isNearDeadline ? lastSplit ?? tally : tally
       }
       // Jitter separates the contenders that split the vote.
       let delay = backoff.next()
       guard time.now + delay < deadline, (try? await time.sleep(for: delay)) != nil else {
-        throw Task.isCancelled ? unavailable(tally, key) : error(.contended, lastSplit ?? tally, key)
+        throw Task.isCancelled
+          ? unavailable(tally, key) : error(.contended, lastSplit ?? tally, key)
       }
     }
   }
@@ -188,9 +191,9 @@ package final class RedlockStore: LockStore {
     let keys = keys(of: key)
     let timeout = timeout(until: deadline)
     let tally = await vote { node throws(RedisError) in
-        try await node.leaveLine(keys, waiter, timeout: timeout)
-        return .free
-      }
+      try await node.leaveLine(keys, waiter, timeout: timeout)
+      return .free
+    }
     if tally.free.count < quorum { throw unavailable(tally, key) }
   }
 
@@ -230,10 +233,10 @@ package final class RedlockStore: LockStore {
     let timeout = timeout(until: deadline)
     // Wait for every server, to find the ones that lost the lock.
     let tally = await vote { node throws(RedisError) in
-        try await node.extend(
-          keys, record: record, podUID: podUID, fencingToken: lease.fencingToken,
-          isOpened: lease.isOpened, ttl: ttl, timeout: timeout)
-      }
+      try await node.extend(
+        keys, record: record, podUID: podUID, fencingToken: lease.fencingToken,
+        isOpened: lease.isOpened, ttl: ttl, timeout: timeout)
+    }
     guard tally.ours.count >= quorum else {
       if tally.isCertainlyNotOurs || tally.majorityOwner != nil {
         return .notHeld(tally.majorityOwner ?? tally.others.first?.owner)
@@ -320,9 +323,9 @@ package final class RedlockStore: LockStore {
     let keys = keys(of: key)
     let timeout = timeout(until: deadline)
     let tally = await vote { node throws(RedisError) in
-        try await node.forgetOpened(keys, podUID: podUID, timeout: timeout)
-        return .free
-      }
+      try await node.forgetOpened(keys, podUID: podUID, timeout: timeout)
+      return .free
+    }
     // Without a quorum, a later read could still find the record.
     if tally.free.count < quorum { throw unavailable(tally, key) }
   }
@@ -336,10 +339,10 @@ package final class RedlockStore: LockStore {
     strayTokens.withLock { $0.forget(key) }
     // Send to all servers, even failing ones. The lock is free once a quorum has deleted it.
     let tally = await vote(on: lane) { node throws(RedisError) in
-        try await node.release(
-          keys, token: token, podUID: podUID, wakesWaiter: true, timeout: timeout)
-          ? .ours(counter: 0) : .free
-      }
+      try await node.release(
+        keys, token: token, podUID: podUID, wakesWaiter: true, timeout: timeout)
+        ? .ours(counter: 0) : .free
+    }
     if tally.failures.count > nodes.count - quorum { throw unavailable(tally, key) }
     // An unavailable server may come back with the lock, so keep trying it in the background.
     scheduleRelease(key, token: token, podUID: podUID, on: tally.failures.map(\.node), lane: lane)
@@ -347,7 +350,8 @@ package final class RedlockStore: LockStore {
   }
 
   package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
-    scheduleRelease(key, token: token, podUID: podUID, on: Array(nodes.indices), lane: lanes.current)
+    scheduleRelease(
+      key, token: token, podUID: podUID, on: Array(nodes.indices), lane: lanes.current)
   }
 
   /// - Parameter lane: The connections that carried the original request. A connection preserves
@@ -421,13 +425,13 @@ package final class RedlockStore: LockStore {
 
   package func members(deadline: Duration) async -> [StoreMember] {
     let timeout = timeout(until: deadline)
-    let (_, tally) = await collect { node throws(RedisError) in try await node.ping(timeout: timeout)
+    let (_, tally) = await collect { node throws(RedisError) in
+      try await node.ping(timeout: timeout)
     }
     return nodes.enumerated().map { index, node in
       StoreMember(name: node.name, fault: tally.failures.first { $0.node == index }?.reason)
     }
   }
-
 
   // MARK: Requests
 
@@ -525,4 +529,3 @@ extension QuorumTally {
     }
   }
 }
-

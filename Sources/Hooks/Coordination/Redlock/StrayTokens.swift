@@ -17,7 +17,8 @@ struct StrayTokens {
   ///   - now: The time after the responses arrived.
   /// - Returns: The tokens that were first seen at least `minimumAge` before `start`.
   mutating func observe(
-    _ tokens: Set<Token>, of key: NamespacedKey, start: Duration, now: Duration, minimumAge: Duration
+    _ tokens: Set<Token>, of key: NamespacedKey, start: Duration, now: Duration,
+    minimumAge: Duration
   ) -> Set<Token> {
     if tokens.isEmpty {
       forget(key)

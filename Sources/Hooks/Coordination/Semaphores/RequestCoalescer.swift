@@ -136,7 +136,9 @@ final class RequestCoalescer: Sendable {
       state.groups[key]?.inBatch = []
       return followers
     }
-    for follower in followers { follower.continuation.resume(returning: .follower(.success(counts))) }
+    for follower in followers {
+      follower.continuation.resume(returning: .follower(.success(counts)))
+    }
   }
 
   /// Ends the leader's turn after it has released the lock, and promotes the next follower.

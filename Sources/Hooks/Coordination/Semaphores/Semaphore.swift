@@ -166,7 +166,8 @@ package final class Semaphore: Sendable {
         }
       } catch {
         // If the deadline interrupted a retry, report the lock's owner and not the timeout.
-        guard let owner, error.kind == .noQuorum, RequestCoalescer.isAtDeadline(deadline, time.now) else {
+        guard let owner, error.kind == .noQuorum, RequestCoalescer.isAtDeadline(deadline, time.now)
+        else {
           throw .store(error)
         }
         throw .lockHeld(key, by: owner.record, timeLeft: owner.timeLeft)
@@ -183,4 +184,3 @@ package final class Semaphore: Sendable {
     }
   }
 }
-

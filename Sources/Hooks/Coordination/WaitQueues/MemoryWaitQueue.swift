@@ -24,7 +24,8 @@ struct MemoryWaitQueue: Sendable {
       return Place(ahead: index, arrival: members[index].arrival)
     }
     let next = (members.last?.arrival ?? 0) + 1
-    let member = Member(id: waiter.id, arrival: waiter.arrival ?? next, holder: holder, lastSeen: now)
+    let member = Member(
+      id: waiter.id, arrival: waiter.arrival ?? next, holder: holder, lastSeen: now)
     let index = members.firstIndex { $0.arrival > member.arrival } ?? members.endIndex
     members.insert(member, at: index)
     return Place(ahead: index, arrival: member.arrival)

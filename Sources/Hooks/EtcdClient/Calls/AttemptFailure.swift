@@ -1,22 +1,21 @@
 import GRPCCore
 
-/// Why one member gave no answer to a call.
+/// The failure of one attempt of a call on one member.
 struct AttemptFailure: Error {
   enum Kind {
-    /// It may be another's turn: the member is away, silent, or has no leader.
+    /// The member is unreachable or has no leader. Another member may succeed.
     case transient
-    /// The time of the attempt was up.
     case timedOut
     case cancelled
-    /// The token that was sent is unknown or too old there.
+    /// The member does not know the auth token, or it has expired.
     case tokenRejected
-    /// An answer that any other member would give too.
+    /// An error that every member would return.
     case permanent(EtcdError.Kind)
   }
 
   let kind: Kind
   let reason: String
-  /// The request was on its way.
+  /// Whether the request was sent and may have been applied.
   let mayHaveRun: Bool
 
   init(_ kind: Kind, _ reason: String, mayHaveRun: Bool) {
@@ -35,11 +34,11 @@ struct AttemptFailure: Error {
     }
   }
 
-  /// What a member, or the connection to it, said instead of an answer.
+  /// Classifies a gRPC status from a member or from the transport.
   ///
-  /// - Parameter wasSent: whether the request was on its way by then.
+  /// - Parameter wasSent: Whether the request had been sent.
   init(code: Status.Code, message: String, cause: (any Error)? = nil, wasSent: Bool) {
-    // The library's own words for "not connected" only stand in front of the reason.
+    // Remove the gRPC library's boilerplate before the actual reason.
     let message = message.replacing(
       "Channel is in a transient failure state and 'wait for ready' isn't enabled. ", with: "")
     let reason = cause.map { "\(message): \($0)" } ?? message
@@ -73,7 +72,7 @@ struct AttemptFailure: Error {
   }
 }
 
-/// What the attempts of a call came to so far.
+/// The failures of a call's attempts so far, by member.
 struct AttemptLog {
   private var reasons: [String?]
   private(set) var mayHaveRun = false
@@ -84,13 +83,13 @@ struct AttemptLog {
   mutating func record(_ failure: AttemptFailure, at index: Int) {
     isEmpty = false
     mayHaveRun = mayHaveRun || failure.mayHaveRun
-    // That the last attempt was cut short while it connected says less than why others failed.
+    // A timeout while connecting is less informative than the member's earlier failure.
     if case .timedOut = failure.kind, !failure.mayHaveRun, reasons[index] != nil { return }
     reasons[index] = failure.reason
   }
 
   func unavailable(_ endpoints: [EtcdEndpoint]) -> EtcdError {
-    error(.unavailable, isEmpty ? "no time was left to ask a member" : "", endpoints)
+    error(.unavailable, isEmpty ? "the deadline passed before a request was sent" : "", endpoints)
   }
 
   func error(

@@ -1,10 +1,10 @@
 import NIOCore
 import Synchronization
 
-/// Cancels calls whose time is up.
+/// Cancels calls that exceed their deadlines.
 ///
-/// One timer looks at all calls now and then while there are any, which is cheaper than a timer for
-/// each of thousands per second that almost never fires.
+/// One periodic timer checks all running calls. At thousands of calls per second, that is cheaper
+/// than a timer for each call that almost never fires.
 final class CallDeadlines: Sendable {
   private struct Entry: Sendable {
     let deadline: NIODeadline
@@ -24,7 +24,7 @@ final class CallDeadlines: Sendable {
 
   init(eventLoop: any EventLoop) { self.eventLoop = eventLoop }
 
-  /// Calls `cancel` once after `deadline`, unless the entry is removed before.
+  /// Calls `cancel` once after `deadline`, unless the returned ID is removed first.
   func add(_ deadline: NIODeadline, cancel: @escaping @Sendable () -> Void) -> UInt64 {
     let (id, startsTicking) = state.withLock { state in
       state.lastID += 1

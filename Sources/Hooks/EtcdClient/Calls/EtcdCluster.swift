@@ -9,11 +9,10 @@ import Synchronization
 /// Routes calls to the members of a cluster, with failover and authentication.
 final class EtcdCluster: Sendable {
   private let configuration: EtcdConfiguration
-  /// The members, once for each event loop that has connections of its own to them: what runs there
-  /// uses these without a change of thread.
+  /// One set of connections for each event loop, so that calls need no thread hop.
   private let lanes: EventLoopLanes<[EtcdEndpoint]>
   private let tokenCache = EtcdTokenCache()
-  /// The member that calls begin with.
+  /// The index of the member that calls try first.
   private let preferred: Atomic<Int>
 
   init(
@@ -42,23 +41,22 @@ final class EtcdCluster: Sendable {
     }
   }
 
-  /// The members, by the connections of the event loop that this runs on.
+  /// The current event loop's connections.
   var endpoints: [EtcdEndpoint] { lanes[lanes.current] }
 
-  /// The members that failed, on any connection, and have not been found well since.
   var failingMembers: [EtcdAddress] {
     configuration.addresses.indices.filter { index in
       lanes.all.contains { $0[index].failedAt != nil }
     }.map { configuration.addresses[$0] }
   }
 
-  /// Members in the order in which they are asked: the preferred one and those behind it, those that
-  /// failed last, the one that failed longest ago first.
+  /// Returns the order in which to try the members. Healthy ones come first, starting at the
+  /// preferred one. Failing ones follow, least recently failed first.
   private func order(of endpoints: [EtcdEndpoint]) -> [Int] {
     if endpoints.count == 1 { return [0] }
     let first = preferred.load(ordering: .relaxed)
     if endpoints[first].failedAt == nil {
-      // The usual case needs no sorting: the others only matter when this one fails.
+      // The common case needs no sorting, because the rest matter only if this member fails.
       return endpoints.indices.map { ($0 + first) % endpoints.count }
     }
     let failedAt = endpoints.map(\.failedAt)
@@ -73,16 +71,16 @@ final class EtcdCluster: Sendable {
 
   // MARK: Calls
 
-  /// An answer, and whether an earlier attempt may have been run too.
+  /// A response, and whether an earlier attempt may also have been applied.
   struct CallResult<Response: Message> {
     let response: Response
     let mayHaveRunBefore: Bool
   }
 
-  /// Asks one member after the other until one has done it.
+  /// Tries the members in turn until one succeeds or the timeout passes.
   ///
-  /// - Parameter isRepeatable: whether another member may be asked when one may have done it
-  ///   already.
+  /// - Parameter isRepeatable: Whether to try another member after one may have applied the
+  ///   request.
   func call<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, timeout: Duration,
     isRepeatable: Bool = true, isAuthenticated: Bool = true
@@ -116,13 +114,13 @@ final class EtcdCluster: Sendable {
           case .failure(let failure):
             attempts.record(failure, at: index)
             switch failure.kind {
-            case .cancelled: throw attempts.error(.cancelled, "given up", endpoints)
+            case .cancelled: throw attempts.error(.cancelled, "cancelled", endpoints)
             case .permanent(let kind):
               endpoints[index].recordSuccess()
               throw EtcdError(
                 kind, "\(method.method): \(failure.reason)", mayHaveRun: attempts.mayHaveRun)
             case .tokenRejected:
-              // A member that was restarted has forgotten all tokens.
+              // A restarted member has forgotten all auth tokens.
               tokenCache.discard(token)
               tokenRejections += 1
               if tokenRejections > 2 || configuration.credentials == nil {
@@ -130,7 +128,7 @@ final class EtcdCluster: Sendable {
               }
               continue
             case .timedOut:
-              // Cut short by the deadline it says nothing of the member.
+              // An attempt that the call's deadline shortened says nothing about the member.
               if attemptEnd - now >= TimeAmount(configuration.attemptTimeout) {
                 endpoints[index].recordFailure(failure.reason)
               }
@@ -141,11 +139,11 @@ final class EtcdCluster: Sendable {
           break
         } while true
       }
-      // All have failed: an election perhaps, or the whole cluster is away.
+      // Every member failed, because of an election or an outage.
       do {
         try await Task.sleep(for: configuration.retryInterval)
       } catch {
-        throw attempts.error(.cancelled, "given up", endpoints)
+        throw attempts.error(.cancelled, "cancelled", endpoints)
       }
     }
   }
@@ -205,14 +203,14 @@ final class EtcdCluster: Sendable {
     }
   }
 
-  /// - Returns: why it ended; nil: the handler has had enough.
+  /// - Returns: The failure that ended the stream, or nil if the handler stopped it.
   private func watch(
     _ range: EtcdKeyRange, at endpoint: EtcdEndpoint, _ progress: WatchProgress,
     onStart: @escaping @Sendable () -> Void,
     handle: @escaping @Sendable ([EtcdEvent]) async throws -> Bool
   ) async throws -> AttemptFailure? {
     let deadline = NIODeadline.now() + TimeAmount(configuration.attemptTimeout)
-    // A stream has no deadline, so ask first whether the member serves at all.
+    // A stream has no deadline, so first check that the member responds.
     if case .failure(let failure) = await endpoint.status(deadline: deadline) {
       if case .permanent = failure.kind {} else { return failure }
     }
@@ -251,7 +249,7 @@ final class EtcdCluster: Sendable {
     if let cached = tokenCache.cached { return cached }
     let timeout = Duration.nanoseconds((deadline - .now()).nanoseconds)
     return try await tokenCache.token(within: timeout) { [self] in
-      // For all who wait for it, whatever their own deadlines are.
+      // All waiting callers share this request, so it has its own timeout.
       await authenticate(credentials)
     }
   }

@@ -7,14 +7,14 @@ import NIOCore
 import SwiftProtobuf
 import Synchronization
 
-/// One member of the cluster: its connection, and whether it is well.
+/// The gRPC connection to one member of the cluster, and that member's health.
 final class EtcdEndpoint: Sendable {
   typealias Transport = HTTP2ClientTransport.Posix
 
   private struct State {
     var settings: TransportSettings?
     var transport: Result<Transport, EtcdError>
-    /// When the member failed last; nil while it is well.
+    /// When the member last failed, or nil while it is healthy.
     var failedAt: NIODeadline?
   }
 
@@ -22,12 +22,12 @@ final class EtcdEndpoint: Sendable {
   let name: String
   private let configuration: EtcdConfiguration
   private let eventLoop: any EventLoop
-  /// Where all work for this connection is done, without a change of thread.
+  /// Runs this connection's tasks on its event loop, which avoids thread hops.
   private let executor: EventLoopTaskExecutor
   private let deadlines: CallDeadlines
   private let logger: Logger
   private let state: Mutex<State>
-  /// Wakes the probing; one failure is as good as many.
+  /// Signals the health probe to start. Signals coalesce.
   private let failures: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation)
 
   init(
@@ -49,10 +49,10 @@ final class EtcdEndpoint: Sendable {
     self.state = Mutex(state)
   }
 
-  /// When the member failed last; nil while it is well.
+  /// When the member last failed, or nil while it is healthy.
   var failedAt: NIODeadline? { state.withLock { $0.failedAt } }
 
-  /// The connection, or why there is none.
+  /// The transport, or the reason that none could be created.
   private var transport: Result<Transport, EtcdError> { state.withLock { $0.transport } }
 
   func recordSuccess() {
@@ -60,7 +60,7 @@ final class EtcdEndpoint: Sendable {
       defer { state.failedAt = nil }
       return state.failedAt != nil
     }
-    if wasFailing { logger.info("Member of etcd is well again") }
+    if wasFailing { logger.info("etcd member recovered") }
   }
 
   func recordFailure(_ reason: String) {
@@ -69,13 +69,13 @@ final class EtcdEndpoint: Sendable {
       defer { state.failedAt = now }
       return state.failedAt == nil
     }
-    if isNew { logger.warning("Member of etcd failed", metadata: ["reason": "\(reason)"]) }
+    if isNew { logger.warning("etcd member failed", metadata: ["reason": "\(reason)"]) }
     failures.continuation.yield()
   }
 
-  // MARK: The connection's life
+  // MARK: Connection lifecycle
 
-  /// Keeps the connection, and probes the member while it fails, until the task is cancelled.
+  /// Maintains the connection and probes a failing member, until the task is cancelled.
   func run() async {
     await withDiscardingTaskGroup { group in
       if let transport = try? transport.get() {
@@ -85,7 +85,7 @@ final class EtcdEndpoint: Sendable {
       }
       for await _ in failures.stream {
         repeat {
-          // Ends early only by cancellation, after which the stream ends too.
+          // Only cancellation interrupts the sleep, and it also ends the stream.
           try? await Task.sleep(for: configuration.probeInterval)
           if Task.isCancelled { break }
           if let transport = renewTransport() {
@@ -97,11 +97,11 @@ final class EtcdEndpoint: Sendable {
       group.cancelAll()
     }
     state.withLock { state in
-      state.transport = .failure(EtcdError(.unavailable, "the client has ended"))
+      state.transport = .failure(EtcdError(.unavailable, "the client has stopped"))
     }
   }
 
-  /// Makes a new transport if the files have changed, or if there is none yet.
+  /// Returns a new transport if the TLS files have changed or there is no transport yet.
   private func renewTransport() -> Transport? {
     let (old, new) = state.withLock { state in
       let old = try? state.transport.get()
@@ -109,11 +109,11 @@ final class EtcdEndpoint: Sendable {
         ? (old, try? state.transport.get()) : (nil, nil)
     }
     old?.beginGracefulShutdown()
-    if old != nil { logger.info("TLS files have changed: connecting anew") }
+    if old != nil { logger.info("TLS files changed; reconnecting") }
     return new
   }
 
-  /// - Returns: whether there is something new.
+  /// - Returns: Whether a new transport was created.
   @discardableResult
   private static func renew(
     _ state: inout State, _ configuration: EtcdConfiguration, _ address: EtcdAddress,
@@ -127,7 +127,7 @@ final class EtcdEndpoint: Sendable {
       state.transport = .success(transport)
       return true
     } catch {
-      // Files that are just being replaced do not end a connection that there is.
+      // Keep an existing connection if the files are unreadable, as during a rotation.
       if case .failure = state.transport {
         state.transport = .failure(error)
         state.failedAt = .now()
@@ -136,12 +136,12 @@ final class EtcdEndpoint: Sendable {
     }
   }
 
-  /// Asks the member whether it serves and has a leader.
+  /// Marks the member healthy if it responds and has a leader.
   private func probe() async {
     switch await status(deadline: .now() + TimeAmount(configuration.attemptTimeout)) {
     case .success(let status): if status.leader != 0 { recordSuccess() }
     case .failure(let failure):
-      // It does answer, only not this question.
+      // A member that rejects the request is still responding.
       if case .permanent = failure.kind { recordSuccess() }
     }
   }
@@ -163,7 +163,7 @@ final class EtcdEndpoint: Sendable {
       metadata: .etcd(token: nil), deadline: deadline)
   }
 
-  /// Sends one request and waits for its one answer, until the deadline or cancellation.
+  /// Sends one request and waits for its response, until the deadline or cancellation.
   func unaryCall<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, metadata: Metadata, deadline: NIODeadline
   ) async -> Result<Response, AttemptFailure> {
@@ -174,8 +174,7 @@ final class EtcdEndpoint: Sendable {
       return .failure(AttemptFailure(.transient, error.message, mayHaveRun: false))
     }
     let options = callOptions
-    // A task of its own, so that there is something to cancel when its time is up. It does not
-    // outlive this function, which waits for it.
+    // An unstructured task gives the deadline timer something to cancel. This function awaits it.
     let task = Task<Result<Response, AttemptFailure>, Never>(executorPreference: executor) {
       await Self.unaryCall(
         method, request, metadata: metadata, over: current, options: options)
@@ -190,9 +189,9 @@ final class EtcdEndpoint: Sendable {
     guard case .failure(let failure) = result, task.isCancelled else { return result }
     return .failure(
       Task.isCancelled
-        ? AttemptFailure(.cancelled, "given up", mayHaveRun: failure.mayHaveRun)
+        ? AttemptFailure(.cancelled, "cancelled", mayHaveRun: failure.mayHaveRun)
         : AttemptFailure(
-          .timedOut, failure.mayHaveRun ? "no answer in time" : "no connection in time",
+          .timedOut, failure.mayHaveRun ? "the request timed out" : "the connection timed out",
           mayHaveRun: failure.mayHaveRun))
   }
 
@@ -202,7 +201,8 @@ final class EtcdEndpoint: Sendable {
   ) async -> Result<Response, AttemptFailure> {
     func malformed(_ reason: String) -> Result<Response, AttemptFailure> {
       .failure(
-        AttemptFailure(.permanent(.malformedResponse), "\(method.method): \(reason)", mayHaveRun: true))
+        AttemptFailure(
+          .permanent(.malformedResponse), "\(method.method): \(reason)", mayHaveRun: true))
     }
     var wasSent = false
     do {
@@ -227,18 +227,23 @@ final class EtcdEndpoint: Sendable {
               return .failure(
                 AttemptFailure(code: status.code, message: status.message, wasSent: true))
             }
-            return response.map(Result.success) ?? malformed("the status is OK but there is no response")
+            return response.map(Result.success)
+              ?? malformed("the status is OK but there is no response")
           }
         }
-        return .failure(AttemptFailure(.transient, "the answer broke off", mayHaveRun: true))
+        return .failure(
+          AttemptFailure(.transient, "the response ended without a status", mayHaveRun: true))
       }
     } catch {
       return .failure(AttemptFailure(error, wasSent: wasSent))
     }
   }
 
-  /// Opens a stream, sends one request on it and hands every answer to `handle`, until that says
-  /// false. No deadline: keepalive ends the stream of a member that went away.
+  /// Sends one request and passes each response to `handle`, until that returns false.
+  ///
+  /// There is no deadline. Keepalive pings detect a member that has become unreachable.
+  ///
+  /// - Returns: The failure that ended the stream, or nil if `handle` stopped it.
   func stream<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, metadata: Metadata, as response: Response.Type,
     handle: @escaping @Sendable (Response) async throws -> Bool
@@ -271,7 +276,7 @@ final class EtcdEndpoint: Sendable {
               message: status.message.isEmpty ? "the stream ended" : status.message, wasSent: true)
           }
         }
-        return AttemptFailure(.transient, "the stream broke off", mayHaveRun: true)
+        return AttemptFailure(.transient, "the stream ended without a status", mayHaveRun: true)
       }
     } catch {
       if let error = handlerError.withLock({ $0 }) { throw error }

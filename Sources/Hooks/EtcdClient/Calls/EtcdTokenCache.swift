@@ -1,19 +1,19 @@
 import Synchronization
 
-/// The token that stands for user and password, fetched once for all calls that need it.
+/// Caches the auth token for a user and password. Concurrent calls share one fetch.
 final class EtcdTokenCache: Sendable {
   typealias Fetch = SharedTask<Result<String?, EtcdError>>
 
   private enum State {
     case none
     case fetching(Fetch)
-    /// Nil: the cluster has authentication switched off.
+    /// The token is nil if the cluster has authentication disabled.
     case cached(String?)
   }
 
   private let state = Mutex(State.none)
 
-  /// The token, by `fetch` if none is cached and nobody is fetching it.
+  /// Returns the cached token, joins a running fetch, or starts `fetch`.
   func token(
     within timeout: Duration, _ fetch: @escaping @Sendable () async -> Result<String?, EtcdError>
   ) async throws(EtcdError) -> String? {
@@ -39,12 +39,12 @@ final class EtcdTokenCache: Sendable {
     guard let result = await task.value(within: timeout) else {
       throw Task.isCancelled
         ? .cancelled
-        : EtcdError(.unavailable, "no token for user and password in time")
+        : EtcdError(.unavailable, "authentication timed out")
     }
     return try result.get()
   }
 
-  /// Forgets a token that a member refused, unless it was replaced meanwhile.
+  /// Drops a token that a member rejected, unless it has already been replaced.
   func discard(_ token: String?) {
     state.withLock { state in
       if case .cached(token) = state { state = .none }

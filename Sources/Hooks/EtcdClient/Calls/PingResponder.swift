@@ -1,13 +1,13 @@
 import NIOCore
 
-/// Answers the server's PING frames before the HTTP/2 handler counts them.
+/// Acknowledges the server's HTTP/2 PING frames before SwiftNIO's HTTP/2 handler counts them.
 ///
-/// etcd's gRPC library measures a busy connection with PINGs, hundreds per second. SwiftNIO's HTTP/2
-/// handler takes more than 200 within 30 seconds for an attack and closes the connection, and the
-/// gRPC transport has no setting for that. All other frames pass as they are. What an answer costs
-/// is bounded by what the server sends, which is the one that we chose to talk to.
+/// etcd's gRPC library sends hundreds of PINGs per second to measure a busy connection. SwiftNIO
+/// treats more than 200 in 30 seconds as an attack and closes the connection, and the gRPC
+/// transport has no setting for that limit. All other frames pass through unchanged. Each
+/// acknowledgement is as large as its PING, and the peer is a server that the operator configured.
 ///
-/// Frames: RFC 9113, sections 4.1 and 6.7.
+/// See RFC 9113, sections 4.1 and 6.7.
 final class PingResponder: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = ByteBuffer
@@ -18,9 +18,9 @@ final class PingResponder: ChannelInboundHandler {
   private static let pingType: UInt8 = 6
   private static let acknowledgement: UInt8 = 1
 
-  /// What is still to come of the frame that is passing.
+  /// The number of payload bytes of the current frame that are still to be forwarded.
   private var remainingPayload = 0
-  /// The start of a frame whose header, or whose PING, is not complete.
+  /// The buffered start of an incomplete frame header or PING.
   private var partialFrame: ByteBuffer?
   private var needsFlush = false
 

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// What one task finds out and others wait for, each only as long as it wants to.
+/// Runs an operation once and shares its result. Each caller waits with its own timeout.
 package final class SharedTask<Value: Sendable>: Sendable {
   private struct State {
     var value: Value?
@@ -10,8 +10,8 @@ package final class SharedTask<Value: Sendable>: Sendable {
 
   private let state = Mutex(State())
 
-  /// Starts finding out. The task belongs to all who wait, so it cannot be the child of one of them;
-  /// `operation` has to end by a deadline of its own.
+  /// Starts the operation in an unstructured task, because no single caller owns it. The operation
+  /// is never cancelled, so it needs its own deadline.
   package init(_ operation: @escaping @Sendable () async -> Value) {
     Task {
       let value = await operation()
@@ -24,12 +24,11 @@ package final class SharedTask<Value: Sendable>: Sendable {
     }
   }
 
-  /// - Returns: nil if it was not known in time, or the task was cancelled.
+  /// Returns the result, or nil if the timeout passes or the calling task is cancelled first.
   package func value(within timeout: Duration) async -> Value? {
     await withTaskGroup(of: Value?.self) { group in
       group.addTask { await self.value() }
       group.addTask {
-        // Ends early when the answer came first, or by cancellation.
         try? await Task.sleep(for: timeout)
         return nil
       }

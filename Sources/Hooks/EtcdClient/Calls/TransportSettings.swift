@@ -4,7 +4,7 @@ import GRPCNIOTransportHTTP2Posix
 import NIOCore
 import NIOSSL
 
-/// All that a connection to a member is made of, with the TLS files as they are on disk.
+/// The contents of the TLS files for one member's connection. A change triggers a reconnect.
 struct TransportSettings: Sendable, Equatable {
   struct Files: Sendable, Equatable {
     var authority: [UInt8]?
@@ -28,7 +28,8 @@ struct TransportSettings: Sendable, Equatable {
     if let name = tls.serverName, Self.isIPAddress(name), name != address.host {
       throw EtcdError(
         .configuration,
-        "the TLS server name has to be a DNS name: an IP address is verified if it is the host")
+        "the TLS server name must be a DNS name: an IP address can be verified only if it is the host"
+      )
     }
     files = Files(
       authority: try Self.read("certificate authorities", tls.authorityFile),
@@ -51,7 +52,7 @@ struct TransportSettings: Sendable, Equatable {
     (try? SocketAddress(ipAddress: name, port: 0)) != nil
   }
 
-  /// A transport that connects once it is run.
+  /// Creates a transport, which connects when it is run.
   func transport(
     _ configuration: EtcdConfiguration, to address: EtcdAddress, on eventLoop: any EventLoop
   ) throws(EtcdError) -> HTTP2ClientTransport.Posix {

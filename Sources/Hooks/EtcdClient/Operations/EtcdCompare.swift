@@ -6,8 +6,8 @@ package struct EtcdCompare: Sendable, Hashable {
     case equal, notEqual, less, greater
   }
 
-  /// What of a key is compared, and with what. A key that is not there has zeros, and no value that
-  /// equals anything.
+  /// The property to compare and its operand. A missing key has revision and lease 0, and every
+  /// comparison of its value fails.
   package enum Subject: Sendable, Hashable {
     case createRevision(Int64)
     case modRevision(Int64)
@@ -19,14 +19,15 @@ package struct EtcdCompare: Sendable, Hashable {
   package let relation: Relation
   package let subject: Subject
 
-  /// Holds if it holds for every key of the range, or for a key that is not there if none is.
+  /// Creates a condition that must hold for every key in the range. An empty range is treated as
+  /// one missing key.
   package init(_ range: EtcdKeyRange, _ relation: Relation, _ subject: Subject) {
     self.range = range
     self.relation = relation
     self.subject = subject
   }
 
-  /// Nothing is in the range.
+  /// The condition that the range has no keys.
   package static func isEmpty(_ range: EtcdKeyRange) -> EtcdCompare {
     EtcdCompare(range, .equal, .createRevision(0))
   }

@@ -1,4 +1,4 @@
-/// A change of a key.
+/// A change to a key, as a watch reports it.
 package struct EtcdEvent: Sendable, Hashable {
   package enum Change: Sendable, Hashable {
     case put(EtcdKeyValue)
@@ -6,7 +6,7 @@ package struct EtcdEvent: Sendable, Hashable {
   }
 
   package let change: Change
-  /// The store's revision that the change made.
+  /// The revision at which the change happened.
   package let revision: Int64
 
   init(_ message: Mvccpb_Event) {

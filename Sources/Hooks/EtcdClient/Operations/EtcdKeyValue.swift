@@ -1,8 +1,8 @@
-/// A key as etcd keeps it.
+/// A key with its value and metadata.
 package struct EtcdKeyValue: Sendable, Hashable {
   package let key: [UInt8]
   package let value: [UInt8]
-  /// The store's revision at which the key came to be; it stays until the key is deleted.
+  /// The revision at which the key was created. Updates do not change it.
   package let createRevision: Int64
   package let modRevision: Int64
   package let lease: EtcdLease?

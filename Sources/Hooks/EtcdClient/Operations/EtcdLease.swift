@@ -1,32 +1,32 @@
-/// A lease: keys that were put with it are deleted when it runs out or is revoked.
+/// The ID of a lease. Keys attached to a lease are deleted when it expires or is revoked.
 package struct EtcdLease: Sendable, Hashable {
-  /// Positive.
   package let id: Int64
 
   package init(_ id: Int64) { self.id = id }
 }
 
-/// A lease as the server granted it.
+/// The response to a lease grant.
 package struct EtcdLeaseGrant: Sendable, Hashable {
   package let lease: EtcdLease
-  /// What the server granted, which is more than asked for if that was too little for it.
+  /// The granted TTL. The server raises a TTL that is below its minimum.
   package let ttl: Duration
-  /// No leader of an earlier term knows the lease. It is the term that was seen last before the request,
-  /// if any was: by the time of the answer, the leader who granted it may have a successor.
+  /// A Raft term such that no leader of an earlier term knows the lease.
+  ///
+  /// It is the last term seen before the request, if there was one, because the granting leader may
+  /// have been replaced by the time of the response.
   package let raftTerm: UInt64
 }
 
-/// What the server knows of a lease.
+/// The remaining and the original TTL of a lease.
 package struct EtcdLeaseState: Sendable, Hashable {
-  /// Whole seconds; nil: the lease has ended.
+  /// The remaining TTL in whole seconds, or nil if the lease has expired.
   package let timeLeft: Duration?
   package let grantedTTL: Duration
 }
 
-/// What a keep-alive came to.
+/// The response to a lease renewal.
 package struct EtcdKeepAlive: Sendable, Hashable {
-  /// The lease runs for so long from the moment when the server got the request, not when its answer
-  /// came. Nil: it has ended.
+  /// The new TTL, counted from when the server received the request. Nil if the lease has expired.
   package let ttl: Duration?
   package let header: EtcdResponseHeader
 }

@@ -1,20 +1,20 @@
 import FoundationEssentials
 
-/// A read.
+/// A request to read a range of keys.
 package struct EtcdRange: Sendable {
   package enum Order: Sendable, Hashable {
     case key, createRevision, modRevision
   }
 
   package var range: EtcdKeyRange
-  /// 0: all.
+  /// The maximum number of keys, or 0 for no limit.
   package var limit: Int
   package var order: Order
   package var isDescending: Bool
   package var keysOnly: Bool
-  /// Only ``EtcdRangeResult/count`` is answered.
+  /// Whether to return only ``EtcdRangeResult/count``.
   package var countOnly: Bool
-  /// The past state to read; nil: the newest.
+  /// The revision to read at, or nil for the latest.
   package var revision: Int64?
 
   package init(
@@ -51,11 +51,12 @@ package struct EtcdRange: Sendable {
   }
 }
 
+/// The response to an ``EtcdRange``.
 package struct EtcdRangeResult: Sendable {
   package let keyValues: [EtcdKeyValue]
-  /// Whether the limit left some out.
+  /// Whether the limit excluded any keys.
   package let hasMore: Bool
-  /// All keys in the range, whatever the limit.
+  /// The number of keys in the range, regardless of the limit.
   package let count: Int
   package let header: EtcdResponseHeader
 
@@ -67,12 +68,12 @@ package struct EtcdRangeResult: Sendable {
   }
 }
 
-/// Of when an answer is.
+/// The cluster's state at the time of a response.
 package struct EtcdResponseHeader: Sendable, Hashable {
   /// The store's revision.
   package let revision: Int64
-  /// The election that the answering member knew to be the last. Two answers with the same term,
-  /// the second of them linearizable: no other leader came between them.
+  /// The responding member's Raft term. If a later linearizable read has the same term, the leader
+  /// did not change in between.
   package let raftTerm: UInt64
 
   init(_ header: Etcdserverpb_ResponseHeader) {

@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// Conditions, and what is done if all of them hold or else: all at once or not at all.
+/// An atomic transaction. It runs `success` if all conditions hold, and `failure` otherwise.
 package struct EtcdTransaction: Sendable {
   package indirect enum Operation: Sendable {
     case range(EtcdRange)
@@ -65,6 +65,7 @@ extension EtcdTransaction.Operation {
   }
 }
 
+/// The response to an ``EtcdTransaction``.
 package struct EtcdTransactionResult: Sendable {
   package indirect enum OperationResult: Sendable {
     case range(EtcdRangeResult)
@@ -75,15 +76,19 @@ package struct EtcdTransactionResult: Sendable {
 
   /// Whether the conditions held.
   package let succeeded: Bool
-  /// One for each operation of the branch that was run.
+  /// One result for each operation of the branch that ran.
   package let results: [OperationResult]
   package let header: EtcdResponseHeader
-  /// An earlier attempt of the same call, to a member that did not answer, may have been run too.
+  /// Whether an unresponsive member may have applied an earlier attempt of the same call.
   package let mayHaveRunBefore: Bool
 
   /// Returns the result of the operation at `index`, or nil if that was not a range.
   package func range(at index: Int) -> EtcdRangeResult? {
-    if results.indices.contains(index), case .range(let range) = results[index] { range } else { nil }
+    if results.indices.contains(index), case .range(let range) = results[index] {
+      range
+    } else {
+      nil
+    }
   }
 
   /// Returns the keys that the operation at `index` read. Empty if that was not a range.

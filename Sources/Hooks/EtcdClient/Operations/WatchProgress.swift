@@ -1,11 +1,11 @@
 import NIOCore
 import Synchronization
 
-/// How far a watch has got, over all the streams that it takes.
+/// Tracks a watch's revision across reconnects, and reassembles fragmented responses.
 final class WatchProgress: Sendable {
   enum Step {
     case started
-    /// Part of a change that is spread over several answers, or only a sign of life.
+    /// A fragment of a larger response, or a progress notification.
     case incomplete
     case events([EtcdEvent])
     case ended
@@ -26,7 +26,7 @@ final class WatchProgress: Sendable {
   /// Why the server ended the last stream.
   var end: AttemptFailure? { state.withLock { $0.end } }
 
-  /// The revision for a new stream to start at; 0: now.
+  /// Resets the state for a new stream and returns its start revision, or 0 for the current one.
   func begin() -> Int64 {
     state.withLock { state in
       state.pending = []
@@ -43,7 +43,7 @@ final class WatchProgress: Sendable {
         return .ended
       }
       if response.created {
-        // From here on a new stream must not lose what changes in between.
+        // Pin the revision, so that a reconnect does not miss changes.
         if state.next == nil { state.next = response.header.revision + 1 }
         return .started
       }
@@ -59,7 +59,7 @@ final class WatchProgress: Sendable {
     if response.compactRevision != 0 {
       return AttemptFailure(
         .permanent(.compacted(oldest: response.compactRevision)),
-        "the revision is gone; the oldest that is there is \(response.compactRevision)",
+        "the revision was compacted; the oldest available is \(response.compactRevision)",
         mayHaveRun: false)
     }
     let reason = response.cancelReason
@@ -70,6 +70,6 @@ final class WatchProgress: Sendable {
       return AttemptFailure(.tokenRejected, reason, mayHaveRun: false)
     }
     return AttemptFailure(
-      .transient, reason.isEmpty ? "the watch was ended" : reason, mayHaveRun: false)
+      .transient, reason.isEmpty ? "the server cancelled the watch" : reason, mayHaveRun: false)
   }
 }

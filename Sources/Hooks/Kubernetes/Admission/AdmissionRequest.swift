@@ -11,7 +11,7 @@ package struct AdmissionRequest: Sendable {
     package let kind: String
   }
 
-  /// The uid of this call, to be sent back. The API server makes a new one for every call.
+  /// The ID of this call, which the response must repeat.
   package let uid: String
   package let kind: Kind
   /// Empty when the API server will generate it after admission (`generateName`).
@@ -19,14 +19,12 @@ package struct AdmissionRequest: Sendable {
   package let namespace: String
   /// `CREATE`, `UPDATE`, `DELETE` or `CONNECT`.
   package let operation: String
-  /// Whether nothing may be changed anywhere by this call.
+  /// Whether the call must have no side effects.
   package let isDryRun: Bool
   /// The object as it was sent, unknown fields included; nil for a deletion.
   package let object: JSONNode?
 
-  /// Reads a review.
-  ///
-  /// - Parameter limits: what the text may cost; texts beyond them are refused before they are read.
+  /// Parses an AdmissionReview. A body that exceeds `limits` is rejected.
   package init(
     parsing bytes: [UInt8], limits: JSONDocument.Limits = .init()
   ) throws(AdmissionReviewError) {
@@ -73,7 +71,7 @@ package struct AdmissionRequest: Sendable {
   }
 }
 
-/// Why bytes are not an AdmissionReview request. The text fits on one line and names the field.
+/// An invalid AdmissionReview request. The one-line description names the field.
 package struct AdmissionReviewError: Error, Hashable, CustomStringConvertible {
   package let description: String
 

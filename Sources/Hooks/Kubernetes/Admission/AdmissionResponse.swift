@@ -1,11 +1,11 @@
 import FoundationEssentials
 import JSON
 
-/// The answer to an ``AdmissionRequest``.
+/// The response to an ``AdmissionRequest``.
 package struct AdmissionResponse: Sendable {
-  /// Why a request was not allowed: what the user of kubectl reads.
+  /// The reason that a request was denied, which kubectl shows to the user.
   package struct Refusal: Sendable, Hashable {
-    /// An HTTP status: 403 for a decision, 500 for a failure of ours.
+    /// The HTTP status: 403 for a policy decision, or 500 for an internal failure.
     package var code: Int
     package var message: String
 
@@ -15,11 +15,11 @@ package struct AdmissionResponse: Sendable {
     }
   }
 
-  /// Nil: allowed.
+  /// Nil if the request is allowed.
   package var refusal: Refusal?
   /// An RFC 6902 patch as JSON text.
   package var patch: [UInt8]?
-  /// Shown to the user by kubectl; the API server wants each below 256 bytes.
+  /// Warnings that kubectl shows to the user. The API server may truncate each at 256 characters.
   package var warnings: [String]
 
   package init(refusal: Refusal? = nil, patch: [UInt8]? = nil, warnings: [String] = []) {
@@ -38,7 +38,7 @@ package struct AdmissionResponse: Sendable {
     AdmissionResponse(refusal: Refusal(code: 500, message: message))
   }
 
-  /// The AdmissionReview that carries this answer to the request `uid`.
+  /// Encodes the AdmissionReview that responds to the request `uid`.
   package func encoded(uid: String) -> [UInt8] {
     var writer = JSONWriter(reserving: 256 + (patch?.count ?? 0) * 3 / 2)
     writer.object { review in

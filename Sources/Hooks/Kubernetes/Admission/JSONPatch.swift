@@ -1,8 +1,6 @@
 package import JSON
 
-/// A patch under construction (RFC 6902): what admission changes in an object, and nothing else.
-///
-/// The values are written straight into the patch's bytes.
+/// A builder for a JSON Patch (RFC 6902). It writes values directly into the encoded patch.
 package struct JSONPatch: Sendable {
   private var writer = JSONWriter(reserving: 2048)
   package private(set) var isEmpty = true
@@ -16,7 +14,7 @@ package struct JSONPatch: Sendable {
     return finished.bytes
   }
 
-  /// Adds a member or, in an array, inserts in front of the index (`-`: at the end). The parent
+  /// Adds an object member, or inserts an array element before the index (`-` appends). The parent
   /// must exist.
   package mutating func add(_ path: JSONPointer, _ value: (inout JSONWriter) -> Void) {
     begin("add", path)

@@ -1,4 +1,4 @@
-/// A place in a JSON text (RFC 6901), as an array of unescaped tokens.
+/// A JSON Pointer (RFC 6901), stored as unescaped reference tokens.
 package struct JSONPointer: Sendable, Hashable, CustomStringConvertible {
   package let tokens: [String]
 

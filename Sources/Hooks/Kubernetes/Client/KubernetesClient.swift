@@ -4,21 +4,21 @@ import JSON
 package import NIOCore
 import NIOHTTP1
 
-/// Asks the API server of a cluster for the little that this project needs of it.
+/// A minimal Kubernetes API client for Pods, Events and the server version.
 ///
-/// Each call ends within a time of its own. Objects are read in place from the JSON that came, so
-/// that fields nobody asks for cost no memory beyond the answer.
+/// Every call has its own timeout. Objects are read in place from the response's JSON, so unused
+/// fields are never decoded.
 package final class KubernetesClient: Sendable {
-  /// How long a watch, or an answer, may say nothing before its connection counts as dead. Watches are
-  /// asked to end earlier by themselves.
+  /// How long a response may be idle before its connection counts as dead. Watches request a
+  /// shorter server-side timeout.
   static let idleTimeout = Duration.seconds(75)
-  /// For a whole answer that is no watch.
+  /// The default timeout for a request that is not a watch.
   private static let requestTimeout = Duration.seconds(30)
 
   private let access: KubernetesAccess
   private let connections: KubernetesConnectionPool
 
-  /// - Parameter readFile: reads tokens and certificates again as they are renewed.
+  /// Creates a client. It calls `readFile` for each request, to pick up rotated credentials.
   package init(
     _ access: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
   ) {
@@ -30,14 +30,14 @@ package final class KubernetesClient: Sendable {
   package func version() async throws(KubernetesError) -> KubernetesVersion {
     let body = try await perform(Request(target: "/version", limit: 64 << 10, timeout: .seconds(5)))
     guard let version = KubernetesVersion(parsing: body) else {
-      throw KubernetesError(.malformed, "the answer of /version names no version")
+      throw KubernetesError(.malformed, "the response of /version has no version")
     }
     return version
   }
 
   // MARK: Pods
 
-  /// Whether there is a Pod like this now, whatever caches hold.
+  /// Whether any Pod matches the selector. This is a consistent read.
   package func hasPod(_ selection: PodSelection) async throws(KubernetesError) -> Bool {
     let body = try await perform(
       Request(
@@ -47,14 +47,14 @@ package final class KubernetesClient: Sendable {
     return try !PodPage(parsing: body).pods.isEmpty
   }
 
-  /// Whether this very Pod is there now: not another one of its name.
+  /// Whether the Pod with this UID exists.
   package func hasPod(_ pod: PodReference) async throws(KubernetesError) -> Bool {
     try await object(
       pod, accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json")
       != nil
   }
 
-  /// This very Pod as it is now, whatever caches hold; nil: it is gone, or another has its name.
+  /// Reads the Pod with this UID consistently. Returns nil if it is gone or its name was reused.
   package func pod(_ pod: PodReference) async throws(KubernetesError) -> KubernetesPod? {
     guard let object = try await object(pod, accept: "application/json") else { return nil }
     return try KubernetesPod(decoding: object)
@@ -70,7 +70,7 @@ package final class KubernetesClient: Sendable {
           timeout: .seconds(5)))
       guard let root = try? JSONDocument(parsing: body).root,
         let uid = (try? root.field("metadata", "uid"))?.string
-      else { throw KubernetesError(.malformed, "the answer is no Pod") }
+      else { throw KubernetesError(.malformed, "the response is not a Pod") }
       return uid == pod.uid ? root : nil
     } catch {
       if error.kind == .notFound { return nil }
@@ -78,10 +78,10 @@ package final class KubernetesClient: Sendable {
     }
   }
 
-  /// Deletes exactly this Pod, in good order.
+  /// Gracefully deletes the Pod with this UID, and only at resource version `version` if that is
+  /// set.
   ///
-  /// - Parameter version: its `resourceVersion`, if only the Pod as it was then is meant.
-  /// - Returns: false if it was gone, or has changed since, or another has its name.
+  /// - Returns: False if the Pod was already gone or a precondition failed.
   package func delete(
     _ pod: PodReference, version: String? = nil
   ) async throws(KubernetesError) -> Bool {
@@ -106,11 +106,11 @@ package final class KubernetesClient: Sendable {
     }
   }
 
-  /// Reads a list page by page. Without a resource version it is a consistent one: of what is there
-  /// now, not of what some cache holds (https://kubernetes.io/docs/reference/using-api/api-concepts).
+  /// Lists Pods page by page, with a consistent read
+  /// (https://kubernetes.io/docs/reference/using-api/api-concepts).
   ///
-  /// - Parameter receive: is given each Pod as JSON.
-  /// - Returns: the version of the list.
+  /// - Parameter receive: Called with the JSON of each Pod.
+  /// - Returns: The list's resource version.
   func list(
     _ selection: PodSelection, _ receive: (JSONNode) async throws(KubernetesError) -> Void
   ) async throws(KubernetesError) -> String {
@@ -125,7 +125,7 @@ package final class KubernetesClient: Sendable {
         page = try PodPage(parsing: await perform(Request(target: target, limit: Self.pageBytes)))
       } catch {
         guard error.kind == .tooLarge, size > 1 else { throw error }
-        // Pods may have a MiB each. A smaller page goes on where the last one ended.
+        // A Pod can be as large as 1 MiB. Retry from the same position with a smaller page.
         size = max(1, size / 8)
         continue
       }
@@ -135,7 +135,7 @@ package final class KubernetesClient: Sendable {
     }
   }
 
-  /// Some 10 KB each, and about as much again to read them.
+  /// A typical Pod has about 10 KB of JSON, and parsing needs as much again.
   private static let pageSize = 100
   private static let pageBytes = 8 << 20
 
@@ -143,7 +143,7 @@ package final class KubernetesClient: Sendable {
 
   private static let events = "/apis/events.k8s.io/v1/namespaces/"
 
-  /// - Parameter time: now, in RFC 3339 with six digits behind the seconds.
+  /// - Parameter time: The current time in RFC 3339 with microseconds.
   func create(
     _ event: PodEvent, name: String, by reporter: EventReporter, time: String
   ) async throws(KubernetesError) {
@@ -175,7 +175,7 @@ package final class KubernetesClient: Sendable {
       Request(method: .POST, target: target, body: body.bytes, timeout: .seconds(10)))
   }
 
-  /// Says that an event has happened again.
+  /// Updates the series count of an existing Event.
   func `repeat`(
     _ event: PodEvent, name: String, count: Int, time: String
   ) async throws(KubernetesError) {
@@ -198,18 +198,16 @@ package final class KubernetesClient: Sendable {
   /// A request to the API.
   struct Request: Sendable {
     var method = HTTPMethod.GET
-    /// Escaped, with its query.
+    /// The percent-encoded path and query.
     let target: String
     var accept = "application/json"
-    /// JSON.
     var body: [UInt8]?
     var contentType = "application/json"
     var limit = 1 << 20
     var timeout = KubernetesClient.requestTimeout
   }
 
-  /// Sends a request.
-  /// - Returns: the body of an answer that is a success.
+  /// Sends a request and returns the body of a 2xx response.
   func perform(_ request: Request) async throws(KubernetesError) -> [UInt8] {
     do {
       return try await withDeadline(.now + request.timeout) {
@@ -218,16 +216,15 @@ package final class KubernetesClient: Sendable {
       }
     } catch is DeadlinePassed {
       throw KubernetesError(
-        .unreachable, "\(access) did not answer \(request.method) within \(request.timeout)")
+        .unreachable, "\(access) did not respond to \(request.method) within \(request.timeout)")
     } catch let error as KubernetesError {
       throw error
     } catch {
-      throw KubernetesError(.cancelled, "given up")
+      throw KubernetesError(.cancelled, "cancelled")
     }
   }
 
-  /// Sends a request.
-  /// - Returns: an answer that is a success, whose body has not been read.
+  /// Sends a request and returns a 2xx response whose body has not been read.
   func open(_ request: Request) async throws(KubernetesError) -> HTTPUpstreamResponse {
     var headers = try connections.headers()
     headers.add(name: "Accept", value: request.accept)
@@ -246,13 +243,13 @@ package final class KubernetesClient: Sendable {
     return response
   }
 
-  /// What an answer that is no success says (`Status` in the API's reference).
+  /// Converts an error response, whose body is a Kubernetes `Status`, to an error.
   private func statusError(_ response: HTTPUpstreamResponse) async -> KubernetesError {
     let body = try? await Self.collect(response, upTo: 64 << 10)
     let document = body.flatMap { try? JSONDocument(parsing: $0) }
     let message = try? document?.root.field("message")?.string
     return Self.error(
-      status: response.status, "\(access) answered \(response.status): \(message ?? "no reason")")
+      status: response.status, "\(access) returned \(response.status): \(message ?? "no reason")")
   }
 
   static func error(status: Int, _ message: String) -> KubernetesError {
@@ -270,7 +267,7 @@ package final class KubernetesClient: Sendable {
 
   static func failure(_ error: HTTPUpstreamError) -> KubernetesError {
     switch error.kind {
-    case .cancelled: KubernetesError(.cancelled, "given up")
+    case .cancelled: KubernetesError(.cancelled, "cancelled")
     case .configuration: KubernetesError(.configuration, "\(error)")
     default: KubernetesError(.unreachable, "\(error)")
     }
@@ -286,7 +283,7 @@ package final class KubernetesClient: Sendable {
     while let part = try await next(of: response) {
       guard bytes.count + part.readableBytes <= limit else {
         response.close()
-        throw KubernetesError(.tooLarge, "an answer has more than \(limit) bytes")
+        throw KubernetesError(.tooLarge, "a response has more than \(limit) bytes")
       }
       bytes.append(contentsOf: part.readableBytesView)
     }
@@ -305,7 +302,7 @@ package final class KubernetesClient: Sendable {
 }
 
 extension String {
-  /// As much of it as has so many bytes.
+  /// Returns the longest prefix of at most `count` UTF-8 bytes.
   fileprivate func prefix(utf8 count: Int) -> String {
     guard utf8.count > count else { return self }
     var end = utf8.index(utf8.startIndex, offsetBy: count)

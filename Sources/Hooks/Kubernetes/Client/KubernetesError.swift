@@ -1,32 +1,32 @@
-/// Why the API server did not do what it was asked for.
+/// A failed request to the Kubernetes API server.
 package struct KubernetesError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// The settings cannot work: trying again does not help until somebody changes them.
+    /// The configuration is invalid. Retrying will not help until it is changed.
     case configuration
-    /// No answer, or not all of it in time.
+    /// The connection failed or the response timed out.
     case unreachable
-    /// The credentials are not known (401), or may not do this (403).
+    /// The client is not authenticated (401) or not authorized (403).
     case forbidden
     /// There is no such object (404).
     case notFound
-    /// The object is not the one that was meant (409).
+    /// A precondition failed (409).
     case conflict
-    /// What was asked for is too old to be known still (410).
+    /// The resource version is too old (410).
     case expired
     /// Too many requests (429).
     case busy
-    /// Any other answer that is no success.
+    /// Any other error status.
     case refused(status: Int)
-    /// An answer that is not what it should be.
+    /// The response is invalid.
     case malformed
-    /// An answer with more bytes than are read.
+    /// The response exceeds the size limit.
     case tooLarge
-    /// The caller gave up.
+    /// The task was cancelled.
     case cancelled
   }
 
   package let kind: Kind
-  /// Without anything that proves who asks.
+  /// A message that contains no credentials.
   package let message: String
 
   package init(_ kind: Kind, _ message: String) {

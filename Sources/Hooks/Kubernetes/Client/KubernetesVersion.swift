@@ -1,6 +1,6 @@
 import JSON
 
-/// The version of an API server, as far as features depend on it.
+/// The major and minor version of an API server.
 package struct KubernetesVersion: Sendable, Hashable, Comparable, CustomStringConvertible {
   package let major: Int
   package let minor: Int
@@ -10,7 +10,7 @@ package struct KubernetesVersion: Sendable, Hashable, Comparable, CustomStringCo
     self.minor = minor
   }
 
-  /// Reads the answer of `/version`. Some providers write the minor version as `36+`.
+  /// Parses the response of `/version`. Some providers write the minor version as `36+`.
   init?(parsing bytes: [UInt8]) {
     guard let root = try? JSONDocument(parsing: bytes).root,
       let major = Self.number(try? root.field("major")?.string),

@@ -39,7 +39,8 @@ import Testing
       #expect(owner.record == record)
       #expect(
         try await subject.node.release(
-          subject.keys, token: record.token, podUID: "u1", wakesWaiter: true, timeout: subject.timeout))
+          subject.keys, token: record.token, podUID: "u1", wakesWaiter: true,
+          timeout: subject.timeout))
     }
   }
 

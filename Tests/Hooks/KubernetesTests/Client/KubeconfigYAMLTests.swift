@@ -30,7 +30,8 @@ struct KubeconfigYAMLTests {
     "What it does not read has a line and a reason",
     arguments: [
       ("a: 1\nb: |\n  c", 2, "block scalars"), ("a: &b c", 1, "anchors"),
-      ("a: b: c", 1, "mapping values"), ("a:\n\tb: c", 2, "cannot start any token"), ("a: 1\na: 2", 2, "twice"),
+      ("a: b: c", 1, "mapping values"), ("a:\n\tb: c", 2, "cannot start any token"),
+      ("a: 1\na: 2", 2, "twice"),
       ("a: 1\n  b: 2", 2, "mapping values"), ("a:\n    b: 1\n  c: 2", 3, "expected key"),
       ("a: 'b", 1, "end of stream"), ("a: 'b' c", 1, "expected key"),
       ("a: b\n\n  c", 3, "empty line"), ("a: {b: c}", 1, "not JSON"), ("hello", 1, "name: value"),
@@ -38,8 +39,11 @@ struct KubeconfigYAMLTests {
       (String(repeating: "- ", count: 100) + "a", 1, "nested"),
     ])
   func faults(_ yaml: String, _ line: Int, _ words: String) {
-    let configurationError = #expect(throws: KubeconfigYAML.ParseError.self) { try KubeconfigYAML.parse(yaml) }
+    let configurationError = #expect(throws: KubeconfigYAML.ParseError.self) {
+      try KubeconfigYAML.parse(yaml)
+    }
     #expect(configurationError?.line == line)
-    #expect(configurationError?.reason.contains(words) == true, "\(configurationError?.reason ?? "")")
+    #expect(
+      configurationError?.reason.contains(words) == true, "\(configurationError?.reason ?? "")")
   }
 }

@@ -347,7 +347,8 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
         if: [snapshot.state.unchanged(keys.record)],
         then: [.put(keys.record, value, lease: snapshot.state.lease)],
         else: [.get(keys.record)], deadline: deadline)
-      let wasWrittenBefore = result.mayHaveRunBefore && result.keyValues(at: 0).first?.value == value
+      let wasWrittenBefore =
+        result.mayHaveRunBefore && result.keyValues(at: 0).first?.value == value
       if result.succeeded || wasWrittenBefore {
         held[name] = nil
         return overLength
@@ -468,7 +469,8 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
   package func line(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
     let read = EtcdWaitQueue.readWaiters(keys(of: key).waitQueue, limit: 1000)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) in
-      try await etcd.transact(then: [read], deadline: deadline).keyValues(at: 0).compactMap(\.holder)
+      try await etcd.transact(then: [read], deadline: deadline).keyValues(at: 0).compactMap(
+        \.holder)
     }
   }
 

@@ -76,7 +76,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     let now = ContinuousClock.now
     let hasJustRecovered = lanes.all.contains { node in
       node.client.lastOutage.map {
-        Self.outageExplainsSilence($0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
+        Self.outageExplainsSilence(
+          $0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
       } ?? false
     }
     return hasJustRecovered ? Self.never : staleAfter
@@ -88,7 +89,9 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   ///
   /// Holders send more than two heartbeats per `staleAfter`, so a shorter outage cannot make them
   /// stale. Clients reconnect within two seconds of its end.
-  static func outageExplainsSilence(_ outage: Duration, endedAgo: Duration, staleAfter: Duration) -> Bool {
+  static func outageExplainsSilence(_ outage: Duration, endedAgo: Duration, staleAfter: Duration)
+    -> Bool
+  {
     outage >= staleAfter / 4 && endedAgo < max(staleAfter / 8, .seconds(5))
   }
 
@@ -175,7 +178,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     guard parts.count == 3 else {
       throw StoreError(
         .noQuorum, key: key, quorum: 1, members: 1,
-        failures: [.init(member: lanes[0].name, reason: "joining the wait queue: unexpected reply")])
+        failures: [.init(member: lanes[0].name, reason: "joining the wait queue: unexpected reply")]
+      )
     }
     return (Place(ahead: parts[0], arrival: parts[1]), SemaphoreCounts(parts[2]))
   }

@@ -16,7 +16,10 @@ struct Kubeconfig {
     let clusterName = try context.text("cluster") ?? ""
     let (cluster, file) = try entry("cluster", clusterName)
     guard let text = try cluster.text("server"), let (origin, path) = HTTPOrigin.parse(text)
-    else { throw KubeconfigFile.configurationError("cluster \(clusterName) has no server as https://host:port") }
+    else {
+      throw KubeconfigFile.configurationError(
+        "cluster \(clusterName) has no server as https://host:port")
+    }
     var access = KubernetesAccess(server: origin)
     access.path = path
     if let name = try cluster.text("tls-server-name") {
@@ -29,7 +32,8 @@ struct Kubeconfig {
           + "give certificate-authority-data instead")
     }
     if try cluster.text("proxy-url") != nil {
-      throw KubeconfigFile.configurationError("cluster \(clusterName) has a proxy-url, which is not supported")
+      throw KubeconfigFile.configurationError(
+        "cluster \(clusterName) has a proxy-url, which is not supported")
     }
     access.authorities = try file.source(cluster, "certificate-authority")
     if let name = try context.text("user") {
@@ -59,7 +63,8 @@ struct Kubeconfig {
     case (nil, nil): break
     case (let chain?, let key?): access.certificate = (chain, key)
     default:
-      throw KubeconfigFile.configurationError("user \(name) has only one of client-certificate and client-key")
+      throw KubeconfigFile.configurationError(
+        "user \(name) has only one of client-certificate and client-key")
     }
   }
 

@@ -1,12 +1,12 @@
 import FoundationEssentials
 import JSON
 
-/// One kubeconfig file, in YAML or JSON, and what its values mean.
+/// One parsed kubeconfig file, in YAML or JSON.
 struct KubeconfigFile {
   static let limits = JSONDocument.Limits(bytes: 4 << 20, depth: 64, values: 1 << 16)
 
   let root: JSONNode
-  /// What relative paths are relative to.
+  /// The base directory of relative paths.
   private let directory: String
 
   init(parsing bytes: [UInt8], directory: String) throws(KubernetesError) {
@@ -15,28 +15,28 @@ struct KubeconfigFile {
     do throws(JSONError) {
       root = try JSONDocument(parsing: json, limits: Self.limits).root
     } catch {
-      throw Self.configurationError("it is no JSON: \(error)")
+      throw Self.configurationError("it is not valid JSON: \(error)")
     }
-    guard root.isObject else { throw Self.configurationError("there is no `name: value` in it") }
+    guard root.isObject else { throw Self.configurationError("the top level is not a mapping") }
     self.directory = directory
   }
 
   private static func json(yaml bytes: [UInt8]) throws(KubernetesError) -> [UInt8] {
     guard bytes.count <= limits.bytes, let text = String(validating: bytes, as: UTF8.self) else {
-      throw configurationError("it is no text of at most \(limits.bytes) bytes")
+      throw configurationError("it is not UTF-8 text of at most \(limits.bytes) bytes")
     }
     do throws(KubeconfigYAML.ParseError) {
       let value = try KubeconfigYAML.parse(text)
-      // As kubectl has it, an empty file says nothing, and does not keep others from it.
+      // As in kubectl, an empty file is valid and defines nothing.
       return value == .null ? Array("{}".utf8) : value.encoded
     } catch {
       throw configurationError(
         "line \(error.line) cannot be read: \(error.reason). "
-          + "`kubectl config view --raw --flatten -o json` writes the same in a form that can")
+          + "`kubectl config view --raw --flatten -o json` converts it to a supported form")
     }
   }
 
-  /// The entry with this name of `contexts`, `clusters` or `users`.
+  /// Returns the named entry of `contexts`, `clusters` or `users`. `kind` is the singular form.
   func entry(_ kind: String, _ name: String) throws(KubernetesError) -> JSONNode? {
     for entry in try root.setting(kind + "s")?.elements ?? []
     where try entry.text("name") == name {
@@ -45,13 +45,13 @@ struct KubeconfigFile {
     return nil
   }
 
-  /// `<name>-data` in Base64, else the file `<name>`.
+  /// Returns the Base64 data in `<name>-data`, or else the file that `<name>` refers to.
   func source(
     _ node: JSONNode, _ name: String
   ) throws(KubernetesError) -> KubernetesAccess.Source? {
     if let text = try node.text(name + "-data") {
       guard let data = Data(base64Encoded: text) else {
-        throw Self.configurationError("\(name)-data is no Base64")
+        throw Self.configurationError("\(name)-data is not valid Base64")
       }
       return .bytes(Array(data))
     }
@@ -66,7 +66,7 @@ struct KubeconfigFile {
 }
 
 extension JSONNode {
-  /// A value of a kubeconfig file; nil if it is null, too.
+  /// Returns a kubeconfig field, or nil if it is missing or null.
   func setting(_ name: String) throws(KubernetesError) -> JSONNode? {
     do throws(JSONError) {
       let value = try field(name)
@@ -76,7 +76,7 @@ extension JSONNode {
     }
   }
 
-  /// A text of a kubeconfig file that is not empty.
+  /// Returns a kubeconfig string, or nil if it is missing or empty.
   func text(_ name: String) throws(KubernetesError) -> String? {
     guard let text = try setting(name)?.string, !text.isEmpty else { return nil }
     return text

@@ -104,7 +104,8 @@ final class KubeconfigYAML {
     if style == YAML_SINGLE_QUOTED_SCALAR_STYLE { return .string(text) }
     guard style == YAML_PLAIN_SCALAR_STYLE else { throw failure("block scalars are not supported") }
     guard !text.contains("\n") else {
-      throw ParseError(line: event.end_mark.line + 1, reason: "a value continues after an empty line")
+      throw ParseError(
+        line: event.end_mark.line + 1, reason: "a value continues after an empty line")
     }
     switch text {
     case "", "~", "null": return .null

@@ -1,11 +1,11 @@
 package import HTTPClient
 
-/// Reads a file that is known to be small; its errors are shown to people as they are.
+/// Reads a small file. Its errors are shown to the user unchanged.
 package typealias FileReader = @Sendable (_ path: String) throws -> [UInt8]
 
-/// Where the API server is, whom it is believed, and as whom it is asked.
+/// The API server's address, the trust roots to verify it with, and the client's credentials.
 package struct KubernetesAccess: Sendable, CustomStringConvertible {
-  /// Something that is there, or in a file that is read again for each request: others replace it.
+  /// Inline data, or a file that is read for each request so that it can be rotated.
   package enum Source: Sendable, Hashable {
     case bytes([UInt8])
     case file(String)
@@ -24,14 +24,14 @@ package struct KubernetesAccess: Sendable, CustomStringConvertible {
   }
 
   package var server: HTTPOrigin
-  /// Where to connect in place of the server's name.
+  /// The host to connect to, if it differs from the TLS server name in `server`.
   package var address: String?
-  /// In front of the paths of the API, without a slash at its end.
+  /// The prefix of all API paths, without a trailing slash.
   package var path = ""
-  /// PEM; nil: the system's.
+  /// The PEM trust roots, or nil for the system's.
   package var authorities: Source?
   package var token: Source?
-  /// PEM, of a client that shows one.
+  /// The PEM client certificate and key.
   package var certificate: (chain: Source, key: Source)?
 
   package init(server: HTTPOrigin) { self.server = server }
@@ -39,17 +39,16 @@ package struct KubernetesAccess: Sendable, CustomStringConvertible {
   package var description: String { "\(server)\(path)" }
 }
 
-// MARK: - Inside a cluster
+// MARK: - In-cluster configuration
 
 extension KubernetesAccess {
-  /// Where the kubelet puts what a Pod's service account needs.
+  /// The directory in which the kubelet mounts a Pod's service account credentials.
   package static let serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
 
-  /// What a Pod knows of its cluster
+  /// Returns the in-cluster configuration, with `token` and `ca.crt` from `directory`
   /// (https://kubernetes.io/docs/tasks/run-application/access-api-from-pod).
   ///
-  /// - Parameter directory: holds `token` and `ca.crt`.
-  /// - Returns: nil if this process is in no cluster, or is not to know it.
+  /// - Returns: Nil outside a cluster, or if no service account token is mounted.
   package static func inCluster(
     environment: [String: String], directory: String = serviceAccount, readFile: FileReader
   ) -> KubernetesAccess? {

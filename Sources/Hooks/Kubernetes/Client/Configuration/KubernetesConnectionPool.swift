@@ -3,10 +3,10 @@ import NIOCore
 import NIOHTTP1
 import Synchronization
 
-/// Connections to the API server, by the certificates that hold now.
+/// The connections to the API server, using the current certificates and token.
 ///
-/// Files are read for each request, which is a few a minute: what is replaced in them counts from the
-/// next one on, and connections are opened anew only when certificates are others.
+/// There are only a few requests a minute, so the files are read for each one and a rotation takes
+/// effect at once. The connections are replaced only when the certificates change.
 final class KubernetesConnectionPool: Sendable {
   private struct TLSMaterial: Hashable {
     let authorities: [UInt8]?
@@ -38,9 +38,11 @@ final class KubernetesConnectionPool: Sendable {
     let material = TLSMaterial(
       authorities: try access.authorities?.read(readFile, "certificate authority"),
       identity: identity)
-    // Made under the lock: of two that were made at once, one would be closed under its request.
+    // Create it under the lock. Otherwise one of two concurrent pools would be closed while in use.
     let (upstream, last) = try current.withLock { current throws(KubernetesError) in
-      if let current, current.material == material { return (current.upstream, nil as HTTPUpstream?) }
+      if let current, current.material == material {
+        return (current.upstream, nil as HTTPUpstream?)
+      }
       let upstream = try make(material)
       defer { current = (material, upstream) }
       return (upstream, current?.upstream)
@@ -54,7 +56,7 @@ final class KubernetesConnectionPool: Sendable {
     configuration.address = access.address
     configuration.authorities = material.authorities
     configuration.identity = material.identity
-    // One watch, and what is asked beside it.
+    // Enough for one watch and a few concurrent requests.
     configuration.maximumConnections = 8
     configuration.bodyIdleTimeout = KubernetesClient.idleTimeout
     do throws(HTTPUpstreamError) {

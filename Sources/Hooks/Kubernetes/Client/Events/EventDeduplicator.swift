@@ -1,10 +1,9 @@
-/// Which events were reported lately: one that comes again becomes a number at the first, and only now
-/// and then.
+/// Folds repeats of a recent Event into its series count, and rate-limits the updates.
 struct EventDeduplicator {
   enum Action: Equatable {
     case create(name: String)
     case `repeat`(name: String, count: Int)
-    /// Counted, and said with the next one.
+    /// The repeat is counted and will be included in the next update.
     case suppress
   }
 
@@ -16,13 +15,13 @@ struct EventDeduplicator {
   }
 
   private static let capacity = 4096
-  /// After so long a silence an event is a new one.
+  /// An Event that has not recurred for this long starts a new series.
   private static let expiry = Duration.seconds(600)
   private static let interval = Duration.seconds(30)
 
   private var series: [PodEvent: Series] = [:]
 
-  /// - Parameter suffix: tells this event's name from all others of its Pod.
+  /// - Parameter suffix: Makes the Event's name unique among those of its Pod.
   mutating func record(_ event: PodEvent, now: Duration, suffix: UInt64) -> Action {
     if var current = series[event], now - current.lastSeen < Self.expiry {
       current.count += 1
@@ -34,7 +33,7 @@ struct EventDeduplicator {
     }
     if series.count >= Self.capacity {
       series = series.filter { now - $0.value.lastSeen < Self.expiry }
-      // All of them are new: what comes again is said anew.
+      // Every series is recent, so drop them all. Repeats will create new Events.
       if series.count >= Self.capacity { series = [:] }
     }
     // A name has at most 253 characters.

@@ -1,4 +1,4 @@
-/// What people see of a Pod with `kubectl describe`.
+/// A Kubernetes Event about a Pod, as `kubectl describe` shows it.
 package struct PodEvent: Sendable, Hashable {
   package enum Severity: String, Sendable {
     case normal = "Normal"
@@ -6,12 +6,12 @@ package struct PodEvent: Sendable, Hashable {
   }
 
   package let pod: PodReference
-  /// One word in CamelCase, for machines.
+  /// A machine-readable reason in UpperCamelCase.
   package let reason: String
-  /// What was done, one word in CamelCase.
+  /// The action that was taken, in UpperCamelCase.
   package let action: String
   package let severity: Severity
-  /// A sentence for people.
+  /// The human-readable message.
   package let note: String
 
   package init(
@@ -25,11 +25,11 @@ package struct PodEvent: Sendable, Hashable {
   }
 }
 
-/// Who reports events.
+/// The controller that reports Events.
 package struct EventReporter: Sendable {
-  /// Such as `example.com/controller`.
+  /// The controller's name, such as `example.com/controller`.
   package let controller: String
-  /// Which of its processes.
+  /// The name of this replica.
   package let instance: String
 
   package init(controller: String, instance: String) {

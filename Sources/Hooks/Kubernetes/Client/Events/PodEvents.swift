@@ -1,21 +1,21 @@
 package import Logging
 
-/// Reports events about Pods, one after the other and not too many at a time.
+/// Sends Events about Pods to the API server, sequentially and with a rate limit.
 ///
-/// Events are for people and are lost rather than waited for: when the API server is away, or more
-/// come than it is to be troubled with.
+/// Delivery is best effort. Events are dropped if the API server is unavailable or the queue is
+/// full.
 package struct PodEvents: Sendable {
   private let client: KubernetesClient
   private let reporter: EventReporter
   private let time: PodWatch.Time
-  /// Now, in RFC 3339 with six digits behind the seconds.
+  /// Returns the current time in RFC 3339 with microseconds.
   private let wallClock: @Sendable () -> String
   private let logger: Logger
   private let queue: AsyncStream<PodEvent>
   private let continuation: AsyncStream<PodEvent>.Continuation
 
   private static let capacity = 1000
-  /// So many at once, then one each ``interval``.
+  /// The rate limit allows a burst of this size, then one Event per `interval`.
   private static let burst = 50
   private static let interval = Duration.milliseconds(100)
 
@@ -31,13 +31,13 @@ package struct PodEvents: Sendable {
     (queue, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(Self.capacity))
   }
 
-  /// Never waits.
+  /// Queues an Event without waiting.
   package func report(_ event: PodEvent) { continuation.yield(event) }
 
-  /// Reports what comes until the task is cancelled. Run it once.
+  /// Sends queued Events until the task is cancelled. Call it once.
   package func run() async throws {
     var deduplicator = EventDeduplicator()
-    // When the last event would have been sent if each had waited its sendTime.
+    // The rate limiter's scheduled time for the previous Event.
     var sendTime = Duration.zero
     for await event in queue {
       let now = time.now()

@@ -1,13 +1,13 @@
-/// Cuts a stream of bytes into lines.
+/// Splits a byte stream into lines of bounded length.
 struct LineSplitter {
   struct TooLong: Error {}
 
-  /// The longest line, in bytes.
+  /// The maximum line length in bytes.
   let limit: Int
   private var bytes: [UInt8] = []
-  /// Where the first line begins that was not given out.
+  /// The offset of the first line that has not been returned.
   private var start = 0
-  /// Up to here there is no end of that line.
+  /// The offset up to which that line has been searched for a newline.
   private var scanned = 0
 
   init(limit: Int) { self.limit = limit }
@@ -21,14 +21,14 @@ struct LineSplitter {
     bytes.append(contentsOf: part)
   }
 
-  /// The next whole line, without its end; nil: more bytes are needed.
+  /// Returns the next non-empty line without its newline, or nil if more bytes are needed.
   mutating func next() throws(TooLong) -> [UInt8]? {
     while true {
       guard let end = bytes[scanned...].firstIndex(of: UInt8(ascii: "\n")) else {
         scanned = bytes.count
         if scanned - start > limit { throw TooLong() }
         if start == scanned {
-          // A large event is not to stay in memory until the next one.
+          // Free the buffer, so that a large event does not stay in memory.
           bytes = []
           (start, scanned) = (0, 0)
         }

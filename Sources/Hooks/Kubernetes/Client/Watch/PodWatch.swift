@@ -4,24 +4,23 @@ import JSON
 package import Logging
 import NIOCore
 
-/// Follows the Pods of a selection: lists them, then watches, for as long as it runs.
+/// Lists and then watches the Pods that match a selector, like client-go's reflector.
 ///
-/// The rules are those of client-go's reflector. A watch that ends goes on from the last version that
-/// was seen; if that is too old (410), or the server does not take it, everything is listed anew. One
-/// that ends within a second without an event counts as a failure, and failures have pauses between
-/// them. Nothing is kept here: who receives the changes keeps what it needs.
+/// A watch that ends resumes from the last resource version. If the server rejects that version,
+/// the Pods are listed again. A watch that ends within a second without an event counts as a
+/// failure, and failures are retried with backoff. No Pods are cached here.
 package struct PodWatch: Sendable {
   package enum Change: Sendable {
-    /// All that is there now follows, up to ``listed``: what was known and does not come is gone.
+    /// A full list starts. Known Pods that do not appear before it finishes have been deleted.
     case listing
     case listed
-    /// New, changed or listed.
+    /// A Pod was added, modified or listed.
     case present(KubernetesPod)
-    /// As it was last. Also said of a Pod that has left the selection.
+    /// A Pod was deleted or no longer matches the selector. The payload is its last state.
     case deleted(KubernetesPod)
   }
 
-  /// What the watch needs of time.
+  /// A monotonic clock, which tests replace.
   package struct Time: Sendable {
     let now: @Sendable () -> Duration
     let sleep: @Sendable (Duration) async throws -> Void
@@ -41,7 +40,7 @@ package struct PodWatch: Sendable {
   private let logger: Logger
   private let onFailure: @Sendable () -> Void
 
-  /// - Parameter onFailure: told of each list or watch that failed.
+  /// Creates a watch that calls `onFailure` after each failed list or watch request.
   package init(
     _ client: KubernetesClient, _ selection: PodSelection, time: Time, logger: Logger,
     onFailure: @escaping @Sendable () -> Void = {}
@@ -53,15 +52,16 @@ package struct PodWatch: Sendable {
     self.onFailure = onFailure
   }
 
-  /// Between two watches: a connection that died unnoticed is noticed by then.
+  /// The server-side timeout of a watch request, which bounds how long a dead connection goes
+  /// unnoticed.
   private static let watchSeconds = 45...60
-  /// The version of a list that is no older cannot have expired in good order.
+  /// If the resource version of a list this recent has expired, that counts as a failure.
   private static let freshListAge = Duration.seconds(5)
   /// The values of client-go's reflector, so that a recovering API server is not overloaded.
   private static let backoff = Backoff(.milliseconds(800) ... .seconds(30), jitter: 1...2)
   private static let backoffResetInterval = Duration.seconds(120)
 
-  /// Runs until the task is cancelled.
+  /// Passes each change to `receive`, until the task is cancelled.
   package func run(_ receive: (Change) async -> Void) async throws {
     var backoff = Self.backoff
     var lastFailure: Duration?
@@ -81,12 +81,12 @@ package struct PodWatch: Sendable {
           if let change { await receive(change) }
         }
         if hasEvents || time.now() - start >= .seconds(1) { continue }
-        throw KubernetesError(.unreachable, "the watch ended at once")
+        throw KubernetesError(.unreachable, "the watch ended immediately")
       } catch {
         if error.kind == .cancelled { throw CancellationError() }
-        // A server that is away or overrun knows the version still when it is back.
+        // The resource version is still valid after an outage or rate limiting.
         if error.kind != .unreachable, error.kind != .busy { version = nil }
-        // Nobody failed: the way back was long. Unless the versions of new lists are too old as well.
+        // An expired version is normal, so relist at once, unless it came from a fresh list.
         if error.kind == .expired, let listedAt, start - listedAt > Self.freshListAge { continue }
         onFailure()
         logger.warning("Pods could not be watched", metadata: ["reason": "\(error)"])
@@ -110,8 +110,8 @@ package struct PodWatch: Sendable {
   }
 
   /// - Parameters:
-  ///   - version: from where it goes on; always that of the last event.
-  ///   - receive: nil for an event that is no change.
+  ///   - version: The resource version to start from. It is updated after each event.
+  ///   - receive: Called with nil for a bookmark.
   private func watch(
     _ version: inout String?, _ receive: (Change?) async -> Void
   ) async throws(KubernetesError) {
@@ -125,7 +125,7 @@ package struct PodWatch: Sendable {
       while let line = try Self.line(&lines) {
         let (event, next) = try WatchEvent.parse(line)
         switch event {
-        case .present(let node): await receive(.present(try KubernetesPod(decoding: node)))
+        case .upserted(let node): await receive(.present(try KubernetesPod(decoding: node)))
         case .deleted(let node): await receive(.deleted(try KubernetesPod(decoding: node)))
         case .bookmark: await receive(nil)
         }

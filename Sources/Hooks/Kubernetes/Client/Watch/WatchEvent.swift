@@ -1,20 +1,20 @@
 import JSON
 
-/// One line of a watch
+/// One event of a watch response
 /// (https://kubernetes.io/docs/reference/using-api/api-concepts/#efficient-detection-of-changes).
 enum WatchEvent {
-  /// Added or changed.
-  case present(JSONNode)
-  /// As it was last.
+  /// The object was added or modified.
+  case upserted(JSONNode)
+  /// The object was deleted. The payload is its last state.
   case deleted(JSONNode)
-  /// Nothing else happened up to its version.
+  /// Only the resource version has advanced.
   case bookmark
 
-  /// The largest event: an object has at most some MiB.
+  /// The size limit of an event. A Kubernetes object has at most a few MiB.
   static let maximumBytes = 8 << 20
 
-  /// - Returns: the event, and the version from which a new watch would go on after it.
-  /// - Throws: what the server says in an event `ERROR`, such as that a version is too old.
+  /// - Returns: The event, and the resource version from which to resume after it.
+  /// - Throws: The status of an `ERROR` event, such as an expired resource version.
   static func parse(
     _ line: [UInt8]
   ) throws(KubernetesError) -> (event: WatchEvent, resourceVersion: String) {
@@ -30,10 +30,10 @@ enum WatchEvent {
       version = try object.field("metadata", "resourceVersion")?.string ?? ""
       status = (try object.field("code")?.integer, try object.field("message")?.string)
     } catch {
-      throw KubernetesError(.malformed, "an event of a watch cannot be read: \(error)")
+      throw KubernetesError(.malformed, "a watch event cannot be read: \(error)")
     }
     switch type {
-    case "ADDED", "MODIFIED": return (.present(object), version)
+    case "ADDED", "MODIFIED": return (.upserted(object), version)
     case "DELETED": return (.deleted(object), version)
     case "BOOKMARK": return (.bookmark, version)
     case "ERROR":
