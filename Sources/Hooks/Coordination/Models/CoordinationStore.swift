@@ -1,4 +1,4 @@
-/// What every store can be asked, whatever it keeps.
+/// The lifecycle and health checks that lock stores and semaphore stores share.
 package protocol CoordinationStore: Sendable {
   /// Succeeds if enough servers accept writes for the store to grant a lock or a permit.
   ///
@@ -8,12 +8,10 @@ package protocol CoordinationStore: Sendable {
   /// Returns the problems of every server, such as settings that lose data. Changes no data.
   func findings(deadline: Duration) async -> [StoreFinding]
 
-  /// Asks every server whether it is well, in the order in which they were named. Empty for a store
-  /// without servers.
+  /// Returns the health of each server, in configuration order. Empty for an in-memory store.
   func members(deadline: Duration) async -> [StoreMember]
 
-  /// Owns the store's connections and background work; returns on cancellation or graceful
-  /// shutdown.
+  /// Runs the store's connections and background work until cancellation or graceful shutdown.
   func run() async throws
 }
 
@@ -21,13 +19,13 @@ extension CoordinationStore {
   package func findings(deadline: Duration) async -> [StoreFinding] { [] }
   package func members(deadline: Duration) async -> [StoreMember] { [] }
 
-  /// Reads one key of many.
+  /// Runs a read of one key, and distinguishes a corrupt key from an unavailable store.
   ///
-  /// Whoever may write the values of some keys can write there what no script understands. That must
-  /// not hide the keys of others.
+  /// A client with write access to some keys can store values that the scripts reject. That must
+  /// not hide the other keys from a listing.
   ///
-  /// - Returns: a failure if the store is well but for this key.
-  /// - Throws: if the store as a whole does not answer.
+  /// - Returns: A failure if only this key cannot be read.
+  /// - Throws: ``StoreError`` if the whole store is unavailable or the task was cancelled.
   package func reading<Value: Sendable>(
     deadline: Duration, _ body: () async throws(StoreError) -> Value
   ) async throws(StoreError) -> Result<Value, StoreError> {
@@ -41,10 +39,10 @@ extension CoordinationStore {
   }
 }
 
-/// How one server of a store is, for people.
+/// The health of one server of a store, for diagnostics.
 package struct StoreMember: Sendable, Hashable {
   package let name: String
-  /// Nil: it answers.
+  /// Nil if the server is healthy.
   package let fault: String?
 
   package init(name: String, fault: String?) {

@@ -1,14 +1,14 @@
-/// One semaphore as a value: the rules without a store.
+/// The state and rules of one in-memory semaphore.
 struct MemorySemaphore: Sendable {
   private struct Entry {
     var holder: Holder
     var lastHeartbeat: Duration
   }
 
-  /// What is left of a reclaimed permit: who had it may come back.
+  /// Remembers a reclaimed permit, in case its holder is still alive.
   private struct Tombstone {
     let reclaimedAt: Duration
-    /// Since when another has its slot.
+    /// When another holder took the freed slot.
     var retakenAt: Duration?
   }
 
@@ -39,14 +39,14 @@ struct MemorySemaphore: Sendable {
     if stale.isEmpty { return }
     for (index, entry) in stale.enumerated() {
       entries[entry.key] = nil
-      // The longest silent first, also among those who are reclaimed at once.
+      // The offset keeps permits that are reclaimed together in heartbeat order.
       tombstones[entry.key] = Tombstone(reclaimedAt: now + .microseconds(index))
     }
     reclaimed += stale.count
     tombstones = tombstones.filter { ($0.value.retakenAt ?? $0.value.reclaimedAt) > now - Self.day }
     let excess = tombstones.count - Self.maximumTombstones
     if excess > 0 {
-      // First those whose slot is taken again, then the others; of each the oldest.
+      // Evict tombstones of retaken slots first, and within each group the oldest.
       func rank(_ tombstone: Tombstone) -> (Int, Duration) {
         tombstone.retakenAt.map { (0, $0) } ?? (1, tombstone.reclaimedAt)
       }
@@ -84,7 +84,7 @@ struct MemorySemaphore: Sendable {
 
   mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
     guard let entry = entries[token] else {
-      // A Pod whose permit was reclaimed is back here too, if it ends before its next heartbeat.
+      // A Pod that ends before its next heartbeat discovers the loss of its permit here.
       if podUID != nil { _ = recordLoss(token, now: now) }
       return false
     }
@@ -94,8 +94,8 @@ struct MemorySemaphore: Sendable {
     return true
   }
 
-  /// A reclaimed holder is back.
-  /// - Returns: for how long another had its slot.
+  /// Counts a reclaimed holder that turned out to be alive, and returns how long another holder has
+  /// had its slot.
   private mutating func recordLoss(_ token: Token, now: Duration) -> Duration {
     guard let tombstone = tombstones.removeValue(forKey: token) else { return .zero }
     let overLength = tombstone.retakenAt.map { now - $0 } ?? .zero

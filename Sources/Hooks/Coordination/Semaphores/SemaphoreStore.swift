@@ -1,102 +1,104 @@
-/// Where permits live: for each key a queue of free ones and the holders of those in flight.
+/// A store of counting semaphores. Each key has a queue of free permits and a set of in-flight
+/// ones.
 ///
-/// A permit is in flight from ``pop(_:length:ahead:as:lifetime:deadline:)`` until it is released, or until
-/// somebody settles the key and finds its last heartbeat older than ``staleAfter``: then its holder
-/// counts as dead, and the permit is free again. All times are the store's own; no client's clock
-/// has a part in any of this.
+/// A permit is in flight from ``pop(_:length:ahead:as:lifetime:deadline:)`` until it is released or
+/// reclaimed. Reconciliation reclaims a permit whose last heartbeat is older than ``staleAfter``.
+/// Heartbeat ages use the store's clock and never a client's.
 ///
 /// Deadlines are on the store's ``MonotonicTime``, as in ``LockStore``.
 package protocol SemaphoreStore: CoordinationStore {
   /// How long after its last heartbeat a holder counts as dead.
   var staleAfter: Duration { get }
 
-  /// Reclaims what stale holders have, then brings queue and permits in flight together to `length`
-  /// by filling the queue or trimming it. Who is in flight and alive is never touched: a lowered
-  /// length drains. Remembers the length. One atomic step.
+  /// Reclaims stale permits, then fills or trims the queue so that `length` permits exist, and
+  /// stores the length. Live holders are never evicted, so a lowered length takes effect as they
+  /// finish.
   func settle(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts
 
-  /// Takes a permit out of the queue, unless `length` are in flight already or those that are free are
-  /// for others who wait.
+  /// Takes a free permit, unless `length` are in flight or earlier waiters need all the free ones.
   ///
   /// - Parameters:
-  ///   - ahead: how many in front wait for a permit; nil: all who do.
-  ///   - holder: with a `podUID` the permit is bound to that Pod at once, without one it is a claim
-  ///     that the first sidecar with the token may bind.
-  ///   - lifetime: for how long the permit needs no heartbeat; ``staleAfter`` at most.
-  /// - Returns: the new permit's token, or nil if none was free.
+  ///   - key: The semaphore.
+  ///   - length: The maximum number of permits in flight.
+  ///   - ahead: The number of waiters ahead of the caller, or nil to rank behind all of them.
+  ///   - holder: With a `podUID`, the permit is bound to that Pod at once. Without one it is a
+  ///     claim, which the first sidecar that presents the token binds.
+  ///   - lifetime: How long the permit lives without a heartbeat, at most ``staleAfter``.
+  ///   - deadline: When the call fails at the latest.
+  /// - Returns: The permit's token, or nil if none was available.
   func pop(
     _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
     deadline: Duration
   ) async throws(StoreError) -> Token?
 
-  /// Joins the line of those who wait for a permit, or keeps a place there for ``Waiter/lifetime``.
-  /// Getting a permit does not end it: ``leaveLine(_:_:deadline:)`` does.
+  /// Joins the wait queue, or renews the waiter's entry for ``Waiter/lifetime``. Taking a permit
+  /// does not remove the entry.
   func joinLine(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts)
 
+  /// Removes a waiter from the wait queue.
   func leaveLine(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
     async throws(StoreError)
 
-  /// Calls `onTurn` when a permit may have become this waiter's to take, until the task is cancelled.
-  /// A hint that can fail to come: who waits asks now and then anyway.
+  /// Calls `onWakeup` when a permit may be available to this waiter, until the task is cancelled.
+  /// Notifications can be lost, so waiters must also poll.
   func watchLine(
     _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void) async
 
-  /// Who waits, the first first: the beginning of a long line.
+  /// Returns the waiters in arrival order. A long queue is truncated.
   func line(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder]
 
-  /// Says that a holder is alive and, if its permit is an unbound claim, binds it to
-  /// `holder.podUID`, in one atomic step. Touches this permit only.
+  /// Renews a permit and, if it is an unbound claim, binds it to `holder.podUID`, atomically.
   func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
   ) async throws(StoreError) -> Heartbeat
 
-  /// Puts a permit back into the queue. Only one with this token, and bound to this Pod or, without
-  /// a UID, not bound at all, is touched; a second call does nothing.
-  /// - Returns: false if there was nothing to give back.
+  /// Releases the permit if it is unbound or bound to this Pod. A second call does nothing.
+  ///
+  /// - Returns: False if there was nothing to release.
   func release(
     _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
   ) async throws(StoreError) -> Bool
 
-  /// Releases in the background, as ``release(_:token:podUID:deadline:)`` does. Never waits, also
-  /// works in a cancelled task.
+  /// Schedules ``release(_:token:podUID:deadline:)`` and returns at once, even in a cancelled task.
   func giveBack(_ key: NamespacedKey, token: Token, podUID: String?)
 
-  /// Reads the numbers of a key without changing anything. Costs the same for any length.
+  /// Reads a semaphore's counts without changing anything, and without listing its permits.
   func counts(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> SemaphoreCounts
 
-  /// Reads one permit; nil if it is not in flight.
+  /// Reads one permit. Returns nil if it is not in flight.
   func permit(
     _ key: NamespacedKey, token: Token, deadline: Duration
   ) async throws(StoreError) -> Permit?
 
-  /// All permits in flight, those longest without a heartbeat first. Walks over all of them: for
-  /// people, and for a sidecar that lost its memory.
+  /// Returns all in-flight permits, oldest heartbeat first. It reads every one, so use it only for
+  /// diagnostics and for a restarted sidecar.
   func permits(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Permit]
 
-  /// All keys that have a queue or permits in flight, sorted. Walks over the whole store.
+  /// Returns all keys that have free or in-flight permits, sorted. It scans the whole store.
   func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey]
 }
 
+/// The result of a heartbeat.
 package enum Heartbeat: Sendable, Hashable {
-  /// The permit is the caller's for ``SemaphoreStore/staleAfter`` from before the call on.
+  /// The caller holds the permit for ``SemaphoreStore/staleAfter``, counted from before the call.
   case alive
-  /// The permit is not the caller's any more: it was reclaimed, or never was. Final for this token.
+  /// The permit was reclaimed or was never the caller's. The token will never be valid again.
   ///
-  /// - Parameter overLength: for how long another had this permit while the caller may have run: how
-  ///   long more than `length` Pods ran at once because of it. Zero if nobody took it.
+  /// `overLength` is how long more than `length` Pods may have run because of this. It is zero if
+  /// no other Pod took the slot.
   case lost(overLength: Duration)
 }
 
-/// One permit in flight.
+/// An in-flight permit.
 package struct Permit: Sendable, Hashable {
   package let token: Token
-  /// Nil if another implementation took it and left no name.
+  /// Nil if another implementation took the permit.
   package let holder: Holder?
-  /// Since the last heartbeat, or since it was taken.
+  /// The time since the last heartbeat, or since the permit was taken.
   package let silence: Duration
 
   package init(token: Token, holder: Holder?, silence: Duration) {
@@ -106,26 +108,25 @@ package struct Permit: Sendable, Hashable {
   }
 }
 
-/// The numbers of one semaphore.
+/// The length, usage and cumulative counters of one semaphore.
 package struct SemaphoreCounts: Sendable, Hashable {
-  /// The length that was stated last; nil if nobody has yet.
+  /// The most recently requested length, or nil if there has been none.
   package let length: Int?
-  /// Free permits.
+  /// The number of free permits.
   package let queue: Int
-  /// Permits of holders, dead or alive.
+  /// The number of permits that have a holder, whether alive or stale.
   package let inFlight: Int
-  /// Those among `inFlight` that the next settling reclaims.
+  /// The number of in-flight permits that the next reconciliation will reclaim.
   package let stale: Int
-  /// How many wait for a permit.
+  /// The number of waiters.
   package let waiting: Int
-  /// The one that is longest without a heartbeat; on etcd, which does not know that, the one that was
-  /// taken first.
+  /// The permit with the oldest heartbeat. On etcd it is the one that was taken first.
   package let oldest: Permit?
-  /// Permits that were taken from holders without a heartbeat, ever.
+  /// The total number of permits reclaimed from stale holders.
   package let reclaimed: Int
-  /// Reclaimed holders that came back, ever.
+  /// The total number of reclaimed holders that turned out to be alive.
   package let lost: Int
-  /// The sum of what ``Heartbeat/lost(overLength:)`` told.
+  /// The total `overLength` time of those holders.
   package let overLength: Duration
 
   package init(

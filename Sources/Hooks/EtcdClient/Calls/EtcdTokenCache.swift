@@ -51,7 +51,7 @@ final class EtcdTokenCache: Sendable {
     }
   }
 
-  /// The token if it is cached; the outer nil: it has to be fetched.
+  /// The cached token. The outer optional is nil if it has to be fetched.
   var cached: String?? {
     state.withLock { state in
       if case .cached(let token) = state { .some(token) } else { nil }

@@ -15,16 +15,16 @@ package final class KubernetesClient: Sendable {
   /// The default timeout for a request that is not a watch.
   private static let requestTimeout = Duration.seconds(30)
 
-  private let access: KubernetesAccess
+  private let configuration: KubernetesAccess
   private let connections: KubernetesConnectionPool
 
   /// Creates a client. It calls `readFile` for each request, to pick up rotated credentials.
   package init(
-    _ access: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
+    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
   ) {
-    self.access = access
+    self.configuration = configuration
     connections = KubernetesConnectionPool(
-      access, eventLoopGroup: eventLoopGroup, readFile: readFile)
+      configuration, eventLoopGroup: eventLoopGroup, readFile: readFile)
   }
 
   package func version() async throws(KubernetesError) -> KubernetesVersion {
@@ -216,7 +216,7 @@ package final class KubernetesClient: Sendable {
       }
     } catch is DeadlinePassed {
       throw KubernetesError(
-        .unreachable, "\(access) did not respond to \(request.method) within \(request.timeout)")
+        .unreachable, "\(configuration) did not respond to \(request.method) within \(request.timeout)")
     } catch let error as KubernetesError {
       throw error
     } catch {
@@ -234,7 +234,7 @@ package final class KubernetesClient: Sendable {
     do throws(HTTPUpstreamError) {
       response = try await upstream.send(
         HTTPUpstreamRequest(
-          request.method, access.path + request.target, headers: headers,
+          request.method, configuration.path + request.target, headers: headers,
           body: request.body.map { .bytes([ByteBuffer(bytes: $0)]) } ?? .none))
     } catch {
       throw Self.failure(error)
@@ -249,7 +249,7 @@ package final class KubernetesClient: Sendable {
     let document = body.flatMap { try? JSONDocument(parsing: $0) }
     let message = try? document?.root.field("message")?.string
     return Self.error(
-      status: response.status, "\(access) returned \(response.status): \(message ?? "no reason")")
+      status: response.status, "\(configuration) returned \(response.status): \(message ?? "no reason")")
   }
 
   static func error(status: Int, _ message: String) -> KubernetesError {

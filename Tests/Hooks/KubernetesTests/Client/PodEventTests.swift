@@ -12,12 +12,12 @@ struct PodEventTests {
 
   @Test("What happens again is counted, and said now and then")
   func series() {
-    var book = EventDeduplicator()
-    let first = book.enter(event, now: .seconds(0), suffix: 0xAB)
+    var deduplicator = EventDeduplicator()
+    let first = deduplicator.record(event, now: .seconds(0), suffix: 0xAB)
     #expect(first == .create(name: "a.ab"))
-    #expect(book.enter(event, now: .seconds(1), suffix: 2) == .suppress)
-    #expect(book.enter(event, now: .seconds(31), suffix: 3) == .repeat(name: "a.ab", count: 3))
-    #expect(book.enter(event, now: .seconds(700), suffix: 4) == .create(name: "a.4"))
+    #expect(deduplicator.record(event, now: .seconds(1), suffix: 2) == .suppress)
+    #expect(deduplicator.record(event, now: .seconds(31), suffix: 3) == .repeat(name: "a.ab", count: 3))
+    #expect(deduplicator.record(event, now: .seconds(700), suffix: 4) == .create(name: "a.4"))
   }
 
   @Test("An event is written as the API wants it, and its repetition as a series")

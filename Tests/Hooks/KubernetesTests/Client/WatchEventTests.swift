@@ -36,7 +36,7 @@ struct WatchEventTests {
       }
       guard let (event, _) = try? WatchEvent.parse(bytes) else { continue }
       readable += 1
-      if case .present(let node) = event { _ = try? KubernetesPod(node) }
+      if case .upserted(let node) = event { _ = try? KubernetesPod(node) }
     }
     #expect(readable > 0)
   }

@@ -1,14 +1,15 @@
 import HTTPClient
 import JSON
 
-/// What kubeconfig files say together
-/// (https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig): of the current
-/// context and of each name the first file that has it.
+/// The merged view of one or more kubeconfig files.
+///
+/// The first file that defines the current context or a named entry wins
+/// (https://kubernetes.io/docs/concepts/configuration/organize-cluster-access-kubeconfig).
 struct Kubeconfig {
   let files: [KubeconfigFile]
 
-  /// Access as the current context has it.
-  func access() throws(KubernetesError) -> KubernetesAccess {
+  /// Returns the client configuration of the current context.
+  func clientConfiguration() throws(KubernetesError) -> KubernetesAccess {
     var current: String?
     for file in files where current == nil { current = try file.root.text("current-context") }
     guard let current else { throw KubeconfigFile.configurationError("no current-context is set") }
@@ -18,57 +19,57 @@ struct Kubeconfig {
     guard let text = try cluster.text("server"), let (origin, path) = HTTPOrigin.parse(text)
     else {
       throw KubeconfigFile.configurationError(
-        "cluster \(clusterName) has no server as https://host:port")
+        "cluster \(clusterName) has no server of the form https://host:port")
     }
-    var access = KubernetesAccess(server: origin)
-    access.path = path
+    var configuration = KubernetesAccess(server: origin)
+    configuration.path = path
     if let name = try cluster.text("tls-server-name") {
-      access.server = HTTPOrigin(usesTLS: origin.usesTLS, host: name, port: origin.port)
-      access.address = origin.host
+      configuration.server = HTTPOrigin(usesTLS: origin.usesTLS, host: name, port: origin.port)
+      configuration.address = origin.host
     }
     if try cluster.setting("insecure-skip-tls-verify")?.bool == true {
       throw KubeconfigFile.configurationError(
-        "cluster \(clusterName) has insecure-skip-tls-verify, which anybody on the way could use: "
+        "cluster \(clusterName) has insecure-skip-tls-verify, which allows man-in-the-middle attacks: "
           + "give certificate-authority-data instead")
     }
     if try cluster.text("proxy-url") != nil {
       throw KubeconfigFile.configurationError(
         "cluster \(clusterName) has a proxy-url, which is not supported")
     }
-    access.authorities = try file.source(cluster, "certificate-authority")
+    configuration.authorities = try file.source(cluster, "certificate-authority")
     if let name = try context.text("user") {
       let (user, file) = try entry("user", name)
-      try read(user, name, of: file, into: &access)
+      try read(user, name, of: file, into: &configuration)
     }
-    return access
+    return configuration
   }
 
   private func read(
-    _ user: JSONNode, _ name: String, of file: KubeconfigFile, into access: inout KubernetesAccess
+    _ user: JSONNode, _ name: String, of file: KubeconfigFile, into configuration: inout KubernetesAccess
   ) throws(KubernetesError) {
     if let method = try unsupportedAuthMethod(user) {
       throw KubeconfigFile.configurationError(
         "user \(name) has \(method), which is not supported: give a token, a tokenFile or a client "
-          + "certificate, such as `kubectl create token` makes")
+          + "certificate, for example from `kubectl create token`")
     }
-    // As kubectl has it, the file goes first: it is the one that is renewed.
+    // As in kubectl, the file takes precedence, because it is the one that is rotated.
     if let path = try user.text("tokenFile") {
-      access.token = .file(file.path(path))
+      configuration.token = .file(file.path(path))
     } else if let token = try user.text("token") {
-      access.token = .bytes(Array(token.utf8))
+      configuration.token = .bytes(Array(token.utf8))
     }
     let chain = try file.source(user, "client-certificate")
     let key = try file.source(user, "client-key")
     switch (chain, key) {
     case (nil, nil): break
-    case (let chain?, let key?): access.certificate = (chain, key)
+    case (let chain?, let key?): configuration.certificate = (chain, key)
     default:
       throw KubeconfigFile.configurationError(
         "user \(name) has only one of client-certificate and client-key")
     }
   }
 
-  /// How a user proves who it is, if nobody here can do that: by a program, say.
+  /// Describes the user's authentication method if it is unsupported, such as an exec plugin.
   private func unsupportedAuthMethod(_ user: JSONNode) throws(KubernetesError) -> String? {
     if let plugin = try user.setting("exec") {
       return "exec (the program \(try plugin.text("command") ?? "without a name"))"
@@ -90,13 +91,13 @@ struct Kubeconfig {
 }
 
 extension KubernetesAccess {
-  /// What the current context of a kubeconfig file says.
+  /// Loads the current context of a kubeconfig file.
   package init(kubeconfig path: String, readFile: FileReader) throws(KubernetesError) {
     try self.init(kubeconfigs: [path], readFile: readFile)
   }
 
-  /// What the current context of several kubeconfig files says, as in the variable `KUBECONFIG`. Some of
-  /// them may be missing.
+  /// Loads the current context of several kubeconfig files, as listed in `KUBECONFIG`. Missing
+  /// files are skipped.
   package init(kubeconfigs paths: [String], readFile: FileReader) throws(KubernetesError) {
     var files: [KubeconfigFile] = []
     var missing: KubernetesError?
@@ -117,7 +118,7 @@ extension KubernetesAccess {
     }
     if files.isEmpty, let missing { throw missing }
     do throws(KubernetesError) {
-      self = try Kubeconfig(files: files).access()
+      self = try Kubeconfig(files: files).clientConfiguration()
     } catch {
       let message = "kubeconfig \(paths.joined(separator: ":")): \(error.message)"
       throw KubernetesError(error.kind, missing.map { "\(message); \($0.message)" } ?? message)

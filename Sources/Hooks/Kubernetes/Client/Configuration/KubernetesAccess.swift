@@ -56,9 +56,9 @@ extension KubernetesAccess {
       let port = environment["KUBERNETES_SERVICE_PORT"].flatMap({ Int($0) }),
       (try? readFile("\(directory)/token")) != nil
     else { return nil }
-    var access = KubernetesAccess(server: HTTPOrigin(usesTLS: true, host: host, port: port))
-    access.authorities = .file("\(directory)/ca.crt")
-    access.token = .file("\(directory)/token")
-    return access
+    var configuration = KubernetesAccess(server: HTTPOrigin(usesTLS: true, host: host, port: port))
+    configuration.authorities = .file("\(directory)/ca.crt")
+    configuration.token = .file("\(directory)/token")
+    return configuration
   }
 }

@@ -13,15 +13,15 @@ final class KubernetesConnectionPool: Sendable {
     let identity: HTTPClientIdentity?
   }
 
-  private let access: KubernetesAccess
+  private let configuration: KubernetesAccess
   private let eventLoopGroup: any EventLoopGroup
   private let readFile: FileReader
   private let current = Mutex<(material: TLSMaterial, upstream: HTTPUpstream)?>(nil)
 
   init(
-    _ access: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
+    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
   ) {
-    self.access = access
+    self.configuration = configuration
     self.eventLoopGroup = eventLoopGroup
     self.readFile = readFile
   }
@@ -30,13 +30,13 @@ final class KubernetesConnectionPool: Sendable {
 
   func upstream() throws(KubernetesError) -> HTTPUpstream {
     var identity: HTTPClientIdentity?
-    if let (chain, key) = access.certificate {
+    if let (chain, key) = configuration.certificate {
       identity = HTTPClientIdentity(
         certificates: try chain.read(readFile, "client certificate"),
         key: try key.read(readFile, "client key"))
     }
     let material = TLSMaterial(
-      authorities: try access.authorities?.read(readFile, "certificate authority"),
+      authorities: try configuration.authorities?.read(readFile, "certificate authority"),
       identity: identity)
     // Create it under the lock. Otherwise one of two concurrent pools would be closed while in use.
     let (upstream, last) = try current.withLock { current throws(KubernetesError) in
@@ -52,15 +52,15 @@ final class KubernetesConnectionPool: Sendable {
   }
 
   private func make(_ material: TLSMaterial) throws(KubernetesError) -> HTTPUpstream {
-    var configuration = HTTPUpstreamConfiguration(origin: access.server)
-    configuration.address = access.address
-    configuration.authorities = material.authorities
-    configuration.identity = material.identity
+    var settings = HTTPUpstreamConfiguration(origin: configuration.server)
+    settings.address = configuration.address
+    settings.authorities = material.authorities
+    settings.identity = material.identity
     // Enough for one watch and a few concurrent requests.
-    configuration.maximumConnections = 8
-    configuration.bodyIdleTimeout = KubernetesClient.idleTimeout
+    settings.maximumConnections = 8
+    settings.bodyIdleTimeout = KubernetesClient.idleTimeout
     do throws(HTTPUpstreamError) {
-      return try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup)
+      return try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
     } catch {
       throw KubernetesError(.configuration, "\(error)")
     }
@@ -68,7 +68,7 @@ final class KubernetesConnectionPool: Sendable {
 
   func headers() throws(KubernetesError) -> HTTPHeaders {
     var headers: HTTPHeaders = ["User-Agent": "hippocampus"]
-    guard let token = try access.token?.read(readFile, "token") else { return headers }
+    guard let token = try configuration.token?.read(readFile, "token") else { return headers }
     let text = String(decoding: token, as: UTF8.self).filter { !$0.isWhitespace }
     headers.add(name: "Authorization", value: "Bearer \(text)")
     return headers
