@@ -98,10 +98,10 @@ struct MemorySemaphore: Sendable {
   /// had its slot.
   private mutating func recordLoss(_ token: Token, now: Duration) -> Duration {
     guard let tombstone = tombstones.removeValue(forKey: token) else { return .zero }
-    let overLength = tombstone.retakenAt.map { now - $0 } ?? .zero
+    let overlap = tombstone.retakenAt.map { now - $0 } ?? .zero
     lost += 1
-    overLength += overLength
-    return overLength
+    overLength += overlap
+    return overlap
   }
 
   // MARK: Reading

@@ -20,7 +20,8 @@ package final class KubernetesClient: Sendable {
 
   /// Creates a client. It calls `readFile` for each request, to pick up rotated credentials.
   package init(
-    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
+    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup,
+    readFile: @escaping FileReader
   ) {
     self.configuration = configuration
     connections = KubernetesConnectionPool(
@@ -216,7 +217,8 @@ package final class KubernetesClient: Sendable {
       }
     } catch is DeadlinePassed {
       throw KubernetesError(
-        .unreachable, "\(configuration) did not respond to \(request.method) within \(request.timeout)")
+        .unreachable,
+        "\(configuration) did not respond to \(request.method) within \(request.timeout)")
     } catch let error as KubernetesError {
       throw error
     } catch {
@@ -249,7 +251,8 @@ package final class KubernetesClient: Sendable {
     let document = body.flatMap { try? JSONDocument(parsing: $0) }
     let message = try? document?.root.field("message")?.string
     return Self.error(
-      status: response.status, "\(configuration) returned \(response.status): \(message ?? "no reason")")
+      status: response.status,
+      "\(configuration) returned \(response.status): \(message ?? "no reason")")
   }
 
   static func error(status: Int, _ message: String) -> KubernetesError {

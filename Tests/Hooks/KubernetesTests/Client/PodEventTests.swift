@@ -16,7 +16,8 @@ struct PodEventTests {
     let first = deduplicator.record(event, now: .seconds(0), suffix: 0xAB)
     #expect(first == .create(name: "a.ab"))
     #expect(deduplicator.record(event, now: .seconds(1), suffix: 2) == .suppress)
-    #expect(deduplicator.record(event, now: .seconds(31), suffix: 3) == .repeat(name: "a.ab", count: 3))
+    #expect(
+      deduplicator.record(event, now: .seconds(31), suffix: 3) == .repeat(name: "a.ab", count: 3))
     #expect(deduplicator.record(event, now: .seconds(700), suffix: 4) == .create(name: "a.4"))
   }
 

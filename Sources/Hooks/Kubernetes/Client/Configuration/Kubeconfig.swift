@@ -45,7 +45,8 @@ struct Kubeconfig {
   }
 
   private func read(
-    _ user: JSONNode, _ name: String, of file: KubeconfigFile, into configuration: inout KubernetesAccess
+    _ user: JSONNode, _ name: String, of file: KubeconfigFile,
+    into configuration: inout KubernetesAccess
   ) throws(KubernetesError) {
     if let method = try unsupportedAuthMethod(user) {
       throw KubeconfigFile.configurationError(

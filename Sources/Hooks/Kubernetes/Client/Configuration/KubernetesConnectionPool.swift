@@ -19,7 +19,8 @@ final class KubernetesConnectionPool: Sendable {
   private let current = Mutex<(material: TLSMaterial, upstream: HTTPUpstream)?>(nil)
 
   init(
-    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
+    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup,
+    readFile: @escaping FileReader
   ) {
     self.configuration = configuration
     self.eventLoopGroup = eventLoopGroup
