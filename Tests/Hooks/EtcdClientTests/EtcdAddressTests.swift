@@ -26,7 +26,7 @@ import Testing
     ("http://host?a=b", "path"), ("http://", "no host"), ("user:secret@host", "credentials"),
     ("https://user:secret@host", "credentials"),
   ])
-  func namesTheFault(text: String, reason: String) throws {
+  func reportsWhyAnAddressIsInvalid(text: String, reason: String) throws {
     let error = try #require(
       #expect(throws: EtcdError.self) { try EtcdAddress(parsing: text) })
     #expect(error.kind == .configuration)
@@ -34,7 +34,7 @@ import Testing
     #expect(!"\(error)".contains("secret"))
   }
 
-  @Test func readsListsAndReportsAllFaultsTogether() throws {
+  @Test func parsesListsAndReportsAllErrorsTogether() throws {
     let addresses = try EtcdAddress.list(parsing: "a:1, https://b:2 ,[::1]:3")
     #expect(addresses.map(\.description) == ["a:1", "b:2", "[::1]:3"])
     #expect(addresses.map(\.usesTLS) == [false, true, false])
@@ -49,8 +49,8 @@ import Testing
     #expect("\(secret as Any)".contains("secret") == false)
   }
 
-  /// Whatever is read is written as something that reads the same; nothing crashes.
-  @Test func anyTextIsAnAddressOrAFault() throws {
+  /// Every parsed address round-trips through its description, and no input crashes the parser.
+  @Test func randomTextRoundTripsOrIsRejected() throws {
     var random = SystemRandomNumberGenerator()
     let alphabet = Array("ab.-:/[]@%1290 \u{301}é#?http").map(String.init) + ["://", "https://"]
     for _ in 0..<Soak.size(500, soaking: 2000) {

@@ -5,18 +5,18 @@ import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct FailoverTests {
-  /// What becomes of a member.
+  /// The fault that is injected into a member.
   enum Fault: CaseIterable { case killed, paused }
 
   @Test(arguments: Fault.allCases, [true, false])
-  func oneMemberOfThreeChangesNothing(fault: Fault, isLeader: Bool) async throws {
+  func callsSurviveTheFailureOfOneMember(fault: Fault, isLeader: Bool) async throws {
     try await withEtcdServers(count: 3) { servers in
       // The client prefers the member that is about to fail.
       let index = try await memberIndex(of: servers, isLeader: isLeader)
       let lease = try await withClient(servers, configure: { $0.attemptTimeout = .seconds(2) }) {
         client in
         try await client.put("before", "1")
-        return try await client.grantLease(ttl: .seconds(300), timeout: patience).lease
+        return try await client.grantLease(ttl: .seconds(300), timeout: testTimeout).lease
       }
       try await withConnectedClient(servers, preferring: index) { client in
         switch fault {
@@ -25,7 +25,7 @@ import Testing
         }
         #expect(try await client.value("before") == "1")
         for number in 0..<5 { try await client.put("during/\(number)", "1") }
-        #expect(try await client.keepAlive(lease, timeout: patience).ttl == .seconds(300))
+        #expect(try await client.keepAlive(lease, timeout: testTimeout).ttl == .seconds(300))
         #expect(client.failingMembers.map(\.port).contains(servers[index].port))
         switch fault {
         case .killed: try await servers[index].restart()
@@ -37,7 +37,7 @@ import Testing
     }
   }
 
-  @Test func aMemberThatIsAwayFromTheStartIsPassedOver() async throws {
+  @Test func anInitiallyUnreachableMemberIsSkipped() async throws {
     try await withEtcdServers(count: 3) { servers in
       try await servers[0].kill()
       try await withClient(servers, configure: { $0.attemptTimeout = .milliseconds(500) }) {
@@ -73,7 +73,7 @@ import Testing
     }
   }
 
-  @Test func onlyARepeatableTransactionIsRepeatedAndSaysSo() async throws {
+  @Test func onlyARepeatableTransactionIsRetried() async throws {
     try await withEtcdServers(count: 3) { servers in
       let follower = try await memberIndex(of: servers, isLeader: false)
       let (port, tried) = (servers[follower].port, Observed<[Int]>([]))
@@ -82,7 +82,7 @@ import Testing
         try await withConnectedClient(servers, preferring: follower) { other in
           try await servers[follower].pause()
           let error = await #expect(throws: EtcdError.self) {
-            try await client.transaction(put, isRepeatable: false, timeout: patience)
+            try await client.transaction(put, isRepeatable: false, timeout: testTimeout)
           }
           #expect(error?.kind == .unavailable)
           #expect(error?.mayHaveRun == true)
@@ -92,7 +92,7 @@ import Testing
           try await client.put("key", "2")
           #expect(tried.current[1] != port)
 
-          let repeated = try await other.transaction(put, isRepeatable: true, timeout: patience)
+          let repeated = try await other.transaction(put, isRepeatable: true, timeout: testTimeout)
           #expect(repeated.mayHaveRunBefore)
         }
       }
@@ -114,7 +114,7 @@ import Testing
       configuration.observer = { attempt in tried.update { $0.append(attempt.member.port) } }
     }
     try await withClient(servers, configure: configure) { client in
-      #expect(await client.statuses(timeout: patience).count == servers.count)
+      #expect(await client.statuses(timeout: testTimeout).count == servers.count)
       try await body(client)
     }
   }
@@ -122,7 +122,7 @@ import Testing
   private func memberIndex(of servers: [EtcdServer], isLeader: Bool) async throws -> Int {
     try await withClient(servers) { client in
       try await eventually("the cluster has a leader") {
-        let statuses = await client.statuses(timeout: patience)
+        let statuses = await client.statuses(timeout: testTimeout)
         let status = statuses.first { $0.hasLeader && $0.isLeader == isLeader }
         return servers.firstIndex { $0.port == status?.member.port }
       }

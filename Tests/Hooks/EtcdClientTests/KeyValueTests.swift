@@ -10,10 +10,10 @@ import Testing
       let create = EtcdTransaction(
         if: [.isEmpty(.prefix("lock/"))], then: [.put("lock/a", "1")],
         else: [.range(EtcdRange(.prefix("lock/"), limit: 1, order: .createRevision))])
-      let first = try await client.transaction(create, isRepeatable: true, timeout: patience)
+      let first = try await client.transaction(create, isRepeatable: true, timeout: testTimeout)
       #expect(first.succeeded)
       #expect(!first.mayHaveRunBefore)
-      let second = try await client.transaction(create, isRepeatable: true, timeout: patience)
+      let second = try await client.transaction(create, isRepeatable: true, timeout: testTimeout)
       #expect(!second.succeeded)
       let owner = try #require(second.keyValues(at: 0).first)
       #expect(owner.keyText == "lock/a")
@@ -21,24 +21,24 @@ import Testing
       #expect(owner.createRevision == first.header.revision)
       #expect(owner.lease == nil)
 
-      // A change keeps the revision of the creation.
+      // An update keeps the create revision.
       let changed = try await client.transaction(
         EtcdTransaction(
           if: [.value(of: "lock/a", is: Array("1".utf8)), .exists("lock/a")],
-          then: [.put("lock/a", "2"), .get("lock/a")]), isRepeatable: true, timeout: patience)
+          then: [.put("lock/a", "2"), .get("lock/a")]), isRepeatable: true, timeout: testTimeout)
       #expect(changed.succeeded)
       #expect(changed.keyValues(at: 1).first?.createRevision == owner.createRevision)
       #expect(changed.keyValues(at: 1).first?.valueText == "2")
 
       let deleted = try await client.transaction(
         EtcdTransaction(then: [.delete(.prefix("lock/"))]), isRepeatable: true,
-        timeout: patience)
+        timeout: testTimeout)
       guard case .deleted(let count)? = deleted.results.first else {
         Issue.record("\(deleted)")
         return
       }
       #expect(count == 1)
-      #expect(try await client.get("lock/a", timeout: patience) == nil)
+      #expect(try await client.get("lock/a", timeout: testTimeout) == nil)
     }
   }
 
@@ -46,56 +46,56 @@ import Testing
   func rangesAreSortedLimitedAndCounted(version: EtcdVersion) async throws {
     try await withCluster(1, version) { _, client in
       for key in ["p/c", "p/a", "p/b", "q"] { try await client.put(key, "of \(key)") }
-      let byKey = try await client.range(EtcdRange(.prefix("p/")), timeout: patience)
+      let byKey = try await client.range(EtcdRange(.prefix("p/")), timeout: testTimeout)
       #expect(byKey.keyValues.map(\.keyText) == ["p/a", "p/b", "p/c"])
       let byAge = try await client.range(
-        EtcdRange(.prefix("p/"), limit: 2, order: .createRevision), timeout: patience)
+        EtcdRange(.prefix("p/"), limit: 2, order: .createRevision), timeout: testTimeout)
       #expect(byAge.keyValues.map(\.keyText) == ["p/c", "p/a"])
       #expect(byAge.hasMore && byAge.count == 3)
       let newest = try await client.range(
         EtcdRange(
           .prefix("p/"), limit: 1, order: .createRevision, isDescending: true, keysOnly: true),
-        timeout: patience)
+        timeout: testTimeout)
       #expect(newest.keyValues.map(\.keyText) == ["p/b"])
       #expect(newest.keyValues.first?.value.isEmpty == true)
       let count = try await client.range(
-        EtcdRange(.prefix(""), countOnly: true), timeout: patience)
+        EtcdRange(.prefix(""), countOnly: true), timeout: testTimeout)
       #expect(count.count == 4 && count.keyValues.isEmpty)
       let page = try await client.range(
-        EtcdRange(.prefix("p/", after: Array("p/a".utf8))), timeout: patience)
+        EtcdRange(.prefix("p/", after: Array("p/a".utf8))), timeout: testTimeout)
       #expect(page.keyValues.map(\.keyText) == ["p/b", "p/c"])
       let before = try await client.range(
-        EtcdRange(.key("p/c"), revision: byKey.header.revision), timeout: patience)
+        EtcdRange(.key("p/c"), revision: byKey.header.revision), timeout: testTimeout)
       #expect(before.keyValues.count == 1)
     }
   }
 
-  @Test func bytesStayAsTheyAre() async throws {
+  @Test func binaryKeysAndValuesArePreserved() async throws {
     try await withCluster(1) { _, client in
       let key = Array(UInt8.min...UInt8.max)
       let value = Array(key.reversed())
       _ = try await client.transaction(
         EtcdTransaction(then: [.put(key: key, value: value, lease: nil)]), isRepeatable: true,
-        timeout: patience)
-      let result = try await client.range(EtcdRange(.key(key)), timeout: patience)
+        timeout: testTimeout)
+      let result = try await client.range(EtcdRange(.key(key)), timeout: testTimeout)
       #expect(result.keyValues.first?.key == key)
       #expect(result.keyValues.first?.value == value)
       #expect(result.keyValues.first?.keyText == nil)
-      // The end of a range behind bytes that cannot be counted up.
+      // A prefix that ends in 0xFF bytes needs a carry to find the end of its range.
       _ = try await client.transaction(
         EtcdTransaction(then: [.put(key: [0xFF, 0xFF, 1], value: [], lease: nil)]),
-        isRepeatable: true, timeout: patience)
-      let last = try await client.range(EtcdRange(.prefix([0xFF, 0xFF])), timeout: patience)
+        isRepeatable: true, timeout: testTimeout)
+      let last = try await client.range(EtcdRange(.prefix([0xFF, 0xFF])), timeout: testTimeout)
       #expect(last.keyValues.map(\.key) == [[0xFF, 0xFF, 1]])
     }
   }
 
-  @Test func whatEtcdRefusesIsAnErrorWithoutARetry() async throws {
+  @Test func aRejectedRequestIsNotRetried() async throws {
     try await withCluster(1) { _, client in
       let error = await #expect(throws: EtcdError.self) {
         try await client.transaction(
           EtcdTransaction(then: [.put("twice", "1"), .put("twice", "2")]), isRepeatable: true,
-          timeout: patience)
+          timeout: testTimeout)
       }
       #expect(error?.kind == .refused)
       #expect(error?.mayHaveRun == false)
@@ -104,7 +104,7 @@ import Testing
     }
   }
 
-  @Test func anAnswerLargerThanAllowedIsAnError() async throws {
+  @Test func anOversizedResponseIsAnError() async throws {
     try await withEtcdServers(count: 1, settings: EtcdVersion.v3_4.settings()) { servers in
       try await withClient(servers, configure: { $0.maximumMessageBytes = 100_000 }) { client in
         for number in 0..<3 {
@@ -118,7 +118,7 @@ import Testing
     }
   }
 
-  @Test func manyCallsAtOnceAreAllAnswered() async throws {
+  @Test func manyConcurrentCallsAllComplete() async throws {
     let calls = Soak.size(150, soaking: 500)
     try await withCluster(1) { _, client in
       try await withThrowingTaskGroup(of: Void.self) { group in
@@ -126,7 +126,7 @@ import Testing
         try await group.waitForAll()
       }
       let count = try await client.range(
-        EtcdRange(.prefix("many/"), countOnly: true), timeout: patience)
+        EtcdRange(.prefix("many/"), countOnly: true), timeout: testTimeout)
       #expect(count.count == calls)
     }
   }
@@ -135,7 +135,7 @@ import Testing
     try await withCluster(1) { servers, client in
       try await client.put("key", "")
       try await servers[0].pause()
-      let task = Task { try await client.get("key", timeout: patience) }
+      let task = Task { try await client.get("key", timeout: testTimeout) }
       task.cancel()
       let error = await #expect(throws: EtcdError.self) { try await task.value }
       #expect(error?.kind == .cancelled)

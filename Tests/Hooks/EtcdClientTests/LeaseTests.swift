@@ -5,24 +5,24 @@ import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct LeaseTests {
   @Test(arguments: EtcdVersion.allCases)
-  func leasesAreGrantedKeptAndRevoked(version: EtcdVersion) async throws {
+  func leasesAreGrantedRenewedAndRevoked(version: EtcdVersion) async throws {
     try await withCluster(1, version) { _, client in
-      let grant = try await client.grantLease(ttl: .milliseconds(59_001), timeout: patience)
+      let grant = try await client.grantLease(ttl: .milliseconds(59_001), timeout: testTimeout)
       #expect(grant.ttl == .seconds(60))
       try await client.put("leased", "1", lease: grant.lease)
-      #expect(try await client.get("leased", timeout: patience)?.lease == grant.lease)
-      let state = try await client.timeToLive(of: grant.lease, timeout: patience)
+      #expect(try await client.get("leased", timeout: testTimeout)?.lease == grant.lease)
+      let state = try await client.timeToLive(of: grant.lease, timeout: testTimeout)
       #expect(state.grantedTTL == .seconds(60))
       #expect(try #require(state.timeLeft) <= .seconds(60))
-      let kept = try await client.keepAlive(grant.lease, timeout: patience)
+      let kept = try await client.keepAlive(grant.lease, timeout: testTimeout)
       #expect(kept.ttl == .seconds(60))
       #expect(kept.header.raftTerm > 0)
 
-      #expect(try await client.revoke(grant.lease, timeout: patience))
-      #expect(try await client.get("leased", timeout: patience) == nil)
-      #expect(try await !client.revoke(grant.lease, timeout: patience))
-      #expect(try await client.keepAlive(grant.lease, timeout: patience).ttl == nil)
-      #expect(try await client.timeToLive(of: grant.lease, timeout: patience).timeLeft == nil)
+      #expect(try await client.revoke(grant.lease, timeout: testTimeout))
+      #expect(try await client.get("leased", timeout: testTimeout) == nil)
+      #expect(try await !client.revoke(grant.lease, timeout: testTimeout))
+      #expect(try await client.keepAlive(grant.lease, timeout: testTimeout).ttl == nil)
+      #expect(try await client.timeToLive(of: grant.lease, timeout: testTimeout).timeLeft == nil)
     }
   }
 
@@ -30,16 +30,16 @@ import Testing
   func aChosenIdentifierIsUsedOnce(version: EtcdVersion) async throws {
     try await withCluster(1, version) { _, client in
       let lease = EtcdLease(0x1234_5678)
-      let first = try await client.grantLease(ttl: .seconds(60), as: lease, timeout: patience)
+      let first = try await client.grantLease(ttl: .seconds(60), as: lease, timeout: testTimeout)
       #expect(first.lease == lease)
       let error = await #expect(throws: EtcdError.self) {
-        try await client.grantLease(ttl: .seconds(60), as: lease, timeout: patience)
+        try await client.grantLease(ttl: .seconds(60), as: lease, timeout: testTimeout)
       }
       #expect(error?.kind == .leaseExists)
     }
   }
 
-  @Test func aKeyWithALeaseThatIsGoneIsNotPut() async throws {
+  @Test func aPutWithAnUnknownLeaseFails() async throws {
     try await withCluster(1) { _, client in
       let error = await #expect(throws: EtcdError.self) {
         try await client.put("key", "", lease: EtcdLease(99))
@@ -49,11 +49,11 @@ import Testing
     }
   }
 
-  @Test func aLeaseThatRunsOutTakesItsKeysWithIt() async throws {
+  @Test func anExpiredLeaseDeletesItsKeys() async throws {
     try await withCluster(1) { _, client in
       // After a stall, the lease may have expired before the key is put.
       let grant = try await eventually("the key is put") { () -> EtcdLeaseGrant? in
-        let grant = try await client.grantLease(ttl: .seconds(1), timeout: patience)
+        let grant = try await client.grantLease(ttl: .seconds(1), timeout: testTimeout)
         do throws(EtcdError) {
           try await client.put("short", "", lease: grant.lease)
           return grant
@@ -62,7 +62,7 @@ import Testing
         }
       }
       try await waitUntil("the key is gone") { try await client.value("short") == nil }
-      #expect(try await client.keepAlive(grant.lease, timeout: patience).ttl == nil)
+      #expect(try await client.keepAlive(grant.lease, timeout: testTimeout).ttl == nil)
     }
   }
 }

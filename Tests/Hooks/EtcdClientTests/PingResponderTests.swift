@@ -11,8 +11,9 @@ import Testing
       + [type, flags, 0, 0, 0, 0] + payload
   }
 
-  /// However the bytes are cut: pings are answered, all else passes unchanged and in order.
-  @Test func onlyPingsAreTakenOut() throws {
+  /// However the bytes are split, PINGs are acknowledged and all other frames pass unchanged and in
+  /// order.
+  @Test func onlyPingFramesAreIntercepted() throws {
     let opaque: [UInt8] = [1, 2, 3, 4, 5, 6, 7, 8]
     let ping = Self.frame(6, opaque)
     let others = [

@@ -2,7 +2,7 @@ import EtcdClient
 import Testing
 
 @Suite struct SharedTaskTests {
-  @Test func allWhoWaitGetTheSameAnswer() async {
+  @Test func allCallersGetTheSameResult() async {
     let (gate, open) = AsyncStream.makeStream(of: Int.self)
     let answer = SharedTask { await gate.first { _ in true } }
     async let first = answer.value(within: .seconds(60))
@@ -13,7 +13,7 @@ import Testing
     #expect(await answer.value(within: .seconds(60)) == 7)
   }
 
-  @Test func whoGivesUpDoesNotWait() async {
+  @Test func aTimedOutOrCancelledCallerStopsWaiting() async {
     let (gate, open) = AsyncStream.makeStream(of: Int.self)
     let answer = SharedTask { await gate.first { _ in true } }
     #expect(await answer.value(within: .milliseconds(1)) == nil)

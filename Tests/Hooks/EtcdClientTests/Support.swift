@@ -28,8 +28,8 @@ enum EtcdVersion: CaseIterable, CustomTestStringConvertible {
   }
 }
 
-/// More time than any answer should need.
-let patience = Duration.seconds(60)
+/// A timeout that only a hang reaches.
+let testTimeout = Duration.seconds(60)
 
 /// Runs `body` with a client of all servers until `body` returns.
 @discardableResult
@@ -40,7 +40,7 @@ func withClient<Result: Sendable>(
   var configuration = EtcdConfiguration(
     addresses: try servers.map { try EtcdAddress(parsing: $0.address) })
   configuration.preferredMember = 0
-  configuration.attemptTimeout = patience
+  configuration.attemptTimeout = testTimeout
   configuration.keepaliveInterval = .seconds(3600)
   configuration.reconnectDelays = .milliseconds(20) ... .milliseconds(100)
   configure(&configuration)
@@ -73,10 +73,10 @@ extension EtcdClient {
   ) async throws(EtcdError) -> EtcdTransactionResult {
     try await transaction(
       EtcdTransaction(then: [.put(key, value, lease: lease)]), isRepeatable: true,
-      timeout: patience)
+      timeout: testTimeout)
   }
 
   func value(_ key: String) async throws(EtcdError) -> String? {
-    try await get(key, timeout: patience)?.valueText
+    try await get(key, timeout: testTimeout)?.valueText
   }
 }

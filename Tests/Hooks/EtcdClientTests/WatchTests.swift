@@ -12,7 +12,7 @@ import Testing
       try await client.put("other", "")
       _ = try await client.transaction(
         EtcdTransaction(then: [.delete(.key("w/a")), .put("w/b", "")]), isRepeatable: true,
-        timeout: patience)
+        timeout: testTimeout)
       let seen = Mutex<[EtcdEvent]>([])
       try await client.watch(.prefix("w/"), from: before) { batch in
         seen.withLock { events in
@@ -34,7 +34,7 @@ import Testing
     }
   }
 
-  @Test func aWatchGoesOnAtAnotherMember() async throws {
+  @Test func aWatchResumesOnAnotherMember() async throws {
     try await withCluster(3, configure: { $0.attemptTimeout = .milliseconds(500) }) {
       servers, client in
       try await withThrowingTaskGroup(of: [EtcdEvent].self) { group in
@@ -65,7 +65,7 @@ import Testing
     }
   }
 
-  @Test func aRevisionThatIsGoneIsSaid() async throws {
+  @Test func aCompactedRevisionIsReported() async throws {
     try await withCluster(1) { servers, client in
       let first = try await client.put("w/a", "0").header.revision
       let last = try await client.put("w/a", "1").header.revision
@@ -90,7 +90,7 @@ import Testing
     }
   }
 
-  @Test func whatTheHandlerThrowsEndsTheWatch() async throws {
+  @Test func aHandlerErrorEndsTheWatch() async throws {
     struct Enough: Error {}
     try await withCluster(1) { _, client in
       let revision = try await client.put("w/a", "").header.revision

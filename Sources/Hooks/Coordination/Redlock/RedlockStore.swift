@@ -33,7 +33,7 @@ package final class RedlockStore: LockStore {
 
   private let configuration: Configuration
   /// One set of connections for each event loop.
-  private let lanes: EventLoopLanes<[RedlockNode]>
+  private let connections: EventLoopLanes<[RedlockNode]>
   private let time: any MonotonicTime
   private let logger: Logger
   private let strayTokens = Mutex(StrayTokens())
@@ -41,7 +41,7 @@ package final class RedlockStore: LockStore {
   private let releaser = BackgroundReleaser(concurrency: 1024)
 
   /// The servers, through the first event loop's connections.
-  var nodes: [RedlockNode] { lanes[0] }
+  var nodes: [RedlockNode] { connections[0] }
   private var quorum: Int { nodes.count / 2 + 1 }
 
   /// The connections of one event loop. Tasks on that loop use them without a thread hop.
@@ -49,26 +49,27 @@ package final class RedlockStore: LockStore {
     let eventLoop: any EventLoop
     let clients: [RedisClient]
 
-    /// Pass one client for each server, in the same order in every lane.
+    /// Pass one client for each server, in the same order on every event loop.
     package init(eventLoop: any EventLoop, clients: [RedisClient]) {
       self.eventLoop = eventLoop
       self.clients = clients
     }
   }
 
-  /// Creates a store with at least one lane. ``run()`` runs the lanes' clients.
+  /// Creates a store with clients on at least one event loop. ``run()`` runs them.
   package init(
-    lanes: [Lane], configuration: Configuration = Configuration(),
+    lanes perEventLoop: [Lane], configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
     self.time = time
     self.logger = logger
-    self.lanes = EventLoopLanes(lanes.map { ($0.eventLoop, $0.clients.map(RedlockNode.init)) })
+    self.connections = EventLoopLanes(
+      perEventLoop.map { ($0.eventLoop, $0.clients.map(RedlockNode.init)) })
   }
 
   package func run() async throws {
-    let clients = lanes.all.joined().map(\.server.client)
+    let clients = connections.all.joined().map(\.server.client)
     await releaser.run(clients: clients.map { client in { await client.runUntilCancelled() } })
   }
 
@@ -120,9 +121,9 @@ package final class RedlockStore: LockStore {
     let keys = keys(of: key)
     let start = time.now
     let timeout = timeout(until: deadline)
-    let lane = lanes.current
+    let loop = connections.current
     let tally = await vote(
-      on: lane,
+      on: loop,
       { node throws(RedisError) in
         try await node.acquire(
           keys, record: record, ttl: ttl, waiter: waiter, timeout: timeout)
@@ -143,7 +144,7 @@ package final class RedlockStore: LockStore {
     if holder.podUID != nil, !possiblyLocked.isEmpty { abandonedTokens.add(token, now: time.now) }
     // Do not wake a waiter. A token without a quorum never held the lock, so nothing becomes free.
     scheduleRelease(
-      key, token: token, podUID: holder.podUID, on: possiblyLocked, lane: lane, wakesWaiter: false)
+      key, token: token, podUID: holder.podUID, on: possiblyLocked, loop: loop, wakesWaiter: false)
     switch tally.decision {
     case .others(let owner):
       let owner = LockOwnership(
@@ -278,7 +279,7 @@ package final class RedlockStore: LockStore {
     ttl: Duration, on targets: [(node: Int, stale: Token?)], deadline: Duration
   ) async {
     if targets.isEmpty { return }
-    let (nodes, timeout) = (lanes[lanes.current], timeout(until: deadline))
+    let (nodes, timeout) = (connections[connections.current], timeout(until: deadline))
     await withDiscardingTaskGroup { group in
       for (node, stale) in targets {
         group.addTask {
@@ -335,33 +336,33 @@ package final class RedlockStore: LockStore {
   ) async throws(StoreError) -> Bool {
     let keys = keys(of: key)
     let timeout = timeout(until: deadline)
-    let lane = lanes.current
+    let loop = connections.current
     strayTokens.withLock { $0.forget(key) }
     // Send to all servers, even failing ones. The lock is free once a quorum has deleted it.
-    let tally = await vote(on: lane) { node throws(RedisError) in
+    let tally = await vote(on: loop) { node throws(RedisError) in
       try await node.release(
         keys, token: token, podUID: podUID, wakesWaiter: true, timeout: timeout)
         ? .ours(counter: 0) : .free
     }
     if tally.failures.count > nodes.count - quorum { throw unavailable(tally, key) }
     // An unavailable server may come back with the lock, so keep trying it in the background.
-    scheduleRelease(key, token: token, podUID: podUID, on: tally.failures.map(\.node), lane: lane)
+    scheduleRelease(key, token: token, podUID: podUID, on: tally.failures.map(\.node), loop: loop)
     return !tally.ours.isEmpty
   }
 
   package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
     scheduleRelease(
-      key, token: token, podUID: podUID, on: Array(nodes.indices), lane: lanes.current)
+      key, token: token, podUID: podUID, on: Array(nodes.indices), loop: connections.current)
   }
 
-  /// - Parameter lane: The connections that carried the original request. A connection preserves
+  /// - Parameter loop: The event loop that sent the original request. A connection preserves
   ///   order, so the release cannot overtake it.
   private func scheduleRelease(
-    _ key: NamespacedKey, token: Token, podUID: String?, on indices: [Int], lane: Int,
+    _ key: NamespacedKey, token: Token, podUID: String?, on indices: [Int], loop: Int,
     wakesWaiter: Bool = true
   ) {
     for index in indices {
-      let (node, keys) = (lanes[lane][index], keys(of: key))
+      let (node, keys) = (connections[loop][index], keys(of: key))
       releaser.submit(time: time) { timeout throws(RedisError) in
         _ = try await node.release(
           keys, token: token, podUID: podUID, wakesWaiter: wakesWaiter, timeout: timeout)
@@ -459,13 +460,13 @@ package final class RedlockStore: LockStore {
 
   /// Sends a request to all servers in parallel and counts their votes until `isDecided`.
   ///
-  /// - Parameter lane: The connections to use, or nil for those of the current event loop.
+  /// - Parameter loop: The index of the event loop to send on, or nil for the current one.
   private func vote(
-    on lane: Int? = nil,
+    on loop: Int? = nil,
     _ request: @escaping @Sendable (RedlockNode) async throws(RedisError) -> RedlockNode.Vote,
     until isDecided: (QuorumTally) -> Bool = { _ in false }
   ) async -> QuorumTally {
-    let nodes = lanes[lane ?? lanes.current]
+    let nodes = connections[loop ?? connections.current]
     var tally = QuorumTally(members: nodes.count)
     if nodes.count == 1 {
       tally.add(await Self.result(of: request, from: nodes[0]), from: 0)

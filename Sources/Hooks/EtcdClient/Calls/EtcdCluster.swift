@@ -10,7 +10,7 @@ import Synchronization
 final class EtcdCluster: Sendable {
   private let configuration: EtcdConfiguration
   /// One set of connections for each event loop, so that calls need no thread hop.
-  private let lanes: EventLoopLanes<[EtcdEndpoint]>
+  private let connections: EventLoopLanes<[EtcdEndpoint]>
   private let tokenCache = EtcdTokenCache()
   /// The index of the member that calls try first.
   private let preferred: Atomic<Int>
@@ -20,7 +20,7 @@ final class EtcdCluster: Sendable {
   ) {
     precondition(!configuration.addresses.isEmpty, "a cluster has members")
     self.configuration = configuration
-    lanes = EventLoopLanes(
+    connections = EventLoopLanes(
       eventLoopGroup.makeIterator().map { eventLoop in
         let deadlines = CallDeadlines(eventLoop: eventLoop)
         return (
@@ -37,16 +37,16 @@ final class EtcdCluster: Sendable {
   /// Maintains the connections until the task is cancelled.
   func run() async {
     await withDiscardingTaskGroup { group in
-      for endpoint in lanes.all.joined() { group.addTask { await endpoint.run() } }
+      for endpoint in connections.all.joined() { group.addTask { await endpoint.run() } }
     }
   }
 
   /// The current event loop's connections.
-  var endpoints: [EtcdEndpoint] { lanes[lanes.current] }
+  var endpoints: [EtcdEndpoint] { connections[connections.current] }
 
   var failingMembers: [EtcdAddress] {
     configuration.addresses.indices.filter { index in
-      lanes.all.contains { $0[index].failedAt != nil }
+      connections.all.contains { $0[index].failedAt != nil }
     }.map { configuration.addresses[$0] }
   }
 

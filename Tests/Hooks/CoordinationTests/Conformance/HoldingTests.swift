@@ -22,11 +22,11 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func theFirstSidecarWithTheTokenBindsAClaim(kind: StoreKind) async throws {
+  func firstSidecarWithTheTokenBindsTheClaim(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "bound")
     let claim = try await store.take(key, as: .pod("a"))
-    // Told only the token, the sidecar learns the fencing token.
+    // The sidecar knows only the token and gets the fencing token from the store.
     let bound = try await store.extend(key, claim.token, as: .pod("a", uid: "u1")).lease
     #expect(bound?.token == claim.token)
     #expect(bound?.fencingToken == claim.fencingToken)
@@ -50,7 +50,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func anExtensionLastsLongerAndKeepsTheFencingToken(kind: StoreKind) async throws {
+  func extendingRenewsTheTTLAndKeepsTheFencingToken(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "extended")
     let lease = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(100))
@@ -68,7 +68,7 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "other-token")
     let free = try await store.extend(key, .random(), as: .pod("a", uid: "u1"))
     #expect(free.isNotHeld && free.owner == nil)
-    // Nothing came of it.
+    // The failed extension changed nothing.
     let lease = try await store.take(key, as: .pod("a", uid: "u1"))
     let other = try await store.extend(key, .random(), as: .pod("a", uid: "u1"))
     #expect(other.owner?.record.token == lease.token)
@@ -76,7 +76,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func aLockFreesItselfNotBeforeItsLeaseIsOver(kind: StoreKind) async throws {
+  func aLockDoesNotExpireBeforeItsLeaseEnds(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "expires")
     let first = try await store.take(key, as: .pod("a", uid: "u1"))
@@ -98,15 +98,15 @@ import Testing
         try await Task.sleep(for: .milliseconds(50))
       }
     }
-    // Attempts while the servers forgot the lock one by one count too.
+    // Failed attempts also increment the counters, while the servers expire the lock one by one.
     #expect(try #require(second).fencingToken > first.fencingToken)
-    // Too late for all that the first could do; and that its application ran is still known.
+    // The first holder can no longer do anything, but its start record remains.
     let late = try await store.extend(key, first.token, as: .pod("a", uid: "u1"))
     #expect(late.owner?.record.holder?.pod == "b")
     #expect(
       try await !store.recordOpened(key, token: first.token, podUID: "u1", deadline: later))
     #expect(try await store.inspect(key, podUID: "u1", deadline: later).isOpened)
-    // One server may still have what is left of the first; the second is not touched.
+    // One server may still have the first token. The second holder is unaffected.
     _ = try await store.release(key, token: first.token, podUID: "u1", deadline: later)
     #expect(try await store.isHeld(key, by: #require(second).token))
   }

@@ -30,7 +30,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func whatIsGivenBackIsSoonFree(kind: StoreKind) async throws {
+  func aBackgroundReleaseCompletes(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "given-back")
     let other = NamespacedKey(namespace: "team", key: "not-given-back")
@@ -45,7 +45,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func givingBackDoesNotTouchTheNextLockOfTheSameKey(kind: StoreKind) async throws {
+  func aBackgroundReleaseDoesNotAffectTheNextHolder(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "given-back-late")
     for _ in 0..<Soak.size(10, soaking: 50) {
@@ -60,7 +60,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func openingIsRecordedForTheBoundPodOnly(kind: StoreKind) async throws {
+  func onlyTheBoundPodWritesAStartRecord(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "opened")
     func isOpened(_ uid: String?) async throws -> Bool {
@@ -87,7 +87,7 @@ import Testing
     try await store.forgetOpened(key, podUID: "u1", deadline: later)
     #expect(try await !isOpened("u1"))
 
-    // A release ends it too: the application is over.
+    // A release also deletes the start record.
     #expect(try await recordOpened(claim.token, "u1"))
     #expect(try await store.release(key, token: claim.token, podUID: "u1", deadline: later))
     #expect(try await !isOpened("u1"))

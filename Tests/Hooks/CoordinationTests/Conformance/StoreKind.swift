@@ -3,7 +3,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Every kind of store that has to obey the same rules.
+/// The lock store implementations that the conformance tests cover.
 enum StoreKind: CaseIterable, CustomTestStringConvertible {
   case memory, oneServer, redis8, threeServers, etcd
 

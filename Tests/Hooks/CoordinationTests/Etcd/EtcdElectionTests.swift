@@ -5,8 +5,8 @@ import Testing
 
 @testable import Coordination
 
-/// A leader that stood still may wake up and revoke the leases that ran out by its own count, although
-/// its successor kept them alive. It does so only now and then, so these tests do it in its place.
+/// A stalled leader may resume and revoke leases that expired by its own clock, although its
+/// successor renewed them. That is rare, so these tests revoke the leases themselves.
 @Suite(.timeLimit(.minutes(5))) struct EtcdElectionTests {
   enum Holding: CaseIterable { case lock, permit }
 
@@ -14,10 +14,10 @@ import Testing
   private let holder = Holder.pod("a", uid: "u1")
 
   @Test(arguments: Holding.allCases)
-  func noLeaseOfAFormerLeaderIsReliedOn(holding: Holding) async throws {
+  func keysMoveToANewLeaseAfterAnElection(holding: Holding) async throws {
     try await hold(holding) { server, renew in
       let first = try await lease(at: server)
-      // Every start is a new term.
+      // Every restart begins a new Raft term.
       try await server.restart()
       #expect(try await renew())
       // This fails if the holder was faster.
@@ -28,7 +28,7 @@ import Testing
   }
 
   @Test(arguments: Holding.allCases)
-  func withinATermNothingIsWritten(holding: Holding) async throws {
+  func renewalsWithinATermWriteNothing(holding: Holding) async throws {
     try await hold(holding) { server, renew in
       for isFirstTerm in [true, false] {
         if !isFirstTerm {
@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  /// As when members are started anew with a larger quota.
+  /// This happens when members are restarted with a larger quota.
   @Test(arguments: Holding.allCases)
   func aFullClusterKeepsItsHolders(holding: Holding) async throws {
     try await hold(holding) { server, renew in
@@ -52,7 +52,7 @@ import Testing
     }
   }
 
-  @Test func aLockStaysWhereAMoveWithoutAnswerHasPutIt() async throws {
+  @Test func aLockAdoptsTheLeaseOfAnUnconfirmedMove() async throws {
     try await withEtcdStore(1) { servers, store in
       let token = try await store.take(key, as: holder).token
       let grant = try await move(token.text, with: store.etcd, at: servers[0])
@@ -62,7 +62,7 @@ import Testing
     }
   }
 
-  @Test func aPermitStaysWhereAMoveWithoutAnswerHasPutIt() async throws {
+  @Test func aPermitAdoptsTheLeaseOfAnUnconfirmedMove() async throws {
     try await withEtcdSemaphores(1) { servers, stores in
       let store = stores[0]
       let token = try await store.permit(key, of: 1, as: holder)
@@ -83,7 +83,7 @@ import Testing
     return grant
   }
 
-  /// - Parameter body: gets a way to renew, which tells whether the same is still held.
+  /// - Parameter body: Receives a function that renews and returns whether the holder is unchanged.
   private func hold(
     _ holding: Holding, _ body: @Sendable (EtcdServer, () async throws -> Bool) async throws -> Void
   ) async throws {
@@ -107,12 +107,12 @@ import Testing
     }
   }
 
-  /// With their revisions and leases, the newest last.
+  /// Returns all entries with their revisions and leases, the newest last.
   private func entries(at server: EtcdServer) async throws -> [String] {
     try await server.etcdctl("get", "--prefix", "", "--sort-by", "create", "--write-out", "fields")
   }
 
-  /// Of the newest entry, as `etcdctl` names it.
+  /// Returns the newest entry's lease ID, in the format of `etcdctl`.
   private func lease(at server: EtcdServer) async throws -> String {
     let digits = try await entries(at: server).last { $0.hasPrefix(#""Lease""#) }?.filter(
       \.isNumber)

@@ -7,7 +7,7 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct EtcdFaultTests {
   /// The store prefers the member that fails.
   @Test(arguments: EtcdFault.allCases)
-  func oneMemberOfThreeChangesNoDecision(fault: EtcdFault) async throws {
+  func locksSurviveTheFailureOfOneMember(fault: EtcdFault) async throws {
     try await withEtcdServers(count: 3) { servers in
       let victim = try await fault.victim(among: servers)
       func configure(_ configuration: inout EtcdConfiguration) {
@@ -79,7 +79,7 @@ import Testing
     }
   }
 
-  @Test func aCancelledAttemptIsGivenBack() async throws {
+  @Test func aCancelledAttemptIsReleased() async throws {
     try await withEtcdStore(1) { servers, store in
       let key = NamespacedKey(namespace: "team", key: "cancelled")
       try await servers[0].pause()
@@ -97,8 +97,8 @@ import Testing
     }
   }
 
-  /// Contenders that come and go while members are paused in turn: never two holders at once.
-  @Test func atMostOneHoldsWhileMembersPauseInTurn() async throws {
+  /// There are never two holders at once while contenders come and go and members pause in turn.
+  @Test func mutualExclusionHoldsWhileMembersPauseInTurn() async throws {
     try await withEtcdStore(3, configure: { $0.attemptTimeout = .milliseconds(400) }) {
       servers, store in
       let key = NamespacedKey(namespace: "team", key: "contended")
@@ -138,7 +138,7 @@ import Testing
     }
   }
 
-  /// Sees who is in.
+  /// Tracks how many holders are in the critical section.
   private actor Witness {
     private(set) var overlaps = 0
     private(set) var entries = 0

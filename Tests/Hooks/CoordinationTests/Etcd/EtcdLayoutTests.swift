@@ -5,7 +5,7 @@ import Testing
 @testable import Coordination
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdLayoutTests {
-  @Test func keysAreEncodedAsTheLayoutSays() {
+  @Test func lockKeysArePercentEncoded() {
     #expect(EtcdLockKeys.encoded("plain-Key_1.é鍵🔑") == "plain-Key_1.é鍵🔑")
     #expect(EtcdLockKeys.encoded("a/b%c") == "a%2Fb%25c")
     #expect(
@@ -13,11 +13,11 @@ import Testing
         == "%20%09%0A%00%7F%C2%A0%E2%80%83%C2%85")
   }
 
-  /// Every lock finds its way back from its name, and no two share one.
-  @Test func anyKeyIsFoundAgainByItsName() {
+  /// Every lock can be recovered from its etcd key, and no two share one.
+  @Test func everyKeyRoundTripsThroughItsEtcdName() {
     var random = SeededRandom(seed: 7)
     let letters = ["a", "/", "%", "2", "F", " ", "\n", "é", "e\u{301}", "\u{301}", "鍵", "\u{0}"]
-    // By their bytes, as etcd compares: `é` may be written in two ways.
+    // Compare bytes, as etcd does. `é` has two encodings.
     var names: [[UInt8]: NamespacedKey] = [:]
     for _ in 0..<Soak.size(500, soaking: 5000) {
       let text = (0..<Int.random(in: 1...6, using: &random))
@@ -36,11 +36,11 @@ import Testing
     "_opened/team/key", "_opened/team/1", "Team/key/1", "team//1", "team/%2f/1", "team/%zz/1",
     "team/key/11111111111111111", "registry/pods/default/a",
   ])
-  func otherNamesAreNoLocks(name: String) {
+  func otherEtcdKeysAreNotLocks(name: String) {
     #expect(EtcdLockKeys.lockKey(of: Array(name.utf8), prefix: "") == nil)
   }
 
-  @Test func whatIsInEtcdIsWhatTheLayoutSays() async throws {
+  @Test func storedKeysMatchTheDocumentedLayout() async throws {
     try await withEtcdStore(1) { servers, _ in
       try await withEtcdStore(on: servers, prefix: "hooks/") { store in
         let key = NamespacedKey(namespace: "team", key: "a/b")
@@ -65,7 +65,7 @@ import Testing
     }
   }
 
-  @Test func aClusterThatIsFullIsFound() async throws {
+  @Test func theCheckReportsAFullCluster() async throws {
     try await withEtcdStore(1, settings: .smallQuota) { servers, store in
       #expect(await store.findings(deadline: later).isEmpty)
       let key = NamespacedKey(namespace: "team", key: "full")

@@ -8,8 +8,9 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct EtcdLeaseTests {
   private let key = NamespacedKey(namespace: "team", key: "leased")
 
-  /// etcd does not grant less than an election may take. What it grants counts, in both directions.
-  @Test func theServersTTLCounts() async throws {
+  /// etcd raises a TTL that is shorter than an election. The granted TTL decides both validity and
+  /// expiry.
+  @Test func theGrantedTTLDeterminesValidity() async throws {
     let settings = EtcdServer.Settings(heartbeatMilliseconds: 400)
     try await withEtcdStore(1, settings: settings) { _, store in
       let start = time.now
@@ -42,7 +43,7 @@ import Testing
       }
       let leases = try await servers[0].etcdctl("lease", "list").count
       #expect(leases < 20)
-      // One's end is not another's.
+      // Releasing one claim does not affect the others.
       let two = NamespacedKey(namespace: "team", key: "1")
       let claim = try await store.take(.init(namespace: "team", key: "more"))
       _ = try await store.extend(
@@ -54,7 +55,7 @@ import Testing
     }
   }
 
-  @Test func aShorterTTLIsALeaseOfItsOwn() async throws {
+  @Test func aShorterTTLGetsANewLease() async throws {
     try await withEtcdStore(1) { servers, store in
       let lease = try await store.take(key, as: .pod("a", uid: "u1"), ttl: .seconds(300))
       let short = try await store.extend(
@@ -66,7 +67,7 @@ import Testing
       try await waitUntil("the old lease is gone") {
         try await servers[0].etcdctl("lease", "list").count == 2
       }
-      // Another process, such as a sidecar that was restarted, goes on with it.
+      // Another process, such as a restarted sidecar, resumes the lock.
       try await withEtcdStore(on: servers) { other in
         let next = try await other.extend(
           key, lease.token, as: .pod("a", uid: "u1"), ttl: .seconds(100))
@@ -75,7 +76,7 @@ import Testing
     }
   }
 
-  @Test func anApplicationsRecordOutlivesItsLock() async throws {
+  @Test func aStartRecordOutlivesItsLock() async throws {
     try await withEtcdStore(1) { servers, store in
       let lease = try await store.take(key, as: .pod("a", uid: "u1"))
       #expect(try await store.recordOpened(key, token: lease.token, podUID: "u1", deadline: later))
@@ -92,8 +93,8 @@ import Testing
     }
   }
 
-  /// An attempt whose answer was lost does not lock anybody out, and does not come true later.
-  @Test func anAttemptThatWasGivenUpIsVoid() async throws {
+  /// An attempt whose response was lost neither blocks other clients nor succeeds later.
+  @Test func anAbandonedAttemptIsVoided() async throws {
     try await withEtcdStore(1) { servers, store in
       let first = try await store.take(key)
       #expect(try await store.release(key, token: first.token, podUID: nil, deadline: later))
@@ -111,7 +112,7 @@ import Testing
     }
   }
 
-  @Test func aVoidAttemptIsNotRunAnyMore() async throws {
+  @Test func aVoidedAttemptCannotSucceedLater() async throws {
     try await withEtcdStore(1) { servers, store in
       let attempt = EtcdLockAttempt(
         keys: EtcdLockKeys(prefix: "", key: key),

@@ -26,7 +26,7 @@ import Testing
       let snapshot = try await store.inspect(key, podUID: nil, deadline: later)
       #expect(snapshot.owner?.record == LockRecord(token: Token(name), holder: nil))
       #expect(snapshot.fencingToken > ours.fencingToken)
-      // Not ours to give up, nor to extend, whatever we claim.
+      // The store can neither release nor extend it, whatever holder it names.
       let foreign = Token(name)
       #expect(try await store.extend(key, foreign, as: .pod("a", uid: "u1")).isNotHeld)
       #expect(try await !store.release(key, token: foreign, podUID: nil, deadline: later))
@@ -38,7 +38,7 @@ import Testing
     }
   }
 
-  @Test func whatEtcdctlHoldsIsTaken() async throws {
+  @Test func aLockHeldByEtcdctlIsTaken() async throws {
     try await withEtcdStore(1) { servers, store in
       let process = try await servers[0].startEtcdctl(["lock", "--ttl", "300", "team/shared"])
       let name = try await process.line(containing: "team/shared/")

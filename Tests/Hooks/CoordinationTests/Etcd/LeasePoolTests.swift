@@ -22,7 +22,7 @@ import Testing
     }
   }
 
-  @Test func aLeaseIsSharedByAllWhoDoNotMind() async throws {
+  @Test func aLeaseIsSharedButOnlyOncePerLock() async throws {
     let (clock, granted) = (StoppedTime(), Observed(0))
     let pool = pool(delay: .zero, clock, granted)
     let ttl = Duration.seconds(60)
@@ -33,7 +33,7 @@ import Testing
       let next = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
       #expect(next.id == first.id)
     }
-    // For a lock once for each key.
+    // A lock gets the shared lease only once.
     let deadline = clock.now + .seconds(60)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline)?.id == first.id)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline) == nil)
@@ -43,8 +43,8 @@ import Testing
     #expect(granted.current == 2)
   }
 
-  /// Else nobody would ever get one from an etcd that takes so long.
-  @Test func aLeaseThatWasSlowToComeIsUsedAllTheSame() async throws {
+  /// Otherwise a slow etcd would never yield a lease.
+  @Test func aSlowlyGrantedLeaseIsStillUsed() async throws {
     let (clock, granted) = (StoppedTime(), Observed(0))
     let pool = pool(delay: LeasePool.sharingWindow * 3, clock, granted)
     let ttl = Duration.seconds(60)

@@ -3,13 +3,13 @@ import Redis
 import TestSupport
 import Testing
 
-/// What can happen to one server.
+/// A fault that is injected into one server.
 enum Fault: CaseIterable, CustomTestStringConvertible {
   /// SIGKILL: connections are refused.
   case killed
-  /// SIGSTOP: connections stay open, nothing is answered.
+  /// SIGSTOP: connections stay open, but the server does not respond.
   case paused
-  /// Every answer takes a part of a second.
+  /// Every response is delayed by a fraction of a second.
   case slow
 
   var testDescription: String { "\(self)" }
@@ -32,7 +32,7 @@ extension Cluster {
       servers[node].resume()
       return result
     case .slow:
-      // Its own client, as the answers of this one are late too.
+      // Use a separate client, because its responses are delayed too.
       let client = direct[node]
       return try await withThrowingTaskGroup(of: Void.self) { group in
         defer { group.cancelAll() }

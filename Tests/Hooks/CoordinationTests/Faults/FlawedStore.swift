@@ -1,15 +1,15 @@
 import Coordination
 
-/// A lock store as its holders use it, with or without a mistake.
+/// A lock store and its client logic, optionally with a deliberate bug.
 struct FlawedStore: Sendable {
   enum Flaw: Sendable, CaseIterable {
-    /// Content with the one server that it reaches: such a store is on that server only.
+    /// Uses a single server instead of a quorum.
     case noQuorumCheck
-    /// Whoever has the lock now loses it when somebody releases.
+    /// A release deletes the lock without checking the token.
     case releaseWithoutComparison
-    /// The holder goes on whatever the store answered, and when.
+    /// The holder ignores the result and the timing of an extension.
     case renewalWithoutDeadline
-    /// Whether a lock has run out is told by the clock of who wants it, which is ahead.
+    /// Expiry is decided by the contender's clock, which runs ahead.
     case clientClock
   }
 

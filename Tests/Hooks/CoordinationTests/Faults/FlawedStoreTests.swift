@@ -4,23 +4,23 @@ import LockHistories
 import TestSupport
 import Testing
 
-/// The checker is of use: it reports stores that are broken on purpose, and not the one that is not.
+/// The history checker reports deliberately broken stores, and accepts the correct one.
 @Suite struct FlawedStoreTests {
   private static let bound = FreezeBound(margin: .zero, stopping: .zero)
 
   @Test(arguments: FlawedStore.Flaw.allCases)
-  func aMistakeIsReported(flaw: FlawedStore.Flaw) async throws {
+  func aFlawedStoreIsReported(flaw: FlawedStore.Flaw) async throws {
     try await withWorkers(flaw) { register in
       try await waitUntil("two holders at once are reported") {
         let kinds = Set(register.history.findings(Self.bound).map(\.kind))
-        // Servers that do not know of each other count for themselves. Once one is ahead, each holder
-        // of the other has too small a token from the start, and none is overtaken while it holds.
+        // Independent servers keep separate counters. Once one is ahead, every holder on the other
+        // starts with a token that is too small, so none is overtaken while it holds the lock.
         return kinds.isSuperset(of: [.twoRan, flaw == .noQuorumCheck ? .tokenDidNotGrow : .twoHeld])
       }
     }
   }
 
-  @Test func withoutAMistakeNothingIsReported() async throws {
+  @Test func aCorrectStoreIsNotReported() async throws {
     try await withWorkers(nil) { register in
       try await waitUntil("many have held the lock, and some wrote too late") {
         register.history.runs.count >= Soak.size(10, soaking: 30) && register.refused > 0
@@ -57,7 +57,7 @@ import Testing
     }
   }
 
-  /// Takes the lock, writes, holds it and lets go, sometimes after a sleep longer than its lease.
+  /// Acquires the lock, writes and releases it, sometimes after sleeping past the lease.
   private struct Worker: Sendable {
     let name: String
     let store: FlawedStore
@@ -71,7 +71,7 @@ import Testing
       // A holder that was stalled for the whole lease does not start.
       guard start < lease.validUntil else { return }
       var end: Duration?
-      // It knows its deadline, and stops there.
+      // The holder stops when its lease ends.
       defer {
         let end = max(start, end ?? min(time.now, lease.validUntil))
         register.note { $0.runs.append(.init(name, from: start, until: end)) }
@@ -93,10 +93,10 @@ import Testing
       let now = time.now
       if now < lease.validUntil {
         register.note {
-          $0.statements.append(.init(name, token: lease.fencingToken, asked: now, responses: now))
+          $0.statements.append(.init(name, token: lease.fencingToken, asked: now, answered: now))
         }
       }
-      // Without another look at the clock: that is what the register is there for.
+      // Do not check the clock again. The fenced register has to reject late writes.
       register.write(lease.fencingToken, by: name)
     }
   }

@@ -1,7 +1,7 @@
 import LockHistories
 import Testing
 
-/// The judge of the faults sees what it has to judge.
+/// The history checker detects each kind of violation.
 @Suite struct LockHistoryTests {
   private let bound = FreezeBound(margin: .seconds(2), stopping: .seconds(1))
 
@@ -13,17 +13,17 @@ import Testing
 
   private func said(_ holder: String, _ token: UInt64, at second: Int) -> LockHistory.Statement {
     LockHistory.Statement(
-      holder, token: token, asked: .seconds(second), responses: .milliseconds(second * 1000 + 500))
+      holder, token: token, asked: .seconds(second), answered: .milliseconds(second * 1000 + 500))
   }
 
-  @Test func oneAfterTheOtherIsWell() {
+  @Test func sequentialHoldersAreValid() {
     let kinds = kinds {
       $0.runs = [
         .init("a", from: .seconds(1), until: .seconds(3)),
         .init("b", from: .seconds(3), until: .seconds(5)),
         .init("a", from: .seconds(5), until: .seconds(6)),
       ]
-      // The token of one and the same holder may grow, or stay over a restart.
+      // A single holder's fencing token may grow, or stay the same across a restart.
       $0.statements = [
         said("a", 1, at: 1), said("a", 2, at: 2), said("b", 4, at: 3), said("a", 5, at: 5),
       ]
@@ -36,7 +36,7 @@ import Testing
     #expect(kinds.isEmpty)
   }
 
-  @Test func twoThatRunAtOnceAreFound() {
+  @Test func overlappingHoldersAreReported() {
     let runs: [LockHistory.Run] = [
       .init("a", from: .seconds(1), until: .seconds(9)),
       .init("b", from: .seconds(5), until: .seconds(20)),
@@ -49,46 +49,46 @@ import Testing
       }
     }
     #expect(frozen("a", from: 3, until: 8).isEmpty)
-    // The other one, too late to be the reason, over too early, shorter than the margin.
+    // These freezes do not explain the overlap: wrong holder, too late, ended too early, too short.
     #expect(frozen("b", from: 3, until: 8) == [.twoRan])
     #expect(frozen("a", from: 6, until: 9) == [.twoRan])
     #expect(frozen("a", from: 2, until: 7) == [.twoRan])
     #expect(frozen("a", from: 4, until: 8) == [.twoRan])
   }
 
-  @Test func whoStillHoldsAfterTheNextOneIsFound() {
+  @Test func holdingAfterASuccessorIsReported() {
     #expect(
       kinds { $0.statements = [said("a", 1, at: 1), said("b", 2, at: 2), said("a", 1, at: 3)] }
         == [.twoHeld])
-    // Questions at the same time may be answered in any order.
+    // Concurrent requests may complete in any order.
     #expect(
       kinds {
         $0.statements = [
           said("a", 1, at: 1), said("b", 2, at: 3),
-          .init("a", token: 1, asked: .seconds(2), responses: .seconds(4)),
+          .init("a", token: 1, asked: .seconds(2), answered: .seconds(4)),
         ]
       }.isEmpty)
   }
 
   @Test(arguments: [1, 2] as [UInt64])
-  func aTokenThatDoesNotGrowIsFound(token: UInt64) {
+  func aNonIncreasingFencingTokenIsReported(token: UInt64) {
     #expect(
       kinds { $0.statements = [said("a", 2, at: 1), said("b", token, at: 2)] }
         == [.tokenDidNotGrow])
   }
 
-  @Test func aWriteAfterTheSuccessorsIsFound() {
+  @Test func aWriteAfterTheSuccessorsWriteIsReported() {
     let register = GuardedRegister()
     for (holder, token) in [("a", 1), ("b", 2), ("a", 1), ("b", 2)] as [(String, UInt64)] {
       register.write(token, by: holder)
     }
-    // It refuses an old token, so that only one that was given twice gets past it.
+    // The register rejects old tokens, so only a duplicated token gets through.
     #expect(register.refused == 1 && register.history.findings(bound).isEmpty)
     for holder in ["c", "d", "c"] { register.write(3, by: holder) }
     #expect(register.history.findings(bound).map(\.kind) == [.staleWrite])
   }
 
-  @Test func aLockThatNobodyGetsIsFound() {
+  @Test func aLockThatIsNeverGrantedIsReported() {
     let kinds = kinds {
       $0.runs = [.init("a", from: .seconds(1), until: .seconds(3))]
       $0.quietFrom = .seconds(2)

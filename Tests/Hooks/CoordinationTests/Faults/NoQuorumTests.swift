@@ -4,7 +4,7 @@ import Redis
 import TestSupport
 import Testing
 
-/// Too few servers answer: an error in time, and nothing stays taken.
+/// Without a quorum, calls fail by their deadline and leave nothing locked.
 @Suite(.timeLimit(.minutes(5))) struct NoQuorumTests {
   private let key = NamespacedKey(namespace: "team", key: "undecided")
 
@@ -15,12 +15,13 @@ import Testing
   }
 
   @Test(arguments: [Fault.killed, .paused])
-  func twoServersDownAreNamed(fault: Fault) async throws {
+  func theErrorNamesBothFailedServers(fault: Fault) async throws {
     let settings = RedisServer.Settings(appendOnly: true)
     // Only the node timeout detects a paused server. The calls wait for it concurrently.
-    let impatient: RedlockStore.Configuration =
-      fault == .paused ? .nodeTimeout(.seconds(5)) : .patient
-    try await withCluster(3, stores: [.patient, impatient], settings: settings) { cluster in
+    let shortTimeout: RedlockStore.Configuration =
+      fault == .paused ? .nodeTimeout(.seconds(5)) : .withoutTimeout
+    try await withCluster(3, stores: [.withoutTimeout, shortTimeout], settings: settings) {
+      cluster in
       let (key, store, holder) = (key, cluster.stores[1], Holder.pod("a", uid: "u1"))
       let held = NamespacedKey(namespace: "team", key: "held")
       let lease = try await cluster.store.take(held, as: holder)
@@ -70,7 +71,7 @@ import Testing
   }
 
   @Test(arguments: [1, 3])
-  func redisHangsBeyondTheDeadline(servers: Int) async throws {
+  func theDeadlineEndsACallToHungServers(servers: Int) async throws {
     let clock = StoppedTime()
     try await withCluster(servers, clock: clock) { cluster in
       for server in cluster.servers { try await server.pause() }
@@ -105,7 +106,7 @@ import Testing
     }
   }
 
-  @Test func aLeaseThatIsOverBeforeItIsGrantedIsNone() async throws {
+  @Test func aLeaseThatExpiresDuringAcquisitionIsNotGranted() async throws {
     try await withCluster(1) { cluster in
       let error = try await storeError {
         try await cluster.store.acquire(

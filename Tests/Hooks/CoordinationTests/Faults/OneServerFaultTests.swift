@@ -4,11 +4,11 @@ import Redis
 import TestSupport
 import Testing
 
-/// One of three servers is in trouble: no decision changes.
+/// The failure of one server out of three changes no decision.
 @Suite(.serialized) struct OneServerFaultTests {
   /// A decision by a quorum does not wait for the third server, whose timeout is an hour.
   @Test(arguments: zip(Fault.allCases, 0..<3))
-  func decisionsFallWithoutTheThirdServer(fault: Fault, node: Int) async throws {
+  func aQuorumDecidesWithoutTheThirdServer(fault: Fault, node: Int) async throws {
     let settings = RedisServer.Settings(appendOnly: true)
     try await withCluster(3, settings: settings) { cluster in
       let store = cluster.store
@@ -33,14 +33,15 @@ import Testing
     }
   }
 
-  /// What asks all servers gives one that is silent its time and no more.
+  /// A call that waits for all servers waits no longer than the node timeout.
   @Test(arguments: zip(Fault.allCases, 0..<3))
   func theHolderKeepsAndReleasesItsLock(fault: Fault, node: Int) async throws {
     let settings = RedisServer.Settings(appendOnly: true)
     // Only the node timeout detects a paused server. The calls wait for it concurrently.
-    let impatient: RedlockStore.Configuration =
-      fault == .paused ? .nodeTimeout(.seconds(5)) : .patient
-    try await withCluster(3, stores: [.patient, impatient], settings: settings) { cluster in
+    let shortTimeout: RedlockStore.Configuration =
+      fault == .paused ? .nodeTimeout(.seconds(5)) : .withoutTimeout
+    try await withCluster(3, stores: [.withoutTimeout, shortTimeout], settings: settings) {
+      cluster in
       let store = cluster.stores[1]
       let key = NamespacedKey(namespace: "team", key: "held")
       let holder = Holder.pod("a", uid: "u1")
@@ -68,8 +69,8 @@ import Testing
     }
   }
 
-  @Test func anEmptyServerLetsNobodyInAndGetsTheLockBack() async throws {
-    try await withCluster(3, stores: [.patient, .patient]) { cluster in
+  @Test func anEmptyServerAdmitsNoContenderAndTheLockIsRestored() async throws {
+    try await withCluster(3, stores: [.withoutTimeout, .withoutTimeout]) { cluster in
       let key = NamespacedKey(namespace: "team", key: "restored")
       let holder = Holder.pod("a", uid: "u1")
       let lease = try await cluster.store.take(key, as: holder)
@@ -83,7 +84,7 @@ import Testing
             key, as: .pod("b-\(contender)"), ttl: .seconds(90), deadline: later)
           #expect(result.owner?.record.token == lease.token)
         }
-        // The vote that a contender had there is given back.
+        // The contender's vote on that server is released.
         try await waitUntil("the empty server is free again") {
           try await cluster.values(of: key)[node] == nil
         }
@@ -100,7 +101,7 @@ import Testing
     }
   }
 
-  @Test func aLockThatAQuorumForgotIsNotPutBack() async throws {
+  @Test func aLockThatAQuorumLostIsNotRestored() async throws {
     try await withCluster(3) { cluster in
       let key = NamespacedKey(namespace: "team", key: "forgotten")
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))

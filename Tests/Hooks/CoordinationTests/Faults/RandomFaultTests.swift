@@ -5,14 +5,14 @@ import Redis
 import TestSupport
 import Testing
 
-/// Holders that do anything, servers that fail at any moment, one at a time: as the holders see it,
-/// no two leases overlap, and fencing tokens grow.
+/// With random clients and one random server fault at a time, leases never overlap and fencing
+/// tokens increase.
 @Suite struct RandomFaultTests {
   private static let key = NamespacedKey(namespace: "team", key: "model")
   private static let ttl = Duration.milliseconds(1500)
 
   @Test(arguments: [UInt64.random(in: 0 ... .max)])
-  func noTwoHoldersAndNoTokenTwice(seed: UInt64) async throws {
+  func leasesNeverOverlapAndFencingTokensAreUnique(seed: UInt64) async throws {
     let stores = Array(
       repeating: RedlockStore.Configuration.nodeTimeout(.milliseconds(250)), count: 6)
     try await withCluster(3, stores: stores, settings: .init(appendOnly: true)) { cluster in
@@ -28,7 +28,7 @@ import Testing
           }
         }
         var random = SeededRandom(seed: seed)
-        // On a slow machine until enough has happened.
+        // On a slow machine, continue until enough events have happened.
         for turn in 0..<100 where turn < enough || diary.current.tenures.count < enough {
           switch turn % 3 {
           case 0: try await Self.pause(cluster, using: &random)
@@ -49,7 +49,7 @@ import Testing
 
   // MARK: Holders
 
-  /// From where to where a holder thought that the lock was its own, and under which numbers.
+  /// The interval in which a holder believed that it held the lock, and its fencing tokens.
   private struct Tenure: Sendable {
     let pod: String
     let from: Duration
@@ -85,15 +85,15 @@ import Testing
     }
   }
 
-  /// One life of a holder: take the lock if it is free, keep it for a while, let go of it somehow.
+  /// Acquires the lock if it is free, holds it for a while, and then releases or abandons it.
   private static func live(
     as pod: String, on store: RedlockStore, _ diary: Observed<Diary>,
     using random: inout SeededRandom
   ) async {
     let holder = Holder.pod(pod, uid: Bool.random(using: &random) ? "\(pod)-uid" : nil)
-    let patience = Duration.milliseconds(Int.random(in: 20...1500, using: &random))
+    let testTimeout = Duration.milliseconds(Int.random(in: 20...1500, using: &random))
     let acquisition = try? await store.acquire(
-      key, as: holder, ttl: ttl, deadline: time.now + patience)
+      key, as: holder, ttl: ttl, deadline: time.now + testTimeout)
     guard let lease = acquisition?.lease else {
       try? await Task.sleep(for: .milliseconds(Int.random(in: 1...60, using: &random)))
       return
@@ -109,7 +109,7 @@ import Testing
       if let next = result?.lease {
         diary.update { $0.extended(next) }
       } else if result?.isNotHeld == true {
-        // Never while the lease lasts, whatever a single server does.
+        // The lock must not be lost during its lease, whatever a single server does.
         #expect(diary.current.until(of: lease.token) <= time.now)
         return
       }
@@ -143,8 +143,8 @@ import Testing
     try await cluster.waitUntilConnected()
   }
 
-  /// Loses all data of one server while both others hold the lock and have its number: what is
-  /// guaranteed needs no more.
+  /// Wipes one server while the other two hold the lock and its counter, which is the guaranteed
+  /// case.
   private static func empty(
     _ cluster: Cluster, _ diary: Observed<Diary>, using random: inout SeededRandom
   ) async throws {
@@ -162,7 +162,7 @@ import Testing
     }
     diary.update { $0.took(lease, "guardian") }
     @Sendable func isEverywhere() async throws -> Bool {
-      // On a busy machine a server may be late: it is asked again.
+      // On a busy machine a server may be late, so retry.
       let next = try? await store.extend(
         key, .init(token: lease.token, fencingToken: lease.fencingToken), as: holder,
         ttl: .seconds(60), deadline: time.now + .seconds(2)

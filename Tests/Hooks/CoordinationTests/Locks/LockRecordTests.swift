@@ -2,7 +2,7 @@ import Coordination
 import Testing
 
 @Suite struct LockRecordTests {
-  @Test func theTextIsTokenUIDAndWhoItIs() {
+  @Test func theTextHasTokenUIDAndHolder() {
     let holder = Holder(
       pod: "a", podUID: "u1", node: "n1", owner: "Job/a", since: 17)
     let record = LockRecord(token: Token("abc"), holder: holder)
@@ -19,7 +19,7 @@ import Testing
     Holder(pod: "", podUID: "u", node: "", owner: "", since: 0),
     Holder(pod: "é \"quoted\" \\ \u{1} 🔑\n", node: "{}", owner: "a b c", since: 253_402_300_799),
   ])
-  func whatIsWrittenIsReadAgain(holder: Holder) {
+  func recordsRoundTripThroughText(holder: Holder) {
     let record = LockRecord(token: .random(), holder: holder)
     #expect(LockRecord(parsing: record.text) == record)
   }
@@ -36,7 +36,7 @@ import Testing
     "abc - " + String(repeating: "[", count: 100_000),
     "abc - {\"pod\":\"" + String(repeating: "x", count: 1 << 20),
   ])
-  func whatOthersWroteIsATokenWithoutAHolder(text: String) {
+  func foreignValuesAreTokensWithoutAHolder(text: String) {
     let record = LockRecord(parsing: text)
     #expect(record.holder == nil)
     #expect(record.token.text == text.prefix { $0 != " " })
@@ -54,19 +54,19 @@ import Testing
       "abc u1 {\"pod\":\"a\",\"since\":99999999999999999999}",
       Holder(pod: "a", podUID: "u1", since: 0)
     ),
-    // Others subtract it.
+    // Callers subtract this value, so it must not overflow.
     ("abc - {\"pod\":\"a\",\"since\":-9223372036854775808}", Holder(pod: "a", since: 0)),
     (
       "abc - {\"pod\":\"a\",\"since\":9223372036854775807}",
       Holder(pod: "a", since: 253_402_300_799)
     ),
   ])
-  func whatDoesNotFitIsLeftOut(text: String, holder: Holder) {
+  func invalidHolderFieldsAreIgnored(text: String, holder: Holder) {
     #expect(LockRecord(parsing: text).holder == holder)
     #expect(LockRecord(parsing: text).token.text == "abc")
   }
 
-  @Test func aGeneratedNameIsShownAsTheStartOfOne() {
+  @Test func aGeneratedNameIsDisplayedAsAPrefix() {
     #expect(Holder(pod: "a-", isGeneratedName: true, since: 0).displayName == "a-…")
     #expect(Holder(pod: "a", since: 0).displayName == "a")
   }

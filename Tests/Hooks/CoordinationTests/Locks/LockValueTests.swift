@@ -7,7 +7,7 @@ import Testing
     ("a/b", "a", "b"), ("a/b/c", "a", "b/c"), ("a//", "a", "/"), ("a/ ", "a", " "),
     ("a/\u{301}x", "a", "\u{301}x"), ("a/\u{301}x/y", "a", "\u{301}x/y"), ("é/鍵", "é", "鍵"),
   ])
-  func aKeyIsWhatFollowsTheNamespace(text: String, namespace: String, key: String) throws {
+  func aKeyIsEverythingAfterTheFirstSlash(text: String, namespace: String, key: String) throws {
     let parsed = try #require(NamespacedKey(parsing: text))
     #expect(parsed == NamespacedKey(namespace: namespace, key: key))
     #expect(Array(parsed.description.utf8) == Array(text.utf8))
@@ -37,12 +37,12 @@ import Testing
     #expect(Token.random() != Token.random())
   }
 
-  @Test func theOpenNameOfATokenIsTheStartOfItsDigest() {
+  @Test func thePublicIDIsAPrefixOfTheDigest() {
     #expect(Token("abc").publicID == "ba7816bf8f01cfea")
     #expect(Token("").publicID == "e3b0c44298fc1c14")
   }
 
-  @Test func errorsSayWhoFailedAndHow() {
+  @Test func errorsNameTheFailedMembersAndReasons() {
     let key = NamespacedKey(namespace: "team", key: "a")
     let failures = [
       StoreError.MemberFailure(member: "r1:6379", reason: "no answer in time"),

@@ -3,13 +3,13 @@ import Testing
 
 @testable import Coordination
 
-/// A lock that was granted although nobody heard of it, and whose release is under way.
+/// A lock whose grant response was lost and whose release is still in flight.
 @Suite struct AbandonedTokenTests {
   private let key = NamespacedKey(namespace: "team", key: "abandoned")
 
-  /// What a network that was away brings after a minute must not free a lock that is in use.
+  /// A release that the network delays by a minute must not free a lock that is in use.
   @Test(arguments: [1, 3])
-  func itIsReleasedAgainAndNotGoneOnWith(servers: Int) async throws {
+  func anAbandonedTokenIsReleasedAgainAndNotAdopted(servers: Int) async throws {
     let (clock, key, holder) = (ShiftedTime(), key, Holder.pod("a", uid: "u1"))
     try await withRedisServers(count: servers) { servers in
       try await withStores(on: servers, clock: clock) { cluster in

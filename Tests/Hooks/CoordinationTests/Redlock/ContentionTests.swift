@@ -7,12 +7,12 @@ import Testing
 @Suite struct ContentionTests {
   private static let key = NamespacedKey(namespace: "team", key: "contended")
 
-  /// Ten contenders share each store; the stores ask the servers in different orders, so that
+  /// Ten contenders share each store. The stores list the servers in different orders, so that
   /// votes split.
   @Test(arguments: [1, 3])
-  func ofManyContendersExactlyOneWinsEveryRound(servers: Int) async throws {
+  func exactlyOneContenderWinsEachRound(servers: Int) async throws {
     let stores = Array(
-      repeating: RedlockStore.Configuration.patient, count: Soak.size(4, soaking: 20))
+      repeating: RedlockStore.Configuration.withoutTimeout, count: Soak.size(4, soaking: 20))
     try await withCluster(servers, stores: stores) { cluster in
       var last: UInt64 = 0
       for round in 0..<Soak.size(4, soaking: 12) {
@@ -32,7 +32,7 @@ import Testing
         #expect(winners.count == 1, "round \(round)")
         #expect(errors.isEmpty, "round \(round): \(errors.first?.description ?? "")")
         guard let winner = winners.first else { continue }
-        // All others were told of the one winner.
+        // All other contenders saw the same winner.
         let owners = Set(results.compactMap { try? $0.get().owner?.record.token })
         #expect(owners == [winner.token], "round \(round)")
         #expect(winner.fencingToken > last, "round \(round)")
@@ -45,8 +45,8 @@ import Testing
     }
   }
 
-  @Test func theLockGoesFromHandToHandUntilAllHaveHadIt() async throws {
-    let stores = Array(repeating: RedlockStore.Configuration.patient, count: 8)
+  @Test func everyContenderEventuallyHoldsTheLock() async throws {
+    let stores = Array(repeating: RedlockStore.Configuration.withoutTimeout, count: 8)
     try await withCluster(3, stores: stores) { cluster in
       let hands = Observed(Hands())
       let contenders = Soak.size(16, soaking: 40)

@@ -9,18 +9,19 @@ import Testing
   private let key = NamespacedKey(namespace: "team", key: "fenced")
 
   @Test func tokensGrowOverServersWithDifferingCounters() async throws {
-    try await withCluster(3, stores: [.patient, .patient, .patient]) { cluster in
+    try await withCluster(3, stores: [.withoutTimeout, .withoutTimeout, .withoutTimeout]) {
+      cluster in
       var random = SeededRandom(seed: 7)
       var last: UInt64 = 0
       for round in 0..<Soak.size(20, soaking: 60) {
-        // What failed attempts leave behind.
+        // Failed attempts leave the counters uneven.
         let node = Int.random(in: 0..<3, using: &random)
         let step = String(Int.random(in: 0...20, using: &random))
         try await cluster.direct[node].ask("INCRBY", "_fence/\(key)", step)
         let store = cluster.stores[round % 3]
         let lease = try await store.take(key, as: .pod("a", uid: "u1"))
         #expect(lease.fencingToken > last)
-        // A quorum has come to it before the holder hears of it.
+        // A quorum has reached the token before the holder receives it.
         let counters = try await cluster.counters(of: key)
         #expect(counters.count(where: { $0 >= Int64(lease.fencingToken) }) >= 2, "\(counters)")
         last = lease.fencingToken
@@ -52,13 +53,13 @@ import Testing
     }
   }
 
-  @Test func aLateGrantWithAGreaterCounterMakesNobodysTokenSmaller() async throws {
+  @Test func aLateGrantWithAGreaterCounterNeverLowersAToken() async throws {
     try await withCluster(3) { cluster in
       let late = try await lateGrant(cluster)
       let token = late.fencingToken
       let counter = UInt64(try await cluster.counters(of: key)[2])
       #expect(counter > token)
-      // The one who knows its fencing token keeps it; the one who asks gets the greatest.
+      // A holder that knows its fencing token keeps it. Otherwise it gets the greatest counter.
       let kept = try await cluster.store.extend(
         key, late.token, as: .pod("a", uid: "u1"), knowing: token)
       #expect(kept.lease?.fencingToken == token)
@@ -87,7 +88,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatComesBackEmptyDoesNotTurnTheCounterBack() async throws {
+  @Test func anEmptyRestartDoesNotLowerTheFencingToken() async throws {
     try await withCluster(3) { cluster in
       var last: UInt64 = 0
       for round in 0..<Soak.size(3, soaking: 6) {
@@ -127,9 +128,9 @@ import Testing
 }
 
 extension RedisClient {
-  /// Once the server, which may just have started, answers.
+  /// Waits until the server responds, because it may have just started.
   func exists(_ key: NamespacedKey) async throws -> Bool {
-    try await waitUntil("the server answers") { (try? await self.ask("PING")) != nil }
+    try await waitUntil("the server responds") { (try? await self.ask("PING")) != nil }
     return try await ask("EXISTS", key.description).integer == 1
   }
 }

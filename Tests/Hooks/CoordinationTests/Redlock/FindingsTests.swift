@@ -3,7 +3,7 @@ import LocalServers
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct FindingsTests {
-  @Test func serversThatKeepTheirDataAreFine() async throws {
+  @Test func durableServersHaveNoFindings() async throws {
     try await withCluster(3, settings: .init(appendOnly: true)) { cluster in
       #expect(await cluster.store.findings(deadline: later).isEmpty)
     }
@@ -12,7 +12,7 @@ import Testing
   @Test(arguments: [
     ["--appendonly", "no"], ["--appendonly", "yes", "--appendfsync", "everysec"],
   ])
-  func aServerThatMayForgetIsNamed(arguments: [String]) async throws {
+  func aServerWithoutPersistenceIsReported(arguments: [String]) async throws {
     try await withCluster(1, settings: .init(arguments: arguments)) { cluster in
       let findings = await cluster.store.findings(deadline: later)
       #expect(findings.count == 1)
@@ -23,7 +23,7 @@ import Testing
   }
 
   @Test(arguments: ["allkeys-lru", "volatile-ttl"])
-  func aServerThatMayEvictIsNamed(policy: String) async throws {
+  func aServerThatMayEvictKeysIsReported(policy: String) async throws {
     let settings = RedisServer.Settings(
       appendOnly: true, arguments: ["--maxmemory", "64mb", "--maxmemory-policy", policy])
     try await withCluster(1, settings: settings) { cluster in
@@ -35,7 +35,7 @@ import Testing
     }
   }
 
-  @Test func serversThatAreGoneCostNoMoreThanTheDeadline() async throws {
+  @Test func theDeadlineBoundsChecksOfUnreachableServers() async throws {
     try await withCluster(1) { cluster in
       try await cluster.servers[0].pause()
       // The node timeout is an hour, so only the deadline can end the call.

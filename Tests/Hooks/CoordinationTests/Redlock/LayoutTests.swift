@@ -4,11 +4,11 @@ import Redis
 import TestSupport
 import Testing
 
-/// What lies in Redis: the layout that other installs and implementations share.
+/// The Redis layout, which existing installations and other implementations share.
 @Suite(.sharedServers) struct LayoutTests {
   private func lone() throws -> Cluster { try #require(SharedServers.one) }
 
-  @Test func aLockIsItsKeyWithATimeToLiveBesideACounterThatOutlivesIt() async throws {
+  @Test func aLockHasATTLAndALongerLivedCounter() async throws {
     let cluster = try lone()
     let key = NamespacedKey(namespace: "team", key: "layout")
     let lease = try await cluster.store.take(
@@ -57,7 +57,7 @@ import Testing
   }
 
   @Test(arguments: ["", " ", "a b c", "-", "%S+", "\u{FFFF}", "\u{0}\u{1}", "{}"])
-  func whateverLiesAtTheKeyIsAnothersLock(value: String) async throws {
+  func anyValueAtTheKeyIsAForeignLock(value: String) async throws {
     let cluster = try lone()
     let key = NamespacedKey(namespace: "hostile", key: "value-\(value)")
     try await cluster.direct[0].ask("SET", key.description, value)
@@ -73,7 +73,7 @@ import Testing
     #expect(try await cluster.direct[0].ask("GET", key.description).string == value)
   }
 
-  @Test func bytesThatAreNoTextAreAnothersLock() async throws {
+  @Test func invalidUTF8IsAForeignLock() async throws {
     let cluster = try lone()
     let key = NamespacedKey(namespace: "hostile", key: "bytes")
     try await cluster.direct[0].ask(
@@ -84,7 +84,7 @@ import Testing
     #expect(taken.owner != nil)
   }
 
-  @Test func aCounterThatIsNoNumberDoesNotHideTheLock() async throws {
+  @Test func aNonNumericCounterDoesNotHideTheLock() async throws {
     let cluster = try lone()
     let key = NamespacedKey(namespace: "hostile", key: "counter")
     let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
@@ -96,7 +96,7 @@ import Testing
     #expect(try await cluster.counters(of: key) == [Int64(lease.fencingToken)])
   }
 
-  @Test func aKeyOfAnotherTypeIsNamedAndNothingIsTaken() async throws {
+  @Test func aKeyOfTheWrongTypeIsReportedAndNothingIsTaken() async throws {
     let cluster = try #require(SharedServers.three)
     let key = NamespacedKey(namespace: "team", key: "list")
     for redis in cluster.direct[..<2] { try await redis.ask("LPUSH", key.description, "x") }

@@ -5,7 +5,7 @@ import Testing
 @Suite struct PrefixTests {
   static let prefixes = ["", "p:", "p*[x]?\\^", "a b ", "é/", "{tag}"]
 
-  @Test func storesWithDifferentPrefixesDoNotMeet() async throws {
+  @Test func storesWithDifferentPrefixesAreIsolated() async throws {
     try await withCluster(1, stores: Self.prefixes.map { .prefix($0) }) { cluster in
       let key = NamespacedKey(namespace: "team", key: "a*")
       var leases: [LockLease] = []
@@ -22,7 +22,7 @@ import Testing
       for (prefix, store) in zip(Self.prefixes, cluster.stores) {
         let keys = try await store.keys(deadline: later)
         #expect(keys.count(where: { $0.namespace == "team" }) == 2, "\(prefix)")
-        // Without a prefix all others look like locks in odd namespaces.
+        // To the store without a prefix, the other keys look like locks in unusual namespaces.
         if !prefix.isEmpty { #expect(keys.count == 2, "\(prefix)") }
         #expect(!keys.contains { $0.namespace.hasPrefix("_") })
       }

@@ -2,7 +2,7 @@ import Testing
 
 @testable import Coordination
 
-/// All that servers can say, for one to five of them.
+/// Covers every combination of votes from one to five servers.
 @Suite struct QuorumTallyTests {
   enum Answer: Character, CaseIterable {
     case ours = "o"
@@ -59,7 +59,7 @@ import Testing
     #expect(Self.outcome(Self.tally(answers, members: members)) == expected)
   }
 
-  @Test(arguments: 1...5) func everySequenceOfAnswersIsDecidedRightly(members: Int) {
+  @Test(arguments: 1...5) func everySequenceOfVotesIsDecidedCorrectly(members: Int) {
     var wrong: [String] = []
     Self.walk([], members: members, decided: .open, wrong: &wrong)
     #expect(wrong.isEmpty, "\(wrong.prefix(5))")
@@ -91,12 +91,12 @@ import Testing
     }
   }
 
-  @Test func theOwnersLongestTimeCounts() {
+  @Test func theOwnersLongestTTLIsReported() {
     let tally = Self.tally([.firstOther, .failure, .firstOther], members: 3)
     #expect(tally.majorityOwner?.timeLeft == .seconds(2))
   }
 
-  @Test func failuresKnowWhetherSomethingMayHaveHappened() {
+  @Test func failuresRecordWhetherTheRequestMayHaveRun() {
     var tally = QuorumTally(members: 3)
     tally.add(failure: "refused", mayHaveRun: false, from: 0)
     tally.add(failure: "silent", from: 1)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Coordination
 
-/// What one server does in one atomic step.
+/// Tests the Lua scripts on a single server.
 @Suite(.sharedServers) struct ScriptTests {
   private let holder = Holder.pod("a", uid: "u1")
 
@@ -23,7 +23,7 @@ import Testing
       keys: cluster.store.keys(of: key))
   }
 
-  @Test func acquiringCountsOnlyWhenItTakes() async throws {
+  @Test func onlyAGrantIncrementsTheCounter() async throws {
     let subject = try subject("acquire")
     for counter in 1...3 as ClosedRange<UInt64> {
       let record = LockRecord(token: .random(), holder: holder)
@@ -98,13 +98,13 @@ import Testing
     #expect(try await look().counter == 50)
     #expect(try await look().isOpened)
 
-    // Only the token is compared: whatever else the stale lock says of its holder.
+    // Only the token is compared, and not the stale lock's holder.
     try await subject.redis.ask("SET", subject.keys.lock, "other u9 {}")
     #expect(try await restore(50, opened: true, replacing: "other"))
     #expect(try await look().owner?.record == record)
   }
 
-  @Test func aServerThatForgotTheScriptsGetsThemAgain() async throws {
+  @Test func scriptsAreReloadedAfterAFlush() async throws {
     let subject = try subject("flushed")
     for _ in 0..<3 {
       try await subject.redis.ask("SCRIPT", "FLUSH")
@@ -118,7 +118,7 @@ import Testing
     }
   }
 
-  @Test func aLockLivesNoShorterThanAsked() async throws {
+  @Test func theLockTTLIsRoundedUp() async throws {
     let subject = try subject("rounded")
     let record = LockRecord(token: .random(), holder: holder)
     _ = try await subject.node.acquire(

@@ -7,7 +7,7 @@ import Testing
 @Suite struct SplitVoteTests {
   private let key = NamespacedKey(namespace: "team", key: "split")
 
-  @Test func aSplitVoteIsTriedAgainUntilTheOthersGiveUp() async throws {
+  @Test func aSplitVoteIsRetriedUntilTheOtherVotesExpire() async throws {
     try await withCluster(3) { cluster in
       try await cluster.direct[0].ask("SET", key.description, "x", "PX", "200")
       try await cluster.direct[1].ask("SET", key.description, "y", "PX", "400")
@@ -18,7 +18,7 @@ import Testing
 
   @Test func aVoteThatStaysSplitIsContention() async throws {
     // The second attempt would begin after the deadline.
-    var configuration = RedlockStore.Configuration.patient
+    var configuration = RedlockStore.Configuration.withoutTimeout
     configuration.retryDelay = .seconds(3600)
     try await withCluster(3, stores: [configuration]) { cluster in
       try await cluster.direct[0].ask("SET", key.description, "x")
@@ -32,7 +32,7 @@ import Testing
       try await waitUntil("the third server has nothing") {
         try await cluster.direct[2].ask("EXISTS", key.description).integer == 0
       }
-      // Nobody's for certain: shown as free, and not for extending.
+      // Without a quorum the lock is reported as free and cannot be extended.
       #expect(try await cluster.store.isFree(key))
       #expect(try await cluster.store.extend(key, .random(), as: .pod("a", uid: "u")).isNotHeld)
     }
@@ -40,7 +40,7 @@ import Testing
 
   /// The deadline cuts the second attempt short, so the error has to describe the first.
   @Test func aSplitVoteNamesTheServerThatIsDown() async throws {
-    try await withCluster(3, clock: OversleepingTime()) { cluster in
+    try await withCluster(3, clock: JumpingTime()) { cluster in
       try await cluster.direct[0].ask("SET", key.description, "x")
       try await cluster.servers[1].kill()
       let error = try await storeError {
@@ -54,14 +54,14 @@ import Testing
     }
   }
 
-  @Test func oneStrayVoteDoesNotKeepTheLockFromTheNext() async throws {
+  @Test func oneStrayVoteDoesNotBlockTheLock() async throws {
     try await withCluster(3) { cluster in
       try await cluster.direct[1].ask("SET", key.description, "stray")
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       let next = try await cluster.store.extend(
         key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
       #expect(next.lease?.fencingToken == lease.fencingToken)
-      // Another's lock is not replaced.
+      // The other token is not replaced.
       #expect(try await cluster.direct[1].ask("GET", key.description).string == "stray")
       #expect(
         try await cluster.store.release(key, token: lease.token, podUID: "u1", deadline: later))

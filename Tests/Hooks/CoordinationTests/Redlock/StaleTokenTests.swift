@@ -5,7 +5,7 @@ import Testing
 
 @testable import Coordination
 
-/// A token that is left on a minority does not weaken the lock of the one who has the quorum.
+/// A token that is left on a minority does not weaken the current holder's quorum.
 @Suite(.serialized) struct StaleTokenTests {
   private let key = NamespacedKey(namespace: "team", key: "stale")
   private let clock = ShiftedTime()
@@ -25,13 +25,13 @@ import Testing
     return try #require(acquisition.lease)
   }
 
-  private func passAttempts() {
-    clock.advance(by: RedlockStore.Configuration.patient.maximumAttemptDuration)
+  private func advancePastAttempts() {
+    clock.advance(by: RedlockStore.Configuration.withoutTimeout.maximumAttemptDuration)
   }
 
-  @Test func aLockFromBeforeARestartDoesNotCostTheNextHolderItsQuorum() async throws {
+  @Test func aStaleLockFromBeforeARestartIsReplaced() async throws {
     try await withRedisServers(count: 3, settings: .init(appendOnly: true)) { servers in
-      // Its store ends with the holder, so that nobody tells the third server.
+      // The store stops with the holder, so the release never reaches the third server.
       let first = try await withStores(on: servers) { cluster in
         let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
         try await cluster.spread(lease, key)
@@ -48,7 +48,7 @@ import Testing
         // It might be the vote of an attempt that is still being counted.
         #expect(try await extend(cluster, lease) != nil)
         #expect(try await cluster.values(of: key)[2]?.hasPrefix(first.token.text) == true)
-        passAttempts()
+        advancePastAttempts()
         #expect(try await extend(cluster, lease, isOpened: true) != nil)
         let text = LockRecord(token: lease.token, holder: .pod("b", uid: "u2")).text
         #expect(try await cluster.values(of: key) == [text, text, text])
@@ -63,20 +63,20 @@ import Testing
     }
   }
 
-  @Test func aTokenThatCameSinceIsNotReplaced() async throws {
+  @Test func aRecentlySeenTokenIsNotReplaced() async throws {
     try await withRedisServers(count: 3) { servers in
       try await withStores(on: servers, clock: clock) { cluster in
         let redis = cluster.direct[2]
         try await redis.ask("SET", key.description, "old")
         let lease = try await take(cluster)
         #expect(try await extend(cluster, lease) != nil)
-        passAttempts()
+        advancePastAttempts()
         for fresh in ["fresh", "fresher"] {
           try await redis.ask("SET", key.description, fresh)
           #expect(try await extend(cluster, lease) != nil)
           #expect(try await redis.ask("GET", key.description).string == fresh)
         }
-        // What was old once and comes again is not older for it.
+        // A token that disappears and returns starts with a new age.
         try await redis.ask("SET", key.description, "old")
         #expect(try await extend(cluster, lease) != nil)
         #expect(try await redis.ask("GET", key.description).string == "old")
@@ -93,7 +93,7 @@ import Testing
       return Set(settled.map(\.text))
     }
     #expect(see("a", at: .seconds(0)) == [])
-    // Known since 1 s, when the answers were there.
+    // The age counts from 1 s, when the responses arrived.
     #expect(see("a", "b", at: .seconds(5)) == [])
     #expect(see("a", "b", at: .seconds(6)) == ["a"])
     #expect(see("b", at: .seconds(11)) == ["b"])
@@ -102,7 +102,7 @@ import Testing
     #expect(see("a", at: .seconds(300)) == [])
   }
 
-  @Test func everyServerWithTheLockGetsTheRecordOfHavingOpened() async throws {
+  @Test func extendingCopiesTheStartRecordToEveryServer() async throws {
     try await withRedisServers(count: 3) { servers in
       try await withStores(on: servers, clock: clock) { cluster in
         let lease = try await take(cluster)

@@ -39,7 +39,7 @@ final class StoppedTime: MonotonicTime {
 }
 
 /// A clock that jumps an hour ahead at every sleep, so that a deadline expires after one attempt.
-struct OversleepingTime: MonotonicTime {
+struct JumpingTime: MonotonicTime {
   private let clock = ShiftedTime()
 
   var now: Duration { clock.now }

@@ -5,7 +5,7 @@ import NIOPosix
 import Redis
 import TestSupport
 
-/// Redis servers, lock stores on them, and a client for each server to look behind the stores.
+/// Redis servers, lock stores on them, and a client for inspecting each server directly.
 struct Cluster: Sendable {
   let servers: [RedisServer]
   let stores: [RedlockStore]
@@ -19,7 +19,7 @@ struct Cluster: Sendable {
 /// - Parameter stores: one store for each configuration, each with connections of its own. Every
 ///   store names the servers in another order.
 func withCluster<Result: Sendable>(
-  _ count: Int, stores: [RedlockStore.Configuration] = [.patient],
+  _ count: Int, stores: [RedlockStore.Configuration] = [.withoutTimeout],
   settings: RedisServer.Settings = RedisServer.Settings(), clock: any MonotonicTime = SystemTime(),
   _ body: (Cluster) async throws -> Result
 ) async throws -> Result {
@@ -30,7 +30,7 @@ func withCluster<Result: Sendable>(
 
 /// Like ``withCluster(_:stores:settings:clock:_:)``, on servers that run already.
 func withStores<Result: Sendable>(
-  on servers: [RedisServer], _ configurations: [RedlockStore.Configuration] = [.patient],
+  on servers: [RedisServer], _ configurations: [RedlockStore.Configuration] = [.withoutTimeout],
   clock: any MonotonicTime = SystemTime(), _ body: (Cluster) async throws -> Result
 ) async throws -> Result {
   let direct = servers.map(client)
@@ -57,7 +57,7 @@ func lane(_ clients: [RedisClient]) -> RedlockStore.Lane {
   RedlockStore.Lane(eventLoop: MultiThreadedEventLoopGroup.singleton.any(), clients: clients)
 }
 
-/// A client that reconnects quickly and never gives a connection up by itself.
+/// A client that reconnects quickly and never closes a connection by itself.
 func client(of server: RedisServer) -> RedisClient {
   var configuration = RedisConfiguration(
     address: RedisAddress(host: "127.0.0.1", port: server.port))
@@ -72,7 +72,7 @@ func client(of server: RedisServer) -> RedisClient {
 extension RedisClient {
   var isConnected: Bool { if case .connected = status { true } else { false } }
 
-  /// Asks the server itself.
+  /// Sends a command directly to the server.
   @discardableResult
   func ask(_ name: String, _ arguments: String...) async throws -> RESPValue {
     try await send(
@@ -82,7 +82,7 @@ extension RedisClient {
 
 extension RedlockStore.Configuration {
   /// A timeout that never expires: only the deadline of a call limits it.
-  static var patient: Self { nodeTimeout(.seconds(3600)) }
+  static var withoutTimeout: Self { nodeTimeout(.seconds(3600)) }
 
   static func nodeTimeout(_ timeout: Duration) -> Self {
     var configuration = Self()
@@ -91,7 +91,7 @@ extension RedlockStore.Configuration {
   }
 
   static func prefix(_ prefix: String) -> Self {
-    var configuration = patient
+    var configuration = withoutTimeout
     configuration.keyPrefix = prefix
     return configuration
   }
@@ -102,7 +102,7 @@ extension Logger {
 }
 
 extension Cluster {
-  /// What each server has at the lock's key.
+  /// Each server's value for the lock's key.
   func values(of key: NamespacedKey) async throws -> [String?] {
     var values: [String?] = []
     for client in direct { values.append(try await client.ask("GET", key.description).string) }
@@ -118,7 +118,7 @@ extension Cluster {
     return counters
   }
 
-  /// Brings a lock, which a quorum granted, onto every server, as its holder's first renewal does.
+  /// Copies a lock from a quorum to every server, as its holder's first renewal would.
   func spread(
     _ lease: LockLease, _ key: NamespacedKey, of holder: Holder = .pod("a", uid: "u1")
   ) async throws {
@@ -132,7 +132,7 @@ extension Cluster {
     }
   }
 
-  /// Returns once no server has the lock, not even half.
+  /// Returns once no server has the lock.
   func waitUntilNothingIsLeft(of key: NamespacedKey) async throws {
     try await waitUntil("nothing is left of \(key) on any server") {
       let values = try? await self.values(of: key)

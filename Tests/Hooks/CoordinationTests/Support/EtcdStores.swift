@@ -73,7 +73,7 @@ func withEtcdStore<Result: Sendable>(
   }
 }
 
-/// A client of all servers. Whoever gets it runs it.
+/// Runs `body` with a client of all servers. `body` has to run the client.
 func withEtcdClient<Result: Sendable>(
   _ servers: [EtcdServer], configure: (inout EtcdConfiguration) -> Void = { _ in },
   _ body: (EtcdClient) async throws -> Result

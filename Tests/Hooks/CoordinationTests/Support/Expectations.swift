@@ -53,7 +53,7 @@ extension LockStore {
   }
 }
 
-/// Runs something that has to fail with the error of stores.
+/// Expects `body` to throw a `StoreError`, and returns it.
 func storeError(
   _ body: () async throws -> some Any, sourceLocation: SourceLocation = #_sourceLocation
 ) async throws -> StoreError {

@@ -3,7 +3,7 @@ import JSON
 import Kubernetes
 import Testing
 
-/// What a real API server sent (Kubernetes 1.36), and damage to it.
+/// Requests recorded from Kubernetes 1.36, and corrupted versions of them.
 @Suite struct AdmissionRequestTests {
   static let recorded = [
     "bare-pod-host-network-odd-key", "bare-pod-missing-key-bad-expiration", "configmap-create",
@@ -18,7 +18,7 @@ import Testing
   }
 
   @Test(arguments: recorded)
-  func readsWhatAnAPIServerSends(name: String) throws {
+  func parsesRecordedAdmissionReviews(name: String) throws {
     let request = try AdmissionRequest(parsing: try Self.fixture(name))
     #expect(request.uid.count == 36)
     #expect(request.namespace == "demo")
@@ -28,7 +28,7 @@ import Testing
     #expect(request.kind.kind == (name == "configmap-create" ? "ConfigMap" : "Pod"))
   }
 
-  @Test func everyBeginningIsRefused() throws {
+  @Test func everyTruncationIsRejected() throws {
     let bytes = try Self.fixture("plain-pod-no-annotations")
     for length in stride(from: 0, to: bytes.count - 2, by: 7) {
       #expect(throws: AdmissionReviewError.self) {
@@ -50,18 +50,18 @@ import Testing
     ),
     (String(repeating: "[", count: 100_000), "nested"),
   ])
-  func namesWhatIsWrong(text: String, part: String) {
+  func errorsNameTheInvalidField(text: String, part: String) {
     let error = #expect(throws: AdmissionReviewError.self) {
       try AdmissionRequest(parsing: Array(text.utf8))
     }
     #expect(error?.description.contains(part) == true)
   }
 
-  @Test func theAnswerCarriesUidPatchAndWarnings() throws {
+  @Test func theResponseCarriesUIDPatchAndWarnings() throws {
     var patch = JSONPatch()
     patch.add(JSONPointer("a")) { $0.bool(true) }
-    let answer = AdmissionResponse(patch: patch.bytes, warnings: ["careful"])
-    let json = try JSONValue(parsing: answer.encoded(uid: "u-1"))
+    let response = AdmissionResponse(patch: patch.bytes, warnings: ["careful"])
+    let json = try JSONValue(parsing: response.encoded(uid: "u-1"))
     #expect(json["apiVersion"] == "admission.k8s.io/v1")
     #expect(json["response"]?["uid"] == "u-1")
     #expect(json["response"]?["allowed"] == true)
@@ -71,7 +71,7 @@ import Testing
     #expect(Data(base64Encoded: text).map(Array.init) == patch.bytes)
   }
 
-  @Test func aRefusalCarriesCodeAndMessage() throws {
+  @Test func aDenialCarriesCodeAndMessage() throws {
     let json = try JSONValue(parsing: AdmissionResponse.denied("no").encoded(uid: "u"))
     #expect(json["response"]?["allowed"] == false)
     #expect(json["response"]?["status"]?["code"] == 403)

@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test func whatIsBuiltCanBeApplied() throws {
+  @Test func aBuiltPatchCanBeApplied() throws {
     var patch = JSONPatch()
     #expect(patch.isEmpty)
     patch.add(JSONPointer("metadata", "annotations", "example.com/a~b")) { $0.string("x\"y") }

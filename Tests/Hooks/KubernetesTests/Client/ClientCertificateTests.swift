@@ -10,7 +10,7 @@ import Testing
 
 @Suite("Kubernetes: client certificates")
 struct ClientCertificateTests {
-  @Test("A client shows its certificate to a server that asks for one")
+  @Test("The client presents its certificate when the server requests one")
   func mutualTLS() async throws {
     try await withLocalProcesses { processes in
       let files = try TestCertificates(directory: try processes.newDirectory("tls"))
@@ -32,16 +32,16 @@ struct ClientCertificateTests {
         var access = KubernetesAccess(
           server: HTTPOrigin(usesTLS: true, host: "127.0.0.1", port: port))
         access.authorities = .bytes(Array(files.authority.utf8))
-        let refusal = await answer(access)
+        let refusal = await response(access)
         #expect(refusal == nil)
         access.certificate = (.bytes(Array(me.certificate.utf8)), .bytes(Array(me.key.utf8)))
-        let answer = await answer(access)
-        #expect(answer == Array("{}".utf8))
+        let response = await response(access)
+        #expect(response == Array("{}".utf8))
       }
     }
   }
 
-  private func answer(_ access: KubernetesAccess) async -> [UInt8]? {
+  private func response(_ access: KubernetesAccess) async -> [UInt8]? {
     let client = KubernetesClient(
       access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, readFile: { _ in [] })
     return try? await client.perform(.init(target: "/"))

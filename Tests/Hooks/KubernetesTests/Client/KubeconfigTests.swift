@@ -4,7 +4,7 @@ import Testing
 
 @testable import Kubernetes
 
-@Suite("Kubernetes: access")
+@Suite("Kubernetes: client configuration")
 struct KubeconfigTests {
   private func read(cluster: String, user: String) throws -> KubernetesAccess {
     let text = """
@@ -20,7 +20,7 @@ struct KubeconfigTests {
     }
   }
 
-  @Test func theCurrentContextSaysWhereAndAsWhom() throws {
+  @Test func theCurrentContextGivesServerAndCredentials() throws {
     let authority = Data("PEM".utf8).base64EncodedString()
     let access = try read(
       cluster: """
@@ -36,7 +36,7 @@ struct KubeconfigTests {
     #expect("\(access)" == "https://10.0.0.1:6443/k8s")
   }
 
-  @Test func aFileGoesBeforeAToken() throws {
+  @Test func aTokenFileTakesPrecedence() throws {
     let access = try read(
       cluster: #"{"server":"https://a","tls-server-name":"b"}"#,
       user: #"{"token":"old","tokenFile":"token"}"#)
@@ -46,7 +46,7 @@ struct KubeconfigTests {
   }
 
   @Test(
-    "What is not supported is said",
+    "Unsupported settings are reported",
     arguments: [
       (#"{"server":"https://a"}"#, #"{"exec":{"command":"aws"}}"#, "exec (the program aws)"),
       (#"{"server":"https://a"}"#, #"{"auth-provider":{"name":"gcp"}}"#, "auth-provider (gcp)"),
@@ -59,7 +59,7 @@ struct KubeconfigTests {
       (#"{"server":"a:6443"}"#, "{}", "https://host:port"),
       (#"{"server":"https://a","certificate-authority-data":"?"}"#, "{}", "Base64"),
     ])
-  func faults(_ cluster: String, _ user: String, _ words: String) throws {
+  func rejectsInvalidInput(_ cluster: String, _ user: String, _ words: String) throws {
     let error = #expect(throws: KubernetesError.self) { try read(cluster: cluster, user: user) }
     #expect(error?.kind == .configuration)
     #expect(error?.message.contains(words) == true, "\(error?.message ?? "")")
@@ -91,7 +91,7 @@ struct KubeconfigTests {
 
     """
 
-  @Test("Files in YAML count as one; relative paths are relative to the file that has them")
+  @Test("YAML files are merged, and relative paths are resolved against their own file")
   func files() throws {
     let files = ["/a/config": Self.cluster, "/b/config": Self.user]
     let access = try KubernetesAccess(kubeconfigs: ["/a/config", "/gone", "/b/config"]) { path in
@@ -103,7 +103,7 @@ struct KubeconfigTests {
     #expect(access.token == .file("/b/token"))
   }
 
-  @Test("A file that is missing is named if something is")
+  @Test("An error mentions the missing file")
   func missingFile() {
     let error = #expect(throws: KubernetesError.self) {
       try KubernetesAccess(kubeconfigs: ["/a/config", "/gone"]) { path in
@@ -114,7 +114,7 @@ struct KubeconfigTests {
     #expect(error?.message.contains("no current-context is set; the kubeconfig /gone") == true)
   }
 
-  @Test("YAML that is not read is turned down with its line and a way out")
+  @Test("Unsupported YAML is rejected with its line and a workaround")
   func unreadable() {
     let error = #expect(throws: KubernetesError.self) {
       try KubernetesAccess(kubeconfig: "config") { _ in Array("kind: Config\nusers: *all\n".utf8) }
@@ -123,7 +123,7 @@ struct KubeconfigTests {
     #expect(error?.message.contains("-o json") == true)
   }
 
-  @Test func aPodKnowsItsCluster() throws {
+  @Test func loadsTheInClusterConfiguration() throws {
     let variables = ["KUBERNETES_SERVICE_HOST": "fd00::1", "KUBERNETES_SERVICE_PORT": "443"]
     let access = try #require(
       KubernetesAccess.inCluster(environment: variables, directory: "/sa") { _ in [] })

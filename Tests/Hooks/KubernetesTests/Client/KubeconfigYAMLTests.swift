@@ -6,7 +6,7 @@ import Testing
 @Suite("Kubernetes: YAML of kubeconfig files")
 struct KubeconfigYAMLTests {
   @Test(
-    "It reads what programs write",
+    "Parses the YAML that tools write",
     arguments: [
       ("---\na: 1 # one\n\n# two\nb: true\nc:\nd: ~", #"{"a":"1","b":true,"c":null,"d":null}"#),
       (
@@ -27,7 +27,7 @@ struct KubeconfigYAMLTests {
   }
 
   @Test(
-    "What it does not read has a line and a reason",
+    "Errors have a line and a reason",
     arguments: [
       ("a: 1\nb: |\n  c", 2, "block scalars"), ("a: &b c", 1, "anchors"),
       ("a: b: c", 1, "mapping values"), ("a:\n\tb: c", 2, "cannot start any token"),
@@ -38,7 +38,7 @@ struct KubeconfigYAMLTests {
       ("a: 1\n---\nb: 2", 2, "more than one document"),
       (String(repeating: "- ", count: 100) + "a", 1, "nested"),
     ])
-  func faults(_ yaml: String, _ line: Int, _ words: String) {
+  func rejectsInvalidInput(_ yaml: String, _ line: Int, _ words: String) {
     let configurationError = #expect(throws: KubeconfigYAML.ParseError.self) {
       try KubeconfigYAML.parse(yaml)
     }

@@ -4,7 +4,7 @@ import Testing
 
 @Suite("Kubernetes: Pods")
 struct KubernetesPodTests {
-  @Test func onlyWhatCountsIsRead() throws {
+  @Test func parsesTheRelevantPodFields() throws {
     let pod = try Pods.read(
       Pods.pod(
         "a", spec: #"{"nodeName":"n1","containers":[{"name":"app"}]}"#,
@@ -37,7 +37,7 @@ struct KubernetesPodTests {
     #expect(sidecar.lastExitCode == 42)
   }
 
-  @Test func aPodThatIsBoundNowhereHasNoNode() throws {
+  @Test func anUnscheduledPodHasNoNode() throws {
     #expect(try Pods.read(Pods.pod("a", spec: #"{"nodeName":""}"#)).node == nil)
     #expect(try Pods.read(Pods.pod("a")).phase == .unknown)
   }

@@ -10,7 +10,7 @@ struct PodEventTests {
     PodReference(namespace: "shop", name: "a", uid: "uid-a"), reason: "LockLost", action: "Lose",
     severity: .warning, note: "The lock shop/x is lost.")
 
-  @Test("What happens again is counted, and said now and then")
+  @Test("Repeats are counted and reported at intervals")
   func series() {
     var deduplicator = EventDeduplicator()
     let first = deduplicator.record(event, now: .seconds(0), suffix: 0xAB)
@@ -21,10 +21,10 @@ struct PodEventTests {
     #expect(deduplicator.record(event, now: .seconds(700), suffix: 4) == .create(name: "a.4"))
   }
 
-  @Test("An event is written as the API wants it, and its repetition as a series")
+  @Test("An Event is created, and its repeats update its series")
   func wire() async throws {
-    let time = PlayedTime()
-    try await PlayedAPI.with([.json(201, "{}"), .json("{}")]) { client, api in
+    let time = FakeTime()
+    try await StubAPIServer.with([.json(201, "{}"), .json("{}")]) { client, api in
       let events = PodEvents(
         client, as: EventReporter(controller: "example.com/hook", instance: "hook-1"),
         time: time.time, wallClock: { "2026-01-02T03:04:05.006000Z" },

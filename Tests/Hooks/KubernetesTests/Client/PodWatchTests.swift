@@ -4,16 +4,16 @@ import Testing
 
 @testable import Kubernetes
 
-@Suite("Kubernetes: following Pods")
+@Suite("Kubernetes: watching Pods")
 struct PodWatchTests {
-  private typealias Answer = PlayedAPI.Answer
-  private let time = PlayedTime()
+  private typealias Response = StubAPIServer.Response
+  private let time = FakeTime()
 
-  /// The changes up to the one that ends with `last`, and the requests that led to them.
+  /// Returns the changes up to `last`, and the requests that produced them.
   private func follow(
-    _ answers: [Answer], until last: String, count: Int = 1
+    _ responses: [Response], until last: String, count: Int = 1
   ) async throws -> (changes: [String], requests: [String]) {
-    try await PlayedAPI.with(answers) { client, api in
+    try await StubAPIServer.with(responses) { client, api in
       let changes = Observed<[String]>([])
       let time = time
       let watch = PodWatch(
@@ -44,7 +44,7 @@ struct PodWatchTests {
     }
   }
 
-  @Test("Pages are one list, and the watch goes on from its version")
+  @Test("Pages form one list, and the watch starts from its version")
   func pages() async throws {
     let seen = try await follow(
       [
@@ -62,7 +62,7 @@ struct PodWatchTests {
     #expect(time.naps.isEmpty)
   }
 
-  @Test("A watch that ended goes on from the last version, a bookmark's too")
+  @Test("A watch resumes from the last version, including a bookmark's")
   func bookmarks() async throws {
     let seen = try await follow(
       [
@@ -77,12 +77,12 @@ struct PodWatchTests {
   }
 
   @Test(
-    "A version that is too old means a new list",
+    "An expired version causes a relist",
     arguments: [
-      PlayedAPI.Answer.json(410, #"{"code":410,"message":"too old resource version"}"#),
+      StubAPIServer.Response.json(410, #"{"code":410,"message":"too old resource version"}"#),
       .watch([Pods.event("ERROR", #"{"code":410,"message":"too old resource version"}"#)]),
     ])
-  func expired(_ refusal: PlayedAPI.Answer) async throws {
+  func expired(_ refusal: StubAPIServer.Response) async throws {
     let seen = try await follow(
       [
         .json(Pods.list([Pods.pod("a")], version: 7)), refusal,
@@ -91,11 +91,11 @@ struct PodWatchTests {
     #expect(seen.changes == ["listing", "+a", "listed", "listing", "+b", "listed"])
   }
 
-  @Test("A server that is away is asked again for the same version, after pauses that grow")
-  func away() async throws {
+  @Test("An unavailable server is retried with backoff from the same version")
+  func unavailableServer() async throws {
     let seen = try await follow(
       [
-        // A request that meets the end of a used connection is sent once more at once.
+        // A request that fails on a reused connection is retried once immediately.
         .json(Pods.list([], version: 7)), .nothing, .nothing, .json(429, "{}"), .watch([]),
         .open([Pods.event("ADDED", Pods.pod("a", version: 8))]),
       ], until: "+a")
@@ -109,7 +109,7 @@ struct PodWatchTests {
     }
   }
 
-  @Test("A list that fails in the middle begins anew")
+  @Test("A list that fails midway restarts")
   func brokenList() async throws {
     let seen = try await follow(
       [

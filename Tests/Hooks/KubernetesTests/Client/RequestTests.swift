@@ -8,10 +8,10 @@ import Testing
 struct RequestTests {
   private let pod = PodReference(namespace: "shop", name: "a", uid: "uid-a")
 
-  @Test("The version is read, a provider's suffix too")
+  @Test("The version is parsed, even with a provider's suffix")
   func version() async throws {
-    let answers = [#"{"major":"1","minor":"36+"}"#, #"{"major":"1","minor":"29"}"#, "{}"]
-    try await PlayedAPI.with(answers.map { .json($0) }) { client, _ in
+    let responses = [#"{"major":"1","minor":"36+"}"#, #"{"major":"1","minor":"29"}"#, "{}"]
+    try await StubAPIServer.with(responses.map { .json($0) }) { client, _ in
       let versions = [try await client.version(), try await client.version()]
       #expect(versions[0] == KubernetesVersion(major: 1, minor: 36))
       #expect(versions[1] < versions[0])
@@ -22,7 +22,7 @@ struct RequestTests {
   @Test("A token is read again for each request")
   func token() async throws {
     let count = Mutex(0)
-    try await PlayedAPI.with(
+    try await StubAPIServer.with(
       [.json("{}"), .json("{}")], token: .file("/token"),
       readFile: { _ in
         let number = count.withLock { count in
@@ -39,9 +39,9 @@ struct RequestTests {
     }
   }
 
-  @Test("Exactly the Pod that was meant is deleted")
+  @Test("A deletion has the Pod's UID as a precondition")
   func delete() async throws {
-    try await PlayedAPI.with(
+    try await StubAPIServer.with(
       [.json(Pods.pod("a")), .json(404, "{}"), .json(409, "{}"), .json(403, #"{"message":"no"}"#)]
     ) { client, api in
       var deleted: [Bool] = []
@@ -60,10 +60,12 @@ struct RequestTests {
     }
   }
 
-  @Test("Another Pod of the same name is not the one")
+  @Test("A Pod with the same name and another UID does not match")
   func presence() async throws {
     let other = #"{"metadata":{"uid":"uid-b"}}"#
-    try await PlayedAPI.with([.json(Pods.pod("a")), .json(other), .json(404, "{}"), .json("[]")]) {
+    try await StubAPIServer.with([
+      .json(Pods.pod("a")), .json(other), .json(404, "{}"), .json("[]"),
+    ]) {
       client, _ in
       var found: [Bool] = []
       for _ in 0..<3 { found.append(try await client.hasPod(pod)) }
@@ -72,11 +74,11 @@ struct RequestTests {
     }
   }
 
-  @Test("A Pod is read as it is now")
+  @Test("A Pod is read consistently")
   func current() async throws {
     let ending = #"{"metadata":{"uid":"uid-a","name":"a","deletionTimestamp":"2026-11-21T09Z"}}"#
     let other = #"{"metadata":{"uid":"uid-b","name":"a"}}"#
-    try await PlayedAPI.with(
+    try await StubAPIServer.with(
       [.json(Pods.pod("a", version: 7)), .json(ending), .json(other), .json(404, "{}")]
     ) { client, _ in
       let found = try #require(try await client.pod(pod))
@@ -89,7 +91,7 @@ struct RequestTests {
 
   @Test("A label finds the Pods of one namespace")
   func selection() async throws {
-    try await PlayedAPI.with(
+    try await StubAPIServer.with(
       [.json(Pods.list([Pods.pod("a")], version: 1)), .json(Pods.list([], version: 1))]
     ) { client, api in
       let selection = PodSelection(namespace: "shop", label: "x/lock-id=1f")

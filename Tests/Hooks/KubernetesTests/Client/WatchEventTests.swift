@@ -18,7 +18,7 @@ struct WatchEventTests {
     }
   }
 
-  @Test("What is no event is an error, and never more than that")
+  @Test("Invalid events cause an error and no crash")
   func garbage() throws {
     for text in ["", "{}", "[]", #"{"type":"ADDED"}"#, Pods.event("NEW", "{}")] {
       let error = #expect(throws: KubernetesError.self) { try parse(text) }
@@ -41,7 +41,7 @@ struct WatchEventTests {
     #expect(readable > 0)
   }
 
-  @Test("Lines are the same however the stream is cut")
+  @Test("Lines do not depend on chunk boundaries")
   func lines() throws {
     var random = SeededRandom(seed: 11)
     for _ in 0..<Soak.size(300, soaking: 30_000) {
@@ -61,7 +61,7 @@ struct WatchEventTests {
     }
   }
 
-  @Test("A line without an end is refused once it is too long")
+  @Test("An unterminated line is rejected at the size limit")
   func tooLong() throws {
     var splitter = LineSplitter(limit: 10)
     splitter.append([UInt8](repeating: 0x61, count: 10))

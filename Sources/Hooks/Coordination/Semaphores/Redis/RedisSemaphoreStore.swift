@@ -34,26 +34,28 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   private let configuration: Configuration
   /// One connection for each event loop.
-  private let lanes: EventLoopLanes<RedisNode>
+  let connections: EventLoopLanes<RedisNode>
   private let releaser = BackgroundReleaser(concurrency: 1024)
   private let time: any MonotonicTime
   private let logger: Logger
 
   package var staleAfter: Duration { configuration.staleAfter }
 
-  /// Creates a store with at least one lane, all to the same server. ``run()`` runs their clients.
+  /// Creates a store with at least one client, all of the same server. ``run()`` runs them.
   package init(
-    lanes: [Lane], configuration: Configuration = Configuration(),
+    lanes perEventLoop: [Lane], configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
-    self.lanes = EventLoopLanes(lanes.map { ($0.eventLoop, RedisNode(client: $0.client)) })
+    self.connections = EventLoopLanes(
+      perEventLoop.map { ($0.eventLoop, RedisNode(client: $0.client)) })
     self.time = time
     self.logger = logger
   }
 
   package func run() async throws {
-    await releaser.run(clients: lanes.all.map { node in { await node.client.runUntilCancelled() } })
+    await releaser.run(
+      clients: connections.all.map { node in { await node.client.runUntilCancelled() } })
   }
 
   // MARK: Permits
@@ -74,7 +76,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   private var reclaimAfter: Duration {
     guard configuration.isReclaiming else { return Self.never }
     let now = ContinuousClock.now
-    let hasJustRecovered = lanes.all.contains { node in
+    let hasJustRecovered = connections.all.contains { node in
       node.client.lastOutage.map {
         Self.outageExplainsSilence(
           $0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
@@ -100,17 +102,17 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     deadline: Duration
   ) async throws(StoreError) -> Token? {
     let token = Token.uuid()
-    let lane = lanes.current
+    let loop = connections.current
     let age = max(.zero, staleAfter - lifetime)
     do throws(RedisError) {
-      let reply = try await lanes[lane].run(
+      let reply = try await connections[loop].run(
         RedisSemaphoreScripts.pop, keys(of: key).all,
         [
           String(length), token.text, seconds(age), holder.text, ahead.map { String($0) } ?? "",
         ], timeout(until: deadline))
       return reply.integer == 1 ? token : nil
     } catch {
-      if error.mayHaveRun { scheduleRelease(key, token: token, podUID: holder.podUID, lane: lane) }
+      if error.mayHaveRun { scheduleRelease(key, token: token, podUID: holder.podUID, loop: loop) }
       throw failure(error, key)
     }
   }
@@ -132,7 +134,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   ) async throws(StoreError) -> Bool {
     do throws(RedisError) {
       return try await release(
-        key, token, podUID: podUID, lane: lanes.current,
+        key, token, podUID: podUID, loop: connections.current,
         timeout: timeout(until: deadline))
     } catch {
       throw failure(error, key)
@@ -140,24 +142,24 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   }
 
   private func release(
-    _ key: NamespacedKey, _ token: Token, podUID: String?, lane: Int, timeout: Duration
+    _ key: NamespacedKey, _ token: Token, podUID: String?, loop: Int, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let keys = keys(of: key)
-    let reply = try await lanes[lane].run(
+    let reply = try await connections[loop].run(
       RedisSemaphoreScripts.release, keys.all,
       [token.text, podUID ?? "", Token.uuid().text, keys.waitQueue.wake], timeout)
     return reply.integer == 1
   }
 
   package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
-    scheduleRelease(key, token: token, podUID: podUID, lane: lanes.current)
+    scheduleRelease(key, token: token, podUID: podUID, loop: connections.current)
   }
 
-  /// - Parameter lane: The connection that carried the original request. A connection preserves
+  /// - Parameter loop: The event loop that sent the original request. A connection preserves
   ///   order, so the release cannot overtake it.
-  private func scheduleRelease(_ key: NamespacedKey, token: Token, podUID: String?, lane: Int) {
+  private func scheduleRelease(_ key: NamespacedKey, token: Token, podUID: String?, loop: Int) {
     releaser.submit(time: time) { [self] timeout throws(RedisError) in
-      if try await release(key, token, podUID: podUID, lane: lane, timeout: timeout) {
+      if try await release(key, token, podUID: podUID, loop: loop, timeout: timeout) {
         logger.info("permit released in the background", metadata: ["key": "\(key)"])
       }
     }
@@ -178,7 +180,9 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     guard parts.count == 3 else {
       throw StoreError(
         .noQuorum, key: key, quorum: 1, members: 1,
-        failures: [.init(member: lanes[0].name, reason: "joining the wait queue: unexpected reply")]
+        failures: [
+          .init(member: connections[0].name, reason: "joining the wait queue: unexpected reply")
+        ]
       )
     }
     return (Place(ahead: parts[0], arrival: parts[1]), SemaphoreCounts(parts[2]))
@@ -194,7 +198,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   package func watchLine(
     _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
   ) async {
-    await lanes[0].client.takeAll(from: keys(of: key).waitQueue.wake(waiter), onTurn)
+    await connections[0].client.takeAll(from: keys(of: key).waitQueue.wake(waiter), onTurn)
   }
 
   package func line(
@@ -259,7 +263,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
         (RedisSemaphoreKeys.queuePrefix, "list"), (RedisSemaphoreKeys.heartbeatPrefix, "zset"),
       ] {
         let prefix = configuration.keyPrefix + name
-        let found = try await lanes[lanes.current].scanKeys(
+        let found = try await connections[connections.current].scanKeys(
           prefix: prefix, type: type, timeout: { timeout(until: deadline) }
         ) { name in
           // Drop bytes, not characters: a combining character would merge with the prefix.
@@ -276,14 +280,14 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   package func check(deadline: Duration) async throws(StoreError) {
     do throws(RedisError) {
       try await RedisStoreCheck.permits(keyPrefix: configuration.keyPrefix)
-        .probe(lanes[lanes.current], timeout: timeout(until: deadline))
+        .probe(connections[connections.current], timeout: timeout(until: deadline))
     } catch {
       throw failure(error, nil)
     }
   }
 
   package func members(deadline: Duration) async -> [StoreMember] {
-    let server = lanes[lanes.current]
+    let server = connections[connections.current]
     do throws(RedisError) {
       try await server.ping(timeout: timeout(until: deadline))
       return [StoreMember(name: server.name, fault: nil)]
@@ -294,7 +298,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   package func findings(deadline: Duration) async -> [StoreFinding] {
     await RedisStoreCheck.permits(keyPrefix: configuration.keyPrefix)
-      .findings(of: lanes[lanes.current], timeout: deadline - time.now)
+      .findings(of: connections[connections.current], timeout: deadline - time.now)
   }
 
   // MARK: Requests
@@ -304,7 +308,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     _ script: RedisScript, _ key: NamespacedKey, _ arguments: [String], _ deadline: Duration
   ) async throws(StoreError) -> RESPValue {
     do throws(RedisError) {
-      return try await lanes[lanes.current].run(
+      return try await connections[connections.current].run(
         script, keys(of: key).all, arguments, timeout(until: deadline))
     } catch {
       throw failure(error, key)
@@ -323,7 +327,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   private func failure(_ error: RedisError, _ key: NamespacedKey?) -> StoreError {
     StoreError(
       error.kind == .cancelled ? .cancelled : .noQuorum, key: key, quorum: 1, members: 1,
-      failures: [.init(member: lanes[0].name, reason: error.reason)])
+      failures: [.init(member: connections[0].name, reason: error.reason)])
   }
 }
 

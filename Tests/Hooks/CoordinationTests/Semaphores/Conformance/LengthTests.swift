@@ -49,9 +49,9 @@ import Testing
     #expect(try await store.isInFlight(key, token))
   }
 
-  /// Another may have stated more than the caller.
+  /// Another client may have requested a greater length.
   @Test(arguments: SemaphoreKind.allCases)
-  func noMoreAreInFlightThanTheCallerStates(kind: SemaphoreKind) async throws {
+  func inFlightPermitsNeverExceedTheCallersLength(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "stated")
     _ = try await store.settle(key, 5)
@@ -62,7 +62,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func thousandsOfPermitsAreAsGoodAsTen(kind: SemaphoreKind) async throws {
+  func thousandsOfPermitsAreSupported(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "long")
     // More than one etcd transaction writes (1,000), and more than Lua's `unpack` returns (8,000).

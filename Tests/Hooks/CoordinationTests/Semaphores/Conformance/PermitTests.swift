@@ -4,7 +4,7 @@ import Testing
 
 @Suite(.sharedQueues) struct PermitTests {
   @Test(arguments: SemaphoreKind.allCases)
-  func asManyPermitsAsStatedAreTakenAndGivenBack(kind: SemaphoreKind) async throws {
+  func lengthPermitsCanBeTakenAndReleased(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "taken")
     #expect(try await store.settle(key, 3).numbers == [3, 3, 0])
@@ -27,7 +27,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func whatNobodySettledHasNoPermits(kind: SemaphoreKind) async throws {
+  func anUnreconciledSemaphoreHasNoPermits(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "never")
     #expect(try await store.pop(key, 3) == nil)
@@ -45,7 +45,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func theFirstSidecarWithTheTokenBindsAClaim(kind: SemaphoreKind) async throws {
+  func firstSidecarWithTheTokenBindsTheClaim(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "bound")
     let token = try await store.permit(key, of: 2)
@@ -58,7 +58,7 @@ import Testing
     #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
     let permit = try await store.permit(key, token: token, deadline: later)
     #expect(permit?.holder == .pod("a", uid: "u1"))
-    // Who is not the holder came too late, but lost nothing.
+    // Another Pod does not get the permit, and that is not counted as a loss.
     #expect(try await store.counts(key).lost == 0)
   }
 
@@ -73,7 +73,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func onlyTheHolderGivesBack(kind: SemaphoreKind) async throws {
+  func onlyTheHolderReleasesAPermit(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "released")
     let mine = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
@@ -89,7 +89,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func whatIsGivenBackIsSoonFree(kind: SemaphoreKind) async throws {
+  func aBackgroundReleaseCompletes(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "given-back")
     let token = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))

@@ -1,13 +1,13 @@
 import Coordination
 import Testing
 
-/// Holders that were silent for too long.
+/// Holders that have stopped sending heartbeats.
 @Suite(.sharedQueues) struct StaleHolderTests {
   private let holder = Holder.pod("a", uid: "u1")
   private let next = Holder.pod("b", uid: "u2")
 
   @Test(arguments: SemaphoreKind.allCases)
-  func aSilentHolderIsReclaimedWhenTheKeyIsSettled(kind: SemaphoreKind) async throws {
+  func reconcilingReclaimsAStaleHolder(kind: SemaphoreKind) async throws {
     let subject = try subject(kind)
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "silent")
@@ -32,7 +32,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func aHeartbeatBeforeTheSettlingSavesTheHolder(kind: SemaphoreKind) async throws {
+  func aHeartbeatBeforeReconcilingKeepsThePermit(kind: SemaphoreKind) async throws {
     let subject = try subject(kind)
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "saved")
@@ -50,7 +50,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func aClaimThatNobodyTakesOverIsBackAfterItsLifetime(kind: SemaphoreKind) async throws {
+  func anUnboundClaimIsReclaimedAfterItsLifetime(kind: SemaphoreKind) async throws {
     let subject = try subject(kind)
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "claim")
@@ -65,7 +65,7 @@ import Testing
     #expect(try await store.settle(key, 2).numbers == [2, 1, 1])
     #expect(try await store.heartbeat(key, try #require(claim), as: .pod("a")).isLost)
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
-    // A longer lifetime than that of a heartbeat there is not.
+    // The lifetime is capped at `staleAfter`.
     _ = try await store.pop(key, 2, lifetime: store.staleAfter * 9)
     try await subject.pass(store.staleAfter * 1.1, key)
     #expect(try await store.settle(key, 2).numbers == [2, 2, 0])
@@ -86,7 +86,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func aHolderThatComesBackIsToldOnceForHowLongAnotherHadItsPermit(
+  func aReclaimedHolderGetsItsOverLengthTimeOnce(
     kind: SemaphoreKind
   ) async throws {
     let subject = try subject(kind)
@@ -112,13 +112,13 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func aHolderWhosePermitNobodyTookCostNothing(kind: SemaphoreKind) async throws {
+  func overLengthIsZeroIfTheSlotWasNotRetaken(kind: SemaphoreKind) async throws {
     let subject = try subject(kind)
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "not-retaken")
     let first = try await store.permit(key, of: 3, as: holder)
     try await subject.pass(store.staleAfter * 1.1, key)
-    // There were other free ones, and are.
+    // Other permits were free the whole time.
     _ = try await store.settle(key, 3)
     let second = try await store.permit(key, of: 3, as: next)
     try await subject.pass(store.staleAfter * 0.5, key)
@@ -126,12 +126,12 @@ import Testing
     #expect(try await store.counts(key).lost == 1)
     #expect(try await store.counts(key).overLength == .zero)
     #expect(try await store.isInFlight(key, second))
-    // It may try again.
+    // The holder can acquire a new permit.
     #expect(try await store.pop(key, 3, as: holder) != nil)
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func theLongestDeadIsTakenForTheOneWhosePermitWasTaken(kind: SemaphoreKind) async throws {
+  func aRetakenSlotIsAttributedToTheOldestReclaimedHolder(kind: SemaphoreKind) async throws {
     let subject = try subject(kind)
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "two-dead")
@@ -144,11 +144,11 @@ import Testing
     #expect(try await store.heartbeat(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
     try await subject.pass(store.staleAfter * 0.4, key)
     #expect(try await store.settle(key, 3).reclaimed == 2)
-    // One is alive, one new: of the two dead, one has a free slot still.
+    // With one live and one new holder, only one of the two reclaimed slots is retaken.
     #expect(try await store.pop(key, 3, as: next) != nil)
     try await subject.pass(store.staleAfter * 0.1, key)
     let told = try await store.heartbeat(key, tokens[0], as: .pod("p0", uid: "p0")).overLength
-    // By leases nobody knows whose it was: as one is free, the one that came back had it.
+    // With leases the slot's previous owner is unknown. One is free, so it counts as this holder's.
     #expect(
       kind.usesLeases ? told == .zero : try #require(told) >= store.staleAfter * 0.1)
     let other = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
@@ -167,7 +167,7 @@ import Testing
     try await subject.pass(store.staleAfter * 1.1, key)
     let retaken = try await store.permit(key, of: 1, as: next)
     try await subject.pass(store.staleAfter * 0.5, key)
-    // Whoever only clears away, without having run, does not count.
+    // A release without a Pod UID is only cleanup, and is not counted.
     #expect(try await !store.release(key, token))
     #expect(try await store.counts(key).lost == 0)
     #expect(try await !store.release(key, token, "u1"))

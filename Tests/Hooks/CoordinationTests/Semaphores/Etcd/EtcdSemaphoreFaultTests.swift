@@ -9,7 +9,7 @@ import Testing
 
   /// The stores prefer the member that fails.
   @Test(arguments: EtcdFault.allCases)
-  func oneMemberOfThreeLosesAndDoublesNoPermit(fault: EtcdFault) async throws {
+  func permitsSurviveTheFailureOfOneMember(fault: EtcdFault) async throws {
     try await withEtcdServers(count: 3) { servers in
       let victim = try await fault.victim(among: servers)
       func configure(_ configuration: inout EtcdConfiguration) {
@@ -20,25 +20,25 @@ import Testing
         let length = 8
         let bound = try await stores[2].permit(key, of: length, as: .pod("a", uid: "u1"))
         let claim = try await stores[2].permit(key, of: length)
-        // Permits are taken and given back while the member fails.
+        // Permits are taken and released while the member fails.
         try await withThrowingTaskGroup(of: Void.self) { group in
           for client in 0..<Soak.size(4, soaking: 6) {
-            group.addTask { try await takeAndGiveBack(client, stores[client % 2], of: length) }
+            group.addTask { try await takeAndRelease(client, stores[client % 2], of: length) }
           }
           group.addTask { try await fault.begin(at: servers[victim]) }
           try await group.waitForAll()
         }
-        // What could not be given back frees itself.
+        // Permits that could not be released expire.
         try await settle(length, stores[2], keeping: [bound: "u1", claim: "u2"])
         try await fault.end(at: servers[victim])
-        // What the member had before it stood still is not done now.
+        // Requests that the member received before it stalled must not take effect now.
         try await settle(length, stores[2], keeping: [bound: "u1", claim: "u2"])
         #expect(Set(try await stores[0].permits(key).map(\.token)) == [bound, claim])
       }
     }
   }
 
-  private func takeAndGiveBack(
+  private func takeAndRelease(
     _ client: Int, _ store: EtcdSemaphoreStore, of length: Int
   ) async throws {
     for round in 0..<Soak.size(4, soaking: 12) {
@@ -111,14 +111,14 @@ import Testing
     }
   }
 
-  /// Taken, perhaps, by an attempt whose answer nobody heard.
+  /// An attempt whose response was lost may have taken a permit.
   @Test(arguments: [nil, "u1"])
-  func anAttemptThatWasGivenUpIsVoid(podUID: String?) async throws {
+  func anAbandonedAttemptIsVoided(podUID: String?) async throws {
     try await withEtcdSemaphores(1) { servers, stores in
       let store = stores[0]
       let key = key
       _ = try await store.settle(key, 20)
-      // So that the lease of claims is there, and the attempts get as far as they can.
+      // Grant the shared lease first, so that the attempts reach their transaction.
       #expect(try await store.release(key, try #require(try await store.pop(key, 20))))
       let turns = Soak.size(4, soaking: 10)
       for turn in 0..<turns {
@@ -146,8 +146,8 @@ import Testing
     }
   }
 
-  /// A queue that is being filled when the time is over stays as far as it is, and is true.
-  @Test func aDeadlineInTheMiddleOfFillingLeavesTrueNumbers() async throws {
+  /// A timeout leaves a partly filled queue that is consistent with its record.
+  @Test func aTimeoutWhileFillingLeavesConsistentCounts() async throws {
     try await withEtcdSemaphores(1) { _, stores in
       let store = stores[0]
       let length = Soak.size(3000, soaking: 20_000)

@@ -6,7 +6,7 @@ import Testing
 @testable import Coordination
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreLayoutTests {
-  @Test func namesAreThoseOfTheLayout() {
+  @Test func keyNamesMatchTheDocumentedLayout() {
     let keys = EtcdSemaphoreKeys(prefix: "p/", key: .init(namespace: "team", key: "a/b"))
     #expect(keys.queue == "p/_queue/team/a%2Fb/")
     #expect(keys.inFlight == "p/_heartbeat/team/a%2Fb/")
@@ -17,9 +17,9 @@ import Testing
     #expect(keys.token(of: Array(keys.permit(token).utf8)) == token)
   }
 
-  /// No name of a semaphore is one of a lock, whatever their namespaces and keys are.
-  @Test(arguments: LookingTests.oddKeys + ["team", "queue", "a/2f"])
-  func aSemaphoreNeverMeetsALock(text: String) {
+  /// A semaphore's keys never parse as a lock, for any namespace and key.
+  @Test(arguments: LockInspectionTests.oddKeys + ["team", "queue", "a/2f"])
+  func semaphoreKeysNeverCollideWithLocks(text: String) {
     for namespace in ["team", "queue", "heartbeat", "semaphore"] {
       let key = NamespacedKey(namespace: namespace, key: text)
       let keys = EtcdSemaphoreKeys(prefix: "", key: key)
@@ -47,7 +47,7 @@ import Testing
     #expect(Token.permit(revision: 7) != Token.permit(revision: 7))
   }
 
-  @Test func aPlaceIsAPartOfTheQueue() {
+  @Test func theSamplePrefixGrowsWithTheQueue() {
     let keys = EtcdSemaphoreKeys(prefix: "", key: .init(namespace: "team", key: "a"))
     for (expected, digits) in [(0, 0), (10, 0), (255, 0), (256, 1), (10_000, 2), (100_000, 3)] {
       let sample = keys.sample(expecting: expected)
@@ -56,7 +56,7 @@ import Testing
     }
   }
 
-  @Test func whatIsInEtcdIsWhatTheLayoutSays() async throws {
+  @Test func storedKeysMatchTheDocumentedLayout() async throws {
     try await withEtcdServers(count: 1, settings: .members(1)) { servers in
       try await withEtcdSemaphores(on: servers, prefix: "hooks/") { stores in
         let key = NamespacedKey(namespace: "team", key: "a/b")
@@ -72,7 +72,7 @@ import Testing
           try await servers[0].etcdctl("get", "--prefix", "hooks/_semaphore/").first
             == "hooks/_semaphore/team/a%2Fb")
         #expect(try await servers[0].names("").count == 4)
-        // The permit's, and one for the record and the queue.
+        // One lease for the permit, and one for the record and the queue.
         try await waitUntil("two leases") { try await servers[0].leases().count == 2 }
         // Another prefix is another store.
         try await withEtcdSemaphores(on: servers) { others in
@@ -86,7 +86,7 @@ import Testing
     }
   }
 
-  @Test func nothingStaysForEver() async throws {
+  @Test func everyKeyEventuallyExpires() async throws {
     try await withEtcdSemaphores(1) { servers, stores in
       let key = NamespacedKey(namespace: "team", key: "idle")
       let token = try await stores[0].permit(key, of: 300)
@@ -94,7 +94,7 @@ import Testing
         let state = try await servers[0].etcdctl("lease", "timetolive", lease, "--keys")
         #expect(state.contains { $0.contains("(86400s)") || $0.contains("(601s)") })
       }
-      // As if nobody had used it for a day.
+      // Simulate a day without use.
       for lease in try await servers[0].leases() {
         let state = try await servers[0].etcdctl("lease", "timetolive", lease)
         if state.contains(where: { $0.contains("(86400s)") }) {
@@ -110,7 +110,7 @@ import Testing
     }
   }
 
-  /// Each semaphore's record and queue go together, whoever filled it.
+  /// A semaphore's record and queue expire together, whichever client filled the queue.
   @Test func aQueueHasOneLease() async throws {
     try await withEtcdSemaphores(1, stores: 3) { servers, stores in
       let key = NamespacedKey(namespace: "team", key: "leased")
@@ -131,14 +131,14 @@ import Testing
         let puts = tokens[start..<start + 100].map {
           EtcdTransaction.Operation.put(keys.permit($0), "")
         }
-        _ = try await store.transact(EtcdTransaction(then: puts), later)
+        _ = try await store.etcd.transact(EtcdTransaction(then: puts), later)
       }
       let listed = try await store.permits(key).map(\.token)
       #expect(listed.count == tokens.count && Set(listed) == Set(tokens))
     }
   }
 
-  @Test func aClusterThatIsFullIsFound() async throws {
+  @Test func theCheckReportsAFullCluster() async throws {
     try await withEtcdSemaphores(1, settings: .smallQuota) { servers, stores in
       #expect(await stores[0].findings(deadline: later).isEmpty)
       try await servers[0].fillUp()

@@ -8,11 +8,11 @@ import Testing
   private let key = NamespacedKey(namespace: "team", key: "leased")
   private let holder = Holder.pod("a", uid: "u1")
 
-  @Test func aLeaseThatRanOutIsReportedLostOnce() async throws {
+  @Test func anExpiredLeaseIsReportedLostOnce() async throws {
     try await withEtcdSemaphores(1, staleAfter: .seconds(6)) { servers, stores in
-      // Whose holders outlive a machine that stands still for a while.
-      try await withEtcdSemaphores(on: servers, staleAfter: .seconds(600)) { patient in
-        let (store, other) = (stores[0], patient[0])
+      // Use a TTL that survives a stalled test machine.
+      try await withEtcdSemaphores(on: servers, staleAfter: .seconds(600)) { withoutTimeout in
+        let (store, other) = (stores[0], withoutTimeout[0])
         let token = try await store.permit(key, of: 2, as: holder)
         let start = time.now
         #expect(try await store.heartbeat(key, token, as: holder) == .alive)
@@ -35,8 +35,8 @@ import Testing
     }
   }
 
-  /// What somebody else gave back on purpose was not reclaimed.
-  @Test func whatAnotherGaveBackIsNotCounted() async throws {
+  /// A deliberate release by another process is not a reclamation.
+  @Test func aReleaseByAnotherProcessIsNotALoss() async throws {
     try await withEtcdSemaphores(1, stores: 2) { _, stores in
       let token = try await stores[0].permit(key, of: 2, as: holder)
       #expect(try await stores[1].release(key, token, "u1"))
@@ -47,12 +47,12 @@ import Testing
     }
   }
 
-  @Test func aPermitKeepsItsLeaseAndItsEndIsItsOwn() async throws {
+  @Test func boundPermitsHaveIndependentLeases() async throws {
     try await withEtcdSemaphores(1, stores: 2) { servers, stores in
       let server = servers[0]
       let first = try await stores[0].permit(key, of: 9)
       let second = try await stores[0].permit(key, of: 9)
-      // One for the record, one for both claims, unless they came a second apart.
+      // One lease for the record and one for both claims, unless they were a second apart.
       #expect((2...3).contains(try await server.leases().count))
       #expect(try await stores[1].heartbeat(key, first, as: holder) == .alive)
       let leases = Set(try await server.leases())
@@ -70,7 +70,7 @@ import Testing
   }
 
   /// A sidecar that was restarted knows its permit by the token alone.
-  @Test func anotherProcessGoesOnWithAPermitUnderALeaseOfItsOwn() async throws {
+  @Test func anotherProcessResumesAPermitWithANewLease() async throws {
     try await withEtcdSemaphores(1, stores: 2) { servers, stores in
       let token = try await stores[0].permit(key, of: 3, as: holder)
       let before = try await servers[0].leases()

@@ -5,10 +5,10 @@ import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreModelTests {
-  /// Random operations of one client, with lengths that change: every answer is the same as that of
-  /// the rules in memory, as long as no time passes.
+  /// Random operations with changing lengths give the same results as the in-memory store, as long
+  /// as no time passes.
   @Test(arguments: [UInt64.random(in: 0 ... .max)])
-  func etcdAnswersLikeTheRules(seed: UInt64) async throws {
+  func etcdMatchesTheInMemoryModel(seed: UInt64) async throws {
     try await withEtcdSemaphores(1, staleAfter: .seconds(600)) { _, stores in
       let model = MemorySemaphoreStore(staleAfter: .seconds(600), time: ShiftedTime())
       let store = stores[0]
@@ -54,9 +54,9 @@ import Testing
     }
   }
 
-  /// Several clients at once, who state different lengths and whose holders crash.
+  /// Concurrent clients request different lengths, and their holders crash.
   @Test(arguments: [UInt64.random(in: 0 ... .max)])
-  func noPermitIsLostOrDoubled(seed: UInt64) async throws {
+  func noPermitIsLostOrDuplicated(seed: UInt64) async throws {
     try await withEtcdSemaphores(1, stores: 3) { _, stores in
       let key = NamespacedKey(namespace: "model", key: "many")
       let most = 9
@@ -93,7 +93,7 @@ import Testing
               let counts = try await store.counts(key)
               #expect(counts.inFlight <= most && counts.queue + counts.inFlight <= most)
             }
-            // Whoever is left crashes.
+            // The remaining holders crash.
           }
         }
       }

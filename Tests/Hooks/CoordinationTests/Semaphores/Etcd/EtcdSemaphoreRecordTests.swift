@@ -5,7 +5,7 @@ import Testing
 @Suite struct EtcdSemaphoreRecordTests {
   typealias Record = EtcdSemaphoreRecord
 
-  @Test func aRecordIsFoundAgainInItsText() {
+  @Test func aRecordRoundTripsThroughJSON() {
     let record = Record(
       length: 3, total: 5, trimmed: 1, reclaimed: 7, lost: 2, overLengthMilliseconds: 1234)
     #expect(Record(record.value) == record)
@@ -16,9 +16,9 @@ import Testing
   }
 
   @Test(arguments: ["", "x", "{}", "[3]", #"{"length":"3"}"#, "{\"length\":3", "\u{0}"])
-  func otherValuesAreNoRecords(text: String) { #expect(Record(Array(text.utf8)) == nil) }
+  func otherValuesAreNotRecords(text: String) { #expect(Record(Array(text.utf8)) == nil) }
 
-  @Test func whatIsAsItShouldBeIsLeftAlone() {
+  @Test func aReconciledSemaphoreNeedsNoChange() {
     #expect(
       Record.change(of: Record(length: 3, total: 3), queue: 1, inFlight: 2, length: 3) == nil)
     // Draining.
@@ -26,7 +26,7 @@ import Testing
       Record.change(of: Record(length: 1, total: 3), queue: 0, inFlight: 3, length: 1) == nil)
   }
 
-  @Test func whatIsMissingWasReclaimed() {
+  @Test func missingPermitsCountAsReclaimed() {
     let change = Record.change(
       of: Record(length: 5, total: 5, reclaimed: 4), queue: 1, inFlight: 2, length: 5)
     #expect(change?.filled == 2 && change?.trimmed == 0)
@@ -60,12 +60,12 @@ import Testing
     #expect(queue == 10)
     settle(7, inFlight: 2)
     #expect(queue == 5)
-    // Nothing of that was reclaimed.
+    // Trimmed permits do not count as reclaimed.
     #expect(record == Record(length: 7, total: 7))
   }
 
-  /// Reclaimed between two steps of a trimming.
-  @Test func aTrimmingHidesNoMoreThanItTakes() {
+  /// Permits are reclaimed between two trimming steps.
+  @Test func trimmingDoesNotHideReclaimedPermits() {
     let trimming = Record.change(
       of: Record(length: 10, total: 10), queue: 6, inFlight: 4, length: 7)
     #expect(trimming?.trimmed == 3)

@@ -1,12 +1,12 @@
 import Coordination
 import Redis
 
-/// Another implementation of the same layout, played with the commands that it sends: it puts the
-/// same value back that it took, uses its own clock, and writes whole seconds.
+/// Simulates another implementation of the same layout. It releases the value that it took, uses
+/// its own clock, and writes whole seconds.
 struct OtherImplementation {
   let queue: QueueRedis
   let key: NamespacedKey
-  /// By how much its clock is ahead.
+  /// How far its clock is ahead.
   var skew: Int = 0
 
   private func now() async throws -> Int { Int(try await queue.serverTime()) + skew }
@@ -14,7 +14,7 @@ struct OtherImplementation {
   private var list: String { "queue/\(key)" }
   private var set: String { "heartbeat/\(key)" }
 
-  /// Puts what is stale back into the queue, and fills it up.
+  /// Returns stale permits to the queue, and fills it.
   func settle(_ length: Int, staleAfter: Int = 120) async throws {
     let limit = try await now() - staleAfter
     for value in try await queue.strings("ZRANGEBYSCORE", set, "-inf", "\(limit)") {

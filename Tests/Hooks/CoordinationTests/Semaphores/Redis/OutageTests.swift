@@ -6,7 +6,7 @@ import Testing
 
 @testable import Coordination
 
-/// While the server is away nobody can send a heartbeat: when it is back, all look dead.
+/// No heartbeat can arrive during an outage, so every holder looks stale afterwards.
 @Suite(.timeLimit(.minutes(3))) struct OutageTests {
   private let key = NamespacedKey(namespace: "team", key: "outage")
 
@@ -17,7 +17,7 @@ import Testing
   @Test(arguments: [
     (30, 0, true), (30, 14, true), (300, 5, true), (60, 15, false), (29, 0, false), (0, 0, false),
   ])
-  func holdersHaveTimeToComeBackBeforeTheyCountAsDead(
+  func anOutageGrantsHoldersAGracePeriod(
     outage: Int, endedAgo: Int, isExcuse: Bool
   ) {
     #expect(
@@ -25,15 +25,15 @@ import Testing
         .seconds(outage), endedAgo: .seconds(endedAgo), staleAfter: .seconds(120)) == isExcuse)
   }
 
-  @Test func afterAnOutageNobodyIsReclaimedUntilAllHadTimeToComeBack() async throws {
-    var configuration = RedisSemaphoreStore.Configuration.patient
+  @Test func reclaimingIsSuspendedAfterAnOutage() async throws {
+    var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
     configuration.staleAfter = .seconds(4)
     try await withQueue(stores: [configuration], settings: .init(appendOnly: true)) { queue in
       let store = queue.store
       let token = try await store.permit(key, of: 1, as: .pod("a", uid: "a"))
       try await makeStale(token, queue)
       try await queue.server.kill()
-      try await waitUntil("the store notices") { !store.lanes[0].client.isConnected }
+      try await waitUntil("the store notices") { !store.connections[0].client.isConnected }
       // An outage counts from a quarter of `staleAfter`.
       try await Task.sleep(for: configuration.staleAfter / 2)
       try await queue.server.restart()
@@ -44,8 +44,8 @@ import Testing
     }
   }
 
-  /// Who lives may say so, and nobody is taken for dead whose heartbeat could not be written.
-  @Test func aServerWithoutMemoryReclaimsNobody() async throws {
+  /// Heartbeats still succeed, and no holder is reclaimed while writes are refused.
+  @Test func aServerThatIsOutOfMemoryReclaimsNothing() async throws {
     try await withQueue { queue in
       let store = queue.store
       let silent = try await store.permit(key, of: 3, as: .pod("silent", uid: "silent"))
@@ -65,8 +65,8 @@ import Testing
     }
   }
 
-  @Test func whoDoesNotComeBackIsReclaimed() async throws {
-    var configuration = RedisSemaphoreStore.Configuration.patient
+  @Test func aHolderThatStaysStaleIsReclaimed() async throws {
+    var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
     configuration.staleAfter = .seconds(2)
     try await withQueue(stores: [configuration], settings: .init(appendOnly: true)) { queue in
       let store = queue.store

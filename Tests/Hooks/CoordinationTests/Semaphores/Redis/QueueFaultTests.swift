@@ -20,7 +20,7 @@ import Testing
     try await waitUntil("all permits are free") { try await queue.numbers(key) == [length, 0] }
   }
 
-  @Test func aServerThatIsKilledForgetsNothingItAnswered() async throws {
+  @Test func acknowledgedWritesSurviveAServerCrash() async throws {
     try await withQueue(settings: .init(appendOnly: true)) { queue in
       let store = queue.store
       var held: [Token: Holder] = [:]
@@ -33,7 +33,7 @@ import Testing
           #expect(try await store.release(key, token, holder.podUID))
           held[token] = nil
         }
-        // Before the server was ever away: after that nobody is reclaimed for a while.
+        // Do this before the first outage, which suspends reclaiming.
         if round == 0 {
           let (token, holder) = try #require(held.randomElement())
           try await queue.direct.ask("ZADD", "heartbeat/\(key)", "1", token.text)
@@ -55,7 +55,7 @@ import Testing
     }
   }
 
-  @Test func aPopWhoseAnswerIsLostIsGivenBack() async throws {
+  @Test func aPopWithALostResponseIsReleased() async throws {
     try await withQueue(stores: [.commandTimeout(.milliseconds(300))]) { queue in
       let store = queue.store
       let key = key
@@ -103,7 +103,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatRestartsWithThePermitIsToldToo() async throws {
+  @Test func aPermitReleaseIsRetriedAfterAServerRestart() async throws {
     // On a stopped clock, a slow restart cannot use up the time for which a release is retried.
     try await withQueue(settings: .init(appendOnly: true), clock: StoppedTime()) { queue in
       let token = try await queue.store.permit(key, of: 3)
@@ -117,7 +117,7 @@ import Testing
     }
   }
 
-  @Test func aGracefulShutdownGivesBackWhatIsQueued() async throws {
+  @Test func gracefulShutdownRunsQueuedReleases() async throws {
     let length = Soak.size(50, soaking: 300)
     try await withQueue { queue in
       let store = RedisSemaphoreStore(
@@ -125,7 +125,7 @@ import Testing
           .init(
             eventLoop: MultiThreadedEventLoopGroup.singleton.any(), client: client(of: queue.server)
           )
-        ], configuration: .patient, logger: .silent)
+        ], configuration: .withoutTimeout, logger: .silent)
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
@@ -141,7 +141,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatIsGoneCostsNoMoreThanTheDeadline() async throws {
+  @Test func theDeadlineBoundsCallsToAnUnreachableServer() async throws {
     try await withQueue { queue in
       _ = try await queue.store.settle(key, 3)
       try await queue.server.pause()
@@ -166,7 +166,7 @@ import Testing
 }
 
 extension QueueRedis {
-  /// Returns once everybody is connected again.
+  /// Returns once all clients have reconnected.
   func restart() async throws {
     try await server.restart()
     try await waitUntil("all are connected again") {
@@ -175,7 +175,7 @@ extension QueueRedis {
     }
   }
 
-  /// Queue and in flight as the server has them; -1 while it does not answer.
+  /// The server's numbers of free and in-flight permits, or -1 while it does not respond.
   fileprivate func numbers(_ key: NamespacedKey) async throws -> [Int] {
     let free = try? await direct.ask("LLEN", "queue/\(key)").integer
     let busy = try? await direct.ask("ZCARD", "heartbeat/\(key)").integer

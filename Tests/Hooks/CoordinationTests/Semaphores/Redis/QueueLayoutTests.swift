@@ -4,7 +4,7 @@ import Redis
 import TestSupport
 import Testing
 
-/// What lies in Redis: the layout that other installs and implementations share.
+/// The Redis layout, which existing installations and other implementations share.
 @Suite(.sharedQueues) struct QueueLayoutTests {
   private static let day: Int64 = 24 * 3_600_000
 
@@ -18,7 +18,7 @@ import Testing
       && text.utf8.allSatisfy { "0123456789abcdef-".utf8.contains($0) }
   }
 
-  @Test func aSemaphoreIsAListOfUUIDsBesideASortedSetOfUUIDsByUnixTime() async throws {
+  @Test func aSemaphoreIsAListAndASortedSetOfUUIDs() async throws {
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "team", key: "layout")
     let holder = Holder.pod("a", uid: "u1")
@@ -31,7 +31,7 @@ import Testing
     let before = try await queue.serverTime()
     let token = try #require(try await queue.store.pop(key, 2500, as: holder))
     let after = try await queue.serverTime()
-    // The queue's head is used up; what it said is not handed on.
+    // The first placeholder is consumed and is not used as the token.
     #expect(try await queue.placeholders(key) == Array(free.dropFirst()))
     #expect(isUUID(token.text) && !free.contains(token.text))
     let score = try #require(try await queue.heartbeats(key)[token.text])
@@ -57,8 +57,8 @@ import Testing
     }
   }
 
-  /// Whoever may write the keys of one namespace may write anything there.
-  @Test func whatATenantWritesOverflowsNothingAndHidesNobody() async throws {
+  /// A tenant with write access to its namespace's keys can store any value there.
+  @Test func corruptValuesCauseNoOverflowAndHideNoHolder() async throws {
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "team", key: "spoilt")
     _ = try await queue.store.settle(key, 2)
@@ -79,7 +79,7 @@ import Testing
     _ = try await queue.direct.ask("DEL", "semaphore/\(key)", "queue/\(key)")
   }
 
-  @Test func aTombstoneSaysWhenAndGoesAway() async throws {
+  @Test func aTombstoneRecordsItsTimeAndExpires() async throws {
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "team", key: "tombstone")
     func score(_ token: Token) async throws -> Double? {
@@ -129,7 +129,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.redisVersions)
-  func whatChangesNothingWritesNothing(kind: SemaphoreKind) async throws {
+  func callsThatChangeNothingWriteNothing(kind: SemaphoreKind) async throws {
     try await withQueue(settings: kind.redisSettings) { queue in
       func changes() async throws -> Substring? {
         try await queue.direct.ask("INFO", "persistence").string?
@@ -156,7 +156,7 @@ import Testing
     }
   }
 
-  @Test func storesWithDifferentPrefixesDoNotMeet() async throws {
+  @Test func storesWithDifferentPrefixesAreIsolated() async throws {
     try await withQueue(stores: PrefixTests.prefixes.map { .prefix($0) }) { queue in
       let key = NamespacedKey(namespace: "team", key: "a*")
       for (place, store) in queue.stores.enumerated() {
@@ -174,7 +174,7 @@ import Testing
   }
 
   @Test(arguments: ["queue", "heartbeat"])
-  func aKeyOfAnotherTypeIsNamedAndNothingIsTaken(name: String) async throws {
+  func aKeyOfTheWrongTypeIsReportedAndNothingIsTaken(name: String) async throws {
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "hostile", key: name)
     _ = try await queue.store.settle(key, 3)
@@ -194,7 +194,7 @@ import Testing
   }
 
   @Test(arguments: ["", " ", "x", "- x", "-", "u1", "u1 {", "{}", "\u{0}"])
-  func aHolderThatIsNoHolderIsNobody(text: String) async throws {
+  func anInvalidHolderValueIsIgnored(text: String) async throws {
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "hostile", key: "holder-\(text)")
     let token = try await queue.store.permit(key, of: 1)
@@ -205,7 +205,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.redisVersions)
-  func aServerThatForgotTheScriptsGetsThemAgain(kind: SemaphoreKind) async throws {
+  func scriptsAreReloadedAfterAFlush(kind: SemaphoreKind) async throws {
     try await withQueue(settings: kind.redisSettings) { queue in
       let key = NamespacedKey(namespace: "team", key: "flushed")
       func flush() async throws { try await queue.direct.ask("SCRIPT", "FLUSH") }
@@ -228,7 +228,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatMayForgetIsNamed() async throws {
+  @Test func aServerWithoutPersistenceIsReported() async throws {
     let settings = RedisServer.Settings(arguments: [
       "--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru",
     ])

@@ -2,7 +2,7 @@ import Coordination
 import Redis
 import Testing
 
-/// This implementation and another one at work on the same keys.
+/// This implementation and another one share the same keys.
 @Suite(.sharedQueues) struct RollingReplacementTests {
   private func other(
     _ name: String, skew: Int = 0
@@ -12,7 +12,7 @@ import Testing
     return (OtherImplementation(queue: queue, key: key, skew: skew), queue.store, key)
   }
 
-  @Test func whatTheOtherHoldsCountsAndIsNotTouched() async throws {
+  @Test func permitsOfTheOtherImplementationAreRespected() async throws {
     let (other, store, key) = try other("held")
     try await other.settle(3)
     let value = try #require(try await other.take())
@@ -31,7 +31,7 @@ import Testing
     #expect(token.text != value)
   }
 
-  @Test func theOthersDeadAreReclaimed() async throws {
+  @Test func staleHoldersOfTheOtherImplementationAreReclaimed() async throws {
     let (other, store, key) = try other("dead")
     try await other.settle(2)
     let value = try #require(try await other.take())
@@ -40,12 +40,12 @@ import Testing
     try await other.queue.age(key, by: .seconds(62))
     #expect(try await store.counts(key).stale == 1)
     #expect(try await store.settle(key, 2).numbers == [2, 2, 0])
-    // It was alive, and now counts again.
+    // The holder was alive, and is counted again.
     try await other.heartbeat(value)
     #expect(try await store.settle(key, 2).numbers == [2, 1, 1])
   }
 
-  @Test func whatWeWriteIsReadableByTheOther() async throws {
+  @Test func theOtherImplementationCanReadThePermits() async throws {
     let (other, store, key) = try other("readable")
     let mine = try await store.permit(key, of: 3, as: .pod("a", uid: "u1"))
     try await other.settle(3)
@@ -60,8 +60,8 @@ import Testing
     #expect(try await store.settle(key, 3).numbers == [3, 2, 1])
   }
 
-  /// It puts our own token into the queue, where it must mean nothing.
-  @Test func whenTheOtherReclaimsUsOurTokenIsWorthNothing() async throws {
+  /// The other implementation puts the token into the queue, where it must grant nothing.
+  @Test func aTokenReclaimedByTheOtherImplementationIsInvalid() async throws {
     let (other, store, key) = try other("reclaims-us")
     let token = try await store.permit(key, of: 1, as: .pod("a", uid: "u1"))
     try await other.queue.age(key, by: .seconds(121))
@@ -77,7 +77,7 @@ import Testing
     #expect(try await store.isInFlight(key, next))
   }
 
-  @Test func aSidecarOfOursMayTakeOverAPermitOfTheOther() async throws {
+  @Test func aSidecarCanBindAPermitOfTheOtherImplementation() async throws {
     let (other, store, key) = try other("taken-over")
     try await other.settle(1)
     let value = Token(try #require(try await other.take()))
@@ -90,7 +90,7 @@ import Testing
     #expect(try await other.queue.placeholders(key).count == 1)
   }
 
-  @Test func aClockThatIsAnHourAheadKeepsNoPermitForAnHour() async throws {
+  @Test func aFastClientClockDoesNotProlongAPermit() async throws {
     let (other, store, key) = try other("ahead", skew: 3600)
     try await other.settle(1)
     let value = try #require(try await other.take())
@@ -104,8 +104,8 @@ import Testing
     #expect(try await store.settle(key, 1).numbers == [1, 1, 0])
   }
 
-  /// It says itself that it is silent for an hour. Nobody is let in beyond the length for it.
-  @Test func aClockThatIsAnHourBehindIsReclaimedAndCountsAgain() async throws {
+  /// Its heartbeats look an hour old. That must not admit holders beyond the length.
+  @Test func aClientWithASlowClockIsReclaimedAndCountedAgain() async throws {
     let (other, store, key) = try other("behind", skew: -3600)
     try await other.settle(2, staleAfter: 7200)
     let value = try #require(try await other.take())
@@ -117,8 +117,8 @@ import Testing
     #expect(try await store.settle(key, 2).numbers == [2, 1, 1])
   }
 
-  /// All that is ours goes by the server's clock: a score that is off is put right.
-  @Test func aScoreFromTheFutureIsPutRight() async throws {
+  /// This store uses the server's clock, and corrects a score that lies in the future.
+  @Test func aHeartbeatInTheFutureIsReset() async throws {
     let (other, store, key) = try other("future")
     let holder = Holder.pod("a", uid: "u1")
     let token = try await store.permit(key, of: 1, as: holder)
@@ -130,7 +130,7 @@ import Testing
     #expect(try await store.settle(key, 1).numbers == [1, 1, 0])
   }
 
-  @Test func manyWithTheSameHeartbeatAreAllListed() async throws {
+  @Test func permitsWithEqualHeartbeatsAreAllListed() async throws {
     let (other, store, key) = try other("ties")
     try await other.queue.direct.ask(
       "EVAL",

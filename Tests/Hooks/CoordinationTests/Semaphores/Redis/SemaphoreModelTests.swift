@@ -3,15 +3,14 @@ import Redis
 import TestSupport
 import Testing
 
-/// Random operations: what Redis does is what the rules in memory do, and no order of anything gives
-/// more permits than there are.
+/// With random operations, Redis matches the in-memory store and never exceeds the length.
 @Suite(.sharedQueues) struct SemaphoreModelTests {
-  /// One client: every answer is the same as that of the store in memory.
+  /// With one client, every result equals that of the in-memory store.
   @Test(arguments: SemaphoreKind.redisVersions, [UInt64.random(in: 0 ... .max)])
-  func redisAnswersLikeTheRules(kind: SemaphoreKind, seed: UInt64) async throws {
+  func redisMatchesTheInMemoryModel(kind: SemaphoreKind, seed: UInt64) async throws {
     let queue = try #require(SharedQueues.queues[kind])
-    var configuration = RedisSemaphoreStore.Configuration.patient
-    // So long that the time that the test takes brings nobody to the threshold between two answers.
+    var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
+    // Long enough that the test's real duration cannot make a holder stale.
     configuration.staleAfter = .seconds(100_000)
     try await withQueueStores(on: queue.server, [configuration]) { queue in
       try await compare(queue, with: NamespacedKey(namespace: "model", key: "same-\(seed)"), seed)
@@ -88,7 +87,7 @@ import Testing
     #expect(abs((left - right) / .seconds(1)) < 60, "step \(step): \(left) \(right)")
   }
 
-  /// Many clients at once, and time that passes in leaps. `EtcdSemaphoreModelTests` covers etcd.
+  /// Uses many concurrent clients and a clock that jumps. `EtcdSemaphoreModelTests` covers etcd.
   @Test(arguments: [.memory] + SemaphoreKind.redisVersions, [UInt64.random(in: 0 ... .max)])
   func noMoreThanTheLengthAreEverInFlightAndNoPermitLeaks(
     kind: SemaphoreKind, seed: UInt64
@@ -131,12 +130,12 @@ import Testing
             let counts = try await store.counts(key)
             #expect(counts.inFlight <= length && counts.queue + counts.inFlight <= length)
           }
-          // Whoever is left crashes.
+          // The remaining holders crash.
         }
       }
     }
     try await subject.pass(store.staleAfter * 1.1, key)
-    try await waitUntil("what was given back is free") {
+    try await waitUntil("the released permits are free") {
       try await store.settle(key, length).numbers == [length, length, 0]
     }
     #expect(try await store.permits(key).isEmpty)

@@ -59,13 +59,13 @@ extension EtcdSemaphoreStore {
 }
 
 extension EtcdServer {
-  /// The names of all keys that begin so.
+  /// Returns all keys with the prefix.
   func names(_ prefix: String) async throws -> [String] {
     try await etcdctl("get", "--prefix", "--keys-only", prefix).filter { !$0.isEmpty }
   }
 
   func leases() async throws -> [String] {
-    // The first line is their number.
+    // The first line is the count.
     Array(try await etcdctl("lease", "list").dropFirst())
   }
 }

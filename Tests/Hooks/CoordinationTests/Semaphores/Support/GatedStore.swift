@@ -2,13 +2,13 @@ import Coordination
 import Core
 import LocalServers
 
-/// A store in memory that settles only while its gate is open, and notes what it was asked.
+/// An in-memory store that reconciles only while its gate is open, and records the requests.
 final class GatedStore: SemaphoreStore {
   struct State: Sendable {
     var isOpen = true
-    /// Every length that was settled for, when it was asked.
+    /// The length of each reconciliation request, recorded on arrival.
     var asked: [Int] = []
-    /// What the next settlings fail with.
+    /// The errors for the next reconciliations.
     var failures: [StoreError] = []
   }
 

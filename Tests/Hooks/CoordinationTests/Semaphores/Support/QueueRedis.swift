@@ -5,7 +5,7 @@ import NIOPosix
 import Redis
 import TestSupport
 
-/// A queue Redis, permit stores on it, and a client to look behind the stores.
+/// A Redis server, semaphore stores on it, and a client for inspecting it directly.
 struct QueueRedis: Sendable {
   let server: RedisServer
   let stores: [RedisSemaphoreStore]
@@ -16,7 +16,7 @@ struct QueueRedis: Sendable {
 
 /// Runs `body` once all stores, each with a connection of its own, are connected to a new server.
 func withQueue<Result: Sendable>(
-  stores: [RedisSemaphoreStore.Configuration] = [.patient],
+  stores: [RedisSemaphoreStore.Configuration] = [.withoutTimeout],
   settings: RedisServer.Settings = RedisServer.Settings(), clock: any MonotonicTime = SystemTime(),
   _ body: (QueueRedis) async throws -> Result
 ) async throws -> Result {
@@ -27,7 +27,7 @@ func withQueue<Result: Sendable>(
 
 /// Like ``withQueue(stores:settings:clock:_:)``, on a server that runs already.
 func withQueueStores<Result: Sendable>(
-  on server: RedisServer, _ configurations: [RedisSemaphoreStore.Configuration] = [.patient],
+  on server: RedisServer, _ configurations: [RedisSemaphoreStore.Configuration] = [.withoutTimeout],
   clock: any MonotonicTime = SystemTime(), _ body: (QueueRedis) async throws -> Result
 ) async throws -> Result {
   let direct = client(of: server)
@@ -51,7 +51,7 @@ func withQueueStores<Result: Sendable>(
 
 extension RedisSemaphoreStore.Configuration {
   /// A timeout that never expires: only the deadline of a call limits it.
-  static var patient: Self { commandTimeout(.seconds(3600)) }
+  static var withoutTimeout: Self { commandTimeout(.seconds(3600)) }
 
   static func commandTimeout(_ timeout: Duration) -> Self {
     var configuration = Self()
@@ -60,7 +60,7 @@ extension RedisSemaphoreStore.Configuration {
   }
 
   static func prefix(_ prefix: String) -> Self {
-    var configuration = patient
+    var configuration = withoutTimeout
     configuration.keyPrefix = prefix
     return configuration
   }
@@ -73,7 +73,7 @@ extension QueueRedis {
     return Double(parts.first?.integer ?? 0) + Double(parts.last?.integer ?? 0) / 1e6
   }
 
-  /// Makes all that is known about a key this much older.
+  /// Ages all of a key's timestamps by this much.
   func age(_ key: NamespacedKey, by duration: Duration) async throws {
     let script = """
       local function shift(key, sign)
@@ -97,12 +97,12 @@ extension QueueRedis {
     return (reply.array ?? []).map { $0.string ?? "\($0)" }
   }
 
-  /// The free permits in the queue, as everybody sees them.
+  /// Reads the free permits directly from Redis.
   func placeholders(_ key: NamespacedKey) async throws -> [String] {
     try await strings("LRANGE", "queue/\(key)", "0", "-1")
   }
 
-  /// The permits in flight with their last heartbeats, as everybody sees them.
+  /// Reads the in-flight permits and their last heartbeats directly from Redis.
   func heartbeats(_ key: NamespacedKey) async throws -> [String: Double] {
     let reply = try await direct.ask("ZRANGE", "heartbeat/\(key)", "0", "-1", "WITHSCORES")
     // Version 3 of the protocol nests the pairs.

@@ -21,7 +21,7 @@ extension Semaphore {
   }
 }
 
-/// Runs something that has to fail with the error of semaphores.
+/// Expects `body` to throw a `SemaphoreError`, and returns it.
 func semaphoreError(
   _ body: () async throws -> some Any, sourceLocation: SourceLocation = #_sourceLocation
 ) async throws -> SemaphoreError {

@@ -7,7 +7,7 @@ import Testing
 
 @testable import Coordination
 
-/// Every kind of store that has to obey the same rules about permits.
+/// The semaphore store implementations that the conformance tests cover.
 enum SemaphoreKind: CaseIterable, CustomTestStringConvertible {
   case memory, redis, redis6, redis8, etcd
 
@@ -15,8 +15,8 @@ enum SemaphoreKind: CaseIterable, CustomTestStringConvertible {
 
   var testDescription: String { "\(self)" }
 
-  /// Whether holders are reclaimed by expiring leases, and not when the key is settled. No holder is
-  /// ever stale in such a store.
+  /// Whether holders are reclaimed by lease expiry and not by reconciliation. Such a store never
+  /// has stale holders.
   var usesLeases: Bool { self == .etcd }
 
   /// The server settings for one of the ``redisVersions``.
@@ -31,7 +31,7 @@ struct SemaphoreSubject: Sendable {
   static let staleAfter = Duration.seconds(3600)
 
   let store: any SemaphoreStore
-  /// Makes everything that the store knows about a key this much older.
+  /// Ages all of a key's timestamps by this much.
   let pass: @Sendable (Duration, NamespacedKey) async throws -> Void
 }
 
@@ -47,9 +47,9 @@ struct SharedQueues: SuiteTrait, TestScoping {
     for test: Test, testCase: Test.Case?,
     performing function: @Sendable @concurrent () async throws -> Void
   ) async throws {
-    var slow = RedisSemaphoreStore.Configuration.patient
+    var slow = RedisSemaphoreStore.Configuration.withoutTimeout
     slow.staleAfter = SemaphoreSubject.staleAfter
-    let stores = [.patient, slow]
+    let stores = [.withoutTimeout, slow]
     try await withQueue(stores: stores) { redis in
       try await withQueue(stores: stores, settings: .redis6()) { redis6 in
         try await withQueue(stores: stores, settings: .redis8()) { redis8 in
@@ -84,7 +84,7 @@ func subject(_ kind: SemaphoreKind) throws -> SemaphoreSubject {
   case .redis, .redis6, .redis8:
     let queue = try #require(SharedQueues.queues[kind])
     return SemaphoreSubject(store: queue.stores[1]) { try await queue.age($1, by: $0) }
-  case .etcd: return etcdSubject(client: try #require(SharedQueues.etcd).client)
+  case .etcd: return etcdSubject(client: try #require(SharedQueues.etcd).etcd.client)
   }
 }
 
@@ -105,7 +105,7 @@ private func etcdSubject(client: EtcdClient) -> SemaphoreSubject {
     let before = clock.now
     clock.advance(by: duration)
     try await store.expirePermits(of: key) { name, lease in
-      if let held = store.known(name) { return held.validUntil <= clock.now }
+      if let held = store.held[name] { return held.lease.validUntil <= clock.now }
       // The lease of an unbound claim is never renewed.
       let start = firstSeen.current[lease] ?? before
       firstSeen.update { $0[lease] = start }

@@ -47,7 +47,7 @@ extension SemaphoreStore {
 }
 
 extension SemaphoreCounts {
-  /// What is checked most often.
+  /// The counts that most tests check.
   var numbers: [Int?] { [length, queue, inFlight] }
 }
 

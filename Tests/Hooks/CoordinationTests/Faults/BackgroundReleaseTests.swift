@@ -5,10 +5,9 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-/// What was half-taken goes back: after a cancellation, over a restart, during a shutdown.
-///
-/// A store retries a release for five seconds. On a stopped clock, a slow restart cannot use them up.
-@Suite(.serialized) struct GivingBackTests {
+/// Partly acquired locks are released after a cancellation, a server restart and a shutdown. The
+/// stopped clock keeps a slow restart from using up the five seconds of retries.
+@Suite(.serialized) struct BackgroundReleaseTests {
   private let key = NamespacedKey(namespace: "team", key: "half-taken")
 
   private struct StoreService: Service {
@@ -50,7 +49,7 @@ import Testing
         attempt.cancel()
         switch await attempt.result {
         case .success(let acquisition):
-          // It was granted before: the caller's to give back.
+          // It was granted before the cancellation, so the caller has to release it.
           let lease = try #require(acquisition.lease)
           store.giveBack(key, token: lease.token, podUID: nil)
         case .failure(let error):
@@ -61,7 +60,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatRestartsWithTheLockIsToldToo() async throws {
+  @Test func aReleaseIsRetriedAfterAServerRestart() async throws {
     try await withCluster(1, settings: .init(appendOnly: true), clock: StoppedTime()) { cluster in
       let lease = try await cluster.store.take(key)
       try await cluster.servers[0].kill()
@@ -75,7 +74,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatWasAwayWhenAllOthersReleasedForgetsTheLockToo() async throws {
+  @Test func aReleaseReachesAServerThatWasUnavailable() async throws {
     try await withCluster(3, settings: .init(appendOnly: true), clock: StoppedTime()) { cluster in
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       try await cluster.spread(lease, key)
@@ -88,8 +87,8 @@ import Testing
     }
   }
 
-  /// A server that is there but refuses for a moment is asked again.
-  @Test func aServerThatIsBusyIsToldAgain() async throws {
+  /// A release is retried if the server is temporarily busy.
+  @Test func aReleaseIsRetriedOnABusyServer() async throws {
     try await withCluster(1, clock: StoppedTime()) { cluster in
       let redis = cluster.direct[0]
       let blocking = client(of: cluster.servers[0])
@@ -98,7 +97,8 @@ import Testing
         group.addTask { try await blocking.run() }
         try await waitUntil("the second client is connected") { blocking.isConnected }
         try await redis.ask("CONFIG", "SET", "lua-time-limit", "1")
-        // Until a release came in while the script ran: which is first, nothing tells.
+        // Repeat until a release arrives while the script is running. Their order cannot be
+        // controlled.
         try await waitUntil("a release was refused") {
           let lease = try await cluster.store.take(key)
           async let script = try? blocking.ask("EVAL", "while true do end", "0")
@@ -118,10 +118,10 @@ import Testing
     }
   }
 
-  @Test func aGracefulShutdownGivesBackWhatIsQueued() async throws {
+  @Test func gracefulShutdownRunsQueuedReleases() async throws {
     try await withCluster(3) { cluster in
       let store = RedlockStore(
-        lanes: [lane(cluster.servers.map(client))], configuration: .patient, logger: .silent)
+        lanes: [lane(cluster.servers.map(client))], configuration: .withoutTimeout, logger: .silent)
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       let keys = (0..<Soak.size(50, soaking: 300)).map {
         NamespacedKey(namespace: "team", key: "queued-\($0)")
@@ -140,10 +140,10 @@ import Testing
     }
   }
 
-  @Test func aStoreWithoutServersStillEndsWhenItIsTold() async throws {
+  @Test func shutdownCompletesWhenNoServerIsReachable() async throws {
     try await withCluster(3) { cluster in
       let store = RedlockStore(
-        lanes: [lane(cluster.servers.map(client))], configuration: .patient, logger: .silent)
+        lanes: [lane(cluster.servers.map(client))], configuration: .withoutTimeout, logger: .silent)
       for server in cluster.servers { try await server.kill() }
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       for _ in 0..<20 { store.giveBack(key, token: .random(), podUID: nil) }

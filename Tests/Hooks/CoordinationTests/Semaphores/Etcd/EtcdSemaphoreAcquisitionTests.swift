@@ -5,7 +5,7 @@ import TestSupport
 import Testing
 
 /// Several replicas of a webhook whose locks and permits are in the same etcd.
-@Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreTakingTests {
+@Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreAcquisitionTests {
   private let key = NamespacedKey(namespace: "team", key: "taken")
 
   private func withReplicas(
@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test func asManyAtOnceAsThereArePermitsAreAllGranted() async throws {
+  @Test func concurrentCallersWithinTheLengthAllSucceed() async throws {
     let count = Soak.size(24, soaking: 100)
     try await withReplicas(members: Soak.size(1, soaking: 3)) { replicas, stores, servers in
       let key = key
@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test func ofManyExactlyAsManyAsThereArePermitsAreGranted() async throws {
+  @Test func exactlyLengthCallersAreGranted() async throws {
     try await withReplicas(members: 1) { replicas, stores, _ in
       let key = key
       for length in [1, 2, 7] {

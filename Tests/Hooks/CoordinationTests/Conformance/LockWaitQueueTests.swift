@@ -5,9 +5,9 @@ import Redis
 import TestSupport
 import Testing
 
-@Suite(.sharedServers) struct LineTests {
+@Suite(.sharedServers) struct LockWaitQueueTests {
   @Test(arguments: StoreKind.allCases)
-  func whoCameFirstGetsTheLockFirst(kind: StoreKind) async throws {
+  func waitersAcquireInArrivalOrder(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "line")
     var held = try await store.take(key, as: .pod("holder", uid: "u0"))
@@ -28,7 +28,7 @@ import Testing
     for place in waiters.indices {
       #expect(
         try await store.release(key, token: held.token, podUID: holder.podUID, deadline: later))
-      // Free, and yet nobody's who is not the first: not one's who comes now, nor the last's.
+      // The lock is free, but only the first waiter may take it.
       let newcomer = try await store.acquire(
         key, as: .pod("new"), ttl: .seconds(300), deadline: later)
       #expect(newcomer.owner?.isWaiting == true)
@@ -44,7 +44,7 @@ import Testing
       #expect(lease.fencingToken > held.fencingToken)
       held = lease
       if kind == .threeServers {
-        // The third server may not have heard of it, and would keep the place for some seconds.
+        // The third server may have missed the request and would keep the entry for a few seconds.
         #expect(try await servers(knowing: waiters[place], key) <= 1)
         try await store.leaveLine(key, waiters[place], deadline: later)
       }
@@ -54,7 +54,7 @@ import Testing
     }
   }
 
-  /// Brings a place, which a quorum gave, onto every server, as its waiter's next questions do.
+  /// Copies a queue entry from a quorum to every server, as the waiter's next requests would.
   private func spread(_ waiter: Waiter, _ key: NamespacedKey) async throws {
     let store = try store(.threeServers)
     try await waitUntil("every server knows \(waiter.id)") {
@@ -74,7 +74,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func aReleaseTellsTheFirstInLine(kind: StoreKind) async throws {
+  func aReleaseWakesTheFirstWaiter(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "told")
     let turns = Observed(0)
@@ -82,7 +82,7 @@ import Testing
       defer { group.cancelAll() }
       group.addTask { await store.watchLine(key, Waiter(id: "a1")) { turns.update { $0 += 1 } } }
       try await withDeadline(.seconds(60), "the first in line is told") {
-        // A release before the watch has begun may go unheard: then there is another.
+        // A release before the watch has started may be missed, so repeat it.
         while turns.current == 0 {
           let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
           let waiter = try await store.ask(key, Waiter(id: "a1"), expecting: 0)
@@ -97,7 +97,7 @@ import Testing
   }
 
   @Test(arguments: [StoreKind.memory, .oneServer, .etcd])
-  func aPlaceEndsWithItsWaiter(kind: StoreKind) async throws {
+  func aQueueEntryExpiresWithoutRenewal(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "silent")
     let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
@@ -107,7 +107,7 @@ import Testing
     try await store.leaveLine(key, first, deadline: later)
     _ = try await store.ask(key, second, expecting: 0)
     _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
-    // Who is not heard of any more is in nobody's way after a few seconds, and not before.
+    // An entry that is not renewed expires after a few seconds, and not earlier.
     try await waitUntil("a newcomer gets the lock") {
       try await Task.sleep(for: .milliseconds(250))
       return try await store.acquire(key, as: .pod("new"), ttl: .seconds(300), deadline: later)
@@ -119,7 +119,7 @@ import Testing
 }
 
 extension LockStore {
-  /// Asks as one who waits, and expects to have to.
+  /// Tries to acquire as a waiter, and expects the lock to be taken.
   func ask(
     _ key: NamespacedKey, _ waiter: Waiter, expecting ahead: Int? = nil,
     sourceLocation: SourceLocation = #_sourceLocation

@@ -5,16 +5,16 @@ import TestSupport
 import Testing
 
 /// Several replicas of a webhook, each with connections of its own.
-@Suite(.serialized) struct TakingTests {
+@Suite(.serialized) struct SemaphoreAcquisitionTests {
   private let key = NamespacedKey(namespace: "team", key: "taken")
 
-  /// - Parameter lockServers: 0: the lock is on the queue Redis too, under a prefix.
+  /// - Parameter lockServers: With 0, the lock is on the semaphore's Redis server, under a prefix.
   private func withReplicas(
     _ count: Int, lockServers: Int = 1, clock: any MonotonicTime = SystemTime(),
     _ body: ([Semaphore], QueueRedis, Cluster) async throws -> Void
   ) async throws {
-    let locks = Array(repeating: RedlockStore.Configuration.patient, count: count)
-    let queues = Array(repeating: RedisSemaphoreStore.Configuration.patient, count: count)
+    let locks = Array(repeating: RedlockStore.Configuration.withoutTimeout, count: count)
+    let queues = Array(repeating: RedisSemaphoreStore.Configuration.withoutTimeout, count: count)
     try await withCluster(lockServers, stores: locks) { cluster in
       try await withQueue(stores: queues) { queue in
         let replicas = zip(queue.stores, cluster.stores).map {
@@ -26,7 +26,7 @@ import Testing
   }
 
   @Test(arguments: [1, 3])
-  func aHundredAtOnceWithAHundredPermitsAreAllGranted(lockServers: Int) async throws {
+  func aHundredConcurrentCallersGetAHundredPermits(lockServers: Int) async throws {
     try await withReplicas(2, lockServers: lockServers) { replicas, queue, cluster in
       let key = key
       let results = await withTaskGroup { group in
@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  @Test func ofManyExactlyAsManyAsThereArePermitsAreGranted() async throws {
+  @Test func exactlyLengthCallersAreGranted() async throws {
     try await withReplicas(3) { replicas, queue, _ in
       let key = key
       for length in [1, 2, 7] {
@@ -59,7 +59,7 @@ import Testing
         #expect(results.compactMap(\.error).isEmpty)
         let tokens = results.compactMap(\.token)
         #expect(tokens.count == length)
-        // Those who got none are told the truth.
+        // Refused callers get accurate counts.
         #expect(
           results.compactMap { try? $0.get().counts?.numbers }
             .allSatisfy { $0 == [length, 0, length] })
@@ -71,7 +71,7 @@ import Testing
     }
   }
 
-  @Test func permitsGoFromHandToHand() async throws {
+  @Test func releasedPermitsAreAcquiredAgain() async throws {
     try await withReplicas(2) { replicas, queue, _ in
       let key = key
       let holders = Observed((now: 0, most: 0))
@@ -101,7 +101,7 @@ import Testing
     }
   }
 
-  @Test func theLastLengthCounts() async throws {
+  @Test func theLastRequestedLengthWins() async throws {
     try await withReplicas(2) { replicas, queue, _ in
       #expect(try await replicas[0].take(key, 1).token != nil)
       #expect(try await replicas[1].take(key, 1).counts?.numbers == [1, 0, 1])
@@ -118,14 +118,14 @@ import Testing
     try await withReplicas(1) { replicas, queue, _ in
       let first = try #require(try await replicas[0].take(key, 1, as: .pod("a", uid: "u1")).token)
       #expect(try await replicas[0].take(key, 1).token == nil)
-      // Until its first heartbeat the lifetime that was asked for counts.
+      // The requested lifetime applies until the first heartbeat.
       try await queue.age(key, by: .seconds(61))
       #expect(try await replicas[0].take(key, 1, as: .pod("b", uid: "u2")).token != nil)
       #expect(try await queue.store.heartbeat(key, first, as: .pod("a", uid: "u1")).isLost)
     }
   }
 
-  // MARK: Somebody else has the lock
+  // MARK: Another client holds the lock
 
   @Test func aLockWhoseHolderCrashedIsWaitedFor() async throws {
     try await withReplicas(2) { replicas, _, cluster in
@@ -144,7 +144,7 @@ import Testing
   }
 
   @Test func atTheDeadlineTheHolderOfTheLockIsNamed() async throws {
-    try await withReplicas(1, clock: OversleepingTime()) { replicas, queue, cluster in
+    try await withReplicas(1, clock: JumpingTime()) { replicas, queue, cluster in
       _ = try await cluster.stores[0].take(
         key, as: Holder(pod: "", owner: "somebody", since: 1), ttl: .seconds(600))
       let error = try await semaphoreError {
@@ -154,7 +154,7 @@ import Testing
       #expect(error.description.contains("somebody") && error.description.contains("\(key)"))
       #expect((400...600).contains { error.description.contains("frees itself in \($0) s") })
       #expect(try await queue.store.counts(key).length == nil)
-      // What another implementation took is waited for as well.
+      // A lock of another implementation is waited for too.
       try await cluster.direct[0].ask("SET", "\(key)", "bare-token")
       let other = try await semaphoreError {
         try await replicas[0].take(key, 3)
@@ -179,9 +179,9 @@ import Testing
     }
   }
 
-  // MARK: Servers in trouble
+  // MARK: Server failures
 
-  @Test func storesThatAreAwayAreNamedAndNothingIsLeft() async throws {
+  @Test func unavailableStoresAreReportedAndNothingLeaks() async throws {
     try await withReplicas(1) { replicas, queue, cluster in
       let key = key
       _ = try await queue.store.settle(key, 5)
@@ -211,7 +211,7 @@ import Testing
     }
   }
 
-  @Test func takesCancelledAtAnyMomentLeaveNothing() async throws {
+  @Test func acquisitionsCancelledAtAnyMomentLeaveNothing() async throws {
     try await withReplicas(2) { replicas, queue, cluster in
       let key = key
       for yields in stride(from: 0, to: 400, by: Soak.size(16, soaking: 4)) {

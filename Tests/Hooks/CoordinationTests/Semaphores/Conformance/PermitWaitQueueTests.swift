@@ -3,9 +3,9 @@ import Core
 import LocalServers
 import Testing
 
-@Suite(.sharedQueues) struct PermitLineTests {
+@Suite(.sharedQueues) struct PermitWaitQueueTests {
   @Test(arguments: SemaphoreKind.allCases)
-  func freePermitsAreForThoseWhoWait(kind: SemaphoreKind) async throws {
+  func freePermitsAreReservedForWaiters(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "line")
     let tokens = [
@@ -24,7 +24,7 @@ import Testing
     try await store.leaveLine(key, first, deadline: later)
     _ = try await store.join(key, "b1", expecting: 0)
 
-    // With more free ones than there are who wait, newcomers get the others.
+    // Free permits beyond the number of waiters are available to other callers.
     _ = try await store.settle(key, 4)
     #expect(try await store.pop(key, 4) != nil)
     #expect(try await store.pop(key, 4) == nil)
@@ -32,7 +32,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func whoWaitsIsToldOfAFreePermit(kind: SemaphoreKind) async throws {
+  func aFreePermitWakesAWaiter(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "told")
     let turns = Observed(0)
@@ -40,7 +40,7 @@ import Testing
       defer { group.cancelAll() }
       group.addTask { await store.watchLine(key, Waiter(id: "a1")) { turns.update { $0 += 1 } } }
       try await withDeadline(.seconds(60), "who waits is told") {
-        // A release before the watch has begun may go unheard: then there is another.
+        // A release before the watch has started may be missed, so repeat it.
         while turns.current == 0 {
           let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
           let waiter = try await store.join(key, "a1", expecting: 0)

@@ -5,8 +5,8 @@ import Testing
 
 @testable import Coordination
 
-/// Callers that come at the same time in one process.
-@Suite struct SharedPassTests {
+/// Concurrent callers in one process.
+@Suite struct RequestCoalescerTests {
   private let key = NamespacedKey(namespace: "team", key: "shared")
   private let store = GatedStore()
   private let locks = MemoryLockStore(time: time)
@@ -40,7 +40,7 @@ import Testing
     #expect(try await locks.release(key, token: token, podUID: nil, deadline: later))
   }
 
-  @Test func whoComesWhileAPassIsUnderWaySharesTheNext() async throws {
+  @Test func callersDuringAReconciliationShareTheNextOne() async throws {
     store.state.update { $0.isOpen = false }
     let leader = caller(60)
     try await asked(1)
@@ -52,12 +52,12 @@ import Testing
     store.state.update { $0.isOpen = true }
     #expect(await leader.value.token != nil)
     for other in others { #expect(await other.value.token != nil) }
-    // The last one's length counts.
+    // The last caller's length wins.
     #expect(store.state.current.asked == [60, 110])
     #expect(try await store.counts(key).numbers == [110, 59, 51])
   }
 
-  @Test func whoComesWhileTheLockIsWaitedForSharesThePass() async throws {
+  @Test func callersDuringTheLockWaitJoinTheBatch() async throws {
     let token = try await holdLock()
     let leader = caller(10)
     try await follow(0)
@@ -82,10 +82,10 @@ import Testing
     #expect(await leader.value.token != nil)
   }
 
-  // MARK: Leaders that give up
+  // MARK: Leader timeouts and cancellation
 
   @Test(arguments: [true, false])
-  func aCancelledLeaderHandsOn(whileSettling: Bool) async throws {
+  func aCancelledLeaderPromotesAFollower(whileSettling: Bool) async throws {
     let token = whileSettling ? nil : try await holdLock()
     store.state.update { $0.isOpen = false }
     let leader = caller()
@@ -101,7 +101,7 @@ import Testing
     #expect(try await locks.isFree(key))
   }
 
-  @Test func aLeaderAtItsDeadlineHandsOn() async throws {
+  @Test func aTimedOutLeaderPromotesAFollower() async throws {
     let token = try await holdLock()
     let leader = caller(deadline: clock.now + .seconds(10))
     try await follow(0)
@@ -114,7 +114,7 @@ import Testing
     for other in others { #expect(await other.value.token != nil) }
   }
 
-  @Test func aStoreThatFailsFailsEverybodyWhoWaited() async throws {
+  @Test func aStoreFailureFailsAllFollowers() async throws {
     store.state.update {
       $0.isOpen = false
       $0.failures = [
@@ -149,7 +149,7 @@ import Testing
     for other in others { #expect(await other.value.token != nil) }
   }
 
-  // MARK: Followers that give up
+  // MARK: Follower timeouts and cancellation
 
   @Test func aCancelledFollowerLeavesTheOthersAlone() async throws {
     store.state.update { $0.isOpen = false }
@@ -180,7 +180,7 @@ import Testing
     #expect(await leader.value.token != nil)
   }
 
-  @Test func aFollowerAtItsDeadlineIsToldWhoHasTheLock() async throws {
+  @Test func aTimedOutFollowerLearnsTheLockOwner() async throws {
     let token = try await holdLock()
     let leader = caller()
     // The leader has then seen who holds the lock.
@@ -194,7 +194,7 @@ import Testing
     #expect(await leader.value.token != nil)
   }
 
-  @Test func followersThatBecomeLeadersWithoutTimeHandOnTo() async throws {
+  @Test func promotedFollowersThatTimeOutPromoteTheNext() async throws {
     let token = try await holdLock()
     var callers: [Task<Result<Semaphore.Take, SemaphoreError>, Never>] = []
     for place in 0...10 {

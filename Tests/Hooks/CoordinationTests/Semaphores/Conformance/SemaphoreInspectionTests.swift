@@ -2,11 +2,11 @@ import Coordination
 import TestSupport
 import Testing
 
-@Suite(.sharedQueues) struct SemaphoreLookingTests {
+@Suite(.sharedQueues) struct SemaphoreInspectionTests {
   @Test(arguments: SemaphoreKind.allCases)
-  func keysWithOddCharactersAreKeysLikeOthers(kind: SemaphoreKind) async throws {
+  func keysMayContainSpecialCharacters(kind: SemaphoreKind) async throws {
     let store = try store(kind)
-    let keys = LookingTests.oddKeys.map { NamespacedKey(namespace: "odd", key: $0) }
+    let keys = LockInspectionTests.oddKeys.map { NamespacedKey(namespace: "odd", key: $0) }
     var tokens: [NamespacedKey: Token] = [:]
     for key in keys { tokens[key] = try await store.permit(key, of: 1, as: .pod(key.key)) }
     let listed = try await store.keys(deadline: later).filter { $0.namespace == "odd" }
@@ -22,7 +22,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func holdersAreListedBySilence(kind: SemaphoreKind) async throws {
+  func holdersAreListedByHeartbeatAge(kind: SemaphoreKind) async throws {
     let subject = try subject(kind)
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "by-silence")
@@ -31,7 +31,8 @@ import Testing
       tokens.append(try await store.permit(key, of: 9, as: .pod("p\(pod)", uid: "p\(pod)")))
       try await subject.pass(store.staleAfter * 0.1, key)
     }
-    // etcd measures silence on its own clock, in whole seconds, so the order changes with a delay.
+    // etcd measures heartbeat age in whole seconds on its own clock, so the order changes with a
+    // delay.
     let permits = try await eventually("the last heartbeat is listed last") {
       [tokens] () -> [Permit]? in
       if kind.usesLeases { try await Task.sleep(for: .milliseconds(250)) }
@@ -51,7 +52,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func holdersWithOddNamesAreShownAsTheyAre(kind: SemaphoreKind) async throws {
+  func holderNamesMayContainSpecialCharacters(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "odd-holder")
     let holder = Holder(
@@ -63,7 +64,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func allOfManyHoldersAreListed(kind: SemaphoreKind) async throws {
+  func holdersAreListedAcrossPages(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "many")
     // A page has 1,000 entries. `EtcdSemaphoreLayoutTests` fills etcd's pages more cheaply.
@@ -110,7 +111,7 @@ import Testing
   }
 
   @Test(arguments: SemaphoreKind.allCases)
-  func aStoreThatWorksSaysSo(kind: SemaphoreKind) async throws {
+  func aHealthyStorePassesItsChecks(kind: SemaphoreKind) async throws {
     try await store(kind).check(deadline: later)
   }
 }

@@ -5,8 +5,8 @@ import Synchronization
 import TestSupport
 import Testing
 
-/// TLS, and users with passwords.
-@Suite(.timeLimit(.minutes(5))) struct EntryTests {
+/// TLS and password authentication.
+@Suite(.timeLimit(.minutes(5))) struct TLSAndAuthenticationTests {
   @Test(arguments: ["127.0.0.1", "localhost"])
   func namesAndAddressesAreVerified(host: String) async throws {
     try await withTLSServer { server, certificates in
@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test func clientsShowTheirCertificate() async throws {
+  @Test func clientsPresentTheirCertificate() async throws {
     try await withTLSServer(requiresClientCertificate: true) { server, certificates in
       let tls = EtcdTLS(authorityFile: certificates.authorityPath)
       try await expectFailure(server, tls, "")
@@ -36,7 +36,7 @@ import Testing
     }
   }
 
-  @Test func aStrangersCertificateIsRefused() async throws {
+  @Test func anUntrustedCertificateIsRejected() async throws {
     try await withTLSServer { server, _ in
       try await withLocalProcesses { processes in
         let stranger = try TestCertificates(directory: processes.newDirectory("stranger"))
@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  @Test func faultyFilesAreNamed() async throws {
+  @Test func invalidTLSFilesAreReported() async throws {
     try await withTLSServer { server, certificates in
       try await expectFailure(
         server, EtcdTLS(authorityFile: "/no/such/ca.crt"),
@@ -74,11 +74,11 @@ import Testing
   }
 
   @Test(arguments: EtcdVersion.allCases)
-  func usersEnterWithTheirPassword(version: EtcdVersion) async throws {
+  func usersAuthenticateWithTheirPassword(version: EtcdVersion) async throws {
     try await withEtcdServers(count: 1, settings: version.settings()) { servers in
       let server = servers[0]
       let credentials = EtcdCredentials(username: "root", password: "secret")
-      // Credentials are no hindrance where nobody asks for them.
+      // Credentials are harmless if the cluster has authentication disabled.
       try await withClient([server], configure: { $0.credentials = credentials }) { client in
         try await client.put("key", "1")
       }
@@ -89,9 +89,9 @@ import Testing
 
       try await withClient([server], configure: { $0.credentials = credentials }) { client in
         #expect(try await client.value("key") == "1")
-        let grant = try await client.grantLease(ttl: .seconds(60), timeout: patience)
+        let grant = try await client.grantLease(ttl: .seconds(60), timeout: testTimeout)
         try await client.put("key", "2", lease: grant.lease)
-        #expect(try await client.keepAlive(grant.lease, timeout: patience).ttl == .seconds(60))
+        #expect(try await client.keepAlive(grant.lease, timeout: testTimeout).ttl == .seconds(60))
         let seen = Mutex(0)
         let revision = try await client.put("key", "3").header.revision
         try await client.watch(.key("key"), from: revision) { events in
@@ -99,7 +99,7 @@ import Testing
           return false
         }
         #expect(seen.withLock { $0 } == 1)
-        // Restarted, the server has forgotten the token.
+        // A restarted server has forgotten the auth token.
         try await server.restart()
         #expect(try await client.value("key") == "3")
       }
@@ -121,7 +121,7 @@ import Testing
   private func expectDenied(_ server: EtcdServer, _ credentials: EtcdCredentials?) async throws {
     try await withClient([server], configure: { $0.credentials = credentials }) { client in
       let error = await #expect(throws: EtcdError.self) {
-        try await client.get("key", timeout: patience)
+        try await client.get("key", timeout: testTimeout)
       }
       #expect(error?.kind == .denied, "\(error as Any)")
     }

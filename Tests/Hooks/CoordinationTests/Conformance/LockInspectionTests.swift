@@ -2,8 +2,8 @@ import Coordination
 import TestSupport
 import Testing
 
-@Suite(.sharedServers) struct LookingTests {
-  /// Keys that mean something to shells, patterns, paths or text.
+@Suite(.sharedServers) struct LockInspectionTests {
+  /// Keys with characters that are special in shells, patterns, paths or Unicode.
   static let oddKeys = [
     "*", "a*", "[ab]", "?", "\\", "\\*", "^", "a b", " ", "a/b", "a/", "/a", "//", "é", "e\u{301}",
     "\u{301}x", "鍵", "🔑", "\"", "'", "{a}", "a\nb", "a\r\nb", "\u{0}", "-", "_fence", "$", "%2F",
@@ -11,11 +11,11 @@ import Testing
   ]
 
   @Test(arguments: StoreKind.allCases)
-  func keysWithOddCharactersAreKeysLikeOthers(kind: StoreKind) async throws {
+  func keysMayContainSpecialCharacters(kind: StoreKind) async throws {
     let store = try store(kind)
     let keys = Self.oddKeys.map { NamespacedKey(namespace: "odd", key: $0) }
     var leases: [NamespacedKey: LockLease] = [:]
-    // All at once: none may meet another.
+    // Hold all at once, to show that none collide.
     for key in keys { leases[key] = try await store.take(key, as: .pod(key.key)) }
     #expect(leases.count == keys.count)
     let listed = try await store.keys(deadline: later).filter { $0.namespace == "odd" }
@@ -33,7 +33,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func aLockThatNeverWasIsFree(kind: StoreKind) async throws {
+  func anUnknownLockIsReportedAsFree(kind: StoreKind) async throws {
     let snapshot = try await store(kind).inspect(
       NamespacedKey(namespace: "team", key: "never"), podUID: "u1", deadline: later)
     #expect(snapshot.owner == nil)
@@ -42,7 +42,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func lookingShowsTheHolderAndChangesNothing(kind: StoreKind) async throws {
+  func inspectingShowsTheHolderAndChangesNothing(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "looked-at")
     let holder = Holder(
@@ -74,7 +74,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func aStoreThatWorksSaysSo(kind: StoreKind) async throws {
+  func aHealthyStorePassesItsChecks(kind: StoreKind) async throws {
     try await store(kind).check(deadline: later)
   }
 }

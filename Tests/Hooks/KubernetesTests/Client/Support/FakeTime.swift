@@ -2,7 +2,7 @@ import Kubernetes
 import Synchronization
 
 /// A clock on which only sleeping takes time.
-final class PlayedTime: Sendable {
+final class FakeTime: Sendable {
   private let state = Mutex<(now: Duration, naps: [Duration])>((.seconds(1000), []))
 
   var naps: [Duration] { state.withLock { $0.naps } }

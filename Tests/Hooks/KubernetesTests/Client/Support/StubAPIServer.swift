@@ -5,18 +5,18 @@ import NIOCore
 import NIOPosix
 import TestSupport
 
-/// An API server that gives prepared answers, in the order in which it is asked.
-final class PlayedAPI: Sendable {
-  enum Answer: Sendable {
+/// An API server that returns prepared responses in order.
+final class StubAPIServer: Sendable {
+  enum Response: Sendable {
     case json(Int, String)
-    /// A watch that says these lines and ends.
+    /// A watch that sends these lines and ends.
     case watch([String])
-    /// A watch that says these lines and goes on.
+    /// A watch that sends these lines and stays open.
     case open([String])
-    /// The connection ends without a word.
+    /// The connection closes without a response.
     case nothing
 
-    static func json(_ text: String) -> Answer { .json(200, text) }
+    static func json(_ text: String) -> Response { .json(200, text) }
   }
 
   private struct End: Error {}
@@ -29,24 +29,24 @@ final class PlayedAPI: Sendable {
     var line: String { String(head.prefix { $0 != "\r\n" }).replacing(" HTTP/1.1", with: "") }
   }
 
-  private let state: Observed<(answers: ArraySlice<Answer>, requests: [Request])>
+  private let state: Observed<(responses: ArraySlice<Response>, requests: [Request])>
 
-  private init(_ answers: [Answer]) { state = Observed((answers[...], [])) }
+  private init(_ responses: [Response]) { state = Observed((responses[...], [])) }
 
   var requests: [Request] { state.current.requests }
 
-  /// Waits until that many requests have come.
+  /// Waits until that many requests have arrived.
   func requests(_ count: Int) async throws -> [Request] {
     try await state.first { $0.requests.count >= count ? $0.requests : nil }
   }
 
-  /// Runs `body` with a client of a server that gives these answers.
+  /// Runs `body` with a client of a server that gives these responses.
   static func with<Result: Sendable>(
-    _ answers: [Answer], token: KubernetesAccess.Source? = nil,
+    _ responses: [Response], token: KubernetesAccess.Source? = nil,
     readFile: @escaping FileReader = { _ in [] },
-    _ body: (KubernetesClient, PlayedAPI) async throws -> Result
+    _ body: (KubernetesClient, StubAPIServer) async throws -> Result
   ) async throws -> Result {
-    let api = PlayedAPI(answers)
+    let api = StubAPIServer(responses)
     return try await withScriptedServer { connection in
       while true { try await api.serve(connection) }
     } _: { port in
@@ -63,11 +63,11 @@ final class PlayedAPI: Sendable {
     let head = try await connection.readHead()
     let length = ScriptedConnection.field("content-length", of: head).flatMap { Int($0) } ?? 0
     let body = String(buffer: try await connection.readBytes(length))
-    let answer = state.update { state in
+    let response = state.update { state in
       state.requests.append(Request(head: head, body: body))
-      return state.answers.popFirst()
+      return state.responses.popFirst()
     }
-    switch answer {
+    switch response {
     case .json(let status, let text):
       try await connection.write(
         "HTTP/1.1 \(status) Status\r\nContent-Length: \(text.utf8.count)\r\n\r\n\(text)")
@@ -76,12 +76,12 @@ final class PlayedAPI: Sendable {
       try await connection.write(Self.chunks(lines))
       try await connection.waitForEnd()
     case .nothing: throw End()
-    // Asked for more than was prepared.
+    // There are more requests than prepared responses.
     case nil: try await connection.waitForEnd()
     }
   }
 
-  /// Cut in the middle of lines, as servers do.
+  /// Splits the body in the middle of lines, as real servers do.
   private static func chunks(_ lines: [String]) -> String {
     let bytes = Array(lines.map { $0 + "\n" }.joined().utf8)
     var text = "HTTP/1.1 200 OK\r\nTransfer-Encoding: chunked\r\n\r\n"
