@@ -31,7 +31,7 @@ import Testing
         case .killed: try await servers[index].restart()
         case .paused: try servers[index].resume()
         }
-        try await waitUntil("the member is found well") { client.failingMembers.isEmpty }
+        try await waitUntil("the member recovers") { client.failingMembers.isEmpty }
         #expect(try await client.value("during/4") == "1")
       }
     }

@@ -40,14 +40,14 @@ package final class MemoryLockStore: LockStore {
   ) async throws(StoreError) -> LockAcquisition {
     let now = time.now
     return state.withLock { state in
-      let place = waiter.map {
+      let position = waiter.map {
         state.waitQueues[key, default: MemoryWaitQueue()].join($0, holder, now: now)
       }
       if let entry = state.live(key, at: now) {
-        return .taken(ownership(entry, place: place, at: now))
+        return .taken(ownership(entry, position: position, at: now))
       }
       let first = state.waitQueues[key]?.holders(now: now).first
-      if let first, place?.ahead != 0 { return .taken(.waiting(first, place: place)) }
+      if let first, position?.ahead != 0 { return .taken(.waiting(first, place: position)) }
       if let waiter { state.waitQueues[key]?.leave(waiter) }
       let token = Token.random()
       let fencingToken = (state.counters[key] ?? 0) + 1
@@ -155,8 +155,8 @@ package final class MemoryLockStore: LockStore {
   }
 
   private func ownership(
-    _ entry: Entry, place: Place? = nil, at now: Duration
+    _ entry: Entry, position: Place? = nil, at now: Duration
   ) -> LockOwnership {
-    LockOwnership(record: entry.record, timeLeft: entry.expiresAt - now, place: place)
+    LockOwnership(record: entry.record, timeLeft: entry.expiresAt - now, place: position)
   }
 }

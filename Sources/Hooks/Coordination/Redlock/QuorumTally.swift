@@ -52,9 +52,10 @@ struct QuorumTally {
   var isCertainlyNotOurs: Bool { members - free.count - others.count < quorum }
 
   /// The caller's position in the wait queue: the worst one that any server reported.
-  var place: Place? {
-    let places = others.compactMap(\.owner.place)
-    guard let ahead = places.map(\.ahead).max(), let arrival = places.map(\.arrival).max() else {
+  var position: Place? {
+    let positions = others.compactMap(\.owner.place)
+    guard let ahead = positions.map(\.ahead).max(), let arrival = positions.map(\.arrival).max()
+    else {
       return nil
     }
     return Place(ahead: ahead, arrival: arrival)

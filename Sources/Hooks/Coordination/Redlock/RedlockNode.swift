@@ -14,8 +14,8 @@ struct RedlockNode: Sendable {
   struct Snapshot: Sendable {
     let owner: LockOwnership?
     let counter: UInt64
-    let isOpened: Bool
-    let line: [Holder]
+    let hasStartRecord: Bool
+    let waiters: [Holder]
   }
 
   let server: RedisNode
@@ -36,23 +36,25 @@ struct RedlockNode: Sendable {
     let reply = try await server.run(
       RedlockScripts.acquire, [keys.lock, keys.fence] + keys.waitQueue.all, arguments, timeout)
     guard let parts = reply.array, parts.count >= 4 else { return vote(reply) }
-    let place = waiter == nil ? nil : Place(ahead: parts[parts.count - 2], arrival: parts.last)
+    let position = waiter == nil ? nil : Place(ahead: parts[parts.count - 2], arrival: parts.last)
     if parts[0].integer == 2 {
-      return .others(.waiting(parts[1].string.flatMap(Holder.init(parsing:)), place: place))
+      return .others(.waiting(parts[1].string.flatMap(Holder.init(parsing:)), place: position))
     }
-    return .others(ownership(parts[1].string ?? "", parts[2], place: place))
+    return .others(ownership(parts[1].string ?? "", parts[2], position: position))
   }
 
-  func leaveLine(
+  func leaveWaitQueue(
     _ keys: RedlockKeys, _ waiter: Waiter, timeout: Duration
   ) async throws(RedisError) {
     _ = try await server.run(
-      RedlockScripts.leaveLine, [keys.lock] + keys.waitQueue.all, [waiter.id, keys.waitQueue.wake],
+      RedlockScripts.leaveWaitQueue, [keys.lock] + keys.waitQueue.all,
+      [waiter.id, keys.waitQueue.wake],
       timeout)
   }
 
   func extend(
-    _ keys: RedlockKeys, record: LockRecord, podUID: String, fencingToken: UInt64?, isOpened: Bool,
+    _ keys: RedlockKeys, record: LockRecord, podUID: String, fencingToken: UInt64?,
+    hasStartRecord: Bool,
     ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Vote {
     vote(
@@ -61,7 +63,7 @@ struct RedlockNode: Sendable {
         [
           record.token.text, podUID, record.text, milliseconds(ttl),
           milliseconds(ttl + RedlockKeys.retention), String(fencingToken ?? 0),
-          isOpened ? record.token.text : "",
+          hasStartRecord ? record.token.text : "",
         ], timeout))
   }
 
@@ -78,29 +80,29 @@ struct RedlockNode: Sendable {
   /// - Parameter stale: A token that may be overwritten.
   /// - Returns: Whether the lock was written.
   func restore(
-    _ keys: RedlockKeys, record: LockRecord, podUID: String, counter: UInt64, isOpened: Bool,
+    _ keys: RedlockKeys, record: LockRecord, podUID: String, counter: UInt64, hasStartRecord: Bool,
     replacing stale: Token?, ttl: Duration, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
       RedlockScripts.restore, [keys.lock, keys.fence, keys.startRecord(of: podUID)],
       [
         record.text, milliseconds(ttl), String(counter),
-        milliseconds(ttl + RedlockKeys.retention), isOpened ? record.token.text : "",
+        milliseconds(ttl + RedlockKeys.retention), hasStartRecord ? record.token.text : "",
         stale?.text ?? "",
       ], timeout)
     return reply.integer == 1
   }
 
-  func recordOpened(
+  func writeStartRecord(
     _ keys: RedlockKeys, token: Token, podUID: String, timeout: Duration
   ) async throws(RedisError) -> Bool {
     let reply = try await server.run(
-      RedlockScripts.recordOpened, [keys.lock, keys.startRecord(of: podUID)],
+      RedlockScripts.writeStartRecord, [keys.lock, keys.startRecord(of: podUID)],
       [token.text, podUID, milliseconds(RedlockKeys.retention)], timeout)
     return reply.integer == 1
   }
 
-  func forgetOpened(
+  func deleteStartRecord(
     _ keys: RedlockKeys, podUID: String, timeout: Duration
   ) async throws(RedisError) {
     _ = try await server.send(RESPCommand("DEL", .string(keys.startRecord(of: podUID))), timeout)
@@ -124,13 +126,13 @@ struct RedlockNode: Sendable {
       [keys.lock, keys.fence, keys.startRecord(of: podUID ?? "")] + keys.waitQueue.all, [], timeout)
     let parts = reply.array ?? []
     guard parts.count == 5 else {
-      return Snapshot(owner: nil, counter: 0, isOpened: false, line: [])
+      return Snapshot(owner: nil, counter: 0, hasStartRecord: false, waiters: [])
     }
     return Snapshot(
       owner: parts[1].integer == -2 ? nil : ownership(parts[0].string ?? "", parts[1]),
       counter: parts[2].integer.flatMap { UInt64(exactly: $0) } ?? 0,
-      isOpened: !(parts[3].string ?? "").isEmpty,
-      line: parts[4].holders)
+      hasStartRecord: !(parts[3].string ?? "").isEmpty,
+      waiters: parts[4].holders)
   }
 
   func ping(timeout: Duration) async throws(RedisError) { try await server.ping(timeout: timeout) }
@@ -145,12 +147,12 @@ struct RedlockNode: Sendable {
   }
 
   private func ownership(
-    _ value: String, _ ttl: RESPValue, place: Place? = nil
+    _ value: String, _ ttl: RESPValue, position: Place? = nil
   ) -> LockOwnership {
     let milliseconds = ttl.integer ?? -1
     return LockOwnership(
       record: LockRecord(parsing: value),
-      timeLeft: milliseconds < 0 ? nil : .milliseconds(milliseconds), place: place)
+      timeLeft: milliseconds < 0 ? nil : .milliseconds(milliseconds), place: position)
   }
 }
 

@@ -7,7 +7,7 @@ import Redis
 enum RedlockScripts {
   /// Every script; ``RedisStoreCheck`` verifies that their commands are allowed.
   static let all: [RedisScript] = [
-    acquire, leaveLine, extend, raiseCounter, restore, recordOpened, release, inspect,
+    acquire, leaveWaitQueue, extend, raiseCounter, restore, writeStartRecord, release, inspect,
   ]
 
   /// Defines `owns(value, token, uid)`: whether a lock has this token and is unbound or bound to
@@ -54,8 +54,8 @@ enum RedlockScripts {
         """)
 
   /// KEYS: lock, wait queue. ARGV: waiter ID, prefix of the wakeup lists.
-  static let leaveLine = RedisScript(
-    name: "leaveLine",
+  static let leaveWaitQueue = RedisScript(
+    name: "leaveWaitQueue",
     source: "local arrivals, seen, names = KEYS[2], KEYS[3], KEYS[4]\n"
       + RedisWaitQueueScripts.prelude + """
         leave(ARGV[1])
@@ -139,8 +139,8 @@ enum RedlockScripts {
   ///
   /// - KEYS: lock, record. ARGV: token, Pod UID, record TTL in ms.
   /// - Returns: 1, or 0 if the lock is not bound to this token and Pod.
-  static let recordOpened = RedisScript(
-    name: "recordOpened",
+  static let writeStartRecord = RedisScript(
+    name: "writeStartRecord",
     source: """
       local current = redis.call('GET', KEYS[1])
       if not current then return 0 end

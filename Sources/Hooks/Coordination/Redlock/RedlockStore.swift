@@ -149,7 +149,7 @@ package final class RedlockStore: LockStore {
     case .others(let owner):
       let owner = LockOwnership(
         record: owner.record, timeLeft: owner.timeLeft, isWaiting: owner.isWaiting,
-        place: tally.place)
+        place: tally.position)
       return (.taken(owner), tally)
     case .split: return (.split, tally)
     case .ours, .unavailable, nil: return (.unavailable, tally)
@@ -192,7 +192,7 @@ package final class RedlockStore: LockStore {
     let keys = keys(of: key)
     let timeout = timeout(until: deadline)
     let tally = await vote { node throws(RedisError) in
-      try await node.leaveLine(keys, waiter, timeout: timeout)
+      try await node.leaveWaitQueue(keys, waiter, timeout: timeout)
       return .free
     }
     if tally.free.count < quorum { throw unavailable(tally, key) }
@@ -236,7 +236,7 @@ package final class RedlockStore: LockStore {
     let tally = await vote { node throws(RedisError) in
       try await node.extend(
         keys, record: record, podUID: podUID, fencingToken: lease.fencingToken,
-        isOpened: lease.isOpened, ttl: ttl, timeout: timeout)
+        hasStartRecord: lease.isOpened, ttl: ttl, timeout: timeout)
     }
     guard tally.ours.count >= quorum else {
       if tally.isCertainlyNotOurs || tally.majorityOwner != nil {
@@ -253,7 +253,7 @@ package final class RedlockStore: LockStore {
     guard let fencingToken, validUntil > time.now else { throw unavailable(tally, key) }
     let stale = staleTokens(tally, key, since: start)
     await restore(
-      keys, record, podUID: podUID, counter: fencingToken, isOpened: lease.isOpened, ttl: ttl,
+      keys, record, podUID: podUID, counter: fencingToken, hasStartRecord: lease.isOpened, ttl: ttl,
       on: tally.free.map { ($0, nil) } + stale, deadline: deadline)
     return .extended(
       LockLease(token: lease.token, fencingToken: fencingToken, validUntil: validUntil))
@@ -275,7 +275,8 @@ package final class RedlockStore: LockStore {
 
   /// Writes the lock to servers that lack it, so that the quorum does not erode.
   private func restore(
-    _ keys: RedlockKeys, _ record: LockRecord, podUID: String, counter: UInt64, isOpened: Bool,
+    _ keys: RedlockKeys, _ record: LockRecord, podUID: String, counter: UInt64,
+    hasStartRecord: Bool,
     ttl: Duration, on targets: [(node: Int, stale: Token?)], deadline: Duration
   ) async {
     if targets.isEmpty { return }
@@ -285,7 +286,8 @@ package final class RedlockStore: LockStore {
         group.addTask {
           do throws(RedisError) {
             let isRestored = try await nodes[node].restore(
-              keys, record: record, podUID: podUID, counter: counter, isOpened: isOpened,
+              keys, record: record, podUID: podUID, counter: counter,
+              hasStartRecord: hasStartRecord,
               replacing: stale, ttl: ttl, timeout: timeout)
             if isRestored, stale != nil {
               self.logger.notice(
@@ -310,7 +312,7 @@ package final class RedlockStore: LockStore {
     let timeout = timeout(until: deadline)
     let tally = await vote(
       { node throws(RedisError) in
-        try await node.recordOpened(keys, token: token, podUID: podUID, timeout: timeout)
+        try await node.writeStartRecord(keys, token: token, podUID: podUID, timeout: timeout)
           ? .ours(counter: 0) : .free
       }, until: { $0.ours.count >= $0.quorum || $0.isCertainlyNotOurs })
     if tally.ours.count >= quorum { return true }
@@ -324,7 +326,7 @@ package final class RedlockStore: LockStore {
     let keys = keys(of: key)
     let timeout = timeout(until: deadline)
     let tally = await vote { node throws(RedisError) in
-      try await node.forgetOpened(keys, podUID: podUID, timeout: timeout)
+      try await node.deleteStartRecord(keys, podUID: podUID, timeout: timeout)
       return .free
     }
     // Without a quorum, a later read could still find the record.
@@ -388,9 +390,9 @@ package final class RedlockStore: LockStore {
     return LockSnapshot(
       owner: owners.majorityOwner,
       fencingToken: snapshots.map(\.value.counter).max() ?? 0,
-      isOpened: snapshots.contains { $0.value.isOpened },
+      isOpened: snapshots.contains { $0.value.hasStartRecord },
       // The newest waiters may not have reached every server yet.
-      line: snapshots.map(\.value.line).max { $0.count < $1.count } ?? [])
+      line: snapshots.map(\.value.waiters).max { $0.count < $1.count } ?? [])
   }
 
   package func check(deadline: Duration) async throws(StoreError) {

@@ -16,7 +16,7 @@ struct MemorySemaphore: Sendable {
   private static let day = Duration.seconds(24 * 3600)
 
   private(set) var length: Int?
-  private(set) var queue = 0
+  private(set) var available = 0
   /// Permits in flight.
   private var entries: [Token: Entry] = [:]
   private var tombstones: [Token: Tombstone] = [:]
@@ -25,12 +25,12 @@ struct MemorySemaphore: Sendable {
   private var lost = 0
   private var overLength = Duration.zero
 
-  var isInUse: Bool { queue > 0 || !entries.isEmpty }
+  var isInUse: Bool { available > 0 || !entries.isEmpty }
 
-  mutating func settle(length: Int, staleAfter: Duration, now: Duration) {
+  mutating func reconcile(length: Int, staleAfter: Duration, now: Duration) {
     reclaim(staleAfter: staleAfter, now: now)
     self.length = length
-    queue = max(0, length - entries.count)
+    available = max(0, length - entries.count)
   }
 
   private mutating func reclaim(staleAfter: Duration, now: Duration) {
@@ -59,9 +59,9 @@ struct MemorySemaphore: Sendable {
   mutating func pop(
     length: Int, ahead: Int?, as holder: Holder, lastHeartbeat: Duration, now: Duration
   ) -> Token? {
-    let free = min(length - entries.count, queue)
+    let free = min(length - entries.count, available)
     guard free > ahead ?? waitQueue.holders(now: now).count, free > 0 else { return nil }
-    queue -= 1
+    available -= 1
     let token = Token.uuid()
     entries[token] = Entry(holder: holder, lastHeartbeat: lastHeartbeat)
     let notRetaken = tombstones.filter { $0.value.retakenAt == nil }
@@ -90,7 +90,7 @@ struct MemorySemaphore: Sendable {
     }
     guard entry.holder.isAvailable(to: podUID) else { return false }
     entries[token] = nil
-    if length.map({ queue + entries.count < $0 }) ?? true { queue += 1 }
+    if length.map({ available + entries.count < $0 }) ?? true { available += 1 }
     return true
   }
 
@@ -109,7 +109,7 @@ struct MemorySemaphore: Sendable {
   func counts(staleAfter: Duration, now: Duration) -> SemaphoreCounts {
     let oldest = entries.min { $0.value.lastHeartbeat < $1.value.lastHeartbeat }
     return SemaphoreCounts(
-      length: length, queue: queue, inFlight: entries.count,
+      length: length, queue: available, inFlight: entries.count,
       stale: entries.values.count { $0.lastHeartbeat < now - staleAfter },
       waiting: waitQueue.holders(now: now).count,
       oldest: oldest.map { permit($0.key, $0.value, now: now) }, reclaimed: reclaimed, lost: lost,

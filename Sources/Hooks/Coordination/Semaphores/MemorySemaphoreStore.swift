@@ -19,7 +19,7 @@ package final class MemorySemaphoreStore: SemaphoreStore {
   ) async throws(StoreError) -> SemaphoreCounts {
     let now = time.now
     return update(key) { semaphore in
-      semaphore.settle(length: length, staleAfter: staleAfter, now: now)
+      semaphore.reconcile(length: length, staleAfter: staleAfter, now: now)
       return semaphore.counts(staleAfter: staleAfter, now: now)
     }
   }

@@ -61,16 +61,16 @@ package final class Semaphore: Sendable {
     _ key: NamespacedKey, length: Int, lockTime: Duration, as holder: Holder, lifetime: Duration,
     ahead: Int? = nil, deadline: Duration
   ) async throws(SemaphoreError) -> Take {
-    let batch = try await settle(key, length: length, lockTime: lockTime, deadline: deadline)
+    let batch = try await reconcile(key, length: length, lockTTL: lockTime, deadline: deadline)
     // Release the lock concurrently with taking the permit.
     async let unlocked: Void = unlock(
       key, batch.lock, until: min(deadline, time.now + Self.unlockTimeout))
     do throws(SemaphoreError) {
-      let take = try await take(
+      let result = try await popPermit(
         key, length: length, after: batch.counts, ahead: ahead, as: holder, lifetime: lifetime,
         deadline: deadline)
       await unlocked
-      return take
+      return result
     } catch {
       await unlocked
       throw error
@@ -81,12 +81,12 @@ package final class Semaphore: Sendable {
   package func resize(
     _ key: NamespacedKey, to length: Int, lockTime: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> SemaphoreCounts {
-    let batch = try await settle(key, length: length, lockTime: lockTime, deadline: deadline)
+    let batch = try await reconcile(key, length: length, lockTTL: lockTime, deadline: deadline)
     await unlock(key, batch.lock, until: deadline)
     return batch.counts
   }
 
-  private func take(
+  private func popPermit(
     _ key: NamespacedKey, length: Int, after counts: SemaphoreCounts, ahead: Int?,
     as holder: Holder, lifetime: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> Take {
@@ -114,15 +114,15 @@ package final class Semaphore: Sendable {
   // MARK: Reconciling
 
   /// - Returns: The counts, and the lock's token if this call was the leader and must release it.
-  private func settle(
-    _ key: NamespacedKey, length: Int, lockTime: Duration, deadline: Duration
+  private func reconcile(
+    _ key: NamespacedKey, length: Int, lockTTL: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> (counts: SemaphoreCounts, lock: Token?) {
     switch await coalescer.role(of: key, length: length, deadline: deadline) {
     case .follower(let result): return (try result.get(), nil)
     case .leader: break
     }
     do throws(SemaphoreError) {
-      let lock = try await lock(key, for: lockTime, deadline: deadline)
+      let lock = try await lock(key, for: lockTTL, deadline: deadline)
       do throws(StoreError) {
         let counts = try await store.settle(
           key, length: coalescer.closeBatch(key) ?? length, deadline: deadline)
@@ -151,7 +151,7 @@ package final class Semaphore: Sendable {
 
   /// Acquires the semaphore's lock, retrying while another client holds it.
   private func lock(
-    _ key: NamespacedKey, for lockTime: Duration, deadline: Duration
+    _ key: NamespacedKey, for lockTTL: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> Token {
     let holder = Holder(pod: "", owner: name, since: Glibc.time(nil))
     var backoff = Self.lockBackoff
@@ -159,7 +159,7 @@ package final class Semaphore: Sendable {
     while true {
       do throws(StoreError) {
         let acquisition = try await locks.acquire(
-          key, as: holder, ttl: lockTime, deadline: deadline)
+          key, as: holder, ttl: lockTTL, deadline: deadline)
         switch acquisition {
         case .granted(let lease): return lease.token
         case .taken(let other): owner = other

@@ -17,39 +17,39 @@ import Testing
       try await cluster.spread(held, key, of: .pod("holder", uid: "u0"))
     }
     var waiters = ["a", "b", "c"].map { Waiter(id: "\($0)1") }
-    for place in waiters.indices {
-      waiters[place] = try await store.ask(key, waiters[place], expecting: place)
-      if kind == .threeServers { try await spread(waiters[place], key) }
+    for index in waiters.indices {
+      waiters[index] = try await store.enqueue(key, waiters[index], expecting: index)
+      if kind == .threeServers { try await spread(waiters[index], key) }
     }
     let line = try await store.inspect(key, podUID: nil, deadline: later).line
     #expect(line.map(\.pod) == ["a1", "b1", "c1"])
 
     var holder = Holder.pod("holder", uid: "u0")
-    for place in waiters.indices {
+    for index in waiters.indices {
       #expect(
         try await store.release(key, token: held.token, podUID: holder.podUID, deadline: later))
       // The lock is free, but only the first waiter may take it.
       let newcomer = try await store.acquire(
         key, as: .pod("new"), ttl: .seconds(300), deadline: later)
       #expect(newcomer.owner?.isWaiting == true)
-      #expect(newcomer.owner?.record.holder?.pod == waiters[place].id)
-      if place < 2 {
-        let last = try await store.ask(key, waiters[2], expecting: 2 - place)
+      #expect(newcomer.owner?.record.holder?.pod == waiters[index].id)
+      if index < 2 {
+        let last = try await store.enqueue(key, waiters[2], expecting: 2 - index)
         #expect(last.arrival == waiters[2].arrival)
       }
-      holder = .pod(waiters[place].id, uid: waiters[place].id)
-      let answer = try await store.acquire(
-        key, as: holder, ttl: .seconds(300), waiter: waiters[place], deadline: later)
-      let lease = try #require(answer.lease)
+      holder = .pod(waiters[index].id, uid: waiters[index].id)
+      let result = try await store.acquire(
+        key, as: holder, ttl: .seconds(300), waiter: waiters[index], deadline: later)
+      let lease = try #require(result.lease)
       #expect(lease.fencingToken > held.fencingToken)
       held = lease
       if kind == .threeServers {
         // The third server may have missed the request and would keep the entry for a few seconds.
-        #expect(try await servers(knowing: waiters[place], key) <= 1)
-        try await store.leaveLine(key, waiters[place], deadline: later)
+        #expect(try await servers(knowing: waiters[index], key) <= 1)
+        try await store.leaveLine(key, waiters[index], deadline: later)
       }
     }
-    try await waitUntil("nobody is in line") {
+    try await waitUntil("the wait queue is empty") {
       try await store.inspect(key, podUID: nil, deadline: later).line.isEmpty
     }
   }
@@ -58,7 +58,7 @@ import Testing
   private func spread(_ waiter: Waiter, _ key: NamespacedKey) async throws {
     let store = try store(.threeServers)
     try await waitUntil("every server knows \(waiter.id)") {
-      _ = try await store.ask(key, waiter)
+      _ = try await store.enqueue(key, waiter)
       return try await servers(knowing: waiter, key) == 3
     }
   }
@@ -66,7 +66,7 @@ import Testing
   private func servers(knowing waiter: Waiter, _ key: NamespacedKey) async throws -> Int {
     var count = 0
     for redis in try #require(SharedServers.three).direct {
-      let rank = try await redis.ask(
+      let rank = try await redis.command(
         "ZRANK", "_line/\(key.namespace)/arrivals/\(key.key)", waiter.id)
       if rank.integer != nil { count += 1 }
     }
@@ -85,7 +85,7 @@ import Testing
         // A release before the watch has started may be missed, so repeat it.
         while turns.current == 0 {
           let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
-          let waiter = try await store.ask(key, Waiter(id: "a1"), expecting: 0)
+          let waiter = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
           _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
           try? await withDeadline(.seconds(1), "a turn") {
             try await turns.first { $0 > 0 ? () : nil }
@@ -101,11 +101,11 @@ import Testing
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "silent")
     let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
-    let first = try await store.ask(key, Waiter(id: "a1"), expecting: 0)
+    let first = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
     let lastSeen = time.now
-    let second = try await store.ask(key, Waiter(id: "b1"), expecting: 1)
+    let second = try await store.enqueue(key, Waiter(id: "b1"), expecting: 1)
     try await store.leaveLine(key, first, deadline: later)
-    _ = try await store.ask(key, second, expecting: 0)
+    _ = try await store.enqueue(key, second, expecting: 0)
     _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
     // An entry that is not renewed expires after a few seconds, and not earlier.
     try await waitUntil("a newcomer gets the lock") {
@@ -120,15 +120,15 @@ import Testing
 
 extension LockStore {
   /// Tries to acquire as a waiter, and expects the lock to be taken.
-  func ask(
+  func enqueue(
     _ key: NamespacedKey, _ waiter: Waiter, expecting ahead: Int? = nil,
     sourceLocation: SourceLocation = #_sourceLocation
   ) async throws -> Waiter {
-    let answer = try await acquire(
+    let result = try await acquire(
       key, as: .pod(waiter.id, uid: waiter.id), ttl: .seconds(300), waiter: waiter,
       deadline: later)
-    let place = try #require(answer.owner?.place, sourceLocation: sourceLocation)
-    if let ahead { #expect(place.ahead == ahead, sourceLocation: sourceLocation) }
-    return Waiter(id: waiter.id, arrival: place.arrival)
+    let position = try #require(result.owner?.place, sourceLocation: sourceLocation)
+    if let ahead { #expect(position.ahead == ahead, sourceLocation: sourceLocation) }
+    return Waiter(id: waiter.id, arrival: position.arrival)
   }
 }

@@ -131,7 +131,9 @@ import Testing
           try servers[turn % 3].resume()
         }
         let entries = await witness.entries
-        try await waitUntil("the lock changes hands again") { await witness.entries > entries + 1 }
+        try await waitUntil("the lock has another owner again") {
+          await witness.entries > entries + 1
+        }
       }
       #expect(await witness.overlaps == 0)
       #expect(await witness.isGrowing)

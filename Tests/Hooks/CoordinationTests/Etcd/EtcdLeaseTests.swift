@@ -21,7 +21,7 @@ import Testing
       let extended = try #require(next.lease)
       #expect(extended.validUntil > lease.validUntil)
       try await time.sleep(until: extended.validUntil - .milliseconds(300))
-      try await waitUntil("the lock frees itself") { try await store.isFree(key) }
+      try await waitUntil("the lock expires") { try await store.isFree(key) }
       #expect(time.now >= extended.validUntil)
       #expect(try await store.extend(key, lease.token, as: .pod("a", uid: "u1")).isNotHeld)
     }

@@ -96,19 +96,19 @@ import Testing
         defer { group.cancelAll() }
         group.addTask { try await blocking.run() }
         try await waitUntil("the second client is connected") { blocking.isConnected }
-        try await redis.ask("CONFIG", "SET", "lua-time-limit", "1")
+        try await redis.command("CONFIG", "SET", "lua-time-limit", "1")
         // Repeat until a release arrives while the script is running. Their order cannot be
         // controlled.
         try await waitUntil("a release was refused") {
           let lease = try await cluster.store.take(key)
-          async let script = try? blocking.ask("EVAL", "while true do end", "0")
-          try await waitUntil("the server refuses") { (try? await redis.ask("PING")) == nil }
+          async let script = try? blocking.command("EVAL", "while true do end", "0")
+          try await waitUntil("the server refuses") { (try? await redis.command("PING")) == nil }
           cluster.store.giveBack(key, token: lease.token, podUID: nil)
           for _ in 0..<50 { _ = try? await cluster.store.check(deadline: later) }
-          try await redis.ask("SCRIPT", "KILL")
+          try await redis.command("SCRIPT", "KILL")
           _ = await script
           try await cluster.waitUntilNothingIsLeft(of: key)
-          let statistics = try await redis.ask("INFO", "commandstats").string ?? ""
+          let statistics = try await redis.command("INFO", "commandstats").string ?? ""
           let line = statistics.split(whereSeparator: \.isNewline).first {
             $0.hasPrefix("cmdstat_evalsha:")
           }

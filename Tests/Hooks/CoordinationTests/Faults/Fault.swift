@@ -36,9 +36,9 @@ extension Cluster {
       let client = direct[node]
       return try await withThrowingTaskGroup(of: Void.self) { group in
         defer { group.cancelAll() }
-        try await client.ask("CLIENT", "PAUSE", "150", "ALL")
+        try await client.command("CLIENT", "PAUSE", "150", "ALL")
         group.addTask {
-          while !Task.isCancelled { try await client.ask("CLIENT", "PAUSE", "150", "ALL") }
+          while !Task.isCancelled { try await client.command("CLIENT", "PAUSE", "150", "ALL") }
         }
         return try await body()
       }
@@ -52,7 +52,9 @@ extension Cluster {
       }
     }
     for client in direct {
-      try await waitUntil("\(client.address) answers") { (try? await client.ask("PING")) != nil }
+      try await waitUntil("\(client.address) responds") {
+        (try? await client.command("PING")) != nil
+      }
     }
   }
 }

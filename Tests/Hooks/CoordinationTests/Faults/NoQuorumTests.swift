@@ -85,9 +85,9 @@ import Testing
       for server in cluster.servers { server.resume() }
       // Every server runs what was sent, the release last.
       for redis in cluster.direct {
-        try await waitUntil("the server took and gave back") {
-          let wasTaken = try await redis.ask("GET", "_fence/\(key)").integer == 1
-          let isFree = try await redis.ask("EXISTS", key.description).integer == 0
+        try await waitUntil("the server granted and released") {
+          let wasTaken = try await redis.command("GET", "_fence/\(key)").integer == 1
+          let isFree = try await redis.command("EXISTS", key.description).integer == 0
           return wasTaken && isFree
         }
       }

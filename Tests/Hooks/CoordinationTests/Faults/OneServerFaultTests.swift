@@ -95,7 +95,7 @@ import Testing
         #expect(try await cluster.values(of: key) == [text, text, text])
         #expect(
           try await cluster.counters(of: key).allSatisfy { $0 >= Int64(lease.fencingToken) })
-        let opened = try await cluster.direct[node].ask("GET", "_opened/\(key)/u1").string
+        let opened = try await cluster.direct[node].command("GET", "_opened/\(key)/u1").string
         #expect(opened == lease.token.text)
       }
     }
@@ -106,7 +106,7 @@ import Testing
       let key = NamespacedKey(namespace: "team", key: "forgotten")
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       try await cluster.spread(lease, key)
-      for redis in cluster.direct[..<2] { try await redis.ask("DEL", key.description) }
+      for redis in cluster.direct[..<2] { try await redis.command("DEL", key.description) }
       let next = try await cluster.store.extend(
         key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
       #expect(next.isNotHeld && next.owner == nil)

@@ -178,7 +178,7 @@ import Testing
     try await cluster.waitUntilConnected()
     try await waitUntil("all servers have the lock again", isEverywhere)
     diary.update { $0.ended(lease.token) }
-    try await waitUntil("the guardian lets go") {
+    try await waitUntil("the holder releases") {
       let answer = try? await store.release(
         key, token: lease.token, podUID: "guardian", deadline: later)
       return answer != nil

@@ -17,7 +17,7 @@ import Testing
         // Failed attempts leave the counters uneven.
         let node = Int.random(in: 0..<3, using: &random)
         let step = String(Int.random(in: 0...20, using: &random))
-        try await cluster.direct[node].ask("INCRBY", "_fence/\(key)", step)
+        try await cluster.direct[node].command("INCRBY", "_fence/\(key)", step)
         let store = cluster.stores[round % 3]
         let lease = try await store.take(key, as: .pod("a", uid: "u1"))
         #expect(lease.fencingToken > last)
@@ -40,11 +40,11 @@ import Testing
   @Test func anExtensionRaisesServersThatAreBehind() async throws {
     try await withCluster(3) { cluster in
       for (node, counter) in ["3", "30", "7"].enumerated() {
-        try await cluster.direct[node].ask("SET", "_fence/\(key)", counter)
+        try await cluster.direct[node].command("SET", "_fence/\(key)", counter)
       }
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       try await cluster.spread(lease, key)
-      try await cluster.direct[2].ask("SET", "_fence/\(key)", "1")
+      try await cluster.direct[2].command("SET", "_fence/\(key)", "1")
       let next = try await cluster.store.extend(
         key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
       #expect(next.lease?.fencingToken == lease.fencingToken)
@@ -75,7 +75,7 @@ import Testing
   /// A lock that two servers granted before the third, whose counter is ahead, ran the command.
   private func lateGrant(_ cluster: Cluster) async throws -> LockLease {
     while true {
-      try await cluster.direct[2].ask("SET", "_fence/\(key)", "1000")
+      try await cluster.direct[2].command("SET", "_fence/\(key)", "1000")
       try await cluster.servers[2].pause()
       let claim = try await cluster.store.take(key)
       #expect(claim.fencingToken < 1000)
@@ -130,7 +130,7 @@ import Testing
 extension RedisClient {
   /// Waits until the server responds, because it may have just started.
   func exists(_ key: NamespacedKey) async throws -> Bool {
-    try await waitUntil("the server responds") { (try? await self.ask("PING")) != nil }
-    return try await ask("EXISTS", key.description).integer == 1
+    try await waitUntil("the server responds") { (try? await self.command("PING")) != nil }
+    return try await command("EXISTS", key.description).integer == 1
   }
 }

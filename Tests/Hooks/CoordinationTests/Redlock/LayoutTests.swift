@@ -16,24 +16,24 @@ import Testing
     _ = try await cluster.store.recordOpened(
       key, token: lease.token, podUID: "u1", deadline: later)
     let redis = cluster.direct[0]
-    let value = try await redis.ask("GET", "team/layout").string
+    let value = try await redis.command("GET", "team/layout").string
     #expect(value == LockRecord(token: lease.token, holder: .pod("a", uid: "u1")).text)
-    let lockLife = try await redis.ask("PTTL", "team/layout").integer
+    let lockLife = try await redis.command("PTTL", "team/layout").integer
     #expect((800_000...1_000_000).contains(try #require(lockLife)))
     let month: Int64 = 30 * 24 * 3_600_000
-    #expect(try await redis.ask("GET", "_fence/team/layout").integer == 1)
+    #expect(try await redis.command("GET", "_fence/team/layout").integer == 1)
     for key in ["_fence/team/layout", "_opened/team/layout/u1"] {
-      let life = try #require(try await redis.ask("PTTL", key).integer)
+      let life = try #require(try await redis.command("PTTL", key).integer)
       #expect((month - 200_000...month + 1_000_000).contains(life), "\(key)")
     }
     #expect(
-      try await redis.ask("GET", "_opened/team/layout/u1").string == lease.token.text)
+      try await redis.command("GET", "_opened/team/layout/u1").string == lease.token.text)
   }
 
   /// One step of `SCAN` covers about 1,000 keys.
   @Test func locksAreListedAcrossScanSteps() async throws {
     let cluster = try lone()
-    try await cluster.direct[0].ask(
+    try await cluster.direct[0].command(
       "EVAL", "for number = 1, 2500 do redis.call('SET', 'scanned/' .. number, 'token') end", "0")
     let keys = try await cluster.store.keys(deadline: later)
     #expect(keys.count(where: { $0.namespace == "scanned" }) == 2500)
@@ -43,7 +43,7 @@ import Testing
     let cluster = try lone()
     let store = cluster.store
     let key = NamespacedKey(namespace: "team", key: "legacy")
-    try await cluster.direct[0].ask("SET", "team/legacy", "bare-token")
+    try await cluster.direct[0].command("SET", "team/legacy", "bare-token")
     let taken = try await store.acquire(key, as: .pod("a"), ttl: .seconds(9), deadline: later)
     #expect(taken.owner?.record == LockRecord(token: Token("bare-token"), holder: nil))
     #expect(taken.owner?.timeLeft == nil)
@@ -60,7 +60,7 @@ import Testing
   func anyValueAtTheKeyIsAForeignLock(value: String) async throws {
     let cluster = try lone()
     let key = NamespacedKey(namespace: "hostile", key: "value-\(value)")
-    try await cluster.direct[0].ask("SET", key.description, value)
+    try await cluster.direct[0].command("SET", key.description, value)
     #expect(
       try await cluster.store.acquire(key, as: .pod("a"), ttl: .seconds(9), deadline: later)
         .owner != nil)
@@ -70,13 +70,13 @@ import Testing
     if value != token.text {
       #expect(try await !cluster.store.release(key, token: token, podUID: nil, deadline: later))
     }
-    #expect(try await cluster.direct[0].ask("GET", key.description).string == value)
+    #expect(try await cluster.direct[0].command("GET", key.description).string == value)
   }
 
   @Test func invalidUTF8IsAForeignLock() async throws {
     let cluster = try lone()
     let key = NamespacedKey(namespace: "hostile", key: "bytes")
-    try await cluster.direct[0].ask(
+    try await cluster.direct[0].command(
       "EVAL", "return redis.call('SET', KEYS[1], '\\255\\254\\0\\128 \\200')", "1",
       key.description)
     let taken = try await cluster.store.acquire(
@@ -88,7 +88,7 @@ import Testing
     let cluster = try lone()
     let key = NamespacedKey(namespace: "hostile", key: "counter")
     let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-    try await cluster.direct[0].ask("SET", "_fence/\(key)", "nonsense")
+    try await cluster.direct[0].command("SET", "_fence/\(key)", "nonsense")
     #expect(try await cluster.store.isHeld(key, by: lease.token))
     let next = try await cluster.store.extend(
       key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
@@ -99,7 +99,7 @@ import Testing
   @Test func aKeyOfTheWrongTypeIsReportedAndNothingIsTaken() async throws {
     let cluster = try #require(SharedServers.three)
     let key = NamespacedKey(namespace: "team", key: "list")
-    for redis in cluster.direct[..<2] { try await redis.ask("LPUSH", key.description, "x") }
+    for redis in cluster.direct[..<2] { try await redis.command("LPUSH", key.description, "x") }
     let error = try await storeError {
       try await cluster.store.acquire(key, as: .pod("a"), ttl: .seconds(90), deadline: later)
     }
@@ -108,10 +108,10 @@ import Testing
       Set(error.failures.map(\.member)) == Set(cluster.servers[..<2].map(\.address)))
     #expect(error.failures.allSatisfy { $0.reason.contains("WRONGTYPE") })
     try await waitUntil("the third server has nothing") {
-      try await cluster.direct[2].ask("EXISTS", key.description).integer == 0
+      try await cluster.direct[2].command("EXISTS", key.description).integer == 0
     }
     // One such server of three does not matter.
-    try await cluster.direct[0].ask("DEL", key.description)
+    try await cluster.direct[0].command("DEL", key.description)
     let lease = try await cluster.store.take(key)
     #expect(try await cluster.store.isHeld(key, by: lease.token))
   }

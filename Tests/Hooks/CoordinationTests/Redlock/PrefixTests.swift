@@ -15,9 +15,9 @@ import Testing
       }
       #expect(leases.allSatisfy { $0.fencingToken == 1 })
       for (prefix, lease) in zip(Self.prefixes, leases) {
-        let value = try await cluster.direct[0].ask("GET", prefix + "team/a*").string
+        let value = try await cluster.direct[0].command("GET", prefix + "team/a*").string
         #expect(value?.hasPrefix(lease.token.text) == true)
-        #expect(try await cluster.direct[0].ask("GET", prefix + "_fence/team/a*").integer == 1)
+        #expect(try await cluster.direct[0].command("GET", prefix + "_fence/team/a*").integer == 1)
       }
       for (prefix, store) in zip(Self.prefixes, cluster.stores) {
         let keys = try await store.keys(deadline: later)

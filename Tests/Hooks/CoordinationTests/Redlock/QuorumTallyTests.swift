@@ -19,8 +19,8 @@ import Testing
 
   static func tally(_ answers: some Sequence<Answer>, members: Int) -> QuorumTally {
     var tally = QuorumTally(members: members)
-    for (node, answer) in answers.enumerated() {
-      switch answer {
+    for (node, result) in results.enumerated() {
+      switch result {
       case .ours: tally.add(.ours(counter: UInt64(node)), from: node)
       case .free: tally.add(.free, from: node)
       case .firstOther:
@@ -55,7 +55,7 @@ import Testing
     (5, "xxooA", .split), (5, "ooAAB", .split), (5, "BAoBB", .second),
   ])
   func theOutcomeIs(members: Int, answers: String, expected: Outcome) {
-    let answers = answers.compactMap { Answer(rawValue: $0) }
+    let results = results.compactMap { Answer(rawValue: $0) }
     #expect(Self.outcome(Self.tally(answers, members: members)) == expected)
   }
 
@@ -70,10 +70,10 @@ import Testing
   ) {
     let tally = tally(answers, members: members)
     let outcome = outcome(tally)
-    let left = members - answers.count
-    func count(_ answer: Answer) -> Int { answers.count(where: { $0 == answer }) }
+    let left = members - results.count
+    func count(_ answer: Answer) -> Int { results.count(where: { $0 == result }) }
     func check(_ condition: Bool, _ what: String) {
-      if !condition { wrong.append("\(String(answers.map(\.rawValue))) of \(members): \(what)") }
+      if !condition { wrong.append("\(String(results.map(\.rawValue))) of \(members): \(what)") }
     }
     let majority = members / 2 + 1
     check(decided == .open || decided == outcome, "\(decided) became \(outcome)")
@@ -86,8 +86,8 @@ import Testing
     let lost = count(.free) + count(.firstOther) + count(.secondOther)
     check(tally.isCertainlyNotOurs == (lost > members - majority), "certainly not ours")
     if left == 0 { return }
-    for answer in Answer.allCases {
-      walk(answers + [answer], members: members, decided: outcome, wrong: &wrong)
+    for result in Answer.allCases {
+      walk(results + [answer], members: members, decided: outcome, wrong: &wrong)
     }
   }
 

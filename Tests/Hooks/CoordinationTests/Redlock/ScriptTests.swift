@@ -52,7 +52,7 @@ import Testing
         subject.keys, token: token, to: counter, ttl: .seconds(90), timeout: subject.timeout)
     }
     #expect(try await raiseCounter(token, 5) == nil)
-    #expect(try await subject.redis.ask("EXISTS", subject.keys.fence).integer == 0)
+    #expect(try await subject.redis.command("EXISTS", subject.keys.fence).integer == 0)
     _ = try await subject.node.acquire(
       subject.keys, record: LockRecord(token: token, holder: holder), ttl: .seconds(90),
       waiter: nil, timeout: subject.timeout)
@@ -61,7 +61,7 @@ import Testing
     #expect(try await raiseCounter(token, 3) == 5)
     #expect(try await raiseCounter(.random(), 9) == nil)
     #expect(try await raiseCounter(token, 1 << 53) == 1 << 53)
-    let life = try await subject.redis.ask("PTTL", subject.keys.fence).integer
+    let life = try await subject.redis.command("PTTL", subject.keys.fence).integer
     #expect(try #require(life) > 29 * 24 * 3_600_000)
   }
 
@@ -72,42 +72,42 @@ import Testing
       _ counter: UInt64, opened: Bool, replacing stale: String? = nil
     ) async throws -> Bool {
       try await subject.node.restore(
-        subject.keys, record: record, podUID: "u1", counter: counter, isOpened: opened,
+        subject.keys, record: record, podUID: "u1", counter: counter, hasStartRecord: opened,
         replacing: stale.map(Token.init), ttl: .seconds(90), timeout: subject.timeout)
     }
-    try await subject.redis.ask("SET", subject.keys.fence, "20")
+    try await subject.redis.command("SET", subject.keys.fence, "20")
     #expect(try await restore(7, opened: false))
-    func look() async throws -> RedlockNode.Snapshot {
+    func snapshot() async throws -> RedlockNode.Snapshot {
       try await subject.node.inspect(subject.keys, podUID: "u1", timeout: subject.timeout)
     }
-    #expect(try await look().owner?.record == record)
-    #expect(try await look().counter == 20)
-    #expect(try await !look().isOpened)
+    #expect(try await snapshot().owner?.record == record)
+    #expect(try await snapshot().counter == 20)
+    #expect(try await !snapshot().hasStartRecord)
 
-    try await subject.redis.ask("SET", subject.keys.lock, "other")
+    try await subject.redis.command("SET", subject.keys.lock, "other")
     for stale in [nil, "", "othe", "other2", "stale"] {
       #expect(try await !restore(50, opened: true, replacing: stale))
-      #expect(try await look().owner?.record.token.text == "other")
-      #expect(try await look().counter == 20)
-      #expect(try await !look().isOpened)
+      #expect(try await snapshot().owner?.record.token.text == "other")
+      #expect(try await snapshot().counter == 20)
+      #expect(try await !snapshot().hasStartRecord)
     }
 
-    try await subject.redis.ask("DEL", subject.keys.lock)
+    try await subject.redis.command("DEL", subject.keys.lock)
     #expect(try await restore(50, opened: true, replacing: "other"))
-    #expect(try await look().owner?.record == record)
-    #expect(try await look().counter == 50)
-    #expect(try await look().isOpened)
+    #expect(try await snapshot().owner?.record == record)
+    #expect(try await snapshot().counter == 50)
+    #expect(try await snapshot().hasStartRecord)
 
     // Only the token is compared, and not the stale lock's holder.
-    try await subject.redis.ask("SET", subject.keys.lock, "other u9 {}")
+    try await subject.redis.command("SET", subject.keys.lock, "other u9 {}")
     #expect(try await restore(50, opened: true, replacing: "other"))
-    #expect(try await look().owner?.record == record)
+    #expect(try await snapshot().owner?.record == record)
   }
 
   @Test func scriptsAreReloadedAfterAFlush() async throws {
     let subject = try subject("flushed")
     for _ in 0..<3 {
-      try await subject.redis.ask("SCRIPT", "FLUSH")
+      try await subject.redis.command("SCRIPT", "FLUSH")
       let token = Token.random()
       _ = try await subject.node.acquire(
         subject.keys, record: LockRecord(token: token, holder: holder), ttl: .seconds(90),
@@ -124,6 +124,6 @@ import Testing
     _ = try await subject.node.acquire(
       subject.keys, record: record, ttl: .nanoseconds(1), waiter: nil, timeout: subject.timeout)
     // 0 ms would have been an error.
-    #expect(try await subject.redis.ask("GET", subject.keys.fence).integer == 1)
+    #expect(try await subject.redis.command("GET", subject.keys.fence).integer == 1)
   }
 }

@@ -9,8 +9,8 @@ import Testing
 
   @Test func aSplitVoteIsRetriedUntilTheOtherVotesExpire() async throws {
     try await withCluster(3) { cluster in
-      try await cluster.direct[0].ask("SET", key.description, "x", "PX", "200")
-      try await cluster.direct[1].ask("SET", key.description, "y", "PX", "400")
+      try await cluster.direct[0].command("SET", key.description, "x", "PX", "200")
+      try await cluster.direct[1].command("SET", key.description, "y", "PX", "400")
       let lease = try await cluster.store.take(key)
       #expect(try await cluster.store.isHeld(key, by: lease.token))
     }
@@ -21,8 +21,8 @@ import Testing
     var configuration = RedlockStore.Configuration.withoutTimeout
     configuration.retryDelay = .seconds(3600)
     try await withCluster(3, stores: [configuration]) { cluster in
-      try await cluster.direct[0].ask("SET", key.description, "x")
-      try await cluster.direct[1].ask("SET", key.description, "y")
+      try await cluster.direct[0].command("SET", key.description, "x")
+      try await cluster.direct[1].command("SET", key.description, "y")
       let error = try await storeError {
         try await cluster.store.acquire(
           key, as: .pod("a"), ttl: .seconds(90), deadline: later)
@@ -30,7 +30,7 @@ import Testing
       #expect(error.kind == .contended)
       #expect(error.failures.isEmpty)
       try await waitUntil("the third server has nothing") {
-        try await cluster.direct[2].ask("EXISTS", key.description).integer == 0
+        try await cluster.direct[2].command("EXISTS", key.description).integer == 0
       }
       // Without a quorum the lock is reported as free and cannot be extended.
       #expect(try await cluster.store.isFree(key))
@@ -41,7 +41,7 @@ import Testing
   /// The deadline cuts the second attempt short, so the error has to describe the first.
   @Test func aSplitVoteNamesTheServerThatIsDown() async throws {
     try await withCluster(3, clock: JumpingTime()) { cluster in
-      try await cluster.direct[0].ask("SET", key.description, "x")
+      try await cluster.direct[0].command("SET", key.description, "x")
       try await cluster.servers[1].kill()
       let error = try await storeError {
         try await cluster.store.acquire(
@@ -56,13 +56,13 @@ import Testing
 
   @Test func oneStrayVoteDoesNotBlockTheLock() async throws {
     try await withCluster(3) { cluster in
-      try await cluster.direct[1].ask("SET", key.description, "stray")
+      try await cluster.direct[1].command("SET", key.description, "stray")
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       let next = try await cluster.store.extend(
         key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
       #expect(next.lease?.fencingToken == lease.fencingToken)
       // The other token is not replaced.
-      #expect(try await cluster.direct[1].ask("GET", key.description).string == "stray")
+      #expect(try await cluster.direct[1].command("GET", key.description).string == "stray")
       #expect(
         try await cluster.store.release(key, token: lease.token, podUID: "u1", deadline: later))
     }

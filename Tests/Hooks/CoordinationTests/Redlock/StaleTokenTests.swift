@@ -67,19 +67,19 @@ import Testing
     try await withRedisServers(count: 3) { servers in
       try await withStores(on: servers, clock: clock) { cluster in
         let redis = cluster.direct[2]
-        try await redis.ask("SET", key.description, "old")
+        try await redis.command("SET", key.description, "old")
         let lease = try await take(cluster)
         #expect(try await extend(cluster, lease) != nil)
         advancePastAttempts()
         for fresh in ["fresh", "fresher"] {
-          try await redis.ask("SET", key.description, fresh)
+          try await redis.command("SET", key.description, fresh)
           #expect(try await extend(cluster, lease) != nil)
-          #expect(try await redis.ask("GET", key.description).string == fresh)
+          #expect(try await redis.command("GET", key.description).string == fresh)
         }
         // A token that disappears and returns starts with a new age.
-        try await redis.ask("SET", key.description, "old")
+        try await redis.command("SET", key.description, "old")
         #expect(try await extend(cluster, lease) != nil)
-        #expect(try await redis.ask("GET", key.description).string == "old")
+        #expect(try await redis.command("GET", key.description).string == "old")
       }
     }
   }
@@ -113,16 +113,16 @@ import Testing
         func records() async throws -> [String?] {
           var records: [String?] = []
           for redis in cluster.direct {
-            records.append(try await redis.ask("GET", "_opened/\(key)/u2").string)
+            records.append(try await redis.command("GET", "_opened/\(key)/u2").string)
           }
           return records
         }
         #expect(try await records() == [nil, nil, nil])
-        try await cluster.direct[0].ask("SET", "_opened/\(key)/u2", lease.token.text)
+        try await cluster.direct[0].command("SET", "_opened/\(key)/u2", lease.token.text)
         #expect(try await extend(cluster, lease, isOpened: true) != nil)
         #expect(try await records().allSatisfy { $0 == lease.token.text })
         for redis in cluster.direct {
-          let life = try await redis.ask("PTTL", "_opened/\(key)/u2").integer
+          let life = try await redis.command("PTTL", "_opened/\(key)/u2").integer
           #expect(try #require(life) > 29 * 24 * 3_600_000)
         }
       }

@@ -17,7 +17,7 @@ extension RedisClient {
   /// Preloads the scripts, so that their first use needs no second round trip.
   func loadScripts() async throws {
     for script in [RedlockScripts.acquire, RedlockScripts.release, RedlockScripts.raiseCounter] {
-      try await ask("SCRIPT", "LOAD", script.source)
+      try await command("SCRIPT", "LOAD", script.source)
     }
   }
 }

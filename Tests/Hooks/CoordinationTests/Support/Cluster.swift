@@ -74,7 +74,7 @@ extension RedisClient {
 
   /// Sends a command directly to the server.
   @discardableResult
-  func ask(_ name: String, _ arguments: String...) async throws -> RESPValue {
+  func command(_ name: String, _ arguments: String...) async throws -> RESPValue {
     try await send(
       RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(120))
   }
@@ -105,7 +105,7 @@ extension Cluster {
   /// Each server's value for the lock's key.
   func values(of key: NamespacedKey) async throws -> [String?] {
     var values: [String?] = []
-    for client in direct { values.append(try await client.ask("GET", key.description).string) }
+    for client in direct { values.append(try await client.command("GET", key.description).string) }
     return values
   }
 
@@ -113,7 +113,7 @@ extension Cluster {
   func counters(of key: NamespacedKey) async throws -> [Int64] {
     var counters: [Int64] = []
     for client in direct {
-      counters.append(try await client.ask("GET", "_fence/\(key)").integer ?? 0)
+      counters.append(try await client.command("GET", "_fence/\(key)").integer ?? 0)
     }
     return counters
   }

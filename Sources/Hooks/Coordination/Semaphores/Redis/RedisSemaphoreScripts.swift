@@ -18,7 +18,8 @@ import Redis
 enum RedisSemaphoreScripts {
   /// Every script; ``RedisStoreCheck`` verifies that their commands are allowed.
   static let all: [RedisScript] = [
-    settle, pop, heartbeat, release, counts, joinLine, leaveLine, line, permit, permits,
+    reconcile, pop, heartbeat, release, counts, joinWaitQueue, leaveWaitQueue, waiters, permit,
+    permits,
   ]
 
   /// Names the keys, and defines:
@@ -104,8 +105,8 @@ enum RedisSemaphoreScripts {
 
   /// ARGV: stale threshold in seconds, waiter ID, arrival or '', holder text. Returns {waiters
   /// ahead, arrival, `counts`}.
-  static let joinLine = RedisScript(
-    name: "joinLine",
+  static let joinWaitQueue = RedisScript(
+    name: "joinWaitQueue",
     source: prelude + counting + """
       local now = microseconds()
       prune(now)
@@ -114,8 +115,8 @@ enum RedisSemaphoreScripts {
       """)
 
   /// ARGV: waiter ID, prefix of the wakeup lists.
-  static let leaveLine = RedisScript(
-    name: "leaveLine",
+  static let leaveWaitQueue = RedisScript(
+    name: "leaveWaitQueue",
     source: prelude + RedisWaitQueueScripts.prelude + """
       leave(ARGV[1])
       local free = redis.call('LLEN', queue)
@@ -123,8 +124,8 @@ enum RedisSemaphoreScripts {
       return 1
       """)
 
-  static let line = RedisScript(
-    name: "line", source: prelude + RedisWaitQueueScripts.prelude + "return waiting()")
+  static let waiters = RedisScript(
+    name: "waiters", source: prelude + RedisWaitQueueScripts.prelude + "return waiting()")
 
   /// ARGV: token. Returns {heartbeat age in µs, holder or nil}, or nil if it is not in flight.
   static let permit = RedisScript(
@@ -208,8 +209,8 @@ enum RedisSemaphoreScripts {
   ///
   /// - ARGV: length, stale threshold in seconds, a UUID without its last 12 digits.
   /// - Returns: `counts`.
-  static let settle = RedisScript(
-    name: "settle",
+  static let reconcile = RedisScript(
+    name: "reconcile",
     source: prelude + counting + reclaiming + """
       local size, limit, now = tonumber(ARGV[1]), tonumber(ARGV[2]), clock()
       local free = redis.call('LLEN', queue)

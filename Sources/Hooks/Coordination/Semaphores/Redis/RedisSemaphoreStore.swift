@@ -67,7 +67,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     let placeholder = Token.uuid().text.dropLast(12)
     return SemaphoreCounts(
       try await run(
-        RedisSemaphoreScripts.settle, key,
+        RedisSemaphoreScripts.reconcile, key,
         [String(length), seconds(reclaimAfter), String(placeholder)], deadline))
   }
 
@@ -172,7 +172,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
     let parts =
       try await run(
-        RedisSemaphoreScripts.joinLine, key,
+        RedisSemaphoreScripts.joinWaitQueue, key,
         [
           seconds(staleAfter), waiter.id, waiter.arrival.map { String($0) } ?? "", holder.text,
         ], deadline
@@ -192,7 +192,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     _ = try await run(
-      RedisSemaphoreScripts.leaveLine, key, [waiter.id, keys(of: key).waitQueue.wake], deadline)
+      RedisSemaphoreScripts.leaveWaitQueue, key, [waiter.id, keys(of: key).waitQueue.wake], deadline
+    )
   }
 
   package func watchLine(
@@ -204,7 +205,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   package func line(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Holder] {
-    try await run(RedisSemaphoreScripts.line, key, [], deadline).holders
+    try await run(RedisSemaphoreScripts.waiters, key, [], deadline).holders
   }
 
   // MARK: Reading

@@ -11,7 +11,7 @@ import Testing
     for pod in 0..<4 {
       tokens.append(try await store.permit(key, of: 4, as: .pod("p\(pod)", uid: "p\(pod)")))
     }
-    #expect(try await store.settle(key, 2).numbers == [2, 0, 4])
+    #expect(try await store.reconcile(key, 2).numbers == [2, 0, 4])
     for (pod, token) in tokens.enumerated() {
       #expect(
         try await store.heartbeat(key, token, as: .pod("p\(pod)", uid: "p\(pod)")) == .alive)
@@ -20,7 +20,7 @@ import Testing
       if released <= 2 { #expect(try await store.pop(key, 2) == nil) }
       #expect(try await store.release(key, tokens[released], "p\(released)"))
       #expect(try await store.counts(key).numbers == numbers)
-      #expect(try await store.settle(key, 2).numbers == numbers)
+      #expect(try await store.reconcile(key, 2).numbers == numbers)
     }
   }
 
@@ -29,8 +29,8 @@ import Testing
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "trimmed")
     let token = try await store.permit(key, of: 10)
-    #expect(try await store.settle(key, 3).numbers == [3, 2, 1])
-    #expect(try await store.settle(key, 1).numbers == [1, 0, 1])
+    #expect(try await store.reconcile(key, 3).numbers == [3, 2, 1])
+    #expect(try await store.reconcile(key, 1).numbers == [1, 0, 1])
     #expect(try await store.pop(key, 1) == nil)
     #expect(try await store.release(key, token))
     #expect(try await store.counts(key).numbers == [1, 1, 0])
@@ -42,7 +42,7 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "raised")
     let token = try await store.permit(key, of: 1)
     #expect(try await store.pop(key, 1) == nil)
-    #expect(try await store.settle(key, 3).numbers == [3, 2, 1])
+    #expect(try await store.reconcile(key, 3).numbers == [3, 2, 1])
     #expect(try await store.pop(key, 3) != nil)
     #expect(try await store.pop(key, 3) != nil)
     #expect(try await store.pop(key, 3) == nil)
@@ -54,7 +54,7 @@ import Testing
   func inFlightPermitsNeverExceedTheCallersLength(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "stated")
-    _ = try await store.settle(key, 5)
+    _ = try await store.reconcile(key, 5)
     #expect(try await store.pop(key, 2) != nil)
     #expect(try await store.pop(key, 2) != nil)
     #expect(try await store.pop(key, 2) == nil)
@@ -68,12 +68,12 @@ import Testing
     // More than one etcd transaction writes (1,000), and more than Lua's `unpack` returns (8,000).
     let most =
       kind.usesLeases ? Soak.size(2100, soaking: 10_000) : Soak.size(10_000, soaking: 100_000)
-    #expect(try await store.settle(key, most).numbers == [most, most, 0])
+    #expect(try await store.reconcile(key, most).numbers == [most, most, 0])
     let token = try #require(try await store.pop(key, most))
-    #expect(try await store.settle(key, most).numbers == [most, most - 1, 1])
+    #expect(try await store.reconcile(key, most).numbers == [most, most - 1, 1])
     #expect(try await store.release(key, token))
-    #expect(try await store.settle(key, 1001).numbers == [1001, 1001, 0])
-    #expect(try await store.settle(key, most - 1).numbers == [most - 1, most - 1, 0])
-    #expect(try await store.settle(key, 1).numbers == [1, 1, 0])
+    #expect(try await store.reconcile(key, 1001).numbers == [1001, 1001, 0])
+    #expect(try await store.reconcile(key, most - 1).numbers == [most - 1, most - 1, 0])
+    #expect(try await store.reconcile(key, 1).numbers == [1, 1, 0])
   }
 }

@@ -7,7 +7,7 @@ import Testing
   func lengthPermitsCanBeTakenAndReleased(kind: SemaphoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "taken")
-    #expect(try await store.settle(key, 3).numbers == [3, 3, 0])
+    #expect(try await store.reconcile(key, 3).numbers == [3, 3, 0])
     var tokens: Set<Token> = []
     for taken in 1...3 {
       tokens.insert(try #require(try await store.pop(key, 3)))
@@ -15,12 +15,12 @@ import Testing
     }
     #expect(tokens.count == 3)
     #expect(try await store.pop(key, 3) == nil)
-    #expect(try await store.settle(key, 3).numbers == [3, 0, 3])
+    #expect(try await store.reconcile(key, 3).numbers == [3, 0, 3])
     #expect(try await store.pop(key, 3) == nil)
-    for (place, token) in tokens.enumerated() {
+    for (index, token) in tokens.enumerated() {
       #expect(try await store.release(key, token))
       #expect(try await !store.release(key, token))
-      #expect(try await store.counts(key).numbers == [3, place + 1, 2 - place])
+      #expect(try await store.counts(key).numbers == [3, index + 1, 2 - index])
     }
     let next = try #require(try await store.pop(key, 3))
     #expect(!tokens.contains(next))

@@ -25,7 +25,7 @@ import Testing
     _ = try await store.join(key, "b1", expecting: 0)
 
     // Free permits beyond the number of waiters are available to other callers.
-    _ = try await store.settle(key, 4)
+    _ = try await store.reconcile(key, 4)
     #expect(try await store.pop(key, 4) != nil)
     #expect(try await store.pop(key, 4) == nil)
     #expect(try await store.pop(key, 4, ahead: 0) != nil)
@@ -60,10 +60,10 @@ extension SemaphoreStore {
     _ key: NamespacedKey, _ id: String, expecting ahead: Int,
     sourceLocation: SourceLocation = #_sourceLocation
   ) async throws -> Waiter {
-    let place = try await joinLine(
+    let position = try await joinLine(
       key, Waiter(id: id), as: .pod(id, uid: id), deadline: later
     ).place
-    #expect(place.ahead == ahead, sourceLocation: sourceLocation)
-    return Waiter(id: id, arrival: place.arrival)
+    #expect(position.ahead == ahead, sourceLocation: sourceLocation)
+    return Waiter(id: id, arrival: position.arrival)
   }
 }

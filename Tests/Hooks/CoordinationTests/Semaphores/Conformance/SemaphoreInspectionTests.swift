@@ -69,7 +69,7 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "many")
     // A page has 1,000 entries. `EtcdSemaphoreLayoutTests` fills etcd's pages more cheaply.
     let count = Soak.size(kind == .redis ? 1100 : 32, soaking: kind.usesLeases ? 1100 : 2500)
-    _ = try await store.settle(key, count)
+    _ = try await store.reconcile(key, count)
     let tokens = try await withThrowingTaskGroup(of: [Token?].self) { group in
       let clients = 16
       for client in 0..<clients {
@@ -99,12 +99,12 @@ import Testing
     let keys = (1000..<Soak.size(1021, soaking: kind.usesLeases ? 1060 : 1300)).map {
       NamespacedKey(namespace: "listed", key: "\($0)")
     }
-    for (place, key) in keys.enumerated().shuffled() {
+    for (index, key) in keys.enumerated().shuffled() {
       // Some have only a queue, some only a permit in flight, some both.
-      if place % 3 == 0 {
-        _ = try await store.settle(key, 1)
+      if index % 3 == 0 {
+        _ = try await store.reconcile(key, 1)
       } else {
-        _ = try await store.permit(key, of: place % 3)
+        _ = try await store.permit(key, of: index % 3)
       }
     }
     #expect(try await store.keys(deadline: later).filter { $0.namespace == "listed" } == keys)

@@ -23,12 +23,12 @@ import Testing
     }
     #expect(try await store.pop(key, 2) == nil)
 
-    let settled = try await store.settle(key, 2)
+    let settled = try await store.reconcile(key, 2)
     #expect(settled.numbers == [2, 1, 1])
     #expect(settled.stale == 0 && settled.reclaimed == 1)
     #expect(settled.oldest?.token == other)
     #expect(try await !store.isInFlight(key, token))
-    #expect(try await store.settle(key, 2).reclaimed == 1)
+    #expect(try await store.reconcile(key, 2).reclaimed == 1)
   }
 
   @Test(arguments: SemaphoreKind.allCases)
@@ -40,13 +40,13 @@ import Testing
     for _ in 0..<3 {
       try await subject.pass(store.staleAfter * 0.7, key)
       #expect(try await store.heartbeat(key, token, as: holder) == .alive)
-      #expect(try await store.settle(key, 1).reclaimed == 0)
+      #expect(try await store.reconcile(key, 1).reclaimed == 0)
     }
     if kind.usesLeases { return }
     try await subject.pass(store.staleAfter * 1.5, key)
     #expect(try await store.counts(key).stale == 1)
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
-    #expect(try await store.settle(key, 1).numbers == [1, 0, 1])
+    #expect(try await store.reconcile(key, 1).numbers == [1, 0, 1])
   }
 
   @Test(arguments: SemaphoreKind.allCases)
@@ -54,21 +54,21 @@ import Testing
     let subject = try subject(kind)
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "claim")
-    _ = try await store.settle(key, 2)
+    _ = try await store.reconcile(key, 2)
     let claim = try await store.pop(key, 2, lifetime: store.staleAfter * 0.5)
     let bound = try await store.pop(key, 2, lifetime: store.staleAfter * 0.5)
     let token = try #require(bound)
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
     try await subject.pass(store.staleAfter * 0.3, key)
-    #expect(try await store.settle(key, 2).reclaimed == 0)
+    #expect(try await store.reconcile(key, 2).reclaimed == 0)
     try await subject.pass(store.staleAfter * 0.3, key)
-    #expect(try await store.settle(key, 2).numbers == [2, 1, 1])
+    #expect(try await store.reconcile(key, 2).numbers == [2, 1, 1])
     #expect(try await store.heartbeat(key, try #require(claim), as: .pod("a")).isLost)
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
     // The lifetime is capped at `staleAfter`.
     _ = try await store.pop(key, 2, lifetime: store.staleAfter * 9)
     try await subject.pass(store.staleAfter * 1.1, key)
-    #expect(try await store.settle(key, 2).numbers == [2, 2, 0])
+    #expect(try await store.reconcile(key, 2).numbers == [2, 2, 0])
   }
 
   @Test(arguments: SemaphoreKind.allCases)
@@ -76,12 +76,12 @@ import Testing
     let subject = try subject(kind)
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "outlives")
-    _ = try await store.settle(key, 1)
+    _ = try await store.reconcile(key, 1)
     let token = try #require(
       try await store.pop(key, 1, as: holder, lifetime: store.staleAfter * 0.2))
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
     try await subject.pass(store.staleAfter * 0.5, key)
-    #expect(try await store.settle(key, 1).numbers == [1, 0, 1])
+    #expect(try await store.reconcile(key, 1).numbers == [1, 0, 1])
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
   }
 
@@ -119,7 +119,7 @@ import Testing
     let first = try await store.permit(key, of: 3, as: holder)
     try await subject.pass(store.staleAfter * 1.1, key)
     // Other permits were free the whole time.
-    _ = try await store.settle(key, 3)
+    _ = try await store.reconcile(key, 3)
     let second = try await store.permit(key, of: 3, as: next)
     try await subject.pass(store.staleAfter * 0.5, key)
     #expect(try await store.heartbeat(key, first, as: holder) == .lost(overLength: .zero))
@@ -140,10 +140,10 @@ import Testing
       tokens.append(try await store.permit(key, of: 3, as: .pod("p\(pod)", uid: "p\(pod)")))
       try await subject.pass(store.staleAfter * 0.4, key)
     }
-    #expect(try await store.settle(key, 3).reclaimed == 1)
+    #expect(try await store.reconcile(key, 3).reclaimed == 1)
     #expect(try await store.heartbeat(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
     try await subject.pass(store.staleAfter * 0.4, key)
-    #expect(try await store.settle(key, 3).reclaimed == 2)
+    #expect(try await store.reconcile(key, 3).reclaimed == 2)
     // With one live and one new holder, only one of the two reclaimed slots is retaken.
     #expect(try await store.pop(key, 3, as: next) != nil)
     try await subject.pass(store.staleAfter * 0.1, key)

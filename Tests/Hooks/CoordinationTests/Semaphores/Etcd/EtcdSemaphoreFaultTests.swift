@@ -29,10 +29,10 @@ import Testing
           try await group.waitForAll()
         }
         // Permits that could not be released expire.
-        try await settle(length, stores[2], keeping: [bound: "u1", claim: "u2"])
+        try await reconcile(length, stores[2], keeping: [bound: "u1", claim: "u2"])
         try await fault.end(at: servers[victim])
         // Requests that the member received before it stalled must not take effect now.
-        try await settle(length, stores[2], keeping: [bound: "u1", claim: "u2"])
+        try await reconcile(length, stores[2], keeping: [bound: "u1", claim: "u2"])
         #expect(Set(try await stores[0].permits(key).map(\.token)) == [bound, claim])
       }
     }
@@ -60,7 +60,7 @@ import Testing
   }
 
   /// Expires all other permits, and waits until exactly their number is free again.
-  private func settle(
+  private func reconcile(
     _ length: Int, _ store: EtcdSemaphoreStore, keeping kept: [Token: String]
   ) async throws {
     let key = key
@@ -72,7 +72,7 @@ import Testing
       try await store.expirePermits(of: key) { name, _ in
         !kept.keys.contains { name.hasSuffix($0.text) }
       }
-      let numbers = try await store.settle(key, length).numbers
+      let numbers = try await store.reconcile(key, length).numbers
       return numbers == [length, length - kept.count, kept.count]
     }
   }
@@ -107,7 +107,7 @@ import Testing
       try servers[1].resume()
       try await servers[0].restart()
       #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
-      #expect(try await store.settle(key, 3).numbers == [3, 2, 1])
+      #expect(try await store.reconcile(key, 3).numbers == [3, 2, 1])
     }
   }
 
@@ -117,7 +117,7 @@ import Testing
     try await withEtcdSemaphores(1) { servers, stores in
       let store = stores[0]
       let key = key
-      _ = try await store.settle(key, 20)
+      _ = try await store.reconcile(key, 20)
       // Grant the shared lease first, so that the attempts reach their transaction.
       #expect(try await store.release(key, try #require(try await store.pop(key, 20))))
       let turns = Soak.size(4, soaking: 10)
@@ -142,7 +142,7 @@ import Testing
       try await waitUntil("all are free") {
         try await store.counts(key).numbers == [20, 20, 0]
       }
-      #expect(try await store.settle(key, 20).reclaimed == 0)
+      #expect(try await store.reconcile(key, 20).reclaimed == 0)
     }
   }
 
@@ -163,7 +163,7 @@ import Testing
           #expect(counts.queue <= length)
         }
       }
-      #expect(try await store.settle(key, length).numbers == [length, length, 0])
+      #expect(try await store.reconcile(key, length).numbers == [length, length, 0])
       #expect(try await store.counts(key).reclaimed == 0)
     }
   }

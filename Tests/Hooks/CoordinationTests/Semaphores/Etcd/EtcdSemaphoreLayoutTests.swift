@@ -104,7 +104,7 @@ import Testing
       #expect(try await stores[0].counts(key).numbers == [nil, 0, 1])
       #expect(try await stores[0].pop(key, 300) == nil)
       #expect(try await stores[0].heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
-      let settled = try await stores[0].settle(key, 300)
+      let settled = try await stores[0].reconcile(key, 300)
       #expect(settled.numbers == [300, 299, 1])
       #expect(settled.reclaimed == 0)
     }
@@ -114,8 +114,8 @@ import Testing
   @Test func aQueueHasOneLease() async throws {
     try await withEtcdSemaphores(1, stores: 3) { servers, stores in
       let key = NamespacedKey(namespace: "team", key: "leased")
-      for (place, store) in stores.enumerated() {
-        _ = try await store.settle(key, (place + 1) * 3)
+      for (index, store) in stores.enumerated() {
+        _ = try await store.reconcile(key, (index + 1) * 3)
       }
       #expect(try await servers[0].leases().count == 1)
     }
@@ -144,7 +144,7 @@ import Testing
       try await servers[0].fillUp()
       #expect(await !stores[0].findings(deadline: later).isEmpty)
       let error = try await storeError {
-        try await stores[0].settle(NamespacedKey(namespace: "team", key: "full"), 3)
+        try await stores[0].reconcile(NamespacedKey(namespace: "team", key: "full"), 3)
       }
       #expect("\(error)".contains("space exceeded"))
     }

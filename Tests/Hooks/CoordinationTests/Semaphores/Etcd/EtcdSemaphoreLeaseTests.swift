@@ -19,7 +19,7 @@ import Testing
         _ = try await other.permit(key, of: 2, as: .pod("b", uid: "u2"))
         try await time.sleep(until: start + .milliseconds(5700))
         try await waitUntil("the permit is reclaimed") {
-          try await other.settle(key, 2).reclaimed == 1
+          try await other.reconcile(key, 2).reclaimed == 1
         }
         #expect(try await other.counts(key).numbers == [2, 1, 1])
         #expect(time.now >= start + .seconds(6))
@@ -41,7 +41,7 @@ import Testing
       let token = try await stores[0].permit(key, of: 2, as: holder)
       #expect(try await stores[1].release(key, token, "u1"))
       #expect(try await stores[0].heartbeat(key, token, as: holder) == .lost(overLength: .zero))
-      let counts = try await stores[0].settle(key, 2)
+      let counts = try await stores[0].reconcile(key, 2)
       #expect(counts.lost == 0 && counts.reclaimed == 0)
       #expect(counts.numbers == [2, 2, 0])
     }
@@ -76,12 +76,12 @@ import Testing
       let before = try await servers[0].leases()
       #expect(try await stores[1].heartbeat(key, token, as: holder) == .alive)
       let (server, count) = (servers[0], before.count)
-      try await waitUntil("the lease of before is gone") {
+      try await waitUntil("the previous lease is gone") {
         let now = try await server.leases()
         return now.count == count && now != before
       }
       #expect(try await stores[1].heartbeat(key, token, as: holder) == .alive)
-      #expect(try await stores[1].settle(key, 3).numbers == [3, 2, 1])
+      #expect(try await stores[1].reconcile(key, 3).numbers == [3, 2, 1])
     }
   }
 }

@@ -17,12 +17,12 @@ import Testing
       var known: [(etcd: Token, memory: Token, uid: String)] = []
       var length = 3
       for step in 0..<Soak.size(100, soaking: 600) {
-        let place = known.isEmpty ? nil : Int.random(in: known.indices, using: &random)
+        let index = known.isEmpty ? nil : Int.random(in: known.indices, using: &random)
         switch Int.random(in: 0..<18, using: &random) {
         case 0..<2: length = Int.random(in: 1...9, using: &random)
         case 2..<5:
-          let numbers = try await store.settle(key, length).numbers
-          #expect(try await model.settle(key, length).numbers == numbers, "step \(step)")
+          let numbers = try await store.reconcile(key, length).numbers
+          #expect(try await model.reconcile(key, length).numbers == numbers, "step \(step)")
         case 5..<11:
           let uid = "u\(step)"
           let holder = Holder.pod("p", uid: Bool.random(using: &random) ? uid : nil)
@@ -33,19 +33,19 @@ import Testing
           #expect((tokens.0 == nil) == (tokens.1 == nil), "step \(step)")
           if let etcd = tokens.0, let memory = tokens.1 { known.append((etcd, memory, uid)) }
         case 11..<14:
-          guard let place else { continue }
-          let uid = [known[place].uid, known[place].uid, "other"].randomElement(using: &random)
+          guard let index else { continue }
+          let uid = [known[index].uid, known[index].uid, "other"].randomElement(using: &random)
           let holder = Holder.pod("p", uid: uid)
-          let beat = try await store.heartbeat(key, known[place].etcd, as: holder)
+          let beat = try await store.heartbeat(key, known[index].etcd, as: holder)
           #expect(
-            try await model.heartbeat(key, known[place].memory, as: holder) == beat,
+            try await model.heartbeat(key, known[index].memory, as: holder) == beat,
             "step \(step)")
         default:
-          guard let place else { continue }
-          let uid = [known[place].uid, nil, "other"].randomElement(using: &random) ?? nil
-          let isReleased = try await store.release(key, known[place].etcd, uid)
+          guard let index else { continue }
+          let uid = [known[index].uid, nil, "other"].randomElement(using: &random) ?? nil
+          let isReleased = try await store.release(key, known[index].etcd, uid)
           #expect(
-            try await model.release(key, known[place].memory, uid) == isReleased, "step \(step)")
+            try await model.release(key, known[index].memory, uid) == isReleased, "step \(step)")
         }
         let counts = try await store.counts(key)
         #expect(try await model.counts(key).numbers == counts.numbers, "step \(step)")
@@ -60,7 +60,7 @@ import Testing
     try await withEtcdSemaphores(1, stores: 3) { _, stores in
       let key = NamespacedKey(namespace: "model", key: "many")
       let most = 9
-      _ = try await stores[0].settle(key, most)
+      _ = try await stores[0].reconcile(key, most)
       try await withThrowingDiscardingTaskGroup { group in
         for client in 0..<Soak.size(6, soaking: 18) {
           group.addTask {
@@ -74,7 +74,7 @@ import Testing
               case 0..<4:
                 let claim = Bool.random(using: &random) ? holder : .pod("p\(client)")
                 if let token = try await store.pop(key, length, as: claim) { tokens.insert(token) }
-              case 4..<6: _ = try await store.settle(key, length)
+              case 4..<6: _ = try await store.reconcile(key, length)
               case 6:
                 guard let token = tokens.randomElement(using: &random) else { continue }
                 if try await store.heartbeat(key, token, as: holder).isLost {
@@ -99,7 +99,7 @@ import Testing
       }
       try await waitUntil("all are free") {
         try await stores[1].expirePermits(of: key)
-        return try await stores[1].settle(key, most).numbers == [most, most, 0]
+        return try await stores[1].reconcile(key, most).numbers == [most, most, 0]
       }
       #expect(try await stores[2].permits(key).isEmpty)
     }

@@ -43,7 +43,7 @@ import Testing
     var record: Record?
     var queue = 0
     var steps = 0
-    func settle(_ length: Int, inFlight: Int = 0) {
+    func reconcile(_ length: Int, inFlight: Int = 0) {
       while let change = Record.change(
         of: record, queue: queue, inFlight: inFlight, length: length)
       {
@@ -54,11 +54,11 @@ import Testing
         steps += 1
       }
     }
-    settle(2500)
+    reconcile(2500)
     #expect(queue == 2500 && steps == 3)
-    settle(10)
+    reconcile(10)
     #expect(queue == 10)
-    settle(7, inFlight: 2)
+    reconcile(7, inFlight: 2)
     #expect(queue == 5)
     // Trimmed permits do not count as reclaimed.
     #expect(record == Record(length: 7, total: 7))

@@ -15,31 +15,31 @@ struct OtherImplementation {
   private var set: String { "heartbeat/\(key)" }
 
   /// Returns stale permits to the queue, and fills it.
-  func settle(_ length: Int, staleAfter: Int = 120) async throws {
+  func reconcile(_ length: Int, staleAfter: Int = 120) async throws {
     let limit = try await now() - staleAfter
     for value in try await queue.strings("ZRANGEBYSCORE", set, "-inf", "\(limit)") {
-      try await queue.direct.ask("ZREM", set, value)
-      try await queue.direct.ask("RPUSH", list, value)
+      try await queue.direct.command("ZREM", set, value)
+      try await queue.direct.command("RPUSH", list, value)
     }
-    let free = try await queue.direct.ask("LLEN", list).integer ?? 0
-    let busy = try await queue.direct.ask("ZCARD", set).integer ?? 0
+    let free = try await queue.direct.command("LLEN", list).integer ?? 0
+    let busy = try await queue.direct.command("ZCARD", set).integer ?? 0
     for _ in 0..<max(0, Int64(length) - free - busy) {
-      try await queue.direct.ask("RPUSH", list, Token.uuid().text)
+      try await queue.direct.command("RPUSH", list, Token.uuid().text)
     }
   }
 
   func take() async throws -> String? {
-    guard let value = try await queue.direct.ask("LPOP", list).string else { return nil }
+    guard let value = try await queue.direct.command("LPOP", list).string else { return nil }
     try await heartbeat(value)
     return value
   }
 
   func heartbeat(_ value: String) async throws {
-    try await queue.direct.ask("ZADD", set, "\(now())", value)
+    try await queue.direct.command("ZADD", set, "\(now())", value)
   }
 
   func release(_ value: String) async throws {
-    try await queue.direct.ask("ZREM", set, value)
-    try await queue.direct.ask("RPUSH", list, value)
+    try await queue.direct.command("ZREM", set, value)
+    try await queue.direct.command("RPUSH", list, value)
   }
 }

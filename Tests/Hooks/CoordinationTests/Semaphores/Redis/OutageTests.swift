@@ -11,7 +11,7 @@ import Testing
   private let key = NamespacedKey(namespace: "team", key: "outage")
 
   private func makeStale(_ token: Token, _ queue: QueueRedis) async throws {
-    try await queue.direct.ask("ZADD", "heartbeat/\(key)", "1", token.text)
+    try await queue.direct.command("ZADD", "heartbeat/\(key)", "1", token.text)
   }
 
   @Test(arguments: [
@@ -38,7 +38,7 @@ import Testing
       try await Task.sleep(for: configuration.staleAfter / 2)
       try await queue.server.restart()
       let key = key
-      let counts = try await eventually("the store responds") { try? await store.settle(key, 1) }
+      let counts = try await eventually("the store responds") { try? await store.reconcile(key, 1) }
       #expect(counts.numbers == [1, 0, 1])
       #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "a")) == .alive)
     }
@@ -51,16 +51,16 @@ import Testing
       let silent = try await store.permit(key, of: 3, as: .pod("silent", uid: "silent"))
       let token = try await store.permit(key, of: 3, as: .pod("a", uid: "a"))
       try await makeStale(silent, queue)
-      try await queue.direct.ask("CONFIG", "SET", "maxmemory", "1")
+      try await queue.direct.command("CONFIG", "SET", "maxmemory", "1")
       for _ in 0..<3 {
         #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "a")) == .alive)
-        await #expect(throws: StoreError.self) { try await store.settle(key, 3) }
+        await #expect(throws: StoreError.self) { try await store.reconcile(key, 3) }
         await #expect(throws: StoreError.self) { try await store.pop(key, 3) }
       }
       #expect(try await store.counts(key).numbers == [3, 1, 2])
       #expect(try await store.counts(key).reclaimed == 0)
-      try await queue.direct.ask("CONFIG", "SET", "maxmemory", "0")
-      #expect(try await store.settle(key, 3).numbers == [3, 2, 1])
+      try await queue.direct.command("CONFIG", "SET", "maxmemory", "0")
+      #expect(try await store.reconcile(key, 3).numbers == [3, 2, 1])
       #expect(try await store.counts(key).reclaimed == 1)
     }
   }
@@ -75,7 +75,7 @@ import Testing
       try await queue.restart()
       let key = key
       try await waitUntil("the permit is free again") {
-        try await store.settle(key, 1).queue == 1
+        try await store.reconcile(key, 1).queue == 1
       }
     }
   }

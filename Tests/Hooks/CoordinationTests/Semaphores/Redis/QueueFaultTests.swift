@@ -36,8 +36,8 @@ import Testing
         // Do this before the first outage, which suspends reclaiming.
         if round == 0 {
           let (token, holder) = try #require(held.randomElement())
-          try await queue.direct.ask("ZADD", "heartbeat/\(key)", "1", token.text)
-          #expect(try await store.settle(key, 20).reclaimed == 1)
+          try await queue.direct.command("ZADD", "heartbeat/\(key)", "1", token.text)
+          #expect(try await store.reconcile(key, 20).reclaimed == 1)
           held[token] = nil
           try await queue.restart()
           #expect(try await store.heartbeat(key, token, as: holder).isLost)
@@ -59,8 +59,8 @@ import Testing
     try await withQueue(stores: [.commandTimeout(.milliseconds(300))]) { queue in
       let store = queue.store
       let key = key
-      try await waitUntil("the queue is settled") {
-        (try? await store.settle(key, 5))?.numbers == [5, 5, 0]
+      try await waitUntil("the queue is reconciled") {
+        (try? await store.reconcile(key, 5))?.numbers == [5, 5, 0]
       }
       // Otherwise the late pops would end in NOSCRIPT, and take nothing.
       try await waitUntil("the server knows the script") {
@@ -88,7 +88,7 @@ import Testing
   @Test func popsCancelledAtAnyMomentLeaveNothing() async throws {
     try await withQueue { queue in
       let store = queue.store
-      _ = try await store.settle(key, 200)
+      _ = try await store.reconcile(key, 200)
       for yields in stride(from: 0, to: 450, by: Soak.size(15, soaking: 3)) {
         let key = key
         let attempt = Task { try await store.pop(key, 200) }
@@ -129,7 +129,7 @@ import Testing
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
-        _ = try await store.settle(key, length)
+        _ = try await store.reconcile(key, length)
         for _ in 0..<length {
           let token = try #require(try await store.pop(key, length))
           store.giveBack(key, token: token, podUID: nil)
@@ -143,7 +143,7 @@ import Testing
 
   @Test func theDeadlineBoundsCallsToAnUnreachableServer() async throws {
     try await withQueue { queue in
-      _ = try await queue.store.settle(key, 3)
+      _ = try await queue.store.reconcile(key, 3)
       try await queue.server.pause()
       // The command timeout is an hour, so only the deadlines can end the calls.
       for error in [
@@ -170,15 +170,15 @@ extension QueueRedis {
   func restart() async throws {
     try await server.restart()
     try await waitUntil("all are connected again") {
-      guard (try? await direct.ask("PING")) != nil else { return false }
+      guard (try? await direct.command("PING")) != nil else { return false }
       return (try? await store.check(deadline: later)) != nil
     }
   }
 
   /// The server's numbers of free and in-flight permits, or -1 while it does not respond.
   fileprivate func numbers(_ key: NamespacedKey) async throws -> [Int] {
-    let free = try? await direct.ask("LLEN", "queue/\(key)").integer
-    let busy = try? await direct.ask("ZCARD", "heartbeat/\(key)").integer
+    let free = try? await direct.command("LLEN", "queue/\(key)").integer
+    let busy = try? await direct.command("ZCARD", "heartbeat/\(key)").integer
     return [Int(free ?? -1), Int(busy ?? -1)]
   }
 }

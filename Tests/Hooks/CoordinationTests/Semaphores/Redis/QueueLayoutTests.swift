@@ -8,8 +8,8 @@ import Testing
 @Suite(.sharedQueues) struct QueueLayoutTests {
   private static let day: Int64 = 24 * 3_600_000
 
-  private func life(_ queue: QueueRedis, _ key: String) async throws -> Int64 {
-    try await queue.direct.ask("PTTL", key).integer ?? 0
+  private func ttl(_ queue: QueueRedis, _ key: String) async throws -> Int64 {
+    try await queue.direct.command("PTTL", key).integer ?? 0
   }
 
   private func isUUID(_ text: String) -> Bool {
@@ -22,11 +22,11 @@ import Testing
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "team", key: "layout")
     let holder = Holder.pod("a", uid: "u1")
-    _ = try await queue.store.settle(key, 2500)
+    _ = try await queue.store.reconcile(key, 2500)
     let free = try await queue.placeholders(key)
     #expect(free.count == 2500 && Set(free).count == 2500)
     #expect(free.allSatisfy(isUUID))
-    #expect(try await queue.direct.ask("EXISTS", "heartbeat/team/layout").integer == 0)
+    #expect(try await queue.direct.command("EXISTS", "heartbeat/team/layout").integer == 0)
 
     let before = try await queue.serverTime()
     let token = try #require(try await queue.store.pop(key, 2500, as: holder))
@@ -37,11 +37,13 @@ import Testing
     let score = try #require(try await queue.heartbeats(key)[token.text])
     #expect(score >= before && score <= after)
     #expect(
-      try await queue.direct.ask("HGET", "holder/team/layout", token.text).string == holder.text)
-    #expect(try await queue.direct.ask("HGET", "semaphore/team/layout", "length").string == "2500")
+      try await queue.direct.command("HGET", "holder/team/layout", token.text).string == holder.text
+    )
+    #expect(
+      try await queue.direct.command("HGET", "semaphore/team/layout", "length").string == "2500")
     for name in ["queue", "heartbeat", "holder", "semaphore"] {
-      let life = try await life(queue, "\(name)/team/layout")
-      #expect((29 * Self.day...30 * Self.day).contains(life), "\(name)")
+      let ttl = try await ttl(queue, "\(name)/team/layout")
+      #expect((29 * Self.day...30 * Self.day).contains(ttl), "\(name)")
     }
 
     #expect(try await queue.store.release(key, token, "u1"))
@@ -49,11 +51,12 @@ import Testing
     #expect(back.count == 2500 && back.dropLast() == free.dropFirst())
     #expect(!back.contains(token.text) && isUUID(back[2499]))
     for name in ["heartbeat", "holder", "reclaimed"] {
-      #expect(try await queue.direct.ask("EXISTS", "\(name)/team/layout").integer == 0, "\(name)")
+      #expect(
+        try await queue.direct.command("EXISTS", "\(name)/team/layout").integer == 0, "\(name)")
     }
     for name in ["queue", "semaphore"] {
-      let life = try await life(queue, "\(name)/team/layout")
-      #expect((Self.day - 3_600_000...Self.day).contains(life), "\(name)")
+      let ttl = try await ttl(queue, "\(name)/team/layout")
+      #expect((Self.day - 3_600_000...Self.day).contains(ttl), "\(name)")
     }
   }
 
@@ -61,42 +64,42 @@ import Testing
   @Test func corruptValuesCauseNoOverflowAndHideNoHolder() async throws {
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "team", key: "spoilt")
-    _ = try await queue.store.settle(key, 2)
+    _ = try await queue.store.reconcile(key, 2)
     for name in ["length", "reclaimed", "lost", "over-length-ms"] {
-      _ = try await queue.direct.ask("HSET", "semaphore/\(key)", name, "9223372036854775807")
+      _ = try await queue.direct.command("HSET", "semaphore/\(key)", name, "9223372036854775807")
     }
     let counts = try await queue.store.counts(key)
     for number in [counts.length ?? -1, counts.reclaimed, counts.lost] {
       #expect((0...1 << 40).contains(number))
     }
-    _ = try await queue.direct.ask("DEL", "semaphore/\(key)")
-    _ = try await queue.direct.ask("SET", "semaphore/\(key)", "text")
+    _ = try await queue.direct.command("DEL", "semaphore/\(key)")
+    _ = try await queue.direct.command("SET", "semaphore/\(key)", "text")
     let deadline = later
-    let answer = try await queue.store.reading(deadline: deadline) { () throws(StoreError) in
+    let result = try await queue.store.reading(deadline: deadline) { () throws(StoreError) in
       try await queue.store.counts(key, deadline: deadline)
     }
-    #expect("\(answer)".contains("WRONGTYPE"))
-    _ = try await queue.direct.ask("DEL", "semaphore/\(key)", "queue/\(key)")
+    #expect("\(result)".contains("WRONGTYPE"))
+    _ = try await queue.direct.command("DEL", "semaphore/\(key)", "queue/\(key)")
   }
 
   @Test func aTombstoneRecordsItsTimeAndExpires() async throws {
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "team", key: "tombstone")
     func score(_ token: Token) async throws -> Double? {
-      try await queue.direct.ask("ZSCORE", "reclaimed/\(key)", token.text).seconds
+      try await queue.direct.command("ZSCORE", "reclaimed/\(key)", token.text).seconds
     }
     let token = try await queue.store.permit(key, of: 1, as: .pod("a", uid: "u1"))
     try await queue.age(key, by: .seconds(121))
     let before = try await queue.serverTime()
-    #expect(try await queue.store.settle(key, 1).reclaimed == 1)
+    #expect(try await queue.store.reconcile(key, 1).reclaimed == 1)
     #expect(try #require(try await score(token)) <= -before)
-    #expect(try await queue.direct.ask("EXISTS", "holder/\(key)").integer == 0)
-    let life = try await life(queue, "reclaimed/\(key)")
-    #expect((Self.day - 3_600_000...Self.day).contains(life))
+    #expect(try await queue.direct.command("EXISTS", "holder/\(key)").integer == 0)
+    let ttl = try await ttl(queue, "reclaimed/\(key)")
+    #expect((Self.day - 3_600_000...Self.day).contains(ttl))
     _ = try await queue.store.pop(key, 1)
     #expect(try #require(try await score(token)) >= before)
     _ = try await queue.store.heartbeat(key, token, as: .pod("a", uid: "u1"))
-    #expect(try await queue.direct.ask("EXISTS", "reclaimed/\(key)").integer == 0)
+    #expect(try await queue.direct.command("EXISTS", "reclaimed/\(key)").integer == 0)
     let about = try await queue.strings("HMGET", "semaphore/\(key)", "reclaimed", "lost")
     #expect(about == ["1", "1"])
   }
@@ -107,7 +110,7 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "graveyard")
     let old = try await store.permit(key, of: 3000)
     try await queue.age(key, by: .seconds(121))
-    _ = try await store.settle(key, 3000)
+    _ = try await store.reconcile(key, 3000)
     try await queue.age(key, by: .seconds(24 * 3600))
     let count = Soak.size(1100, soaking: 2200)
     let tokens = try await withThrowingTaskGroup(of: Token?.self) { group in
@@ -115,10 +118,10 @@ import Testing
       return try await group.reduce(into: []) { $0.append($1) }
     }
     try await queue.age(key, by: .seconds(121))
-    #expect(try await store.settle(key, 3000).reclaimed == count + 1)
-    #expect(try await queue.direct.ask("ZCARD", "reclaimed/\(key)").integer == 1000)
+    #expect(try await store.reconcile(key, 3000).reclaimed == count + 1)
+    #expect(try await queue.direct.command("ZCARD", "reclaimed/\(key)").integer == 1000)
     #expect(
-      try await queue.direct.ask("ZSCORE", "reclaimed/\(key)", old.text).isNull)
+      try await queue.direct.command("ZSCORE", "reclaimed/\(key)", old.text).isNull)
     var lost = 0
     for token in tokens.prefix(50) {
       #expect(try await store.heartbeat(key, try #require(token), as: .pod("a")).isLost)
@@ -132,17 +135,17 @@ import Testing
   func callsThatChangeNothingWriteNothing(kind: SemaphoreKind) async throws {
     try await withQueue(settings: kind.redisSettings) { queue in
       func changes() async throws -> Substring? {
-        try await queue.direct.ask("INFO", "persistence").string?
+        try await queue.direct.command("INFO", "persistence").string?
           .split(whereSeparator: \.isNewline)
           .first { $0.hasPrefix("rdb_changes_since_last_save:") }
       }
       let key = NamespacedKey(namespace: "team", key: "unchanged")
       let token = try await queue.store.permit(key, of: 3, as: .pod("a", uid: "u1"))
-      _ = try await queue.store.settle(key, 3)
+      _ = try await queue.store.reconcile(key, 3)
       let before = try await changes()
       #expect(before != nil)
       for _ in 0..<10 {
-        _ = try await queue.store.settle(key, 3)
+        _ = try await queue.store.reconcile(key, 3)
         _ = try await queue.store.counts(key)
         _ = try await queue.store.permits(key)
         _ = try await queue.store.permit(key, token: token, deadline: later)
@@ -159,15 +162,15 @@ import Testing
   @Test func storesWithDifferentPrefixesAreIsolated() async throws {
     try await withQueue(stores: PrefixTests.prefixes.map { .prefix($0) }) { queue in
       let key = NamespacedKey(namespace: "team", key: "a*")
-      for (place, store) in queue.stores.enumerated() {
-        _ = try await store.permit(key, of: place + 2)
+      for (index, store) in queue.stores.enumerated() {
+        _ = try await store.permit(key, of: index + 2)
       }
-      for (place, (prefix, store)) in zip(PrefixTests.prefixes, queue.stores).enumerated() {
-        #expect(try await store.counts(key).numbers == [place + 2, place + 1, 1])
+      for (index, (prefix, store)) in zip(PrefixTests.prefixes, queue.stores).enumerated() {
+        #expect(try await store.counts(key).numbers == [index + 2, index + 1, 1])
         #expect(
-          try await queue.direct.ask("LLEN", prefix + "queue/team/a*").integer
-            == Int64(place + 1))
-        #expect(try await queue.direct.ask("ZCARD", prefix + "heartbeat/team/a*").integer == 1)
+          try await queue.direct.command("LLEN", prefix + "queue/team/a*").integer
+            == Int64(index + 1))
+        #expect(try await queue.direct.command("ZCARD", prefix + "heartbeat/team/a*").integer == 1)
         #expect(try await store.keys(deadline: later) == [key], "\(prefix)")
       }
     }
@@ -177,11 +180,11 @@ import Testing
   func aKeyOfTheWrongTypeIsReportedAndNothingIsTaken(name: String) async throws {
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "hostile", key: name)
-    _ = try await queue.store.settle(key, 3)
-    try await queue.direct.ask("DEL", "\(name)/\(key)")
-    try await queue.direct.ask("SET", "\(name)/\(key)", "x")
+    _ = try await queue.store.reconcile(key, 3)
+    try await queue.direct.command("DEL", "\(name)/\(key)")
+    try await queue.direct.command("SET", "\(name)/\(key)", "x")
     for error in [
-      try await storeError { try await queue.store.settle(key, 3) },
+      try await storeError { try await queue.store.reconcile(key, 3) },
       try await storeError { try await queue.store.pop(key, 3) },
       try await storeError { try await queue.store.counts(key) },
     ] {
@@ -189,8 +192,8 @@ import Testing
       #expect(error.failures.map(\.member) == [queue.server.address])
       #expect(error.description.contains("WRONGTYPE") && error.description.contains("\(key)"))
     }
-    try await queue.direct.ask("DEL", "\(name)/\(key)")
-    #expect(try await queue.store.settle(key, 3).numbers == [3, 3, 0])
+    try await queue.direct.command("DEL", "\(name)/\(key)")
+    #expect(try await queue.store.reconcile(key, 3).numbers == [3, 3, 0])
   }
 
   @Test(arguments: ["", " ", "x", "- x", "-", "u1", "u1 {", "{}", "\u{0}"])
@@ -198,7 +201,7 @@ import Testing
     let queue = try #require(SharedQueues.redis)
     let key = NamespacedKey(namespace: "hostile", key: "holder-\(text)")
     let token = try await queue.store.permit(key, of: 1)
-    try await queue.direct.ask("HSET", "holder/\(key)", token.text, text)
+    try await queue.direct.command("HSET", "holder/\(key)", token.text, text)
     #expect(try await queue.store.counts(key).oldest?.holder == nil)
     #expect(try await queue.store.permits(key).map(\.holder) == [nil])
     #expect(try await queue.store.permits(key).map(\.token) == [token])
@@ -208,10 +211,10 @@ import Testing
   func scriptsAreReloadedAfterAFlush(kind: SemaphoreKind) async throws {
     try await withQueue(settings: kind.redisSettings) { queue in
       let key = NamespacedKey(namespace: "team", key: "flushed")
-      func flush() async throws { try await queue.direct.ask("SCRIPT", "FLUSH") }
+      func flush() async throws { try await queue.direct.command("SCRIPT", "FLUSH") }
       for _ in 0..<3 {
         try await flush()
-        _ = try await queue.store.settle(key, 2)
+        _ = try await queue.store.reconcile(key, 2)
         try await flush()
         let token = try #require(try await queue.store.pop(key, 2))
         try await flush()
@@ -251,8 +254,8 @@ import Testing
     #expect(tokens.allSatisfy(isUUID))
     #expect(tokens.allSatisfy { Array($0)[14] == "4" && "89ab".contains(Array($0)[19]) })
     // Every other digit takes every value.
-    for place in [0, 7, 9, 15, 17, 20, 24, 35] {
-      #expect(Set(tokens.map { Array($0)[place] }).count == 16)
+    for index in [0, 7, 9, 15, 17, 20, 24, 35] {
+      #expect(Set(tokens.map { Array($0)[index] }).count == 16)
     }
   }
 }

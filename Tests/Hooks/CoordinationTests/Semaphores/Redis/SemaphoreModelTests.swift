@@ -28,13 +28,13 @@ import Testing
     var known: [(redis: Token, memory: Token, uid: String)] = []
     var length = 3
     for step in 0..<Soak.size(200, soaking: 1500) {
-      let place = known.isEmpty ? nil : Int.random(in: known.indices, using: &random)
+      let index = known.isEmpty ? nil : Int.random(in: known.indices, using: &random)
       switch Int.random(in: 0..<20, using: &random) {
       case 0:
         length = Int.random(in: 1...6, using: &random)
       case 1..<5:
-        let counts = try await store.settle(key, length)
-        expect(counts, like: try await model.settle(key, length), step)
+        let counts = try await store.reconcile(key, length)
+        expect(counts, like: try await model.reconcile(key, length), step)
       case 5..<10:
         let uid = "u\(step)"
         let holder = Holder.pod("p", uid: Bool.random(using: &random) ? uid : nil)
@@ -46,20 +46,20 @@ import Testing
         #expect((tokens.0 == nil) == (tokens.1 == nil), "step \(step)")
         if let redis = tokens.0, let memory = tokens.1 { known.append((redis, memory, uid)) }
       case 10..<14:
-        guard let place else { continue }
-        let uid = [known[place].uid, known[place].uid, "other"].randomElement(using: &random)
+        guard let index else { continue }
+        let uid = [known[index].uid, known[index].uid, "other"].randomElement(using: &random)
         let holder = Holder.pod("p", uid: uid)
         let answers = (
-          try await store.heartbeat(key, known[place].redis, as: holder),
-          try await model.heartbeat(key, known[place].memory, as: holder)
+          try await store.heartbeat(key, known[index].redis, as: holder),
+          try await model.heartbeat(key, known[index].memory, as: holder)
         )
         #expect(answers.0.isLost == answers.1.isLost, "step \(step)")
         expect(answers.0.overLength ?? .zero, like: answers.1.overLength ?? .zero, step)
       case 14..<17:
-        guard let place else { continue }
-        let uid = [known[place].uid, nil, "other"].randomElement(using: &random) ?? nil
-        let redis = try await store.release(key, known[place].redis, uid)
-        #expect(try await model.release(key, known[place].memory, uid) == redis, "step \(step)")
+        guard let index else { continue }
+        let uid = [known[index].uid, nil, "other"].randomElement(using: &random) ?? nil
+        let redis = try await store.release(key, known[index].redis, uid)
+        #expect(try await model.release(key, known[index].memory, uid) == redis, "step \(step)")
       default:
         let duration = store.staleAfter * [0.1, 0.3, 0.7][Int.random(in: 0..<3, using: &random)]
         try await queue.age(key, by: duration)
@@ -97,7 +97,7 @@ import Testing
     let key = NamespacedKey(namespace: "model", key: "many-\(seed)")
     let length = 7
     let rounds = Soak.size(30, soaking: 150)
-    _ = try await store.settle(key, length)
+    _ = try await store.reconcile(key, length)
     try await withThrowingDiscardingTaskGroup { group in
       for client in 0..<Soak.size(8, soaking: 24) {
         group.addTask {
@@ -110,7 +110,7 @@ import Testing
               let claim = Bool.random(using: &random) ? holder : .pod("p\(client)")
               if let token = try await store.pop(key, length, as: claim) { tokens.insert(token) }
             case 3..<5:
-              let counts = try await store.settle(key, length)
+              let counts = try await store.reconcile(key, length)
               #expect(counts.queue + counts.inFlight == length)
             case 5..<7:
               guard let token = tokens.randomElement(using: &random) else { continue }
@@ -136,7 +136,7 @@ import Testing
     }
     try await subject.pass(store.staleAfter * 1.1, key)
     try await waitUntil("the released permits are free") {
-      try await store.settle(key, length).numbers == [length, length, 0]
+      try await store.reconcile(key, length).numbers == [length, length, 0]
     }
     #expect(try await store.permits(key).isEmpty)
   }

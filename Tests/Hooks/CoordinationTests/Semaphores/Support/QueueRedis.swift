@@ -69,7 +69,7 @@ extension RedisSemaphoreStore.Configuration {
 extension QueueRedis {
   /// The server's clock in seconds.
   func serverTime() async throws -> Double {
-    let parts = try await direct.ask("TIME").array ?? []
+    let parts = try await direct.command("TIME").array ?? []
     return Double(parts.first?.integer ?? 0) + Double(parts.last?.integer ?? 0) / 1e6
   }
 
@@ -78,16 +78,16 @@ extension QueueRedis {
     let script = """
       local function shift(key, sign)
         local all = redis.call('ZRANGE', key, 0, -1, 'WITHSCORES')
-        for place = 1, #all, 2 do
-          local score = tonumber(all[place + 1])
+        for index = 1, #all, 2 do
+          local score = tonumber(all[index + 1])
           score = score + (score < 0 and ARGV[1] or -ARGV[1])
-          redis.call('ZADD', key, string.format('%.6f', score), all[place])
+          redis.call('ZADD', key, string.format('%.6f', score), all[index])
         end
       end
       shift(KEYS[1])
       shift(KEYS[2])
       """
-    try await direct.ask(
+    try await direct.command(
       "EVAL", script, "2", "heartbeat/\(key)", "reclaimed/\(key)", "\(duration / .seconds(1))")
   }
 
@@ -104,12 +104,12 @@ extension QueueRedis {
 
   /// Reads the in-flight permits and their last heartbeats directly from Redis.
   func heartbeats(_ key: NamespacedKey) async throws -> [String: Double] {
-    let reply = try await direct.ask("ZRANGE", "heartbeat/\(key)", "0", "-1", "WITHSCORES")
+    let reply = try await direct.command("ZRANGE", "heartbeat/\(key)", "0", "-1", "WITHSCORES")
     // Version 3 of the protocol nests the pairs.
     let flat = (reply.array ?? []).flatMap { $0.array ?? [$0] }
     var heartbeats: [String: Double] = [:]
-    for place in stride(from: 0, to: flat.count, by: 2) {
-      heartbeats[flat[place].string ?? ""] = flat[place + 1].seconds
+    for index in stride(from: 0, to: flat.count, by: 2) {
+      heartbeats[flat[index].string ?? ""] = flat[index + 1].seconds
     }
     return heartbeats
   }

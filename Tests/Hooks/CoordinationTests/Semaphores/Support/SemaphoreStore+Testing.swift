@@ -2,7 +2,7 @@ import Coordination
 import Testing
 
 extension SemaphoreStore {
-  func settle(_ key: NamespacedKey, _ length: Int) async throws -> SemaphoreCounts {
+  func reconcile(_ key: NamespacedKey, _ length: Int) async throws -> SemaphoreCounts {
     try await settle(key, length: length, deadline: later)
   }
 
@@ -20,7 +20,7 @@ extension SemaphoreStore {
     _ key: NamespacedKey, of length: Int, as holder: Holder = .pod("a"),
     sourceLocation: SourceLocation = #_sourceLocation
   ) async throws -> Token {
-    _ = try await settle(key, length)
+    _ = try await reconcile(key, length)
     return try #require(try await pop(key, length, as: holder), sourceLocation: sourceLocation)
   }
 

@@ -132,7 +132,7 @@ import Testing
       let crashed = LockRecord(
         token: .random(), holder: Holder(pod: "", owner: "at-least-semaphore-pod-hook", since: 1))
       let start = time.now
-      try await cluster.direct[0].ask("SET", "\(key)", crashed.text, "PX", "500")
+      try await cluster.direct[0].command("SET", "\(key)", crashed.text, "PX", "500")
       let key = key
       let results = await withTaskGroup { group in
         for pod in 0..<10 { group.addTask { await replicas[pod % 2].result(key, 10) } }
@@ -155,13 +155,13 @@ import Testing
       #expect((400...600).contains { error.description.contains("frees itself in \($0) s") })
       #expect(try await queue.store.counts(key).length == nil)
       // A lock of another implementation is waited for too.
-      try await cluster.direct[0].ask("SET", "\(key)", "bare-token")
+      try await cluster.direct[0].command("SET", "\(key)", "bare-token")
       let other = try await semaphoreError {
         try await replicas[0].take(key, 3)
       }
       #expect(other.description.contains("another implementation"))
       #expect(other.description.contains("no time to live"))
-      try await cluster.direct[0].ask("DEL", "\(key)")
+      try await cluster.direct[0].command("DEL", "\(key)")
       #expect(try await replicas[0].take(key, 3).token != nil)
     }
   }
@@ -184,7 +184,7 @@ import Testing
   @Test func unavailableStoresAreReportedAndNothingLeaks() async throws {
     try await withReplicas(1) { replicas, queue, cluster in
       let key = key
-      _ = try await queue.store.settle(key, 5)
+      _ = try await queue.store.reconcile(key, 5)
       for server in [queue.server, cluster.servers[0]] {
         try await server.pause()
         // A stall can use the deadline up before a request reaches the paused server.

@@ -45,9 +45,9 @@ import Testing
     let leader = caller(60)
     try await asked(1)
     var others: [Task<Result<Semaphore.Take, SemaphoreError>, Never>] = []
-    for place in 0..<50 {
-      others.append(caller(61 + place))
-      try await follow(place + 1)
+    for index in 0..<50 {
+      others.append(caller(61 + index))
+      try await follow(index + 1)
     }
     store.state.update { $0.isOpen = true }
     #expect(await leader.value.token != nil)
@@ -197,14 +197,14 @@ import Testing
   @Test func promotedFollowersThatTimeOutPromoteTheNext() async throws {
     let token = try await holdLock()
     var callers: [Task<Result<Semaphore.Take, SemaphoreError>, Never>] = []
-    for place in 0...10 {
-      callers.append(caller(deadline: clock.now + .seconds(5 * (place + 1))))
-      try await follow(place)
+    for index in 0...10 {
+      callers.append(caller(deadline: clock.now + .seconds(5 * (index + 1))))
+      try await follow(index)
     }
     // Each step passes the deadlines of the leader and of its successor.
-    for place in stride(from: 0, to: 10, by: 2) {
+    for index in stride(from: 0, to: 10, by: 2) {
       clock.advance(by: .seconds(10))
-      for caller in callers[place...place + 1] { #expect(await caller.value.error != nil) }
+      for caller in callers[index...index + 1] { #expect(await caller.value.error != nil) }
     }
     try await freeLock(token)
     #expect(await callers[10].value.token != nil)
