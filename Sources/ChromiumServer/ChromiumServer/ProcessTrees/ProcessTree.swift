@@ -1,71 +1,70 @@
 import CLinux
+import Core
 import Glibc
 
-/// All processes that descend from those that were started with a mark in their environment.
+/// Finds and kills all descendants of processes that were started with a marker in their
+/// environment.
 ///
-/// Whatever they do to get away: a process whose parent has ended, or that has begun a session of
-/// its own, still has the environment that it was born with. Some hide theirs (a sandbox does, and
-/// so do programs that write over it): those are known by their parents, and by the session of the
-/// process that all began with.
+/// Orphans and daemonized processes keep the inherited marker. Processes that hide or overwrite
+/// their environment, such as sandboxed ones, are found by parent, by session ID or by argument.
 package struct ProcessTree: Sendable, Hashable {
-  /// The variable that bears the mark.
+  /// The environment variable that holds the marker.
   package static let variable = "HIPPOCAMPUS_PROCESS_TREE"
 
-  package let mark: String
-  /// How an argument begins that only members have; nil: there is none.
+  package let marker: String
+  /// The prefix of an argument that only members have, if there is one.
   package let argument: String?
 
   /// - Parameters:
-  ///   - mark: not empty, and of no other tree at the same time; a tree whose mark begins with
-  ///     another's and a slash belongs to that one too.
-  ///   - argument: how an argument begins that members have been started with, if they have one:
-  ///     for those who write over their environment.
-  package init(mark: String, argument: String? = nil) {
-    self.mark = mark
+  ///   - marker: A unique, non-empty value. The tree `a/b` is part of the tree `a`.
+  ///   - argument: An argument prefix that identifies members that overwrite their environment.
+  package init(marker: String, argument: String? = nil) {
+    self.marker = marker
     self.argument = argument
   }
 
-  /// A part of this tree, whose argument goes on with the name and a slash.
-  package func branch(_ name: String) -> ProcessTree {
-    ProcessTree(mark: "\(mark)/\(name)", argument: argument.map { "\($0)\(name)/" })
+  /// Returns a part of this tree. `name` is appended to the marker and to the argument prefix.
+  package func subtree(_ name: String) -> ProcessTree {
+    ProcessTree(marker: "\(marker)/\(name)", argument: argument.map { "\($0)\(name)/" })
   }
 
-  /// The members that live now, this process never among them. Zombies do not count: they have ended.
+  /// Returns the PIDs of the running members, excluding zombies and this process.
   ///
-  /// - Parameter leader: the process that a session began with, if it did; it may have ended.
+  /// - Parameter leader: The PID of the session leader, which may have exited.
   package func members(leader: Int32? = nil) -> [Int32] {
     members(among: ProcessStatus.all(), leader: leader).map(\.process)
   }
 
-  /// Kills all members, also those that are born meanwhile; returns when there is none left.
+  /// Kills all members, including those that are forked in the meantime, and waits for them to
+  /// exit.
   ///
-  /// - Returns: those that were still there when `limit` was over: in a system call that does not
-  ///   end, or another user's.
+  /// - Returns: The PIDs that remain after `limit`: processes in uninterruptible sleep, or of
+  ///   another user.
   package func kill(leader: Int32? = nil, within limit: Duration) async -> [Int32] {
     let deadline = ContinuousClock.now + limit
-    var pause = Duration.milliseconds(1)
-    // Who was a member is one to the end, though its parents go before it.
+    var backoff = Backoff(.milliseconds(1) ... .milliseconds(50))
+    // Remember members, since they may become unrecognizable once their parents are dead.
     var known: Set<ProcessStatus.Identity> = []
     while true {
       let statuses = ProcessStatus.all()
       let found = members(among: statuses, leader: leader)
       known.formUnion(found.map(\.identity))
-      let left = statuses.filter { known.contains($0.identity) }
-      for member in left { member.identity.kill() }
-      // Cancelled, it does what it can without waiting.
-      guard !left.isEmpty, .now < deadline, (try? await Task.sleep(for: pause)) != nil else {
-        return left.map(\.process)
+      let survivors = statuses.filter { known.contains($0.identity) }
+      for member in survivors { member.identity.kill() }
+      // When cancelled, make one pass without waiting.
+      guard !survivors.isEmpty, .now < deadline, (try? await Task.sleep(for: backoff.next())) != nil
+      else {
+        return survivors.map(\.process)
       }
-      pause = min(pause * 2, .milliseconds(50))
     }
   }
 
   private func members(among statuses: [ProcessStatus], leader: Int32?) -> [ProcessStatus] {
     var members: [ProcessStatus] = []
-    var numbers: Set<Int32> = []
+    var pids: Set<Int32> = []
     var others: [ProcessStatus] = []
     for status in statuses where status.process != getpid() {
-      switch mark(of: status.process) {
+      switch marker(of: status.process) {
       case .ours: members.append(status)
       case .foreign: continue
       case .unknown:
@@ -76,47 +75,73 @@ package struct ProcessTree: Sendable, Hashable {
           continue
         }
       }
-      numbers.insert(status.process)
+      pids.insert(status.process)
     }
-    // Children of members, and theirs.
+    // Add the descendants of members.
     var isGrowing = !members.isEmpty
     while isGrowing {
-      let children = others.filter { numbers.contains($0.parent) }
+      let children = others.filter { pids.contains($0.parent) }
       isGrowing = !children.isEmpty
       members += children
-      numbers.formUnion(children.map(\.process))
-      others.removeAll { numbers.contains($0.process) }
+      pids.formUnion(children.map(\.process))
+      others.removeAll { pids.contains($0.process) }
     }
     return members
   }
 
-  /// Arguments end with a byte of 0, or where a program has written over them, with a blank.
+  /// Arguments are separated by NUL, or by spaces if the process has overwritten them.
   private func hasArgument(_ process: Int32) -> Bool {
-    guard let argument, let line = SmallProcFile.read("/proc/\(process)/cmdline") else {
+    guard let argument, let line = ProcFile.read("/proc/\(process)/cmdline") else {
       return false
     }
     return line.split(whereSeparator: { $0 == 0 || $0 == UInt8(ascii: " ") })
       .contains { $0.starts(with: argument.utf8) }
   }
 
-  private enum Mark {
+  private enum Marker {
     case ours
     case foreign
-    /// There is none to be seen.
+    /// The environment is unreadable or has no marker.
     case unknown
   }
 
-  private func mark(of process: Int32) -> Mark {
-    guard let environment = SmallProcFile.read("/proc/\(process)/environ") else { return .unknown }
+  private func marker(of process: Int32) -> Marker {
+    guard let environment = ProcFile.read("/proc/\(process)/environ") else { return .unknown }
     let name = Array("\(Self.variable)=".utf8)
     guard let entry = environment.split(separator: 0).first(where: { $0.starts(with: name) }) else {
       return .unknown
     }
     let value = entry.dropFirst(name.count)
     let isOurs =
-      value.starts(with: mark.utf8)
-      && (value.count == mark.utf8.count
-        || value.dropFirst(mark.utf8.count).first == UInt8(ascii: "/"))
+      value.starts(with: marker.utf8)
+      && (value.count == marker.utf8.count
+        || value.dropFirst(marker.utf8.count).first == UInt8(ascii: "/"))
     return isOurs ? .ours : .foreign
+  }
+
+  // MARK: Memory
+
+  /// Returns the members' total proportional set size (PSS), in bytes. Where the kernel has no
+  /// `smaps_rollup`, only unshared pages are counted (proc(5)).
+  ///
+  /// - Parameter leader: The PID of the session leader, which may have exited.
+  package func memory(leader: Int32? = nil) -> Int {
+    members(leader: leader).reduce(0) { $0 + Self.memory(of: $1) }
+  }
+
+  private static func memory(of process: Int32) -> Int {
+    if let bytes = ProcFile.read("/proc/\(process)/smaps_rollup") {
+      let lines = bytes.split(separator: UInt8(ascii: "\n"))
+      if let line = lines.first(where: { $0.starts(with: "Pss:".utf8) }) {
+        let digits = line.filter { $0 >= UInt8(ascii: "0") && $0 <= UInt8(ascii: "9") }
+        return (Int(String(decoding: digits, as: UTF8.self)) ?? 0) * 1024
+      }
+    }
+    // Total, resident and shared size, in pages.
+    let fields = (ProcFile.read("/proc/\(process)/statm") ?? [])
+      .split(separator: UInt8(ascii: " "))
+      .compactMap { Int(String(decoding: $0, as: UTF8.self)) }
+    guard fields.count > 2 else { return 0 }
+    return (fields[1] - fields[2]) * sysconf(Int32(_SC_PAGESIZE))
   }
 }

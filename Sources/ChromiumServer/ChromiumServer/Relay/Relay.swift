@@ -2,21 +2,21 @@ import Core
 import NIOCore
 import WebSocket
 
-/// A client's connection and the browser's connection that belongs to it.
+/// Relays frames between a client and its browser, and filters them in both directions.
 ///
-/// All of it happens on one event loop.
+/// Both channels and the relay run on one event loop.
 final class Relay: WebSocketRelay {
   /// The most bytes of one message from the browser.
   private static let maximumMessageBytes = 512 << 20
   /// The most bytes of an oversized command that are discarded before the client is disconnected.
   private static let maximumDiscardedBytes = 16 << 30
 
-  /// For a client to take what is on its way to it.
-  private static let goodbyeTime = TimeAmount.seconds(2)
+  /// How long a client has to read the remaining data after a close.
+  private static let closeTimeout = TimeAmount.seconds(2)
 
   private let session: Session
-  /// Whether it leads to the browser, or to one of its pages.
-  private let isBrowsers: Bool
+  /// Whether the connection is to the browser target rather than to a page.
+  private let isBrowserTarget: Bool
   private let eventLoop: any EventLoop
   private let onRefusal: () -> Void
   private var client: RelayChannel?
@@ -26,31 +26,31 @@ final class Relay: WebSocketRelay {
     sentBy: .client, maximumMessageBytes: maximumDiscardedBytes)
   private var fromBrowser = WebSocketFrameScanner(
     sentBy: .server, maximumMessageBytes: maximumMessageBytes)
-  private var commands: CommandScreen
-  private var events: EventScreen
+  private var commands: CommandFilter
+  private var events: EventFilter
   private var unreadFromClient = ByteBuffer()
   private var unreadFromBrowser = ByteBuffer()
-  /// One of the sides has said goodbye, or this one to the client.
+  /// Whether a peer has disconnected or the relay has started to close.
   private var isClosing = false
-  /// Answers of this server's own that wait for the end of a message of the browser's.
-  private var answers: [ByteBuffer] = []
+  /// The server's own replies, held until the browser's current message is complete.
+  private var pendingReplies: [ByteBuffer] = []
   private var detach: (() -> Void)?
-  /// The client of a shared browser does not read.
-  private var unread = Obstruction()
+  /// Runs while a client of a shared browser is not reading.
+  private var stallTimer = StallTimer()
 
   init(
-    session: Session, isBrowsers: Bool, rules: CommandRules, eventLoop: any EventLoop,
+    session: Session, isBrowserTarget: Bool, rules: CommandRules, eventLoop: any EventLoop,
     onRefusal: @escaping () -> Void
   ) {
     self.session = session
-    self.isBrowsers = isBrowsers
+    self.isBrowserTarget = isBrowserTarget
     self.eventLoop = eventLoop
     self.onRefusal = onRefusal
-    commands = CommandScreen(rules, budget: session.commandBudget)
-    events = EventScreen(rules.filter)
+    commands = CommandFilter(rules, budget: session.commandBudget)
+    events = EventFilter(rules.filter)
   }
 
-  /// The handlers of the two channels. Neither reads before ``start(detach:)``.
+  /// Creates the handlers of the two channels. Neither reads before ``start(detach:)``.
   func handlers() -> (client: RelayChannel, browser: RelayChannel) {
     let client = RelayChannel(.client, of: self)
     let browser = RelayChannel(.server, of: self)
@@ -58,24 +58,22 @@ final class Relay: WebSocketRelay {
     return (client, browser)
   }
 
-  /// Whether what is read at a side could be passed on at once.
   func mayRead(_ side: WebSocketSide) -> Bool {
     switch side {
-    // Answers of this server go back to it.
+    // A command may also produce a reply from the server itself.
     case .client: browser?.isWritable == true && client?.isWritable == true
     case .server: client?.isWritable == true
     }
   }
 
-  /// There is room at one of the sides again, or none any more.
   func writabilityChanged() {
     if browser?.isWritable == true { commands.browserDidRead() }
-    if session.lodging.context != nil, client?.isWritable == false {
-      unread.begin(on: client) { [self] in
-        close(1008, "other clients of the browser wait for what this one does not read")
+    if session.lease.context != nil, client?.isWritable == false {
+      stallTimer.begin(on: client) { [self] in
+        close(1008, "the client reads too slowly and blocks other clients of the browser")
       }
     } else {
-      unread.end()
+      stallTimer.end()
     }
     client?.readOn()
     browser?.readOn()
@@ -100,10 +98,10 @@ final class Relay: WebSocketRelay {
     browser?.flush()
   }
 
-  /// It never starts.
+  /// Releases the handlers of a relay that will not be started.
   func abandon() { (client, browser) = (nil, nil) }
 
-  /// - Parameter detach: called once, when the client's connection is over.
+  /// - Parameter detach: Called once, when the client's connection has ended.
   func start(detach: @escaping () -> Void) {
     self.detach = detach
     client?.begin()
@@ -116,50 +114,50 @@ final class Relay: WebSocketRelay {
     guard !isClosing else { return }
     unreadFromClient.append(bytes)
     do throws(WebSocketFault) {
-      while let piece = try fromClient.next(&unreadFromClient) {
-        // A ping says that the client is there, not that it does something.
-        if fromClient.opcode?.isControl == false { session.noteMessage() }
-        if let step = try commands.take(piece) { handle(step) }
+      while let chunk = try fromClient.next(&unreadFromClient) {
+        // Pings do not reset the idle timeout.
+        if fromClient.opcode?.isControl == false { session.recordActivity() }
+        if let step = try commands.take(chunk) { handle(step) }
       }
     } catch {
       close(error.closeCode, error.description)
     }
   }
 
-  private func handle(_ step: CommandScreen.Step) {
+  private func handle(_ step: CommandFilter.Step) {
     switch step {
     case .pass(let bytes): browser?.write(bytes)
-    case .answer(let refusal):
+    case .reply(let refusal):
       onRefusal()
-      answer(refusal.reply)
+      sendReply(refusal.reply)
     case .substitute(let bytes):
       onRefusal()
       browser?.write(bytes)
     case .createContext(let command): createContext(command)
     case .endSession(let reply):
-      answer(reply)
+      sendReply(reply)
       session.end(.left)
     }
   }
 
   private func createContext(_ command: Command) {
     let bound = NIOLoopBound(self, eventLoop: eventLoop)
-    session.contextRequests.submit(command) { [eventLoop] reply in
+    session.contextQueue.submit(command) { [eventLoop] reply in
       eventLoop.execute {
-        bound.value.answer(reply)
+        bound.value.sendReply(reply)
         bound.value.flush()
       }
     }
   }
 
-  /// A message of this server's own, between two of the browser's.
-  private func answer(_ text: String) {
+  /// Sends the client a message of the server's own, between two of the browser's messages.
+  private func sendReply(_ text: String) {
     guard !isClosing else { return }
     let frame = ByteBuffer.textFrame(Array(text.utf8), sentBy: .server)
     if fromBrowser.isBetweenMessages {
       client?.write(frame)
     } else {
-      answers.append(frame)
+      pendingReplies.append(frame)
     }
   }
 
@@ -169,30 +167,30 @@ final class Relay: WebSocketRelay {
     guard !isClosing else { return }
     unreadFromBrowser.append(bytes)
     do throws(WebSocketFault) {
-      while let piece = try fromBrowser.next(&unreadFromBrowser) { try passOn(piece) }
+      while let chunk = try fromBrowser.next(&unreadFromBrowser) { try forward(chunk) }
     } catch {
-      close(1011, "the browser broke the protocol: \(error.description)")
+      close(1011, "the browser violated the protocol: \(error.description)")
     }
   }
 
-  private func passOn(_ piece: WebSocketFrameScanner.Piece) throws(WebSocketFault) {
-    if fromBrowser.opcode?.isControl == false { session.noteMessage() }
-    for step in try events.take(piece) { handle(step) }
-    guard fromBrowser.isBetweenMessages, !answers.isEmpty else { return }
-    for answer in answers { client?.write(answer) }
-    answers = []
+  private func forward(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) {
+    if fromBrowser.opcode?.isControl == false { session.recordActivity() }
+    for step in try events.take(chunk) { handle(step) }
+    guard fromBrowser.isBetweenMessages, !pendingReplies.isEmpty else { return }
+    for reply in pendingReplies { client?.write(reply) }
+    pendingReplies = []
   }
 
-  private func handle(_ step: EventScreen.Step) {
+  private func handle(_ step: EventFilter.Step) {
     switch step {
     case .pass(let bytes): client?.write(bytes)
     case .command(let text): browser?.write(.textFrame(Array(text.utf8), sentBy: .client))
     }
   }
 
-  // MARK: The end
+  // MARK: Closing
 
-  /// Says goodbye to the client, and closes both connections.
+  /// Sends the client a close frame, and closes both connections.
   func close(_ code: UInt16, _ reason: String) {
     guard !isClosing else { return }
     isClosing = true
@@ -200,12 +198,12 @@ final class Relay: WebSocketRelay {
     if fromBrowser.isBetweenFrames {
       client?.write(.webSocketClose(code, reason, sentBy: .server))
     }
-    client?.closeWhenSent(within: Self.goodbyeTime)
+    client?.closeWhenSent(within: Self.closeTimeout)
   }
 
   private func clientEnded() {
     isClosing = true
-    unread.end()
+    stallTimer.end()
     browser?.close()
     detach?()
     detach = nil
@@ -213,15 +211,15 @@ final class Relay: WebSocketRelay {
 
   private func browserEnded() {
     guard !isClosing else { return }
-    // It has said goodbye to the client itself, or to what has sent it there.
+    // A close frame has already been relayed in one direction.
     if fromBrowser.isOver || fromClient.isOver {
       isClosing = true
-      client?.closeWhenSent(within: Self.goodbyeTime)
+      client?.closeWhenSent(within: Self.closeTimeout)
       return
     }
-    if isBrowsers {
-      // The process says more of it, if it is known by now.
-      switch session.lodging.browser.state.current.end {
+    if isBrowserTarget {
+      // Prefer the exit reason of the process, if it is known by now.
+      switch session.lease.browser.end {
       case .failed(let reason): session.end(.crashed(reason))
       default: session.end(.crashed("the browser ended unexpectedly"))
       }
@@ -230,10 +228,10 @@ final class Relay: WebSocketRelay {
     }
   }
 
-  /// Pages are closed, and browsers crash: their connections end alike, and the process a moment later.
+  /// A closed page and a crashed browser look alike, so wait briefly for the process's exit status.
   private func pageEnded() {
     client?.after(.milliseconds(100)) { [self] in
-      if case .failed(let reason) = session.lodging.browser.state.current.end {
+      if case .failed(let reason) = session.lease.browser.end {
         close(1011, reason)
       } else {
         close(1000, "the page is closed")
@@ -243,7 +241,7 @@ final class Relay: WebSocketRelay {
 }
 
 extension ByteBuffer {
-  /// Puts bytes behind those that are there, without a copy if there are none.
+  /// Appends bytes, without copying if the buffer is empty.
   fileprivate mutating func append(_ bytes: ByteBuffer) {
     if readableBytes == 0 { self = bytes } else { writeImmutableBuffer(bytes) }
   }

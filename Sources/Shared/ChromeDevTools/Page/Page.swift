@@ -1,37 +1,39 @@
+import FoundationEssentials
 package import JSON
 import NIOCore
 
-/// A page (a tab) of a browser, with a session of its own.
+/// A browser tab with its own DevTools session.
 ///
-/// It belongs to whoever opened it and ends with ``close()``, when it is forgotten, when its process
-/// crashes, and with the connection. Dialogs are dismissed, or it would stand still.
+/// The page ends on ``close()``, on deallocation, on a crash, and with its connection. JavaScript
+/// dialogs are dismissed automatically, because they would block it.
 package final class Page: Sendable {
-  /// Of the target, which is also that of its main frame.
-  package let targetID: String
-  package let sessionID: String
-  /// The browser context of its own that it lives in; nil if it shares one.
-  package let contextID: String?
-  package let client: CDPClient
-  let monitor: PageMonitor
-  private let chores: BrowserChores
+  /// Also the ID of the main frame.
+  private let targetID: String
+  private let sessionID: String
+  /// The page's own browser context, or nil if it uses the default one.
+  private let contextID: String?
+  private let client: CDPClient
+  private let monitor: PageMonitor
+  private let backgroundCommands: BackgroundCommands
   private let listener: UInt64
 
   init(
-    target: String, session: String, context: String?, client: CDPClient, chores: BrowserChores
+    target: String, session: String, context: String?, client: CDPClient,
+    backgroundCommands: BackgroundCommands
   ) {
     targetID = target
     sessionID = session
     contextID = context
     self.client = client
-    self.chores = chores
+    self.backgroundCommands = backgroundCommands
     let monitor = PageMonitor(frame: target)
     self.monitor = monitor
     listener = client.listen(to: .session(session)) { event in
       monitor.receive(event)
       if event.method == "Page.javascriptDialogOpening" {
-        // Whoever asked for another page does not want to stay.
+        // Accept "leave this page?", so that navigation continues.
         let isLeaving = event["type"]?.string == "beforeunload"
-        chores.add(
+        backgroundCommands.add(
           "Page.handleJavaScriptDialog", ["accept": .bool(isLeaving)], session: session)
       }
     } onEnd: { error in
@@ -41,17 +43,16 @@ package final class Page: Sendable {
 
   deinit {
     client.stopListening(listener, to: .session(sessionID))
-    if monitor.activity.end?.kind != .sessionEnded { leave() }
+    if monitor.activity.end?.kind != .sessionEnded { dispose() }
   }
 
-  /// Its address, with redirects and what scripts have made of it; of a page that could not be
-  /// loaded, that which was asked for.
+  /// The current URL. If loading failed, this is the requested URL.
   package var url: String { monitor.activity.document.url }
 
-  /// How many dialogs it has opened; they were dismissed.
+  /// The number of JavaScript dialogs that the page has opened.
   package var dialogCount: Int { monitor.activity.dialogCount }
 
-  /// Sends a command to this page: for all that has no method here.
+  /// Sends any DevTools command to this page and returns its result.
   package func call(
     _ method: String, _ params: JSONValue? = nil, timeout: Duration? = nil
   ) async throws(CDPError) -> JSONValue {
@@ -59,43 +60,332 @@ package final class Page: Sendable {
     return try await client.call(method, params, session: sessionID, timeout: timeout)
   }
 
-  /// Like ``call(_:_:timeout:)``, with a result that is read where it lies.
-  package func reply(
+  /// Sends a command and returns its result without copying it.
+  private func reply(
     to method: String, _ params: JSONValue? = nil, timeout: Duration? = nil
   ) async throws(CDPError) -> JSONNode {
     if let end = monitor.activity.end { throw end }
     return try await client.reply(to: method, params, session: sessionID, timeout: timeout)
   }
 
-  /// Its events from now on.
-  package func events(
-    _ methods: Set<String>? = nil, capacity: CDPSubscription.Capacity = .init()
-  ) -> CDPSubscription {
-    client.events(of: .session(sessionID), methods, capacity: capacity)
+  /// Sends a command without waiting for its reply.
+  private func add(command method: String, _ params: JSONValue? = nil) {
+    backgroundCommands.add(method, params, session: sessionID)
   }
 
-  /// Has something done that nobody waits for.
-  func add(chore method: String, _ params: JSONValue? = nil) {
-    chores.add(method, params, session: sessionID)
-  }
-
-  /// Closes it, and its context with all that is in there. Waits for that a moment, unless the task
-  /// is cancelled: it is done all the same.
+  /// Closes the page and its context, and waits up to five seconds for that. Cancellation only ends
+  /// the wait.
   package func close() async {
-    leave()
+    dispose()
     let limit = NIODeadline.now() + .seconds(5)
-    // Its end is what ends the wait.
+    // The condition never matches: the wait ends when the page does.
     _ = try? await monitor.first(until: limit, on: client.eventLoop, "closing the page") { _ in
       Never?.none
     }
   }
 
-  private func leave() {
+  private func dispose() {
     if let contextID {
-      chores.add(
+      backgroundCommands.add(
         "Target.disposeBrowserContext", ["browserContextId": .string(contextID)], session: nil)
     } else {
-      chores.add("Target.closeTarget", ["targetId": .string(targetID)], session: nil)
+      backgroundCommands.add("Target.closeTarget", ["targetId": .string(targetID)], session: nil)
     }
+  }
+
+  // MARK: Navigation
+
+  /// Opens a URL. Returns when the page is ready, a download has started, or the server has
+  /// responded with no content.
+  ///
+  /// Script redirects during loading are followed. An HTTP error status is not an error: check the
+  /// result's `status`.
+  ///
+  /// - Throws: `navigationFailed` with Chromium's error code, or `timedOut`. After a timeout,
+  ///   loading is stopped and the partial page is usable.
+  @discardableResult
+  package func navigate(
+    to url: String, until readiness: PageReadiness = .loaded, timeout: Duration = .seconds(30)
+  ) async throws(CDPError) -> Navigation {
+    let deadline = NIODeadline.now() + TimeAmount(timeout)
+    do throws(CDPError) {
+      let (downloads, navigations) = (
+        monitor.activity.downloads.count, monitor.activity.navigationCount
+      )
+      let reply = try await call("Page.navigate", ["url": .string(url)], timeout: timeout)
+      let loader = reply["loaderId"]?.string
+      let isDownload = reply["isDownload"]?.bool == true
+      if isDownload {
+        return try await navigation(withDownloadAfter: downloads, until: deadline, loader)
+      }
+      if let text = reply["errorText"]?.string, !text.isEmpty {
+        return try navigation(to: url, failedWith: text, loader)
+      }
+      if let loader {
+        try await wait(for: loader, readiness, until: deadline)
+      } else {
+        // No loader means a navigation within the same document.
+        _ = try? await monitor.first(
+          until: min(deadline, .now() + Self.sameDocumentTimeout), on: client.eventLoop,
+          "same-document navigation"
+        ) { $0.navigationCount > navigations ? () : nil }
+      }
+      return currentNavigation
+    } catch  where error.kind == .timedOut {
+      // Wait for this command, or it could stop the next navigation.
+      _ = try? await call("Page.stopLoading", timeout: Self.stopTimeout)
+      throw CDPError(.timedOut, "the page was not ready within \(timeout)")
+    } catch  where error.kind == .cancelled {
+      add(command: "Page.stopLoading")
+      throw error
+    }
+  }
+
+  private static let stopTimeout = Duration.seconds(2)
+  private static let sameDocumentTimeout = TimeAmount.seconds(1)
+
+  /// Goes back in the history. Returns nil if there is no previous page.
+  @discardableResult
+  package func goBack(
+    until readiness: PageReadiness = .loaded, timeout: Duration = .seconds(30)
+  ) async throws(CDPError) -> Navigation? {
+    let deadline = NIODeadline.now() + TimeAmount(timeout)
+    let history = try await call("Page.getNavigationHistory", timeout: timeout)
+    guard let index = history["currentIndex"]?.integer, index > 0,
+      let entry = history["entries"]?.array?.dropFirst(index - 1).first?["id"]?.integer
+    else { return nil }
+    let navigations = monitor.activity.navigationCount
+    _ = try await call(
+      "Page.navigateToHistoryEntry", ["entryId": .number(String(entry))], timeout: timeout)
+    try await monitor.first(until: deadline, on: client.eventLoop, "going back") { activity in
+      activity.navigationCount > navigations && activity.isReady(readiness) ? () : nil
+    }
+    return currentNavigation
+  }
+
+  private func wait(
+    for loader: String, _ readiness: PageReadiness, until deadline: NIODeadline
+  ) async throws(CDPError) {
+    try await monitor.first(until: deadline, on: client.eventLoop, "loading") { activity in
+      activity.hasCommitted(loader) && activity.isReady(readiness) ? () : nil
+    }
+  }
+
+  private var currentNavigation: Navigation {
+    let activity = monitor.activity
+    let response = activity.responses[activity.document.loader]
+    return Navigation(
+      url: activity.document.url, status: response?.status, mimeType: response?.mimeType,
+      redirects: response?.redirects ?? [], download: nil)
+  }
+
+  private func navigation(
+    withDownloadAfter count: Int, until deadline: NIODeadline, _ loader: String?
+  ) async throws(CDPError) -> Navigation {
+    let download = try await monitor.first(
+      until: deadline, on: client.eventLoop, "waiting for the download"
+    ) { activity in activity.downloads.count > count ? activity.downloads.last : nil }
+    let response = loader.flatMap { monitor.activity.responses[$0] }
+    return Navigation(
+      url: download.url, status: response?.status, mimeType: response?.mimeType,
+      redirects: response?.redirects ?? [], download: download)
+  }
+
+  /// Handles a reported failure, which may just be an HTTP response without content.
+  private func navigation(
+    to url: String, failedWith text: String, _ loader: String?
+  ) throws(CDPError) -> Navigation {
+    guard let response = loader.flatMap({ monitor.activity.responses[$0] }),
+      let status = response.status,
+      text == "net::ERR_HTTP_RESPONSE_CODE_FAILURE" || status == 204 || status == 205
+    else {
+      throw CDPError(.navigationFailed(text), "cannot open \(url.redactedURL): \(text)")
+    }
+    return Navigation(
+      url: response.url, status: status, mimeType: response.mimeType,
+      redirects: response.redirects, download: nil)
+  }
+
+  /// Waits until the network is idle. Long-lived requests (event streams, WebSockets) are ignored.
+  ///
+  /// - Parameters:
+  ///   - requests: How many requests in flight still count as idle. Allow a few for pages that
+  ///     poll.
+  ///   - idleTime: How long the network must stay idle.
+  ///   - limit: The time limit for the whole wait.
+  /// - Returns: False if the time limit was reached.
+  @discardableResult
+  package func waitForNetworkIdle(
+    requests: Int = 0, idleTime: Duration = .milliseconds(500), limit: Duration = .seconds(10)
+  ) async throws(CDPError) -> Bool {
+    let end = NIODeadline.now() + TimeAmount(limit)
+    while true {
+      guard try await waitUntil(by: end, { $0.requests.count <= requests }) else { return false }
+      let idleEnd = NIODeadline.now() + TimeAmount(idleTime)
+      guard idleEnd <= end else {
+        _ = try await waitUntil(by: end) { _ in false }
+        return false
+      }
+      if try await !waitUntil(by: idleEnd, { $0.requests.count > requests }) { return true }
+    }
+  }
+
+  /// Returns whether the condition became true before the deadline.
+  private func waitUntil(
+    by deadline: NIODeadline, _ condition: @escaping @Sendable (PageActivity) -> Bool
+  ) async throws(CDPError) -> Bool {
+    do throws(CDPError) {
+      try await monitor.first(until: deadline, on: client.eventLoop, "waiting for requests") {
+        condition($0) ? () : nil
+      }
+      return true
+    } catch  where error.kind == .timedOut {
+      return false
+    }
+  }
+
+  // MARK: Content
+
+  private static let maximumNodes = 200_000
+  private static let maximumFrames = 20
+
+  /// Renders the page as text, including its same-site frames.
+  package func accessibleText(
+    _ options: AccessibleText.Options = .init(), timeout: Duration = .seconds(30)
+  ) async throws(CDPError) -> AccessibleText {
+    let deadline = ContinuousClock.now + timeout
+    let tree = AccessibilityTree(
+      try await reply(to: "Accessibility.getFullAXTree", timeout: timeout),
+      limit: Self.maximumNodes)
+    var frames: [Int: AccessibilityTree] = [:]
+    if tree.nodes.values.contains(where: { $0.role.hasPrefix("Iframe") }) {
+      frames = try await frameTrees(until: deadline)
+    }
+    var writer = AccessibleTextWriter(options, url: url, frames: frames)
+    return writer.write(tree)
+  }
+
+  /// Returns the frames' trees, keyed by containing element. Frames that disappear are skipped.
+  private func frameTrees(
+    until deadline: ContinuousClock.Instant
+  ) async throws(CDPError) -> [Int: AccessibilityTree] {
+    func remaining() -> Duration { max(.zero, ContinuousClock.now.duration(to: deadline)) }
+    let reply = try await call("Page.getFrameTree", timeout: remaining())
+    var waiting = (reply["frameTree"]?["childFrames"]?.array ?? [])[...]
+    var frames: [Int: AccessibilityTree] = [:]
+    var count = 0
+    while let frame = waiting.popFirst(), count < Self.maximumFrames {
+      waiting.append(contentsOf: frame["childFrames"]?.array ?? [])
+      guard let id = frame["frame"]?["id"] else { continue }
+      count += 1
+      do throws(CDPError) {
+        let owner = try await call("DOM.getFrameOwner", ["frameId": id], timeout: remaining())
+        guard let element = owner["backendNodeId"]?.integer else { continue }
+        frames[element] = AccessibilityTree(
+          try await self.reply(
+            to: "Accessibility.getFullAXTree", ["frameId": id], timeout: remaining()),
+          limit: Self.maximumNodes)
+      } catch {
+        guard case .refused = error.kind else { throw error }
+      }
+    }
+    return frames
+  }
+
+  /// Captures a screenshot and returns the bytes of the image file.
+  package func screenshot(
+    _ screenshot: Screenshot = Screenshot(), timeout: Duration = .seconds(30)
+  ) async throws(CDPError) -> [UInt8] {
+    let metrics =
+      screenshot.needsLayoutMetrics
+      ? try await call("Page.getLayoutMetrics", timeout: timeout) : nil
+    let reply = try await reply(
+      to: "Page.captureScreenshot", screenshot.parameters(layoutMetrics: metrics), timeout: timeout)
+    guard let text = reply["data"]?.string, let data = Data(base64Encoded: text) else {
+      throw CDPError(.malformed, "Page.captureScreenshot: the result has no data")
+    }
+    return Array(data)
+  }
+
+  // MARK: Input
+
+  /// Clicks the center of an element with mouse events.
+  ///
+  /// - Parameter number: The element's ID in the ``AccessibleText``.
+  package func click(_ number: Int, timeout: Duration = .seconds(10)) async throws(CDPError) {
+    let element: JSONValue = ["backendNodeId": .number(String(number))]
+    // Both commands fail for an element without a layout box.
+    _ = try await call("DOM.scrollIntoViewIfNeeded", element, timeout: timeout)
+    let quads = try await call("DOM.getContentQuads", element, timeout: timeout)
+    guard let quad = quads["quads"]?.array?.first?.array, quad.count == 8 else {
+      throw CDPError(.malformed, "element \(number) is not visible")
+    }
+    let numbers = quad.compactMap(\.double)
+    let x = stride(from: 0, to: numbers.count, by: 2).reduce(0) { $0 + numbers[$1] } / 4
+    let y = stride(from: 1, to: numbers.count, by: 2).reduce(0) { $0 + numbers[$1] } / 4
+    for type in ["mouseMoved", "mousePressed", "mouseReleased"] {
+      _ = try await call(
+        "Input.dispatchMouseEvent",
+        [
+          "type": .string(type), "x": .number("\(x)"), "y": .number("\(y)"),
+          "button": .string(type == "mouseMoved" ? "none" : "left"),
+          "clickCount": type == "mouseMoved" ? 0 : 1,
+        ], timeout: timeout)
+    }
+  }
+
+  /// Replaces the text of an input field, or selects the option with that label or value.
+  ///
+  /// - Parameter number: The element's ID in the ``AccessibleText``.
+  package func fill(
+    _ number: Int, with text: String, timeout: Duration = .seconds(10)
+  ) async throws(CDPError) {
+    let element: JSONValue = ["backendNodeId": .number(String(number))]
+    let resolved = try await call("DOM.resolveNode", element, timeout: timeout)
+    guard let object = resolved["object"]?["objectId"] else {
+      throw CDPError(.malformed, "there is no element \(number)")
+    }
+    defer { add(command: "Runtime.releaseObject", ["objectId": object]) }
+    let outcome = try await call(
+      "Runtime.callFunctionOn",
+      [
+        "objectId": object, "functionDeclaration": .string(Self.select), "returnByValue": true,
+        "arguments": [["value": .string(text)]], "userGesture": true,
+      ], timeout: timeout)
+    switch outcome["result"]?["value"]?.string {
+    case "chosen": return
+    case "selected": break
+    default: throw CDPError(.scriptFailed, "element \(number) does not accept this text")
+    }
+    _ = try await call("Input.insertText", ["text": .string(text)], timeout: timeout)
+  }
+
+  /// A script that selects an option, or selects a field's content so that typing replaces it.
+  private static let select = """
+    function (text) {
+      if (this instanceof HTMLSelectElement) {
+        const option = [...this.options].find(o => o.label.trim() === text || o.value === text);
+        if (!option) return "none";
+        option.selected = true;
+        this.dispatchEvent(new Event("input", { bubbles: true }));
+        this.dispatchEvent(new Event("change", { bubbles: true }));
+        return "chosen";
+      }
+      if (this.disabled || this.readOnly) return "none";
+      this.focus();
+      if (typeof this.select === "function") this.select();
+      else if (this.isContentEditable) getSelection().selectAllChildren(this);
+      else return "none";
+      if (text !== "") return "selected";
+      document.execCommand("delete");
+      return "chosen";
+    }
+    """
+}
+
+extension String {
+  /// The URL without its query and fragment, which may hold secrets, cut to 200 characters.
+  fileprivate var redactedURL: String {
+    String(prefix { $0 != "?" && $0 != "#" }.prefix(200))
   }
 }

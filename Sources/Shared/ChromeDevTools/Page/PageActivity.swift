@@ -1,29 +1,29 @@
 import JSON
 
-/// What a page does, as its events tell it.
+/// The state of a page, derived from its DevTools events.
 struct PageActivity: Sendable {
-  /// The main frame, whose document is the page.
+  /// The ID of the main frame.
   let frame: String
   private(set) var document = Document(loader: "", url: "about:blank")
-  /// Loaders whose documents were committed lately, the last one last.
+  /// The loader IDs of recently committed documents, oldest first.
   private(set) var committed: [String] = []
-  /// How often it has come to another place, in the same document or in another one.
-  private(set) var moveCount = 0
-  /// Of main documents that were answered lately, by their loaders.
+  /// The number of navigations, including those within a document.
+  private(set) var navigationCount = 0
+  /// Recent responses for the main frame, keyed by loader ID.
   private(set) var responses = RecentEntries<Response>(limit: 16)
-  /// The loader of a document that is on its way to replace the current one.
-  private(set) var upcoming: String?
-  /// Requests that are not finished, by their numbers, with their loaders.
+  /// The loader ID of a navigation that has started but not committed.
+  private(set) var pendingLoader: String?
+  /// The loader IDs of requests in flight, keyed by request ID.
   private(set) var requests: [String: String] = [:]
   private(set) var downloads = RecentEntries<Download>(limit: 16)
   private(set) var dialogCount = 0
-  /// Why there is no page any more.
+  /// Why the page ended, or nil while it is open.
   private(set) var end: CDPError?
 
   struct Document: Sendable, Hashable {
     let loader: String
     var url: String
-    /// In place of the page there is one of the browser's that says what went wrong.
+    /// Whether the browser shows its own error page instead.
     var isError = false
     var isParsed = false
     var isLoaded = false
@@ -44,12 +44,12 @@ struct PageActivity: Sendable {
 
   func hasCommitted(_ loader: String) -> Bool { committed.contains(loader) }
 
-  /// Whether the document is there to that degree and not about to be replaced.
+  /// Whether the document has reached a stage of loading and is not about to be replaced.
   func isReady(_ readiness: PageReadiness) -> Bool {
     switch readiness {
-    case .begun: true
-    case .parsed: document.isParsed && upcoming == nil
-    case .loaded: document.isLoaded && upcoming == nil
+    case .committed: true
+    case .parsed: document.isParsed && pendingLoader == nil
+    case .loaded: document.isLoaded && pendingLoader == nil
     }
   }
 
@@ -62,15 +62,15 @@ struct PageActivity: Sendable {
     case "Network.loadingFinished", "Network.loadingFailed":
       guard let id = event["requestId"]?.string else { return }
       requests[id] = nil
-      if upcoming == id, event.method == "Network.loadingFailed" { upcoming = nil }
+      if pendingLoader == id, event.method == "Network.loadingFailed" { pendingLoader = nil }
     case "Page.frameStartedNavigating": startNavigation(event)
     case "Page.frameNavigated": commit(event)
     case "Page.navigatedWithinDocument":
-      guard isOfPage(event), let url = event["url"]?.string else { return }
+      guard isMainFrame(event), let url = event["url"]?.string else { return }
       document.url = url
-      moveCount += 1
-    case "Page.lifecycleEvent": reach(event)
-    case "Page.frameStoppedLoading": if isOfPage(event) { upcoming = nil }
+      navigationCount += 1
+    case "Page.lifecycleEvent": recordLifecycleEvent(event)
+    case "Page.frameStoppedLoading": if isMainFrame(event) { pendingLoader = nil }
     case "Page.downloadWillBegin": beginDownload(event)
     case "Page.javascriptDialogOpening": dialogCount += 1
     case "Inspector.targetCrashed": finish(CDPError(.crashed, "the page has crashed"))
@@ -78,41 +78,41 @@ struct PageActivity: Sendable {
     }
   }
 
-  private func isOfPage(_ event: CDPEvent) -> Bool { event["frameId"]?.string == frame }
+  private func isMainFrame(_ event: CDPEvent) -> Bool { event["frameId"]?.string == frame }
 
   private mutating func beginRequest(_ event: CDPEvent) {
     guard let id = event["requestId"]?.string, let loader = event["loaderId"]?.string,
       let request = event["request"]?["url"],
-      // They may be long, and go nowhere.
+      // `data:` URLs can be long, and cause no network traffic.
       !request.rawBytes.starts(with: Array(#""data:"#.utf8))
     else { return }
-    if id == loader, isOfPage(event), let previous = event["redirectResponse"]?["url"]?.string {
+    if id == loader, isMainFrame(event), let previous = event["redirectResponse"]?["url"]?.string {
       responses.change(loader, default: Response()) { response in
         if response.redirects.count < Self.maximumRedirects { response.redirects.append(previous) }
       }
     }
-    // These last as long as they like.
+    // These requests may never finish.
     if ["EventSource", "WebSocket", "Ping"].contains(event["type"]?.string) { return }
     if requests.count < Self.maximumRequests { requests[id] = loader }
   }
 
   private mutating func receiveResponse(_ event: CDPEvent) {
-    guard let id = event["requestId"]?.string, id == event["loaderId"]?.string, isOfPage(event),
-      let answer = event["response"]
+    guard let id = event["requestId"]?.string, id == event["loaderId"]?.string, isMainFrame(event),
+      let details = event["response"]
     else { return }
     responses.change(id, default: Response()) { response in
-      response.url = answer["url"]?.string ?? ""
-      response.status = answer["status"]?.integer
-      response.mimeType = answer["mimeType"]?.string
+      response.url = details["url"]?.string ?? ""
+      response.status = details["status"]?.integer
+      response.mimeType = details["mimeType"]?.string
     }
   }
 
   private mutating func startNavigation(_ event: CDPEvent) {
-    guard isOfPage(event), let loader = event["loaderId"]?.string,
+    guard isMainFrame(event), let loader = event["loaderId"]?.string,
       event["navigationType"]?.string?.lowercased().contains("samedocument") != true,
       !hasCommitted(loader)
     else { return }
-    upcoming = loader
+    pendingLoader = loader
   }
 
   private mutating func commit(_ event: CDPEvent) {
@@ -123,19 +123,19 @@ struct PageActivity: Sendable {
     requests = requests.filter { $0.value != previous }
     let unreachable = new["unreachableUrl"]?.string
     let url = (new["url"]?.string ?? "") + (new["urlFragment"]?.string ?? "")
-    // It was kept as it was and does not load again.
+    // A page from the back/forward cache fires no load events.
     let isRestored = event["type"]?.string == "BackForwardCacheRestore"
     document = Document(
       loader: loader, url: unreachable ?? url, isError: unreachable != nil,
       isParsed: isRestored, isLoaded: isRestored)
     committed.append(loader)
-    moveCount += 1
+    navigationCount += 1
     if committed.count > Self.maximumCommitted { committed.removeFirst() }
-    if upcoming == loader { upcoming = nil }
+    if pendingLoader == loader { pendingLoader = nil }
   }
 
-  private mutating func reach(_ event: CDPEvent) {
-    guard isOfPage(event), event["loaderId"]?.string == document.loader else { return }
+  private mutating func recordLifecycleEvent(_ event: CDPEvent) {
+    guard isMainFrame(event), event["loaderId"]?.string == document.loader else { return }
     switch event["name"]?.string {
     case "DOMContentLoaded": document.isParsed = true
     case "load": document.isLoaded = true
@@ -153,11 +153,11 @@ struct PageActivity: Sendable {
   }
 }
 
-/// The entries that were made last.
+/// A small keyed collection that keeps only its newest entries.
 struct RecentEntries<Entry: Sendable>: Sendable {
   private let limit: Int
   private var entries: [(key: String, entry: Entry)] = []
-  /// How many there have been.
+  /// The number of entries ever added.
   private(set) var count = 0
 
   init(limit: Int) { self.limit = limit }

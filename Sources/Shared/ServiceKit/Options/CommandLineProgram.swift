@@ -1,15 +1,24 @@
 package import ArgumentParser
 import Glibc
 
-/// Runs a command and turns how it ended into an exit code and lines on standard error.
+/// Runs a command and maps its result to an exit code and messages on standard error.
 ///
 /// | ended with | exit code | standard error |
 /// | --- | --- | --- |
 /// | nothing thrown, `--help`, `--version` | 0 | – |
-/// | wrong arguments, ``UsageError`` | 64 | one line for each fault |
+/// | wrong arguments, ``UsageError`` | 64 | one line for each invalid option |
 /// | ``ExitWithCode`` | its code | – |
 /// | ``FatalError`` or any other error | 1 | `error: …`, one line |
 package enum CommandLineProgram {
+  /// The version for `--version` and `hippocampus_build_info`: the image tag if there is one, and
+  /// otherwise the source version.
+  package static let version = version(environment: ProcessEnvironment.current)
+
+  static func version(environment: [String: String]) -> String {
+    guard let tag = environment["HIPPOCAMPUS_VERSION"], !tag.isEmpty else { return "0.1.0" }
+    return tag
+  }
+
   /// Runs the command that the arguments name, then exits.
   package static func main(_ root: any ParsableCommand.Type) async -> Never {
     let code = await run(root, arguments: Array(CommandLine.arguments.dropFirst()))
@@ -20,9 +29,10 @@ package enum CommandLineProgram {
   /// Runs the command that the arguments name and returns the exit code.
   ///
   /// - Parameters:
-  ///   - arguments: without the program's name.
-  ///   - output: takes what belongs on standard output, with its newline.
-  ///   - errors: takes what belongs on standard error, with its newline.
+  ///   - root: The root command.
+  ///   - arguments: The arguments without the program name.
+  ///   - output: Receives the text for standard output, including newlines.
+  ///   - errors: Receives the text for standard error, including newlines.
   package static func run(
     _ root: any ParsableCommand.Type, arguments: [String],
     output: (String) -> Void = { StandardStream.write($0, to: STDOUT_FILENO) },
@@ -39,7 +49,7 @@ package enum CommandLineProgram {
     } catch let error as ExitWithCode {
       return error.code
     } catch let error as UsageError {
-      for fault in error.faults { errors("error: \(fault)\n") }
+      for optionError in error.faults { errors("error: \(optionError)\n") }
       return ExitCode.validationFailure.rawValue
     } catch let error as FatalError {
       errors("error: \(OneLine.text(of: error.message, limit: 4000))\n")
@@ -58,7 +68,7 @@ package enum CommandLineProgram {
     return try root.parseAsRoot(arguments)
   }
 
-  /// Handles what the argument parser throws, and errors that nobody turned into words.
+  /// Reports the argument parser's errors and any unexpected error.
   private static func report(
     _ error: any Error, of root: any ParsableCommand.Type,
     output: (String) -> Void, errors: (String) -> Void
@@ -74,12 +84,23 @@ package enum CommandLineProgram {
   }
 }
 
-/// Writes to a file descriptor without a buffer.
+/// Unbuffered output of commands. Unlike logging, it waits for a slow reader.
 package enum StandardStream {
-  /// - Returns: false if nobody reads it any more.
+  /// Writes all of `text`. Returns `false` on an error, such as a closed pipe.
   @discardableResult
   package static func write(_ text: String, to descriptor: Int32) -> Bool {
-    var text = text
-    return text.withUTF8 { Descriptor.writeAll(UnsafeRawBufferPointer($0), to: descriptor) }
+    var rest = Array(text.utf8)[...]
+    while !rest.isEmpty {
+      let written = rest.withUnsafeBytes { Glibc.write(descriptor, $0.baseAddress, $0.count) }
+      if written > 0 {
+        rest.removeFirst(written)
+      } else if written < 0, errno == EAGAIN {
+        var state = pollfd(fd: descriptor, events: Int16(POLLOUT), revents: 0)
+        poll(&state, 1, 1000)
+      } else if written < 0, errno != EINTR {
+        return false
+      }
+    }
+    return true
   }
 }

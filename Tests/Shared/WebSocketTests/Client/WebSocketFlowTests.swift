@@ -8,12 +8,12 @@ import Testing
 
 @testable import WebSocket
 
-/// Who waits for whom, and for how long.
+/// Backpressure, timeouts and cancellation.
 @Suite struct WebSocketFlowTests {
   /// More bytes than the socket buffers of a connection hold while its peer does not read.
   private static let largeSize = Soak.size(24 << 20, soaking: 64 << 20)
 
-  /// Round trips on another connection: time in which much could have happened.
+  /// Lets time pass by making round trips on another connection.
   private func letTimePass() async throws {
     try await withConnection(script: echo) { connection in
       for _ in 0..<200 {
@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatFloodsIsReadNoFasterThanItsMessagesAreTaken() async throws {
+  @Test func aSlowReceiverAppliesBackpressure() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.receiveBufferBytes = 1 << 20
     let count = 1500
@@ -39,7 +39,7 @@ import Testing
     } _: { connection in
       _ = try await sent.first { $0 > 16 ? () : nil }
       try await letTimePass()
-      // What the system's sockets hold, and no more than that: all would be 94 MiB.
+      // Only the socket buffers fill up. All messages together would be 94 MiB.
       #expect(sent.current < count / 2)
       for _ in 0..<count {
         #expect(try await connection.receive()?.bytes.readableBytes == 64 << 10)
@@ -48,11 +48,11 @@ import Testing
   }
 
   @Test func aServerThatDoesNotReadMakesTheSenderWait() async throws {
-    let goOn = Observed(false)
+    let proceed = Observed(false)
     let received = Observed(0)
     try await withConnection { peer in
       try await peer.acceptWebSocket()
-      try await goOn.first { $0 ? () : nil }
+      try await proceed.first { $0 ? () : nil }
       while let frame = try await peer.readFrame(), frame.opcode != .close {
         received.update { $0 += frame.payload.readableBytes }
       }
@@ -62,20 +62,20 @@ import Testing
         try await connection.send(large, timeout: .milliseconds(300))
       }
       #expect(error?.kind == .timedOut)
-      // It has begun, so it is sent to its end. This one waits behind it and is not sent.
+      // The large message is already written and will complete. This one is queued, and is dropped.
       let small = WebSocketMessage.binary(ByteBuffer(bytes: [2]))
       let second = await webSocketError {
         try await connection.send(small, timeout: .milliseconds(100))
       }
       #expect(second?.kind == .timedOut)
-      goOn.update { $0 = true }
+      proceed.update { $0 = true }
       try await connection.send(.binary(ByteBuffer(bytes: [3])))
       let last = try await received.first { $0 > Self.largeSize ? $0 : nil }
       #expect(last == Self.largeSize + 1)
     }
   }
 
-  @Test func aServerThatTakesNothingForTooLongIsGivenUp() async throws {
+  @Test func aStalledServerTimesOut() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.stallTimeout = .milliseconds(200)
     let end = Observed(false)
@@ -90,7 +90,7 @@ import Testing
     }
   }
 
-  @Test func silenceIsAskedAboutAndThenTheEnd() async throws {
+  @Test func aMissingPongEndsTheConnection() async throws {
     var configuration = WebSocketConfiguration.longTimeouts
     configuration.keepAliveInterval = .milliseconds(100)
     let pings = Observed(0)
@@ -113,10 +113,10 @@ import Testing
   }
 
   @Test func aCancelledReaderLosesNoMessage() async throws {
-    let goOn = Observed(false)
+    let proceed = Observed(false)
     try await withConnection { peer in
       try await peer.acceptWebSocket()
-      try await goOn.first { $0 ? () : nil }
+      try await proceed.first { $0 ? () : nil }
       for number in 0..<100 { try await peer.sendText("\(number)") }
       _ = try await peer.readText()
     } _: { connection in
@@ -128,7 +128,7 @@ import Testing
         }
       }
       #expect(first?.kind == .cancelled)
-      goOn.update { $0 = true }
+      proceed.update { $0 = true }
       for number in 0..<100 {
         let message = try await connection.receive()
         #expect(message == .text("\(number)"))
@@ -162,7 +162,7 @@ import Testing
     }
   }
 
-  @Test func aConnectionThatIsForgottenCloses() async throws {
+  @Test func aDeallocatedConnectionCloses() async throws {
     let ended = Observed(false)
     try await withScriptedServer { peer in
       try await peer.acceptWebSocket()
@@ -181,12 +181,12 @@ import Testing
     }
   }
 
-  @Test func pingsThatComeInAFloodAreAnswered() async throws {
+  @Test func theLastPingOfAFloodGetsAPong() async throws {
     try await withConnection { peer in
       try await peer.acceptWebSocket()
       for number in 0..<2000 { try await peer.send(.ping, ByteBuffer(integer: UInt32(number))) }
       try await peer.sendText("done")
-      // Not each of them, but the last one.
+      // Only the last ping must get a pong.
       while let frame = try await peer.readFrame() {
         if frame.opcode == .pong, frame.payload == ByteBuffer(integer: UInt32(1999)) { break }
       }
@@ -200,7 +200,7 @@ import Testing
     }
   }
 
-  @Test func overTLSTheServerHasToBeWhoItSaysItIs() async throws {
+  @Test func theServerCertificateIsVerified() async throws {
     try await withLocalProcesses { processes in
       let certificates = try TestCertificates(directory: processes.newDirectory("tls"))
       let other = try TestCertificates(directory: processes.newDirectory("other"))

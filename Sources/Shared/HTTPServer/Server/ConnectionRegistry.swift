@@ -1,0 +1,143 @@
+import NIOCore
+import Synchronization
+
+/// Tracks a server's open connections, enforces their limit and shuts them down.
+final class ConnectionRegistry: Sendable {
+  /// One connection's activity. Its event loop writes it, and any thread may read it.
+  final class Entry: Sendable {
+    let channel: any Channel
+    private let evictionTime: TimeAmount
+    /// When the connection became idle, in uptime nanoseconds; 0 during a request.
+    fileprivate let idleSince = Atomic<UInt64>(NIODeadline.now().uptimeNanoseconds)
+    /// Since when a body or response has been waiting for the client; 0 if it is not.
+    fileprivate let stalledSince = Atomic<UInt64>(0)
+
+    init(_ channel: any Channel, evictionTime: TimeAmount) {
+      self.channel = channel
+      self.evictionTime = evictionTime
+    }
+
+    func markIdle(since time: NIODeadline) {
+      clearStalled()
+      idleSince.store(time.uptimeNanoseconds, ordering: .relaxed)
+    }
+
+    func markBusy() {
+      idleSince.store(0, ordering: .relaxed)
+      clearStalled()
+    }
+
+    func markStalled(since time: NIODeadline) {
+      stalledSince.store(time.uptimeNanoseconds, ordering: .relaxed)
+    }
+
+    func clearStalled() { stalledSince.store(0, ordering: .relaxed) }
+
+    /// Whether the connection is idle, or its client has stalled for the eviction time.
+    ///
+    /// - Parameter headStart: When the first byte of an incomplete head arrived.
+    func isEvictable(headStart: NIODeadline?) -> Bool {
+      let cutoff = NIODeadline.now() - evictionTime
+      if let headStart { return headStart <= cutoff }
+      if idleSince.load(ordering: .relaxed) != 0 { return true }
+      let since = stalledSince.load(ordering: .relaxed)
+      return since != 0 && since <= cutoff.uptimeNanoseconds
+    }
+  }
+
+  /// Asks a connection to close. It may decline: only its event loop knows whether a request has
+  /// just begun.
+  struct Eviction: Sendable {
+    let decline: @Sendable () -> Void
+  }
+
+  private struct State {
+    var entries: [ObjectIdentifier: Entry] = [:]
+    var isStopping = false
+  }
+
+  private let state = Mutex(State())
+  private let limit: Int
+  private let evictionTime: TimeAmount
+
+  init(limit: Int, evictionTime: TimeAmount) {
+    self.limit = limit
+    self.evictionTime = evictionTime
+  }
+
+  /// Registers a connection. Returns `nil` if the server is stopping or all connections are busy.
+  ///
+  /// The limit can be exceeded briefly, by evicted connections that decline or have not closed yet.
+  func add(_ channel: any Channel) -> Entry? {
+    let entry = Entry(channel, evictionTime: evictionTime)
+    let (isAdded, evicted) = state.withLock { state -> (Bool, [Entry]) in
+      if state.isStopping { return (false, []) }
+      var evicted: [Entry] = []
+      let excess = state.entries.count + 1 - limit
+      if excess > 0 {
+        evicted = evictionCandidates(state.entries.values, atMost: max(excess, limit / 32))
+        if evicted.isEmpty { return (false, []) }
+        for entry in evicted { state.entries[ObjectIdentifier(entry.channel)] = nil }
+      }
+      state.entries[ObjectIdentifier(channel)] = entry
+      return (true, evicted)
+    }
+    for entry in evicted {
+      let eviction = Eviction { [self] in restore(entry) }
+      entry.channel.pipeline.fireUserInboundEventTriggered(eviction)
+    }
+    return isAdded ? entry : nil
+  }
+
+  /// Registers a connection again that declined its eviction. Runs on its event loop.
+  private func restore(_ entry: Entry) {
+    let isStopping = state.withLock { state in
+      state.entries[ObjectIdentifier(entry.channel)] = entry
+      return state.isStopping
+    }
+    if isStopping {
+      entry.channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
+    }
+  }
+
+  func remove(_ channel: any Channel) {
+    _ = state.withLock { $0.entries.removeValue(forKey: ObjectIdentifier(channel)) }
+  }
+
+  /// Returns a batch, so that a burst of new connections does not scan all entries for each one.
+  private func evictionCandidates(
+    _ entries: some Sequence<Entry>, atMost count: Int
+  ) -> [Entry] {
+    let cutoff = (NIODeadline.now() - evictionTime).uptimeNanoseconds
+    var idle: [(since: UInt64, entry: Entry)] = []
+    var stalled: [(since: UInt64, entry: Entry)] = []
+    for entry in entries {
+      let since = entry.idleSince.load(ordering: .relaxed)
+      if since != 0 {
+        idle.append((since, entry))
+        continue
+      }
+      let waiting = entry.stalledSince.load(ordering: .relaxed)
+      if waiting != 0, waiting <= cutoff { stalled.append((waiting, entry)) }
+    }
+    let chosen = idle.isEmpty ? stalled : idle
+    return chosen.sorted { $0.since < $1.since }.prefix(count).map(\.entry)
+  }
+
+  /// Closes idle connections now and the others after their current response. Idempotent.
+  func stop() {
+    let channels = state.withLock { state -> [any Channel] in
+      if state.isStopping { return [] }
+      state.isStopping = true
+      return state.entries.values.map(\.channel)
+    }
+    for channel in channels {
+      channel.pipeline.fireUserInboundEventTriggered(ChannelShouldQuiesceEvent())
+    }
+  }
+
+  func closeAll() {
+    let channels = state.withLock { $0.entries.values.map(\.channel) }
+    for channel in channels { channel.close(promise: nil) }
+  }
+}
