@@ -104,7 +104,7 @@ enum RedlockScripts {
   /// - ARGV: token, minimum counter, counter TTL in ms.
   /// - Returns: The resulting counter, or -1 if the token does not hold the lock.
   static let raiseCounter = RedisScript(
-    name: "raise",
+    name: "raiseCounter",
     source: """
       local current = redis.call('GET', KEYS[1])
       if not current or string.match(current, '^%S+') ~= ARGV[1] then return -1 end

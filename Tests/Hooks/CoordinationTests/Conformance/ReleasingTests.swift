@@ -63,33 +63,33 @@ import Testing
   func onlyTheBoundPodWritesAStartRecord(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "opened")
-    func isOpened(_ uid: String?) async throws -> Bool {
+    func hasStartRecord(_ uid: String?) async throws -> Bool {
       try await store.inspect(key, podUID: uid, deadline: later).isOpened
     }
-    func recordOpened(_ token: Token, _ uid: String) async throws -> Bool {
+    func writeStartRecord(_ token: Token, _ uid: String) async throws -> Bool {
       try await store.recordOpened(key, token: token, podUID: uid, deadline: later)
     }
-    #expect(try await !recordOpened(.random(), "u1"))
+    #expect(try await !writeStartRecord(.random(), "u1"))
     let claim = try await store.take(key)
-    #expect(try await !recordOpened(claim.token, "u1"))
+    #expect(try await !writeStartRecord(claim.token, "u1"))
     _ = try await store.extend(key, claim.token, as: .pod("a", uid: "u1"))
-    #expect(try await !recordOpened(claim.token, "u2"))
-    #expect(try await !recordOpened(.random(), "u1"))
-    #expect(try await !isOpened("u1"))
+    #expect(try await !writeStartRecord(claim.token, "u2"))
+    #expect(try await !writeStartRecord(.random(), "u1"))
+    #expect(try await !hasStartRecord("u1"))
 
-    #expect(try await recordOpened(claim.token, "u1"))
-    #expect(try await isOpened("u1"))
-    #expect(try await !isOpened("u2"))
-    #expect(try await !isOpened(nil))
+    #expect(try await writeStartRecord(claim.token, "u1"))
+    #expect(try await hasStartRecord("u1"))
+    #expect(try await !hasStartRecord("u2"))
+    #expect(try await !hasStartRecord(nil))
 
     try await store.forgetOpened(key, podUID: "u2", deadline: later)
-    #expect(try await isOpened("u1"))
+    #expect(try await hasStartRecord("u1"))
     try await store.forgetOpened(key, podUID: "u1", deadline: later)
-    #expect(try await !isOpened("u1"))
+    #expect(try await !hasStartRecord("u1"))
 
     // A release also deletes the start record.
-    #expect(try await recordOpened(claim.token, "u1"))
+    #expect(try await writeStartRecord(claim.token, "u1"))
     #expect(try await store.release(key, token: claim.token, podUID: "u1", deadline: later))
-    #expect(try await !isOpened("u1"))
+    #expect(try await !hasStartRecord("u1"))
   }
 }

@@ -4,7 +4,7 @@ import Testing
 
 /// Covers every combination of votes from one to five servers.
 @Suite struct QuorumTallyTests {
-  enum Answer: Character, CaseIterable {
+  enum Response: Character, CaseIterable {
     case ours = "o"
     case free = "f"
     case firstOther = "A"
@@ -17,10 +17,10 @@ import Testing
   private static let first = LockRecord(token: Token("first"), holder: nil)
   private static let second = LockRecord(token: Token("second"), holder: nil)
 
-  static func tally(_ answers: some Sequence<Answer>, members: Int) -> QuorumTally {
+  static func tally(_ responses: some Sequence<Response>, members: Int) -> QuorumTally {
     var tally = QuorumTally(members: members)
-    for (node, result) in results.enumerated() {
-      switch result {
+    for (node, response) in responses.enumerated() {
+      switch response {
       case .ours: tally.add(.ours(counter: UInt64(node)), from: node)
       case .free: tally.add(.free, from: node)
       case .firstOther:
@@ -54,9 +54,9 @@ import Testing
     (5, "ooo", .ours), (5, "xxx", .unavailable), (5, "xxoo", .open), (5, "xxooo", .ours),
     (5, "xxooA", .split), (5, "ooAAB", .split), (5, "BAoBB", .second),
   ])
-  func theOutcomeIs(members: Int, answers: String, expected: Outcome) {
-    let results = results.compactMap { Answer(rawValue: $0) }
-    #expect(Self.outcome(Self.tally(answers, members: members)) == expected)
+  func theOutcomeIs(members: Int, responses: String, expected: Outcome) {
+    let responses = responses.compactMap { Response(rawValue: $0) }
+    #expect(Self.outcome(Self.tally(responses, members: members)) == expected)
   }
 
   @Test(arguments: 1...5) func everySequenceOfVotesIsDecidedCorrectly(members: Int) {
@@ -66,14 +66,14 @@ import Testing
   }
 
   private static func walk(
-    _ answers: [Answer], members: Int, decided: Outcome, wrong: inout [String]
+    _ responses: [Response], members: Int, decided: Outcome, wrong: inout [String]
   ) {
-    let tally = tally(answers, members: members)
+    let tally = tally(responses, members: members)
     let outcome = outcome(tally)
-    let left = members - results.count
-    func count(_ answer: Answer) -> Int { results.count(where: { $0 == result }) }
+    let left = members - responses.count
+    func count(_ response: Response) -> Int { responses.count(where: { $0 == response }) }
     func check(_ condition: Bool, _ what: String) {
-      if !condition { wrong.append("\(String(results.map(\.rawValue))) of \(members): \(what)") }
+      if !condition { wrong.append("\(String(responses.map(\.rawValue))) of \(members): \(what)") }
     }
     let majority = members / 2 + 1
     check(decided == .open || decided == outcome, "\(decided) became \(outcome)")
@@ -86,8 +86,8 @@ import Testing
     let lost = count(.free) + count(.firstOther) + count(.secondOther)
     check(tally.isCertainlyNotOurs == (lost > members - majority), "certainly not ours")
     if left == 0 { return }
-    for result in Answer.allCases {
-      walk(results + [answer], members: members, decided: outcome, wrong: &wrong)
+    for response in Response.allCases {
+      walk(responses + [response], members: members, decided: outcome, wrong: &wrong)
     }
   }
 
