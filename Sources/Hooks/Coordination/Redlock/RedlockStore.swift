@@ -276,8 +276,8 @@ package final class RedlockStore: LockStore {
   /// Writes the lock to servers that lack it, so that the quorum does not erode.
   private func restore(
     _ keys: RedlockKeys, _ record: LockRecord, podUID: String, counter: UInt64,
-    hasStartRecord: Bool,
-    ttl: Duration, on targets: [(node: Int, stale: Token?)], deadline: Duration
+    hasStartRecord: Bool, ttl: Duration, on targets: [(node: Int, stale: Token?)],
+    deadline: Duration
   ) async {
     if targets.isEmpty { return }
     let (nodes, timeout) = (connections[connections.current], timeout(until: deadline))
@@ -287,8 +287,7 @@ package final class RedlockStore: LockStore {
           do throws(RedisError) {
             let isRestored = try await nodes[node].restore(
               keys, record: record, podUID: podUID, counter: counter,
-              hasStartRecord: hasStartRecord,
-              replacing: stale, ttl: ttl, timeout: timeout)
+              hasStartRecord: hasStartRecord, replacing: stale, ttl: ttl, timeout: timeout)
             if isRestored, stale != nil {
               self.logger.notice(
                 "stale lock replaced on a server",

@@ -114,7 +114,7 @@ final class RequestCoalescer: Sendable {
   // MARK: Leading
 
   /// Records the lock's owner, for the error of followers that time out.
-  func recordOwner(_ key: NamespacedKey, for owner: LockOwnership?) {
+  func recordOwner(_ owner: LockOwnership?, of key: NamespacedKey) {
     state.withLock { $0.groups[key]?.owner = owner }
   }
 

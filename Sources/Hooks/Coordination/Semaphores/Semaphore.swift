@@ -175,7 +175,7 @@ package final class Semaphore: Sendable {
       if let other = owner?.record.holder, !other.pod.isEmpty || other.podUID != nil {
         throw .foreignLock(key, by: other)
       }
-      coalescer.recordOwner(key, for: owner)
+      coalescer.recordOwner(owner, of: key)
       let delay = backoff.next()
       guard time.now + delay < deadline, (try? await time.sleep(for: delay)) != nil else {
         if Task.isCancelled { throw .store(.cancelled(key)) }

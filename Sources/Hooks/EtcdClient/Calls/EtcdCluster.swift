@@ -18,7 +18,7 @@ final class EtcdCluster: Sendable {
   init(
     configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
   ) {
-    precondition(!configuration.addresses.isEmpty, "a cluster has members")
+    precondition(!configuration.addresses.isEmpty, "at least one address is required")
     self.configuration = configuration
     connections = EventLoopLanes(
       eventLoopGroup.makeIterator().map { eventLoop in
