@@ -4,98 +4,450 @@ package import NIOCore
 package import Redis
 import Synchronization
 
-/// Locks on N independent Redis servers: the Redlock algorithm
+/// A lock store on independent Redis servers, using the Redlock algorithm
 /// (https://redis.io/docs/latest/develop/use/patterns/distributed-locks/) with fencing tokens.
 ///
-/// A lock is granted when a quorum of servers set it for us and its time to live is not used up.
-/// Servers are asked in parallel, each within its own short time, and a decision falls as soon as a
-/// quorum has made it: a slow or dead server of three changes nothing.
+/// A lock is granted when a majority of the servers has set it and its TTL has not run out.
+/// Requests go to all servers in parallel with a short timeout, and an acquisition is decided as
+/// soon as a majority agrees. One slow or dead server out of three therefore has no effect.
+///
+/// Each server has its own wait queue. A waiter sends all of them the arrival that it was first
+/// given, so they converge on one order. Until then, simultaneous arrivals may be ordered
+/// differently.
 package final class RedlockStore: LockStore {
+  /// The settings of a ``RedlockStore``.
   package struct Configuration: Sendable {
-    /// Goes in front of every key in Redis.
+    /// The prefix of every key in Redis.
     package var keyPrefix = ""
-    /// How long one server may take for one command.
+    /// The timeout for one command on one server.
     package var nodeTimeout = Duration.milliseconds(500)
-    /// The longest first pause between two attempts that split the vote; doubles up to eight times
-    /// that.
+    /// The initial backoff after a split vote. It doubles up to eight times this value, with
+    /// jitter.
     package var retryDelay = Duration.milliseconds(40)
 
     package init() {}
 
-    /// Longer than any attempt waits for the servers' answers, also one by a process that gives
-    /// them more time than this one does.
-    var attemptTime: Duration { nodeTimeout * 10 }
+    /// An upper bound on the duration of an attempt, even by a process with a longer `nodeTimeout`.
+    var maximumAttemptDuration: Duration { nodeTimeout * 10 }
   }
 
-  let configuration: Configuration
-  /// The servers, once for each event loop that has connections of its own to them.
-  private let lanes: EventLoopLanes<[RedlockNode]>
-  let time: any MonotonicTime
-  let logger: Logger
-  let strayTokens = Mutex(StrayTokens())
+  private let configuration: Configuration
+  /// One set of connections for each event loop.
+  private let connections: EventLoopLanes<[RedlockNode]>
+  private let time: any MonotonicTime
+  private let logger: Logger
+  private let strayTokens = Mutex(StrayTokens())
   let abandonedTokens = AbandonedTokens()
-  private let giveBacks = GiveBacks<GiveBack>.atRedis
+  private let releaser = BackgroundReleaser(concurrency: 1024)
 
-  /// The servers, by the first lane.
-  var nodes: [RedlockNode] { lanes[0] }
-  var quorum: Int { nodes.count / 2 + 1 }
+  /// The servers, through the first event loop's connections.
+  var nodes: [RedlockNode] { connections[0] }
+  private var quorum: Int { nodes.count / 2 + 1 }
 
-  /// Connections on one event loop: what runs there uses them without a change of thread.
+  /// The connections of one event loop. Tasks on that loop use them without a thread hop.
   package struct Lane: Sendable {
     let eventLoop: any EventLoop
     let clients: [RedisClient]
 
-    /// - Parameter clients: one for each server, in the same order in every lane.
+    /// Pass one client for each server, in the same order on every event loop.
     package init(eventLoop: any EventLoop, clients: [RedisClient]) {
       self.eventLoop = eventLoop
       self.clients = clients
     }
   }
 
-  /// - Parameter lanes: at least one; the store runs their clients.
+  /// Creates a store with clients on at least one event loop. ``run()`` runs them.
   package init(
-    lanes: [Lane], configuration: Configuration = Configuration(),
+    lanes perEventLoop: [Lane], configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
     self.time = time
     self.logger = logger
-    self.lanes = EventLoopLanes(lanes.map { ($0.eventLoop, $0.clients.map(RedlockNode.init)) })
+    self.connections = EventLoopLanes(
+      perEventLoop.map { ($0.eventLoop, $0.clients.map(RedlockNode.init)) })
   }
-
-  var currentLane: Int { lanes.current }
-
-  /// The servers by the connections of the current event loop: on one connection, what is sent later
-  /// is done later.
-  var currentNodes: [RedlockNode] { lanes[currentLane] }
 
   package func run() async throws {
-    await giveBacks.run(over: lanes.all.joined().map(\.server.client), time: time) {
-      (item, timeout) async throws(RedisError) in
-      _ = try await self.lanes[item.lane][item.node].release(
-        self.keys(of: item.key), token: item.token, podUID: item.podUID, isTold: item.isTold,
-        timeout: timeout)
+    let clients = connections.all.joined().map(\.server.client)
+    await releaser.run(clients: clients.map { client in { await client.runUntilCancelled() } })
+  }
+
+  // MARK: Acquiring
+
+  package func acquire(
+    _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
+  ) async throws(StoreError) -> LockAcquisition {
+    var backoff = Backoff(
+      initial: configuration.retryDelay, maximum: configuration.retryDelay * 8, jitter: 0.1...1)
+    var lastSplit: QuorumTally?
+    while true {
+      let isNearDeadline = deadline - time.now < configuration.nodeTimeout
+      let (outcome, tally) = await attempt(
+        key, as: holder, ttl: ttl, waiter: waiter, deadline: deadline)
+      switch outcome {
+      case .granted(let lease): return .granted(lease)
+      case .taken(let owner): return .taken(owner)
+      case .unavailable:
+        // The deadline shortened this attempt, so its timeouts say nothing about the servers.
+        if let lastSplit, isNearDeadline, !Task.isCancelled {
+          throw error(.contended, lastSplit, key)
+        }
+        throw unavailable(tally, key)
+      case .split: lastSplit = isNearDeadline ? lastSplit ?? tally : tally
+      }
+      // Jitter separates the contenders that split the vote.
+      let delay = backoff.next()
+      guard time.now + delay < deadline, (try? await time.sleep(for: delay)) != nil else {
+        throw Task.isCancelled
+          ? unavailable(tally, key) : error(.contended, lastSplit ?? tally, key)
+      }
     }
   }
+
+  private enum Outcome {
+    case granted(LockLease)
+    case taken(LockOwnership)
+    case split
+    case unavailable
+  }
+
+  /// Makes one attempt with a new token, and releases it in the background unless it is granted.
+  private func attempt(
+    _ key: NamespacedKey, as holder: Holder, ttl: Duration, waiter: Waiter?, deadline: Duration
+  ) async -> (Outcome, QuorumTally) {
+    let token = Token.random()
+    let record = LockRecord(token: token, holder: holder)
+    let keys = keys(of: key)
+    let start = time.now
+    let timeout = timeout(until: deadline)
+    let loop = connections.current
+    let tally = await vote(
+      on: loop,
+      { node throws(RedisError) in
+        try await node.acquire(
+          keys, record: record, ttl: ttl, waiter: waiter, timeout: timeout)
+      }, until: { $0.decision != nil })
+    if case .ours? = tally.decision, !Task.isCancelled {
+      let fencingToken = await agreeOnFencingToken(
+        keys, token: token, tally: tally, ttl: ttl, deadline: deadline)
+      let lease = fencingToken.map {
+        LockLease(token: token, fencingToken: $0, validUntil: start + ttl.minusClockDrift)
+      }
+      if let lease, lease.validUntil > time.now { return (.granted(lease), tally) }
+    }
+    // Any server may hold the token, unless it reported another owner or never got the request.
+    let unreached = tally.failures.filter { !$0.mayHaveRun }.map(\.node)
+    let clean = Set(tally.others.map(\.node) + unreached)
+    let possiblyLocked = nodes.indices.filter { !clean.contains($0) }
+    // Only a lock that is bound to a Pod can be found and adopted by its sidecar.
+    if holder.podUID != nil, !possiblyLocked.isEmpty { abandonedTokens.add(token, now: time.now) }
+    // Do not wake a waiter. A token without a quorum never held the lock, so nothing becomes free.
+    scheduleRelease(
+      key, token: token, podUID: holder.podUID, on: possiblyLocked, loop: loop, wakesWaiter: false)
+    switch tally.decision {
+    case .others(let owner):
+      let owner = LockOwnership(
+        record: owner.record, timeLeft: owner.timeLeft, isWaiting: owner.isWaiting,
+        place: tally.position)
+      return (.taken(owner), tally)
+    case .split: return (.split, tally)
+    case .ours, .unavailable, nil: return (.unavailable, tally)
+    }
+  }
+
+  /// Raises the counters of a quorum to the greatest one that a granting server reported.
+  ///
+  /// This is why fencing tokens increase: the next grant's quorum shares a server with this one,
+  /// and that server's counter reached this token before the lock was removed. It requires servers
+  /// that keep their data. A server that took the lock late may have a greater counter, so an
+  /// extension that knows only the token may find a greater fencing token, but never a smaller one.
+  ///
+  /// - Returns: The fencing token, or nil if no quorum reached it in time.
+  private func agreeOnFencingToken(
+    _ keys: RedlockKeys, token: Token, tally: QuorumTally, ttl: Duration, deadline: Duration
+  ) async -> UInt64? {
+    var counters = tally.ours
+    while true {
+      let target = counters.reduce(0) { max($0, $1.counter) }
+      if counters.count(where: { $0.counter == target }) >= quorum { return target }
+      let timeout = timeout(until: deadline)
+      guard timeout > .zero, !Task.isCancelled else { return nil }
+      let raised = await vote(
+        { node throws(RedisError) in
+          let counter = try await node.raiseCounter(
+            keys, token: token, to: target, ttl: ttl, timeout: timeout)
+          return counter.map { .ours(counter: $0) } ?? .free
+        }, until: { tally in tally.ours.count(where: { $0.counter == target }) >= tally.quorum })
+      guard raised.ours.count >= quorum else { return nil }
+      counters = raised.ours
+    }
+  }
+
+  // MARK: Wait queue
+
+  package func leaveLine(
+    _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
+  ) async throws(StoreError) {
+    let keys = keys(of: key)
+    let timeout = timeout(until: deadline)
+    let tally = await vote { node throws(RedisError) in
+      try await node.leaveWaitQueue(keys, waiter, timeout: timeout)
+      return .free
+    }
+    if tally.free.count < quorum { throw unavailable(tally, key) }
+  }
+
+  package func watchLine(
+    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  ) async {
+    let list = keys(of: key).waitQueue.wake(waiter)
+    await withDiscardingTaskGroup { group in
+      for node in nodes {
+        group.addTask { await node.server.client.takeAll(from: list, onTurn) }
+      }
+    }
+  }
+
+  // MARK: Holding
+
+  /// Also restores the lock on servers that restarted empty or that hold a stale token.
+  ///
+  /// A stale token remains when a server was unavailable during a release, and would make the
+  /// quorum depend on every other server. A minority token can still gain a quorum only if its
+  /// attempt is in progress while this holder releases. It is therefore replaced only after it has
+  /// been seen for longer than an attempt takes, and only if the server still has exactly that
+  /// token.
+  package func extend(
+    _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> LockExtension {
+    if abandonedTokens.contains(lease.token, now: time.now) {
+      // The token's release was lost or is still in flight.
+      giveBack(key, token: lease.token, podUID: holder.podUID)
+      return .notHeld(nil)
+    }
+    let record = LockRecord(token: lease.token, holder: holder)
+    let podUID = holder.podUID ?? ""
+    let keys = keys(of: key)
+    let start = time.now
+    let timeout = timeout(until: deadline)
+    // Wait for every server, to find the ones that lost the lock.
+    let tally = await vote { node throws(RedisError) in
+      try await node.extend(
+        keys, record: record, podUID: podUID, fencingToken: lease.fencingToken,
+        hasStartRecord: lease.isOpened, ttl: ttl, timeout: timeout)
+    }
+    guard tally.ours.count >= quorum else {
+      if tally.isCertainlyNotOurs || tally.majorityOwner != nil {
+        return .notHeld(tally.majorityOwner ?? tally.others.first?.owner)
+      }
+      throw unavailable(tally, key)
+    }
+    var fencingToken = lease.fencingToken
+    if fencingToken == nil {
+      fencingToken = await agreeOnFencingToken(
+        keys, token: lease.token, tally: tally, ttl: ttl, deadline: deadline)
+    }
+    let validUntil = start + ttl.minusClockDrift
+    guard let fencingToken, validUntil > time.now else { throw unavailable(tally, key) }
+    let stale = staleTokens(tally, key, since: start)
+    await restore(
+      keys, record, podUID: podUID, counter: fencingToken, hasStartRecord: lease.isOpened, ttl: ttl,
+      on: tally.free.map { ($0, nil) } + stale, deadline: deadline)
+    return .extended(
+      LockLease(token: lease.token, fencingToken: fencingToken, validUntil: validUntil))
+  }
+
+  /// Returns the servers that hold another token, with that token if it is safe to replace. The
+  /// rest may be votes of attempts that have failed since, in which case the server is now free.
+  private func staleTokens(
+    _ tally: QuorumTally, _ key: NamespacedKey, since start: Duration
+  ) -> [(node: Int, stale: Token?)] {
+    let others = tally.others.map { (node: $0.node, stale: $0.owner.record.token) }
+    let replaceable = strayTokens.withLock {
+      $0.observe(
+        Set(others.map(\.stale)), of: key, start: start, now: time.now,
+        minimumAge: configuration.maximumAttemptDuration)
+    }
+    return others.map { ($0.node, replaceable.contains($0.stale) ? $0.stale : nil) }
+  }
+
+  /// Writes the lock to servers that lack it, so that the quorum does not erode.
+  private func restore(
+    _ keys: RedlockKeys, _ record: LockRecord, podUID: String, counter: UInt64,
+    hasStartRecord: Bool, ttl: Duration, on targets: [(node: Int, stale: Token?)],
+    deadline: Duration
+  ) async {
+    if targets.isEmpty { return }
+    let (nodes, timeout) = (connections[connections.current], timeout(until: deadline))
+    await withDiscardingTaskGroup { group in
+      for (node, stale) in targets {
+        group.addTask {
+          do throws(RedisError) {
+            let isRestored = try await nodes[node].restore(
+              keys, record: record, podUID: podUID, counter: counter,
+              hasStartRecord: hasStartRecord, replacing: stale, ttl: ttl, timeout: timeout)
+            if isRestored, stale != nil {
+              self.logger.notice(
+                "stale lock replaced on a server",
+                metadata: ["node": "\(nodes[node].name)"])
+            }
+          } catch {
+            // The next renewal tries again.
+            self.logger.info(
+              "lock could not be restored on a server that lost it",
+              metadata: ["node": "\(nodes[node].name)", "reason": "\(error.reason)"])
+          }
+        }
+      }
+    }
+  }
+
+  package func recordOpened(
+    _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    let keys = keys(of: key)
+    let timeout = timeout(until: deadline)
+    let tally = await vote(
+      { node throws(RedisError) in
+        try await node.writeStartRecord(keys, token: token, podUID: podUID, timeout: timeout)
+          ? .ours(counter: 0) : .free
+      }, until: { $0.ours.count >= $0.quorum || $0.isCertainlyNotOurs })
+    if tally.ours.count >= quorum { return true }
+    if tally.isCertainlyNotOurs { return false }
+    throw unavailable(tally, key)
+  }
+
+  package func forgetOpened(
+    _ key: NamespacedKey, podUID: String, deadline: Duration
+  ) async throws(StoreError) {
+    let keys = keys(of: key)
+    let timeout = timeout(until: deadline)
+    let tally = await vote { node throws(RedisError) in
+      try await node.deleteStartRecord(keys, podUID: podUID, timeout: timeout)
+      return .free
+    }
+    // Without a quorum, a later read could still find the record.
+    if tally.free.count < quorum { throw unavailable(tally, key) }
+  }
+
+  package func release(
+    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    let keys = keys(of: key)
+    let timeout = timeout(until: deadline)
+    let loop = connections.current
+    strayTokens.withLock { $0.forget(key) }
+    // Send to all servers, even failing ones. The lock is free once a quorum has deleted it.
+    let tally = await vote(on: loop) { node throws(RedisError) in
+      try await node.release(
+        keys, token: token, podUID: podUID, wakesWaiter: true, timeout: timeout)
+        ? .ours(counter: 0) : .free
+    }
+    if tally.failures.count > nodes.count - quorum { throw unavailable(tally, key) }
+    // An unavailable server may come back with the lock, so keep trying it in the background.
+    scheduleRelease(key, token: token, podUID: podUID, on: tally.failures.map(\.node), loop: loop)
+    return !tally.ours.isEmpty
+  }
+
+  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+    scheduleRelease(
+      key, token: token, podUID: podUID, on: Array(nodes.indices), loop: connections.current)
+  }
+
+  /// - Parameter loop: The event loop that sent the original request. A connection preserves
+  ///   order, so the release cannot overtake it.
+  private func scheduleRelease(
+    _ key: NamespacedKey, token: Token, podUID: String?, on indices: [Int], loop: Int,
+    wakesWaiter: Bool = true
+  ) {
+    for index in indices {
+      let (node, keys) = (connections[loop][index], keys(of: key))
+      releaser.submit(time: time) { timeout throws(RedisError) in
+        _ = try await node.release(
+          keys, token: token, podUID: podUID, wakesWaiter: wakesWaiter, timeout: timeout)
+      }
+    }
+  }
+
+  // MARK: Reading
+
+  package func inspect(
+    _ key: NamespacedKey, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> LockSnapshot {
+    let keys = keys(of: key)
+    let timeout = timeout(until: deadline)
+    let (snapshots, tally) = await collect { node throws(RedisError) in
+      try await node.inspect(keys, podUID: podUID, timeout: timeout)
+    }
+    guard snapshots.count >= quorum else { throw unavailable(tally, key) }
+    var owners = QuorumTally(members: nodes.count)
+    for (node, snapshot) in snapshots {
+      owners.add(snapshot.owner.map { .others($0) } ?? .free, from: node)
+    }
+    return LockSnapshot(
+      owner: owners.majorityOwner,
+      fencingToken: snapshots.map(\.value.counter).max() ?? 0,
+      isOpened: snapshots.contains { $0.value.hasStartRecord },
+      // The newest waiters may not have reached every server yet.
+      line: snapshots.map(\.value.waiters).max { $0.count < $1.count } ?? [])
+  }
+
+  package func check(deadline: Duration) async throws(StoreError) {
+    let timeout = timeout(until: deadline)
+    let check = RedisStoreCheck.locks(keyPrefix: configuration.keyPrefix)
+    let tally = await vote(
+      { node throws(RedisError) in
+        try await check.probe(node.server, timeout: timeout)
+        return .free
+      }, until: { $0.free.count >= $0.quorum })
+    if tally.free.count < quorum { throw unavailable(tally, nil) }
+  }
+
+  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    let prefix = configuration.keyPrefix
+    let (found, tally) = await collect { node throws(RedisError) in
+      try await node.server.scanKeys(
+        prefix: prefix, type: "string", timeout: { self.timeout(until: deadline) }
+      ) { RedlockKeys.lockKey(of: $0, prefix: prefix) }
+    }
+    guard found.count >= quorum else { throw unavailable(tally, nil) }
+    return Set(found.flatMap(\.value)).sortedByName()
+  }
+
+  package func findings(deadline: Duration) async -> [StoreFinding] {
+    let check = RedisStoreCheck.locks(keyPrefix: configuration.keyPrefix)
+    let timeout = deadline - time.now
+    let (found, _) = await collect { node throws(RedisError) in
+      await check.findings(of: node.server, timeout: timeout)
+    }
+    return found.sorted { $0.node < $1.node }.flatMap(\.value)
+  }
+
+  package func members(deadline: Duration) async -> [StoreMember] {
+    let timeout = timeout(until: deadline)
+    let (_, tally) = await collect { node throws(RedisError) in
+      try await node.ping(timeout: timeout)
+    }
+    return nodes.enumerated().map { index, node in
+      StoreMember(name: node.name, fault: tally.failures.first { $0.node == index }?.reason)
+    }
+  }
+
+  // MARK: Requests
 
   func keys(of key: NamespacedKey) -> RedlockKeys {
     RedlockKeys(prefix: configuration.keyPrefix, key: key)
   }
 
-  /// What is left for one command until `deadline`.
-  func timeout(until deadline: Duration) -> Duration {
+  /// The timeout for one command, limited by `deadline`.
+  private func timeout(until deadline: Duration) -> Duration {
     min(configuration.nodeTimeout, deadline - time.now)
   }
 
-  /// A lock's life without drift: 1 % of it and 2 ms.
-  func validity(of ttl: Duration) -> Duration { ttl - ttl / 100 - .milliseconds(2) }
-
-  func unavailable(_ tally: QuorumTally, _ key: NamespacedKey?) -> StoreError {
+  private func unavailable(_ tally: QuorumTally, _ key: NamespacedKey?) -> StoreError {
     error(Task.isCancelled ? .cancelled : .noQuorum, tally, key)
-  }
-
-  func contended(_ tally: QuorumTally, _ key: NamespacedKey) -> StoreError {
-    error(.contended, tally, key)
   }
 
   private func error(
@@ -107,27 +459,28 @@ package final class RedlockStore: LockStore {
       failures: failures.map { .init(member: nodes[$0.node].name, reason: $0.reason) })
   }
 
-  /// Asks all servers at once and counts until `isDecided`.
-  /// - Parameter lane: nil: that of the current event loop.
-  func ask(
-    on lane: Int? = nil,
-    _ question: @escaping @Sendable (RedlockNode) async throws(RedisError) -> RedlockNode.Verdict,
-    until isDecided: (QuorumTally) -> Bool
+  /// Sends a request to all servers in parallel and counts their votes until `isDecided`.
+  ///
+  /// - Parameter loop: The index of the event loop to send on, or nil for the current one.
+  private func vote(
+    on loop: Int? = nil,
+    _ request: @escaping @Sendable (RedlockNode) async throws(RedisError) -> RedlockNode.Vote,
+    until isDecided: (QuorumTally) -> Bool = { _ in false }
   ) async -> QuorumTally {
-    let nodes = lanes[lane ?? currentLane]
+    let nodes = connections[loop ?? connections.current]
     var tally = QuorumTally(members: nodes.count)
     if nodes.count == 1 {
-      tally.add(await Self.result(of: question, from: nodes[0]), from: 0)
+      tally.add(await Self.result(of: request, from: nodes[0]), from: 0)
       return tally
     }
-    await withTaskGroup(of: (Int, Result<RedlockNode.Verdict, RedisError>).self) { group in
+    await withTaskGroup(of: (Int, Result<RedlockNode.Vote, RedisError>).self) { group in
       for (index, node) in nodes.enumerated() {
-        group.addTask { (index, await Self.result(of: question, from: node)) }
+        group.addTask { (index, await Self.result(of: request, from: node)) }
       }
       for await (node, result) in group {
         tally.add(result, from: node)
         if isDecided(tally) {
-          // Those still waiting for an answer give up the answer, not what they sent.
+          // Cancelling abandons the outstanding responses. The commands still run.
           group.cancelAll()
           break
         }
@@ -136,12 +489,31 @@ package final class RedlockStore: LockStore {
     return tally
   }
 
-  private static func result(
-    of question: @Sendable (RedlockNode) async throws(RedisError) -> RedlockNode.Verdict,
-    from node: RedlockNode
-  ) async -> Result<RedlockNode.Verdict, RedisError> {
+  /// Sends a request to all servers and waits for all of them. The tally holds only the failures.
+  private func collect<Value: Sendable>(
+    _ request: @escaping @Sendable (RedlockNode) async throws(RedisError) -> Value
+  ) async -> (values: [(node: Int, value: Value)], tally: QuorumTally) {
+    var values: [(node: Int, value: Value)] = []
+    var tally = QuorumTally(members: nodes.count)
+    await withTaskGroup(of: (Int, Result<Value, RedisError>).self) { group in
+      for (index, node) in nodes.enumerated() {
+        group.addTask { (index, await Self.result(of: request, from: node)) }
+      }
+      for await (node, result) in group {
+        switch result {
+        case .success(let value): values.append((node, value))
+        case .failure(let error): tally.add(failure: error.reason, from: node)
+        }
+      }
+    }
+    return (values, tally)
+  }
+
+  private static func result<Value>(
+    of request: @Sendable (RedlockNode) async throws(RedisError) -> Value, from node: RedlockNode
+  ) async -> Result<Value, RedisError> {
     do throws(RedisError) {
-      return .success(try await question(node))
+      return .success(try await request(node))
     } catch {
       return .failure(error)
     }
@@ -150,43 +522,12 @@ package final class RedlockStore: LockStore {
 
 extension QuorumTally {
   fileprivate mutating func add(
-    _ result: Result<RedlockNode.Verdict, RedisError>, from node: Int
+    _ result: Result<RedlockNode.Vote, RedisError>, from node: Int
   ) {
     switch result {
-    case .success(let verdict): add(verdict, from: node)
+    case .success(let vote): add(vote, from: node)
     case .failure(let error):
       add(failure: error.reason, mayHaveRun: error.mayHaveRun, from: node)
-    }
-  }
-}
-
-// MARK: - Giving back
-
-extension RedlockStore {
-  struct GiveBack: Sendable {
-    let key: NamespacedKey
-    let token: Token
-    let podUID: String?
-    /// Where it may be.
-    let node: Int
-    /// On whose connections it was asked for: there the release follows the request.
-    let lane: Int
-    /// Whether the first who waits learns of it.
-    let isTold: Bool
-  }
-
-  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
-    giveBack(key, token: token, podUID: podUID, on: Array(nodes.indices), lane: currentLane)
-  }
-
-  func giveBack(
-    _ key: NamespacedKey, token: Token, podUID: String?, on nodes: [Int], lane: Int,
-    isTold: Bool = true
-  ) {
-    for node in nodes {
-      giveBacks.add(
-        GiveBack(
-          key: key, token: token, podUID: podUID, node: node, lane: lane, isTold: isTold))
     }
   }
 }

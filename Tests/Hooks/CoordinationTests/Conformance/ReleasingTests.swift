@@ -30,7 +30,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func whatIsGivenBackIsSoonFree(kind: StoreKind) async throws {
+  func aBackgroundReleaseCompletes(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "given-back")
     let other = NamespacedKey(namespace: "team", key: "not-given-back")
@@ -45,7 +45,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func givingBackDoesNotTouchTheNextLockOfTheSameKey(kind: StoreKind) async throws {
+  func aBackgroundReleaseDoesNotAffectTheNextHolder(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "given-back-late")
     for _ in 0..<Soak.size(10, soaking: 50) {
@@ -60,36 +60,36 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func openingIsRecordedForTheBoundPodOnly(kind: StoreKind) async throws {
+  func onlyTheBoundPodWritesAStartRecord(kind: StoreKind) async throws {
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "opened")
-    func isOpened(_ uid: String?) async throws -> Bool {
+    func hasStartRecord(_ uid: String?) async throws -> Bool {
       try await store.inspect(key, podUID: uid, deadline: later).isOpened
     }
-    func recordOpened(_ token: Token, _ uid: String) async throws -> Bool {
+    func writeStartRecord(_ token: Token, _ uid: String) async throws -> Bool {
       try await store.recordOpened(key, token: token, podUID: uid, deadline: later)
     }
-    #expect(try await !recordOpened(.random(), "u1"))
+    #expect(try await !writeStartRecord(.random(), "u1"))
     let claim = try await store.take(key)
-    #expect(try await !recordOpened(claim.token, "u1"))
+    #expect(try await !writeStartRecord(claim.token, "u1"))
     _ = try await store.extend(key, claim.token, as: .pod("a", uid: "u1"))
-    #expect(try await !recordOpened(claim.token, "u2"))
-    #expect(try await !recordOpened(.random(), "u1"))
-    #expect(try await !isOpened("u1"))
+    #expect(try await !writeStartRecord(claim.token, "u2"))
+    #expect(try await !writeStartRecord(.random(), "u1"))
+    #expect(try await !hasStartRecord("u1"))
 
-    #expect(try await recordOpened(claim.token, "u1"))
-    #expect(try await isOpened("u1"))
-    #expect(try await !isOpened("u2"))
-    #expect(try await !isOpened(nil))
+    #expect(try await writeStartRecord(claim.token, "u1"))
+    #expect(try await hasStartRecord("u1"))
+    #expect(try await !hasStartRecord("u2"))
+    #expect(try await !hasStartRecord(nil))
 
     try await store.forgetOpened(key, podUID: "u2", deadline: later)
-    #expect(try await isOpened("u1"))
+    #expect(try await hasStartRecord("u1"))
     try await store.forgetOpened(key, podUID: "u1", deadline: later)
-    #expect(try await !isOpened("u1"))
+    #expect(try await !hasStartRecord("u1"))
 
-    // A release ends it too: the application is over.
-    #expect(try await recordOpened(claim.token, "u1"))
+    // A release also deletes the start record.
+    #expect(try await writeStartRecord(claim.token, "u1"))
     #expect(try await store.release(key, token: claim.token, podUID: "u1", deadline: later))
-    #expect(try await !isOpened("u1"))
+    #expect(try await !hasStartRecord("u1"))
   }
 }

@@ -18,41 +18,41 @@ import Testing
         return $0
       }
       return .success(
-        LeasePool.Lease(lease: EtcdLease(Int64(number)), start: start, ttl: ttl, raftTerm: 1))
+        GrantedLease(id: EtcdLease(Int64(number)), start: start, ttl: ttl, raftTerm: 1))
     }
   }
 
-  @Test func aLeaseIsSharedByAllWhoDoNotMind() async throws {
+  @Test func aLeaseIsSharedButOnlyOncePerLock() async throws {
     let (clock, granted) = (StoppedTime(), Observed(0))
     let pool = pool(delay: .zero, clock, granted)
     let ttl = Duration.seconds(60)
     let key = NamespacedKey(namespace: "team", key: "a")
     let first = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(first.ttl == ttl + LeasePool.sharingTime)
+    #expect(first.ttl == ttl + LeasePool.sharingWindow)
     for _ in 0..<3 {
       let next = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-      #expect(next.lease == first.lease)
+      #expect(next.id == first.id)
     }
-    // For a lock once for each key.
+    // A lock gets the shared lease only once.
     let deadline = clock.now + .seconds(60)
-    #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline)?.lease == first.lease)
+    #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline)?.id == first.id)
     #expect(try await pool.lease(for: key, ttl: ttl, deadline: deadline) == nil)
-    clock.advance(by: LeasePool.sharingTime)
+    clock.advance(by: LeasePool.sharingWindow)
     let later = clock.now + .seconds(60)
-    #expect(try await pool.lease(for: key, ttl: ttl, deadline: later)?.lease == EtcdLease(2))
+    #expect(try await pool.lease(for: key, ttl: ttl, deadline: later)?.id == EtcdLease(2))
     #expect(granted.current == 2)
   }
 
-  /// Else nobody would ever get one from an etcd that takes so long.
-  @Test func aLeaseThatWasSlowToComeIsUsedAllTheSame() async throws {
+  /// Otherwise a slow etcd would never yield a lease.
+  @Test func aSlowlyGrantedLeaseIsStillUsed() async throws {
     let (clock, granted) = (StoppedTime(), Observed(0))
-    let pool = pool(delay: LeasePool.sharingTime * 3, clock, granted)
+    let pool = pool(delay: LeasePool.sharingWindow * 3, clock, granted)
     let ttl = Duration.seconds(60)
     let lease = try await pool.lease(ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(lease.lease == EtcdLease(1))
+    #expect(lease.id == EtcdLease(1))
     let key = NamespacedKey(namespace: "team", key: "a")
     let keyed = try await pool.lease(for: key, ttl: ttl, deadline: clock.now + .seconds(60))
-    #expect(keyed?.lease == EtcdLease(2))
+    #expect(keyed?.id == EtcdLease(2))
     #expect(granted.current == 2)
   }
 }

@@ -3,13 +3,13 @@ import Redis
 import TestSupport
 import Testing
 
-/// What can happen to one server.
+/// A fault that is injected into one server.
 enum Fault: CaseIterable, CustomTestStringConvertible {
   /// SIGKILL: connections are refused.
   case killed
-  /// SIGSTOP: connections stay open, nothing is answered.
+  /// SIGSTOP: connections stay open, but the server does not respond.
   case paused
-  /// Every answer takes a part of a second.
+  /// Every response is delayed by a fraction of a second.
   case slow
 
   var testDescription: String { "\(self)" }
@@ -32,13 +32,13 @@ extension Cluster {
       servers[node].resume()
       return result
     case .slow:
-      // Its own client, as the answers of this one are late too.
+      // Use a separate client, because its responses are delayed too.
       let client = direct[node]
       return try await withThrowingTaskGroup(of: Void.self) { group in
         defer { group.cancelAll() }
-        try await client.ask("CLIENT", "PAUSE", "150", "ALL")
+        try await client.command("CLIENT", "PAUSE", "150", "ALL")
         group.addTask {
-          while !Task.isCancelled { try await client.ask("CLIENT", "PAUSE", "150", "ALL") }
+          while !Task.isCancelled { try await client.command("CLIENT", "PAUSE", "150", "ALL") }
         }
         return try await body()
       }
@@ -52,7 +52,9 @@ extension Cluster {
       }
     }
     for client in direct {
-      try await waitUntil("\(client.address) answers") { (try? await client.ask("PING")) != nil }
+      try await waitUntil("\(client.address) responds") {
+        (try? await client.command("PING")) != nil
+      }
     }
   }
 }

@@ -7,10 +7,10 @@ import Testing
 @Suite struct SplitVoteTests {
   private let key = NamespacedKey(namespace: "team", key: "split")
 
-  @Test func aSplitVoteIsTriedAgainUntilTheOthersGiveUp() async throws {
+  @Test func aSplitVoteIsRetriedUntilTheOtherVotesExpire() async throws {
     try await withCluster(3) { cluster in
-      try await cluster.direct[0].ask("SET", key.description, "x", "PX", "200")
-      try await cluster.direct[1].ask("SET", key.description, "y", "PX", "400")
+      try await cluster.direct[0].command("SET", key.description, "x", "PX", "200")
+      try await cluster.direct[1].command("SET", key.description, "y", "PX", "400")
       let lease = try await cluster.store.take(key)
       #expect(try await cluster.store.isHeld(key, by: lease.token))
     }
@@ -18,11 +18,11 @@ import Testing
 
   @Test func aVoteThatStaysSplitIsContention() async throws {
     // The second attempt would begin after the deadline.
-    var configuration = RedlockStore.Configuration.patient
+    var configuration = RedlockStore.Configuration.withoutTimeout
     configuration.retryDelay = .seconds(3600)
     try await withCluster(3, stores: [configuration]) { cluster in
-      try await cluster.direct[0].ask("SET", key.description, "x")
-      try await cluster.direct[1].ask("SET", key.description, "y")
+      try await cluster.direct[0].command("SET", key.description, "x")
+      try await cluster.direct[1].command("SET", key.description, "y")
       let error = try await storeError {
         try await cluster.store.acquire(
           key, as: .pod("a"), ttl: .seconds(90), deadline: later)
@@ -30,9 +30,9 @@ import Testing
       #expect(error.kind == .contended)
       #expect(error.failures.isEmpty)
       try await waitUntil("the third server has nothing") {
-        try await cluster.direct[2].ask("EXISTS", key.description).integer == 0
+        try await cluster.direct[2].command("EXISTS", key.description).integer == 0
       }
-      // Nobody's for certain: shown as free, and not for extending.
+      // Without a quorum the lock is reported as free and cannot be extended.
       #expect(try await cluster.store.isFree(key))
       #expect(try await cluster.store.extend(key, .random(), as: .pod("a", uid: "u")).isNotHeld)
     }
@@ -40,8 +40,8 @@ import Testing
 
   /// The deadline cuts the second attempt short, so the error has to describe the first.
   @Test func aSplitVoteNamesTheServerThatIsDown() async throws {
-    try await withCluster(3, clock: OversleepingTime()) { cluster in
-      try await cluster.direct[0].ask("SET", key.description, "x")
+    try await withCluster(3, clock: JumpingTime()) { cluster in
+      try await cluster.direct[0].command("SET", key.description, "x")
       try await cluster.servers[1].kill()
       let error = try await storeError {
         try await cluster.store.acquire(
@@ -54,15 +54,15 @@ import Testing
     }
   }
 
-  @Test func oneStrayVoteDoesNotKeepTheLockFromTheNext() async throws {
+  @Test func oneStrayVoteDoesNotBlockTheLock() async throws {
     try await withCluster(3) { cluster in
-      try await cluster.direct[1].ask("SET", key.description, "stray")
+      try await cluster.direct[1].command("SET", key.description, "stray")
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
       let next = try await cluster.store.extend(
         key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
       #expect(next.lease?.fencingToken == lease.fencingToken)
-      // Another's lock is not replaced.
-      #expect(try await cluster.direct[1].ask("GET", key.description).string == "stray")
+      // The other token is not replaced.
+      #expect(try await cluster.direct[1].command("GET", key.description).string == "stray")
       #expect(
         try await cluster.store.release(key, token: lease.token, podUID: "u1", deadline: later))
     }

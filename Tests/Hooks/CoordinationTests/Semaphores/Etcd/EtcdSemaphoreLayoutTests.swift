@@ -6,7 +6,7 @@ import Testing
 @testable import Coordination
 
 @Suite(.timeLimit(.minutes(5))) struct EtcdSemaphoreLayoutTests {
-  @Test func namesAreThoseOfTheLayout() {
+  @Test func keyNamesMatchTheDocumentedLayout() {
     let keys = EtcdSemaphoreKeys(prefix: "p/", key: .init(namespace: "team", key: "a/b"))
     #expect(keys.queue == "p/_queue/team/a%2Fb/")
     #expect(keys.inFlight == "p/_heartbeat/team/a%2Fb/")
@@ -17,9 +17,9 @@ import Testing
     #expect(keys.token(of: Array(keys.permit(token).utf8)) == token)
   }
 
-  /// No name of a semaphore is one of a lock, whatever their namespaces and keys are.
-  @Test(arguments: LookingTests.oddKeys + ["team", "queue", "a/2f"])
-  func aSemaphoreNeverMeetsALock(text: String) {
+  /// A semaphore's keys never parse as a lock, for any namespace and key.
+  @Test(arguments: LockInspectionTests.oddKeys + ["team", "queue", "a/2f"])
+  func semaphoreKeysNeverCollideWithLocks(text: String) {
     for namespace in ["team", "queue", "heartbeat", "semaphore"] {
       let key = NamespacedKey(namespace: namespace, key: text)
       let keys = EtcdSemaphoreKeys(prefix: "", key: key)
@@ -47,16 +47,16 @@ import Testing
     #expect(Token.permit(revision: 7) != Token.permit(revision: 7))
   }
 
-  @Test func aPlaceIsAPartOfTheQueue() {
+  @Test func theSamplePrefixGrowsWithTheQueue() {
     let keys = EtcdSemaphoreKeys(prefix: "", key: .init(namespace: "team", key: "a"))
     for (expected, digits) in [(0, 0), (10, 0), (255, 0), (256, 1), (10_000, 2), (100_000, 3)] {
-      let place = keys.place(expecting: expected)
-      #expect(place.part.utf8.count == keys.queue.utf8.count + digits)
-      #expect(place.start.starts(with: place.part.utf8))
+      let sample = keys.sample(expecting: expected)
+      #expect(sample.prefix.utf8.count == keys.queue.utf8.count + digits)
+      #expect(sample.start.starts(with: sample.prefix.utf8))
     }
   }
 
-  @Test func whatIsInEtcdIsWhatTheLayoutSays() async throws {
+  @Test func storedKeysMatchTheDocumentedLayout() async throws {
     try await withEtcdServers(count: 1, settings: .members(1)) { servers in
       try await withEtcdSemaphores(on: servers, prefix: "hooks/") { stores in
         let key = NamespacedKey(namespace: "team", key: "a/b")
@@ -72,7 +72,7 @@ import Testing
           try await servers[0].etcdctl("get", "--prefix", "hooks/_semaphore/").first
             == "hooks/_semaphore/team/a%2Fb")
         #expect(try await servers[0].names("").count == 4)
-        // The permit's, and one for the record and the queue.
+        // One lease for the permit, and one for the record and the queue.
         try await waitUntil("two leases") { try await servers[0].leases().count == 2 }
         // Another prefix is another store.
         try await withEtcdSemaphores(on: servers) { others in
@@ -86,7 +86,7 @@ import Testing
     }
   }
 
-  @Test func nothingStaysForEver() async throws {
+  @Test func everyKeyEventuallyExpires() async throws {
     try await withEtcdSemaphores(1) { servers, stores in
       let key = NamespacedKey(namespace: "team", key: "idle")
       let token = try await stores[0].permit(key, of: 300)
@@ -94,7 +94,7 @@ import Testing
         let state = try await servers[0].etcdctl("lease", "timetolive", lease, "--keys")
         #expect(state.contains { $0.contains("(86400s)") || $0.contains("(601s)") })
       }
-      // As if nobody had used it for a day.
+      // Simulate a day without use.
       for lease in try await servers[0].leases() {
         let state = try await servers[0].etcdctl("lease", "timetolive", lease)
         if state.contains(where: { $0.contains("(86400s)") }) {
@@ -104,18 +104,18 @@ import Testing
       #expect(try await stores[0].counts(key).numbers == [nil, 0, 1])
       #expect(try await stores[0].pop(key, 300) == nil)
       #expect(try await stores[0].heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
-      let settled = try await stores[0].settle(key, 300)
+      let settled = try await stores[0].reconcile(key, 300)
       #expect(settled.numbers == [300, 299, 1])
       #expect(settled.reclaimed == 0)
     }
   }
 
-  /// Each semaphore's record and queue go together, whoever filled it.
+  /// A semaphore's record and queue expire together, whichever client filled the queue.
   @Test func aQueueHasOneLease() async throws {
     try await withEtcdSemaphores(1, stores: 3) { servers, stores in
       let key = NamespacedKey(namespace: "team", key: "leased")
-      for (place, store) in stores.enumerated() {
-        _ = try await store.settle(key, (place + 1) * 3)
+      for (index, store) in stores.enumerated() {
+        _ = try await store.reconcile(key, (index + 1) * 3)
       }
       #expect(try await servers[0].leases().count == 1)
     }
@@ -131,20 +131,20 @@ import Testing
         let puts = tokens[start..<start + 100].map {
           EtcdTransaction.Operation.put(keys.permit($0), "")
         }
-        _ = try await store.transact(EtcdTransaction(then: puts), later)
+        _ = try await store.etcd.transact(EtcdTransaction(then: puts), later)
       }
       let listed = try await store.permits(key).map(\.token)
       #expect(listed.count == tokens.count && Set(listed) == Set(tokens))
     }
   }
 
-  @Test func aClusterThatIsFullIsFound() async throws {
+  @Test func theCheckReportsAFullCluster() async throws {
     try await withEtcdSemaphores(1, settings: .smallQuota) { servers, stores in
       #expect(await stores[0].findings(deadline: later).isEmpty)
       try await servers[0].fillUp()
       #expect(await !stores[0].findings(deadline: later).isEmpty)
       let error = try await storeError {
-        try await stores[0].settle(NamespacedKey(namespace: "team", key: "full"), 3)
+        try await stores[0].reconcile(NamespacedKey(namespace: "team", key: "full"), 3)
       }
       #expect("\(error)".contains("space exceeded"))
     }

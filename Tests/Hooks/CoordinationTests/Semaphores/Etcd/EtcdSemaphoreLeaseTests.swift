@@ -8,18 +8,18 @@ import Testing
   private let key = NamespacedKey(namespace: "team", key: "leased")
   private let holder = Holder.pod("a", uid: "u1")
 
-  @Test func aLeaseThatRanOutIsReportedLostOnce() async throws {
+  @Test func anExpiredLeaseIsReportedLostOnce() async throws {
     try await withEtcdSemaphores(1, staleAfter: .seconds(6)) { servers, stores in
-      // Whose holders outlive a machine that stands still for a while.
-      try await withEtcdSemaphores(on: servers, staleAfter: .seconds(600)) { patient in
-        let (store, other) = (stores[0], patient[0])
+      // Use a TTL that survives a stalled test machine.
+      try await withEtcdSemaphores(on: servers, staleAfter: .seconds(600)) { withoutTimeout in
+        let (store, other) = (stores[0], withoutTimeout[0])
         let token = try await store.permit(key, of: 2, as: holder)
         let start = time.now
         #expect(try await store.heartbeat(key, token, as: holder) == .alive)
         _ = try await other.permit(key, of: 2, as: .pod("b", uid: "u2"))
         try await time.sleep(until: start + .milliseconds(5700))
         try await waitUntil("the permit is reclaimed") {
-          try await other.settle(key, 2).reclaimed == 1
+          try await other.reconcile(key, 2).reclaimed == 1
         }
         #expect(try await other.counts(key).numbers == [2, 1, 1])
         #expect(time.now >= start + .seconds(6))
@@ -35,24 +35,24 @@ import Testing
     }
   }
 
-  /// What somebody else gave back on purpose was not reclaimed.
-  @Test func whatAnotherGaveBackIsNotCounted() async throws {
+  /// A deliberate release by another process is not a reclamation.
+  @Test func aReleaseByAnotherProcessIsNotALoss() async throws {
     try await withEtcdSemaphores(1, stores: 2) { _, stores in
       let token = try await stores[0].permit(key, of: 2, as: holder)
       #expect(try await stores[1].release(key, token, "u1"))
       #expect(try await stores[0].heartbeat(key, token, as: holder) == .lost(overLength: .zero))
-      let counts = try await stores[0].settle(key, 2)
+      let counts = try await stores[0].reconcile(key, 2)
       #expect(counts.lost == 0 && counts.reclaimed == 0)
       #expect(counts.numbers == [2, 2, 0])
     }
   }
 
-  @Test func aPermitKeepsItsLeaseAndItsEndIsItsOwn() async throws {
+  @Test func boundPermitsHaveIndependentLeases() async throws {
     try await withEtcdSemaphores(1, stores: 2) { servers, stores in
       let server = servers[0]
       let first = try await stores[0].permit(key, of: 9)
       let second = try await stores[0].permit(key, of: 9)
-      // One for the record, one for both claims, unless they came a second apart.
+      // One lease for the record and one for both claims, unless they were a second apart.
       #expect((2...3).contains(try await server.leases().count))
       #expect(try await stores[1].heartbeat(key, first, as: holder) == .alive)
       let leases = Set(try await server.leases())
@@ -70,18 +70,18 @@ import Testing
   }
 
   /// A sidecar that was restarted knows its permit by the token alone.
-  @Test func anotherProcessGoesOnWithAPermitUnderALeaseOfItsOwn() async throws {
+  @Test func anotherProcessResumesAPermitWithANewLease() async throws {
     try await withEtcdSemaphores(1, stores: 2) { servers, stores in
       let token = try await stores[0].permit(key, of: 3, as: holder)
       let before = try await servers[0].leases()
       #expect(try await stores[1].heartbeat(key, token, as: holder) == .alive)
       let (server, count) = (servers[0], before.count)
-      try await waitUntil("the lease of before is gone") {
+      try await waitUntil("the previous lease is gone") {
         let now = try await server.leases()
         return now.count == count && now != before
       }
       #expect(try await stores[1].heartbeat(key, token, as: holder) == .alive)
-      #expect(try await stores[1].settle(key, 3).numbers == [3, 2, 1])
+      #expect(try await stores[1].reconcile(key, 3).numbers == [3, 2, 1])
     }
   }
 }

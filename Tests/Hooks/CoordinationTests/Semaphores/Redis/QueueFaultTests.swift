@@ -20,7 +20,7 @@ import Testing
     try await waitUntil("all permits are free") { try await queue.numbers(key) == [length, 0] }
   }
 
-  @Test func aServerThatIsKilledForgetsNothingItAnswered() async throws {
+  @Test func acknowledgedWritesSurviveAServerCrash() async throws {
     try await withQueue(settings: .init(appendOnly: true)) { queue in
       let store = queue.store
       var held: [Token: Holder] = [:]
@@ -33,11 +33,11 @@ import Testing
           #expect(try await store.release(key, token, holder.podUID))
           held[token] = nil
         }
-        // Before the server was ever away: after that nobody is reclaimed for a while.
+        // Do this before the first outage, which suspends reclaiming.
         if round == 0 {
           let (token, holder) = try #require(held.randomElement())
-          try await queue.direct.ask("ZADD", "heartbeat/\(key)", "1", token.text)
-          #expect(try await store.settle(key, 20).reclaimed == 1)
+          try await queue.direct.command("ZADD", "heartbeat/\(key)", "1", token.text)
+          #expect(try await store.reconcile(key, 20).reclaimed == 1)
           held[token] = nil
           try await queue.restart()
           #expect(try await store.heartbeat(key, token, as: holder).isLost)
@@ -55,12 +55,12 @@ import Testing
     }
   }
 
-  @Test func aPopWhoseAnswerIsLostIsGivenBack() async throws {
+  @Test func aPopWithALostResponseIsReleased() async throws {
     try await withQueue(stores: [.commandTimeout(.milliseconds(300))]) { queue in
       let store = queue.store
       let key = key
-      try await waitUntil("the queue is settled") {
-        (try? await store.settle(key, 5))?.numbers == [5, 5, 0]
+      try await waitUntil("the queue is reconciled") {
+        (try? await store.reconcile(key, 5))?.numbers == [5, 5, 0]
       }
       // Otherwise the late pops would end in NOSCRIPT, and take nothing.
       try await waitUntil("the server knows the script") {
@@ -88,7 +88,7 @@ import Testing
   @Test func popsCancelledAtAnyMomentLeaveNothing() async throws {
     try await withQueue { queue in
       let store = queue.store
-      _ = try await store.settle(key, 200)
+      _ = try await store.reconcile(key, 200)
       for yields in stride(from: 0, to: 450, by: Soak.size(15, soaking: 3)) {
         let key = key
         let attempt = Task { try await store.pop(key, 200) }
@@ -103,7 +103,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatRestartsWithThePermitIsToldToo() async throws {
+  @Test func aPermitReleaseIsRetriedAfterAServerRestart() async throws {
     // On a stopped clock, a slow restart cannot use up the time for which a release is retried.
     try await withQueue(settings: .init(appendOnly: true), clock: StoppedTime()) { queue in
       let token = try await queue.store.permit(key, of: 3)
@@ -117,7 +117,7 @@ import Testing
     }
   }
 
-  @Test func aGracefulShutdownGivesBackWhatIsQueued() async throws {
+  @Test func gracefulShutdownRunsQueuedReleases() async throws {
     let length = Soak.size(50, soaking: 300)
     try await withQueue { queue in
       let store = RedisSemaphoreStore(
@@ -125,11 +125,11 @@ import Testing
           .init(
             eventLoop: MultiThreadedEventLoopGroup.singleton.any(), client: client(of: queue.server)
           )
-        ], configuration: .patient, logger: .silent)
+        ], configuration: .withoutTimeout, logger: .silent)
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
-        _ = try await store.settle(key, length)
+        _ = try await store.reconcile(key, length)
         for _ in 0..<length {
           let token = try #require(try await store.pop(key, length))
           store.giveBack(key, token: token, podUID: nil)
@@ -141,9 +141,9 @@ import Testing
     }
   }
 
-  @Test func aServerThatIsGoneCostsNoMoreThanTheDeadline() async throws {
+  @Test func theDeadlineBoundsCallsToAnUnreachableServer() async throws {
     try await withQueue { queue in
-      _ = try await queue.store.settle(key, 3)
+      _ = try await queue.store.reconcile(key, 3)
       try await queue.server.pause()
       // The command timeout is an hour, so only the deadlines can end the calls.
       for error in [
@@ -166,19 +166,19 @@ import Testing
 }
 
 extension QueueRedis {
-  /// Returns once everybody is connected again.
+  /// Returns once all clients have reconnected.
   func restart() async throws {
     try await server.restart()
     try await waitUntil("all are connected again") {
-      guard (try? await direct.ask("PING")) != nil else { return false }
+      guard (try? await direct.command("PING")) != nil else { return false }
       return (try? await store.check(deadline: later)) != nil
     }
   }
 
-  /// Queue and in flight as the server has them; -1 while it does not answer.
+  /// The server's numbers of free and in-flight permits, or -1 while it does not respond.
   fileprivate func numbers(_ key: NamespacedKey) async throws -> [Int] {
-    let free = try? await direct.ask("LLEN", "queue/\(key)").integer
-    let busy = try? await direct.ask("ZCARD", "heartbeat/\(key)").integer
+    let free = try? await direct.command("LLEN", "queue/\(key)").integer
+    let busy = try? await direct.command("ZCARD", "heartbeat/\(key)").integer
     return [Int(free ?? -1), Int(busy ?? -1)]
   }
 }

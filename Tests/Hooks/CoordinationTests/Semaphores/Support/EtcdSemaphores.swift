@@ -50,22 +50,22 @@ extension EtcdSemaphoreStore {
     where isExpired: (String, EtcdLease) async throws -> Bool = { _, _ in true }
   ) async throws {
     let range = EtcdRange(.prefix(keys(of: key).inFlight))
-    for entry in try await client.range(range, timeout: .seconds(60)).keyValues {
+    for entry in try await etcd.client.range(range, timeout: .seconds(60)).keyValues {
       guard let name = entry.keyText, let lease = entry.lease, try await isExpired(name, lease)
       else { continue }
-      try await client.revoke(lease, timeout: .seconds(60))
+      try await etcd.client.revoke(lease, timeout: .seconds(60))
     }
   }
 }
 
 extension EtcdServer {
-  /// The names of all keys that begin so.
+  /// Returns all keys with the prefix.
   func names(_ prefix: String) async throws -> [String] {
     try await etcdctl("get", "--prefix", "--keys-only", prefix).filter { !$0.isEmpty }
   }
 
   func leases() async throws -> [String] {
-    // The first line is their number.
+    // The first line is the count.
     Array(try await etcdctl("lease", "list").dropFirst())
   }
 }

@@ -5,7 +5,7 @@ import NIOPosix
 import Redis
 import TestSupport
 
-/// A queue Redis, permit stores on it, and a client to look behind the stores.
+/// A Redis server, semaphore stores on it, and a client for inspecting it directly.
 struct QueueRedis: Sendable {
   let server: RedisServer
   let stores: [RedisSemaphoreStore]
@@ -16,7 +16,7 @@ struct QueueRedis: Sendable {
 
 /// Runs `body` once all stores, each with a connection of its own, are connected to a new server.
 func withQueue<Result: Sendable>(
-  stores: [RedisSemaphoreStore.Configuration] = [.patient],
+  stores: [RedisSemaphoreStore.Configuration] = [.withoutTimeout],
   settings: RedisServer.Settings = RedisServer.Settings(), clock: any MonotonicTime = SystemTime(),
   _ body: (QueueRedis) async throws -> Result
 ) async throws -> Result {
@@ -27,7 +27,7 @@ func withQueue<Result: Sendable>(
 
 /// Like ``withQueue(stores:settings:clock:_:)``, on a server that runs already.
 func withQueueStores<Result: Sendable>(
-  on server: RedisServer, _ configurations: [RedisSemaphoreStore.Configuration] = [.patient],
+  on server: RedisServer, _ configurations: [RedisSemaphoreStore.Configuration] = [.withoutTimeout],
   clock: any MonotonicTime = SystemTime(), _ body: (QueueRedis) async throws -> Result
 ) async throws -> Result {
   let direct = client(of: server)
@@ -51,7 +51,7 @@ func withQueueStores<Result: Sendable>(
 
 extension RedisSemaphoreStore.Configuration {
   /// A timeout that never expires: only the deadline of a call limits it.
-  static var patient: Self { commandTimeout(.seconds(3600)) }
+  static var withoutTimeout: Self { commandTimeout(.seconds(3600)) }
 
   static func commandTimeout(_ timeout: Duration) -> Self {
     var configuration = Self()
@@ -60,7 +60,7 @@ extension RedisSemaphoreStore.Configuration {
   }
 
   static func prefix(_ prefix: String) -> Self {
-    var configuration = patient
+    var configuration = withoutTimeout
     configuration.keyPrefix = prefix
     return configuration
   }
@@ -69,25 +69,25 @@ extension RedisSemaphoreStore.Configuration {
 extension QueueRedis {
   /// The server's clock in seconds.
   func serverTime() async throws -> Double {
-    let parts = try await direct.ask("TIME").array ?? []
+    let parts = try await direct.command("TIME").array ?? []
     return Double(parts.first?.integer ?? 0) + Double(parts.last?.integer ?? 0) / 1e6
   }
 
-  /// Makes all that is known about a key this much older.
+  /// Ages all of a key's timestamps by this much.
   func age(_ key: NamespacedKey, by duration: Duration) async throws {
     let script = """
       local function shift(key, sign)
         local all = redis.call('ZRANGE', key, 0, -1, 'WITHSCORES')
-        for place = 1, #all, 2 do
-          local score = tonumber(all[place + 1])
+        for index = 1, #all, 2 do
+          local score = tonumber(all[index + 1])
           score = score + (score < 0 and ARGV[1] or -ARGV[1])
-          redis.call('ZADD', key, string.format('%.6f', score), all[place])
+          redis.call('ZADD', key, string.format('%.6f', score), all[index])
         end
       end
       shift(KEYS[1])
       shift(KEYS[2])
       """
-    try await direct.ask(
+    try await direct.command(
       "EVAL", script, "2", "heartbeat/\(key)", "reclaimed/\(key)", "\(duration / .seconds(1))")
   }
 
@@ -97,19 +97,19 @@ extension QueueRedis {
     return (reply.array ?? []).map { $0.string ?? "\($0)" }
   }
 
-  /// The free permits in the queue, as everybody sees them.
+  /// Reads the free permits directly from Redis.
   func placeholders(_ key: NamespacedKey) async throws -> [String] {
     try await strings("LRANGE", "queue/\(key)", "0", "-1")
   }
 
-  /// The permits in flight with their last heartbeats, as everybody sees them.
+  /// Reads the in-flight permits and their last heartbeats directly from Redis.
   func heartbeats(_ key: NamespacedKey) async throws -> [String: Double] {
-    let reply = try await direct.ask("ZRANGE", "heartbeat/\(key)", "0", "-1", "WITHSCORES")
+    let reply = try await direct.command("ZRANGE", "heartbeat/\(key)", "0", "-1", "WITHSCORES")
     // Version 3 of the protocol nests the pairs.
     let flat = (reply.array ?? []).flatMap { $0.array ?? [$0] }
     var heartbeats: [String: Double] = [:]
-    for place in stride(from: 0, to: flat.count, by: 2) {
-      heartbeats[flat[place].string ?? ""] = flat[place + 1].seconds
+    for index in stride(from: 0, to: flat.count, by: 2) {
+      heartbeats[flat[index].string ?? ""] = flat[index + 1].seconds
     }
     return heartbeats
   }

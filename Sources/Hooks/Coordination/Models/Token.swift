@@ -1,0 +1,62 @@
+import Crypto
+
+/// An unguessable value that proves ownership of a lock or a permit.
+package struct Token: Sendable, Hashable {
+  /// Printable text without whitespace.
+  package let text: String
+
+  package init(_ text: String) { self.text = text }
+
+  /// Creates a token of 128 random bits.
+  package static func random() -> Token {
+    var generator = SystemRandomNumberGenerator()
+    return random(using: &generator)
+  }
+
+  package static func random(using generator: inout some RandomNumberGenerator) -> Token {
+    Token(hex(generator.next() as UInt64) + hex(generator.next() as UInt64))
+  }
+
+  /// A non-secret ID for labels and probe paths: the first 64 bits of the token's SHA-256.
+  package var publicID: String {
+    Self.hex(
+      SHA256.hash(data: Array(text.utf8)).prefix(8).reduce(0 as UInt64) { $0 << 8 | UInt64($1) })
+  }
+
+  private static func hex(_ word: UInt64) -> String {
+    let digits = String(word, radix: 16)
+    return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+  }
+
+  /// Creates a version 4 UUID (RFC 9562, section 5.4), the permit format that other implementations
+  /// use.
+  package static func uuid() -> Token {
+    var generator = SystemRandomNumberGenerator()
+    return uuid(using: &generator)
+  }
+
+  package static func uuid(using generator: inout some RandomNumberGenerator) -> Token {
+    let high = (generator.next() as UInt64) & ~0xF000 | 0x4000
+    let low = (generator.next() as UInt64) & ~(0b11 << 62) | 0b10 << 62
+    return Token(
+      String(unsafeUninitializedCapacity: 36) { text in
+        var length = 0
+        for (word, groups) in [(high, [8, 4, 4]), (low, [4, 12])] {
+          var shift = 64
+          for digits in groups {
+            if length > 0 {
+              text[length] = UInt8(ascii: "-")
+              length += 1
+            }
+            for _ in 0..<digits {
+              shift -= 4
+              let digit = UInt8(truncatingIfNeeded: word >> shift) & 15
+              text[length] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") + digit - 10
+              length += 1
+            }
+          }
+        }
+        return length
+      })
+  }
+}

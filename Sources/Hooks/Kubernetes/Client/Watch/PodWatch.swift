@@ -1,0 +1,145 @@
+import Core
+import HTTPClient
+import JSON
+package import Logging
+import NIOCore
+
+/// Lists and then watches the Pods that match a selector, like client-go's reflector.
+///
+/// A watch that ends resumes from the last resource version. If the server rejects that version,
+/// the Pods are listed again. A watch that ends within a second without an event counts as a
+/// failure, and failures are retried with backoff. No Pods are cached here.
+package struct PodWatch: Sendable {
+  package enum Change: Sendable {
+    /// A full list starts. Known Pods that do not appear before it finishes have been deleted.
+    case listing
+    case listed
+    /// A Pod was added, modified or listed.
+    case present(KubernetesPod)
+    /// A Pod was deleted or no longer matches the selector. The payload is its last state.
+    case deleted(KubernetesPod)
+  }
+
+  /// A monotonic clock, which tests replace.
+  package struct Time: Sendable {
+    let now: @Sendable () -> Duration
+    let sleep: @Sendable (Duration) async throws -> Void
+
+    package init(
+      now: @escaping @Sendable () -> Duration,
+      sleep: @escaping @Sendable (Duration) async throws -> Void
+    ) {
+      self.now = now
+      self.sleep = sleep
+    }
+  }
+
+  private let client: KubernetesClient
+  private let selection: PodSelection
+  private let time: Time
+  private let logger: Logger
+  private let onFailure: @Sendable () -> Void
+
+  /// Creates a watch that calls `onFailure` after each failed list or watch request.
+  package init(
+    _ client: KubernetesClient, _ selection: PodSelection, time: Time, logger: Logger,
+    onFailure: @escaping @Sendable () -> Void = {}
+  ) {
+    self.client = client
+    self.selection = selection
+    self.time = time
+    self.logger = logger
+    self.onFailure = onFailure
+  }
+
+  /// The server-side timeout of a watch request, which bounds how long a dead connection goes
+  /// unnoticed.
+  private static let watchSeconds = 45...60
+  /// If the resource version of a list this recent has expired, that counts as a failure.
+  private static let freshListAge = Duration.seconds(5)
+  /// The values of client-go's reflector, so that a recovering API server is not overloaded.
+  private static let backoff = Backoff(.milliseconds(800) ... .seconds(30), jitter: 1...2)
+  private static let backoffResetInterval = Duration.seconds(120)
+
+  /// Passes each change to `receive`, until the task is cancelled.
+  package func run(_ receive: (Change) async -> Void) async throws {
+    var backoff = Self.backoff
+    var lastFailure: Duration?
+    var version: String?
+    var listedAt: Duration?
+    while true {
+      let start = time.now()
+      var hasEvents = false
+      do throws(KubernetesError) {
+        if version == nil {
+          listedAt = start
+          version = try await list(receive)
+          continue
+        }
+        try await watch(&version) { change in
+          hasEvents = true
+          if let change { await receive(change) }
+        }
+        if hasEvents || time.now() - start >= .seconds(1) { continue }
+        throw KubernetesError(.unreachable, "the watch ended immediately")
+      } catch {
+        if error.kind == .cancelled { throw CancellationError() }
+        // The resource version is still valid after an outage or rate limiting.
+        if error.kind != .unreachable, error.kind != .busy { version = nil }
+        // An expired version is normal, so relist at once, unless it came from a fresh list.
+        if error.kind == .expired, let listedAt, start - listedAt > Self.freshListAge { continue }
+        onFailure()
+        logger.warning("Pods could not be watched", metadata: ["reason": "\(error)"])
+      }
+      let now = time.now()
+      if let lastFailure, now - lastFailure > Self.backoffResetInterval { backoff.reset() }
+      lastFailure = now
+      try await time.sleep(backoff.next())
+    }
+  }
+
+  private func list(
+    _ receive: (Change) async -> Void
+  ) async throws(KubernetesError) -> String {
+    await receive(.listing)
+    let version = try await client.list(selection) { node throws(KubernetesError) in
+      await receive(.present(try KubernetesPod(decoding: node)))
+    }
+    await receive(.listed)
+    return version
+  }
+
+  /// - Parameters:
+  ///   - version: The resource version to start from. It is updated after each event.
+  ///   - receive: Called with nil for a bookmark.
+  private func watch(
+    _ version: inout String?, _ receive: (Change?) async -> Void
+  ) async throws(KubernetesError) {
+    let target = selection.target(
+      ("watch", "1"), ("allowWatchBookmarks", "true"), ("resourceVersion", version ?? ""),
+      ("timeoutSeconds", String(Int.random(in: Self.watchSeconds))))
+    let response = try await client.open(.init(target: target))
+    var lines = LineSplitter(limit: WatchEvent.maximumBytes)
+    while let part = try await KubernetesClient.next(of: response) {
+      lines.append(part.readableBytesView)
+      while let line = try Self.line(&lines) {
+        let (event, next) = try WatchEvent.parse(line)
+        switch event {
+        case .upserted(let node): await receive(.present(try KubernetesPod(decoding: node)))
+        case .deleted(let node): await receive(.deleted(try KubernetesPod(decoding: node)))
+        case .bookmark: await receive(nil)
+        }
+        if !next.isEmpty { version = next }
+      }
+    }
+  }
+
+  private static func line(_ lines: inout LineSplitter) throws(KubernetesError) -> [UInt8]? {
+    do throws(LineSplitter.TooLong) {
+      return try lines.next()
+    } catch {
+      throw KubernetesError(.tooLarge, "an event has more than \(lines.limit) bytes")
+    }
+  }
+
+}

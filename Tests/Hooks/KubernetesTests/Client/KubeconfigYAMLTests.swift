@@ -1,0 +1,49 @@
+import JSON
+import Testing
+
+@testable import Kubernetes
+
+@Suite("Kubernetes: YAML of kubeconfig files")
+struct KubeconfigYAMLTests {
+  @Test(
+    "Parses the YAML that tools write",
+    arguments: [
+      ("---\na: 1 # one\n\n# two\nb: true\nc:\nd: ~", #"{"a":"1","b":true,"c":null,"d":null}"#),
+      (
+        "a:\n- x\n- y: 1\n  z: https://h:1\nb: {}",
+        #"{"a":["x",{"y":"1","z":"https://h:1"}],"b":{}}"#
+      ),
+      ("a:\n  - - x\n    - y\n  -\n    b: []", #"{"a":[["x","y"],{"b":[]}]}"#),
+      (
+        "a: Install it\n  by hand\nb: 'it''s\n  here'",
+        #"{"a":"Install it by hand","b":"it's here"}"#
+      ),
+      (#"a: "\u0041 #b: c""# + "\r\n'x: y': z", #"{"a":"A #b: c","x: y":"z"}"#),
+      ("a: [\"b\",\n  \"c\"]", #"{"a":["b","c"]}"#),
+      ("", "null"),
+    ])
+  func texts(_ yaml: String, _ json: String) throws {
+    #expect(try KubeconfigYAML.parse(yaml) == JSONValue(parsing: json))
+  }
+
+  @Test(
+    "Errors have a line and a reason",
+    arguments: [
+      ("a: 1\nb: |\n  c", 2, "block scalars"), ("a: &b c", 1, "anchors"),
+      ("a: b: c", 1, "mapping values"), ("a:\n\tb: c", 2, "cannot start any token"),
+      ("a: 1\na: 2", 2, "twice"),
+      ("a: 1\n  b: 2", 2, "mapping values"), ("a:\n    b: 1\n  c: 2", 3, "expected key"),
+      ("a: 'b", 1, "end of stream"), ("a: 'b' c", 1, "expected key"),
+      ("a: b\n\n  c", 3, "empty line"), ("a: {b: c}", 1, "not JSON"), ("hello", 1, "name: value"),
+      ("a: 1\n---\nb: 2", 2, "more than one document"),
+      (String(repeating: "- ", count: 100) + "a", 1, "nested"),
+    ])
+  func rejectsInvalidInput(_ yaml: String, _ line: Int, _ words: String) {
+    let configurationError = #expect(throws: KubeconfigYAML.ParseError.self) {
+      try KubeconfigYAML.parse(yaml)
+    }
+    #expect(configurationError?.line == line)
+    #expect(
+      configurationError?.reason.contains(words) == true, "\(configurationError?.reason ?? "")")
+  }
+}
