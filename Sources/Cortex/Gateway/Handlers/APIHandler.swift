@@ -1,0 +1,30 @@
+/// Serves one API whose requests can use tokens.
+///
+/// A request takes three steps. `BudgetMiddleware` runs between the first two. The parsed request
+/// and its body are freed before the third, because a response can take minutes.
+protocol APIHandler: Sendable {
+  associatedtype Request
+  associatedtype Output
+
+  /// Reads and validates the request.
+  func parse(_ context: RequestContext) async throws -> (Request, RequestCost)
+
+  /// Performs an admitted request, usually until a provider has sent its response head.
+  func execute(_ request: Request, context: RequestContext) async throws -> Output
+
+  func makeResponse(from output: Output, context: RequestContext) async throws -> Response
+}
+
+extension APIHandler where Output == Response {
+  func makeResponse(from output: Response, context: RequestContext) -> Response { output }
+}
+
+/// What `BudgetMiddleware` has to check for a request.
+enum RequestCost {
+  /// Nothing: the request has no body that could name a model.
+  case unchecked
+  /// Only access to the model: the request uses no tokens.
+  case free(model: String?)
+  /// Access to the model, and the budget for an estimated prompt size.
+  case metered(model: String?, promptTokens: Int)
+}

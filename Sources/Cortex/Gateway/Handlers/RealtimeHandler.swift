@@ -1,0 +1,109 @@
+import HTTPServer
+import LLMProtocols
+import Logging
+import NIOCore
+import NIOHTTP1
+import WebSocket
+
+/// Serves `GET /v1/realtime` by relaying a WebSocket between the client and a provider.
+struct RealtimeHandler: APIHandler {
+  let providers: ProviderPool
+  let metrics: GatewayMetrics
+
+  func parse(_ context: RequestContext) throws -> ((WebSocketOffer, RealtimeQuery), RequestCost) {
+    let offer: WebSocketOffer
+    do throws(WebSocketOffer.Fault) {
+      offer = try WebSocketOffer(context.exchange.request)
+    } catch {
+      throw APIError(
+        status: error.status,
+        ErrorObject("Invalid WebSocket handshake: \(error).", type: "invalid_request_error"))
+    }
+    let query = try RealtimeQuery(context.call.query)
+    return ((offer, query), .metered(model: query.model, promptTokens: 1))
+  }
+
+  func execute(
+    _ request: (WebSocketOffer, RealtimeQuery), context: RequestContext
+  ) async throws -> Response {
+    let (offer, query) = request
+    let provider = try providers.candidates(for: query.model)[0]
+    context.log.provider = provider.name
+    let channel: WebSocketChannel
+    do throws(WebSocketError) {
+      channel = try await provider.openRealtime(
+        query, subprotocols: RealtimeSubprotocols.forwarded(offer.subprotocols),
+        headers: providers.headers(forwarding: context.headers),
+        on: context.exchange.channel.eventLoop)
+    } catch {
+      return try response(for: error, context)
+    }
+    var headers: HeaderList = [
+      ("upgrade", "websocket"), ("sec-websocket-accept", WebSocketKey.accept(offer.key)),
+    ]
+    if let name = channel.subprotocol { headers.append(("sec-websocket-protocol", name)) }
+    return Response(
+      status: 101, headers: headers,
+      body: .upgrade { head in try await relay(to: channel, head: head, context) })
+  }
+
+  /// Returns when both connections have closed. Cancellation closes them.
+  private func relay(
+    to provider: WebSocketChannel, head: HTTPAnswerHead, _ context: RequestContext
+  ) async throws {
+    // The request's task runs on this event loop, which both channels share.
+    let eventLoop = context.exchange.channel.eventLoop
+    let relay = RealtimeRelay(on: eventLoop)
+    let handlers = relay.makeHandlers()
+    do {
+      try provider.hand(to: handlers.provider)
+      try context.exchange.upgrade(head, to: [handlers.client])
+    } catch {
+      relay.abandon()
+      provider.close()
+      // A `ChannelError` comes from the provider's connection; the client's throws other errors.
+      if error is ChannelError { throw APIError.badGateway("The provider ended the session.") }
+      throw error
+    }
+    metrics.streamBegan()
+    defer { metrics.streamEnded() }
+    let bound = NIOLoopBound(relay, eventLoop: eventLoop)
+    let closed = relay.start()
+    await withTaskCancellationHandler {
+      await context.usage.meter(relay, caller: context.caller) {
+        let error = APIError.rateLimited(
+          "Your token budget is exhausted: see X-RateLimit-Reset of a new session.")
+        relay.close(with: error.error, eventID: "event_\(context.id)")
+      }
+      // This future never fails.
+      try? await closed.get()
+    } onCancel: {
+      eventLoop.execute { bound.value.close(1001, "The gateway is stopping.") }
+    }
+    context.log.failure = relay.failure
+    if relay.meter.skippedEvents > 0 {
+      context.logger.warning(
+        "Events of a realtime session were too large to count their tokens",
+        metadata: ["request": "\(context.id)", "events": "\(relay.meter.skippedEvents)"])
+    }
+  }
+
+  /// Forwards the provider's rejection of the handshake, and throws for any other failure.
+  private func response(for error: WebSocketError, _ context: RequestContext) throws -> Response {
+    if let refusal = error.refusal, refusal.status >= 400 {
+      return .providerError(
+        status: refusal.status, headers: refusal.headers, body: ByteBuffer(string: refusal.body),
+        context: context)
+    }
+    context.usage.update { $0.providerFailed = true }
+    if error.kind == .cancelled { throw CancellationError() }
+    context.logger.warning(
+      "A realtime connection to a provider failed",
+      metadata: ["request": "\(context.id)", "error": "\(error)", "kind": "\(error.kind)"])
+    switch error.kind {
+    case .configuration, .notConnected: throw APIError.providerUnreachable
+    case .timedOut: throw APIError.providerTimedOut
+    default: throw APIError.badGateway("The provider did not accept the WebSocket upgrade.")
+    }
+  }
+}

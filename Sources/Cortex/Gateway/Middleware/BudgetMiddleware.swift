@@ -1,0 +1,50 @@
+import LLMProtocols
+
+/// Checks that the caller may use the model, and reserves tokens from the caller's budget.
+///
+/// The model and the prompt size are in the body. So this innermost layer wraps the selected
+/// handler, and runs between its `parse` and `execute` steps.
+struct BudgetMiddleware: Sendable {
+  let limiter: TokenLimiter
+
+  /// - Throws: `APIError` with status 403 for a forbidden model, or 429 for an exhausted budget.
+  func handle<Handler: APIHandler>(
+    _ context: RequestContext, next handler: Handler
+  ) async throws -> Handler.Output {
+    var context = context
+    let (request, cost) = try await handler.parse(context)
+    switch cost {
+    case .unchecked: break
+    case .free(let model): try authorize(model, &context)
+    case .metered(let model, let promptTokens):
+      try authorize(model, &context)
+      try await reserve(promptTokens, &context)
+    }
+    return try await handler.execute(request, context: context)
+  }
+
+  private func authorize(_ model: String?, _ context: inout RequestContext) throws(APIError) {
+    context.call.model = model
+    context.log.model = model
+    guard context.caller.mayUse(model) else {
+      throw .forbidden(
+        model.map { "You are not allowed to use the model \"\($0)\"." }
+          ?? "Name one of the models that you are allowed to use.", param: "model")
+    }
+  }
+
+  private func reserve(_ promptTokens: Int, _ context: inout RequestContext) async throws {
+    let admission = try await limiter.admit(context.caller, estimate: promptTokens)
+    context.writer.addHeaders(admission.headers)
+    guard !admission.isRefused else {
+      throw APIError.rateLimited(
+        "Your token budget is exhausted: see X-RateLimit-Reset and Retry-After.")
+    }
+    context.availableTokens = admission.availableTokens
+    context.usage.begin(
+      UsageRecord(
+        endpoint: context.endpoint, model: context.call.model ?? "", user: context.caller.name,
+        start: context.start, promptTokens: promptTokens),
+      reservation: admission.reservation)
+  }
+}

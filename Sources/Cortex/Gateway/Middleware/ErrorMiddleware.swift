@@ -1,0 +1,68 @@
+import HTTPClient
+import HTTPServer
+import LLMProtocols
+import Logging
+
+/// Turns a thrown error into an error response.
+///
+/// If part of a response was already sent, the error is rethrown. That closes the connection, so
+/// the client cannot mistake a truncated response for a complete one.
+struct ErrorMiddleware: Middleware {
+  func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
+    do {
+      try await next(context)
+    } catch {
+      context.body.release()
+      guard let failure = apiError(for: error, context) else {
+        context.log.clientDisconnected = true
+        throw HTTPFault.closed
+      }
+      guard context.exchange.takeBack() else {
+        context.log.failure = "truncated: \(failure.error.message)"
+        throw error
+      }
+      context.log.failure = failure.logLabel
+      try await context.writer.send(
+        .error(failure, headers: headers(for: failure, context.endpoint), context: context))
+    }
+  }
+
+  /// Returns `nil` if the client has disconnected.
+  private func apiError(for error: any Error, _ context: RequestContext) -> APIError? {
+    switch error {
+    case let error as APIError: return error
+    case is CancellationError, HTTPFault.closed: return nil
+    case HTTPFault.brokenOff, HTTPFault.malformed:
+      return .invalidRequest("The request body is incomplete.", code: "incomplete_body")
+    case HTTPFault.timedOut: return .requestTimeout()
+    case HTTPFault.wrongLength: return .internal()
+    case let error as HTTPUpstreamError:
+      if case .sourceFailed = error.kind, let cause = error.cause {
+        return apiError(for: cause, context)
+      }
+      return error.kind == .cancelled ? nil : APIError(error)
+    default:
+      context.logger.error("A request failed", error: error, metadata: ["request": "\(context.id)"])
+      return .internal()
+    }
+  }
+
+  private func headers(for error: APIError, _ endpoint: Endpoint) -> HeaderList {
+    var headers: HeaderList = []
+    if error.status == 401 { headers.append(("www-authenticate", "Bearer")) }
+    if error.status == 405 {
+      headers.append(("allow", endpoint == .other ? "GET, HEAD, POST, PUT, PATCH, DELETE" : "POST"))
+    }
+    if let delay = error.retryAfter ?? (error.status == 503 ? .seconds(1) : nil) {
+      headers.append(("retry-after", String(Int((delay / .seconds(1)).rounded(.up)))))
+    }
+    // The OpenAI and Anthropic SDKs obey this header.
+    if !error.mayBeRepeated { headers.append(("x-should-retry", "false")) }
+    return headers
+  }
+}
+
+extension APIError {
+  /// Identifies the error in the access log.
+  var logLabel: String { error.code ?? error.type }
+}

@@ -1,0 +1,30 @@
+import LLMProtocols
+
+/// Accounts for the tokens that a request uses, however the request ends.
+///
+/// This layer also sends the handler's response, because usage must be settled first: a client
+/// that has received a complete response finds it counted on its next request.
+struct UsageMiddleware: Middleware {
+  let limiter: TokenLimiter
+  let breaker: CircuitBreaker
+  let metrics: GatewayMetrics
+
+  func makeTracker() -> UsageTracker {
+    UsageTracker(limiter: limiter, breaker: breaker, metrics: metrics)
+  }
+
+  func handle(
+    _ context: RequestContext, next: (RequestContext) async throws -> Response
+  ) async throws {
+    let tracker = context.usage
+    do {
+      let response = try await next(context)
+      await tracker.willSend(response)
+      try await context.writer.send(response)
+    } catch {
+      await tracker.requestEnded(throwing: error)
+      throw error
+    }
+    await tracker.requestEnded(throwing: nil)
+  }
+}

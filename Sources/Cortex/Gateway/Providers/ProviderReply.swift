@@ -1,0 +1,60 @@
+import HTTPClient
+import LLMProtocols
+import NIOCore
+
+/// A response whose head has arrived, and the provider that sends it.
+struct ProviderReply: Sendable {
+  let provider: Provider
+  let response: HTTPUpstreamResponse
+  /// The client's name for the model, if the provider uses a different one.
+  let modelAlias: String?
+
+  init(_ response: HTTPUpstreamResponse, from provider: Provider, model: String?) {
+    self.provider = provider
+    self.response = response
+    modelAlias = provider.upstreamName(of: model) == model ? nil : model
+  }
+
+  var contentLength: Int? { response.header("content-length").flatMap { Int($0) } }
+
+  /// Whether this is a successful response with server-sent events.
+  var isEventStream: Bool {
+    (200..<300).contains(response.status) && contentType.hasPrefix("text/event-stream")
+  }
+
+  /// Whether the body is a single JSON value, which excludes types such as `application/jsonl`.
+  var isJSON: Bool {
+    let type = contentType.prefix { $0 != ";" && $0 != " " }
+    return type == "application/json" || type == "text/json" || type.hasSuffix("+json")
+  }
+
+  private var contentType: String { response.header("content-type")?.lowercased() ?? "" }
+}
+
+extension APIError {
+  static let providerUnreachable = badGateway("The provider cannot be reached.")
+  static let providerTimedOut = gatewayTimeout("The provider did not respond in time.")
+
+  /// Describes a transport failure to the client, without host names.
+  init(_ error: HTTPUpstreamError) {
+    self =
+      switch error.kind {
+      case .notConnected, .configuration: .providerUnreachable
+      case .closed, .gaveWay: .badGateway("The provider closed the connection without a response.")
+      case .malformed: .badGateway("The provider's response is malformed.")
+      case .timedOut: .providerTimedOut
+      case .busy: .unavailable("Too many requests are waiting for the provider.")
+      case .shutDown: .stopping
+      case .sourceFailed, .cancelled: .internal()
+      }
+  }
+
+  /// Converts a provider's error response. A 401 becomes a 502, because the rejected API key is the
+  /// gateway's and the client cannot fix it.
+  init(providerStatus status: Int, body: ByteBuffer) {
+    self =
+      status == 401
+      ? .badGateway("The provider rejected the gateway's API key.")
+      : .upstream(status: status, body: Array(body.readableBytesView))
+  }
+}

@@ -1,0 +1,74 @@
+import HTTPServer
+import LLMProtocols
+import Logging
+import NIOHTTP1
+
+/// One request, as middleware and handlers see it. Confined to the request's task.
+///
+/// The context is a value: a middleware adds what it has learned to the copy that it passes on.
+struct RequestContext {
+  /// TRACE is excluded because its response echoes the request, including the provider's API key.
+  static let allowedMethods: [HTTPMethod] = [.GET, .HEAD, .POST, .PUT, .PATCH, .DELETE]
+
+  let exchange: HTTPExchange
+  let id: String
+  let start = ContinuousClock.now
+  let path: RequestPath
+  /// Whether the client expects Anthropic's format. On paths that both APIs share, the
+  /// `anthropic-version` header decides.
+  let usesAnthropicFormat: Bool
+  let body: RequestBodyReader
+  let writer: ResponseWriter
+  let usage: UsageTracker
+  let log = AccessLogEntry()
+  let logger: Logger
+
+  /// What to request from a provider. `BudgetMiddleware` sets the model.
+  var call: ProviderCall
+  /// Set by `AuthenticationMiddleware`.
+  var caller = Caller.anonymous
+  /// The tokens that this request may use in total, or `nil` if unknown. Set by `BudgetMiddleware`.
+  var availableTokens: Int?
+
+  init(_ exchange: HTTPExchange, bodyLimits: RequestBodyLimits, usage: UsageTracker, logger: Logger)
+  {
+    let request = exchange.request
+    self.exchange = exchange
+    self.usage = usage
+    self.logger = logger
+    id = RequestID.make(from: request.headers.first(name: "x-request-id"))
+    path = RequestPath(request.uri)
+    if case .api(let path, let query) = path, Self.allowedMethods.contains(request.method) {
+      call = ProviderCall(
+        method: request.method, endpoint: Endpoint(path: path), path: String(path),
+        query: query.map(String.init))
+    } else {
+      call = ProviderCall(method: request.method, endpoint: .other, path: "")
+    }
+    usesAnthropicFormat =
+      switch call.endpoint {
+      case .messages: true
+      case .models, .other: request.headers.contains(name: "anthropic-version")
+      default: false
+      }
+    body = RequestBodyReader(exchange, limits: bodyLimits)
+    writer = ResponseWriter(exchange)
+    writer.addHeaders([("x-request-id", id)])
+    if usesAnthropicFormat { writer.addHeaders([("request-id", id)]) }
+  }
+
+  var headers: HTTPHeaders { exchange.request.headers }
+  var endpoint: Endpoint { call.endpoint }
+
+  /// Reads the whole body and parses it, off the event loop if it is large.
+  func parseBody<Value>(
+    _ parse: (_ bytes: [UInt8], _ limits: RequestLimits) throws(APIError) -> Value
+  ) async throws -> Value {
+    let bytes = try await body.collect(for: caller)
+    let limits = RequestLimits(
+      json: .init(bytes: body.limits.maximumBytes, depth: 128, values: 1 << 20))
+    return try await CPUOffload.run(byteCount: bytes.count) { () throws(APIError) in
+      try parse(bytes, limits)
+    }
+  }
+}
