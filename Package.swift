@@ -78,7 +78,7 @@ let cortex: [Target] = [
   library(
     "Cortex/WebTools",
     ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
-  library("Cortex/Gateway", ["HTTPServer", "OTLP", "ResumableStreams", "WebTools"]),
+  library("Cortex/Gateway", ["HTTPServer", "OTLP", "ResumableStreams", "WebTools", .heap]),
   library("Cortex/ChatClient", ["HTTPClient", "LLMProtocols", "ServiceKit"]),
   executable("Cortex/cortex-api", ["ChatClient", "Gateway"]),
 

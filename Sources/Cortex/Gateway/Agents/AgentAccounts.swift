@@ -12,30 +12,30 @@ struct AgentAccounts: Sendable {
   var google: GoogleCredentials?
   var googleSite: WebAddress?
 
-  func openers(_ client: some WebClient) -> [any Opener] {
-    var openers: [any Opener] = []
+  func connectors(_ client: some WebClient) -> [any Opener] {
+    var connectors: [any Opener] = []
     if let token = github?.reveal {
-      openers.append(
+      connectors.append(
         githubSite.map {
           GitHubOpener(
             client: client, token: token, api: $0.appending("/api/v3"), site: $0.origin)
         } ?? GitHubOpener(client: client, token: token))
     }
     if let token = slack?.reveal {
-      openers.append(
+      connectors.append(
         slackSite.map {
           SlackOpener(client: client, token: token, api: $0.appending("/api"), files: $0.origin)
         } ?? SlackOpener(client: client, token: token))
     }
     if let google {
-      openers.append(
+      connectors.append(
         googleSite.map {
           GoogleOpener(
             client: client, credentials: google, drive: $0.appending("/drive/v3"),
             sheets: $0.appending("/v4"), tokens: $0.appending("/token"))
         } ?? GoogleOpener(client: client, credentials: google))
     }
-    return openers
+    return connectors
   }
 }
 

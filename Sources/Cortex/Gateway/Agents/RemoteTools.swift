@@ -8,16 +8,16 @@ import WebTools
 /// The tools of remote servers, as far as those can be asked.
 final class RemoteTools: Service {
   /// What nobody who waits for an answer has to wait for longer.
-  private static let patience = Duration.seconds(5)
+  private static let timeout = Duration.seconds(5)
   /// How long a server that did not answer is left alone.
-  private static let rest = Duration.seconds(30)
+  private static let cooldown = Duration.seconds(30)
 
   private let clients: [MCPClient]
   private let logger: Logger
   /// Of servers, by their names.
-  private let troubles = Mutex<[String: ContinuousClock.Instant]>([:])
+  private let lastFailures = Mutex<[String: ContinuousClock.Instant]>([:])
   /// What was said of their tools.
-  private let remarks = Mutex<Set<String>>([])
+  private let loggedWarnings = Mutex<Set<String>>([])
 
   init(_ clients: [MCPClient], logger: Logger) {
     self.clients = clients
@@ -26,13 +26,13 @@ final class RemoteTools: Service {
 
   /// Of all servers that answer now, in the order of the servers.
   func tools() async -> [any AgentTool] {
-    await withTaskGroup(of: (place: Int, tools: [MCPTool]).self) { group in
-      for (place, client) in clients.enumerated() where isRested(client.server.name) {
-        group.addTask { (place, await self.tools(of: client)) }
+    await withTaskGroup(of: (index: Int, tools: [MCPTool]).self) { group in
+      for (index, client) in clients.enumerated() where isAvailable(client.server.name) {
+        group.addTask { (index, await self.tools(of: client)) }
       }
-      var found: [(place: Int, tools: [MCPTool])] = []
+      var found: [(index: Int, tools: [MCPTool])] = []
       for await part in group { found.append(part) }
-      return found.sorted { $0.place < $1.place }.flatMap(\.tools)
+      return found.sorted { $0.index < $1.index }.flatMap(\.tools)
     }
   }
 
@@ -44,22 +44,22 @@ final class RemoteTools: Service {
     }
   }
 
-  private func isRested(_ server: String) -> Bool {
-    troubles.withLock { $0[server].map { $0 + Self.rest < .now } ?? true }
+  private func isAvailable(_ server: String) -> Bool {
+    lastFailures.withLock { $0[server].map { $0 + Self.cooldown < .now } ?? true }
   }
 
   private func tools(of client: MCPClient) async -> [MCPTool] {
     let name = client.server.name
     do {
-      let list = try await withDeadline(.now + Self.patience) { try await client.tools() }
-      troubles.withLock { $0[name] = nil }
-      note(list.leftOut, of: name)
+      let list = try await withDeadline(.now + Self.timeout) { try await client.tools() }
+      lastFailures.withLock { $0[name] = nil }
+      logSkipped(list.leftOut, of: name)
       return list.tools
     } catch {
       guard !Task.isCancelled else { return [] }
-      troubles.withLock { $0[name] = .now }
+      lastFailures.withLock { $0[name] = .now }
       let reason =
-        error is DeadlinePassed ? "it does not answer within \(Self.patience)" : "\(error)"
+        error is DeadlinePassed ? "it does not answer within \(Self.timeout)" : "\(error)"
       logger.warning(
         "Agents do without the tools of an MCP server",
         metadata: ["server": "\(name)", "reason": "\(reason)"])
@@ -67,15 +67,17 @@ final class RemoteTools: Service {
     }
   }
 
-  private func note(_ leftOut: [String], of server: String) {
-    let new = remarks.withLock { remarks in
+  private func logSkipped(_ leftOut: [String], of server: String) {
+    let new = loggedWarnings.withLock { loggedWarnings in
       // Nobody reads more than that, and servers can say something new each time.
-      leftOut.filter { remarks.count < 1000 && remarks.insert("\(server): \($0)").inserted }
+      leftOut.filter {
+        loggedWarnings.count < 1000 && loggedWarnings.insert("\(server): \($0)").inserted
+      }
     }
-    for remark in new {
+    for warning in new {
       logger.notice(
         "A tool of an MCP server is not offered",
-        metadata: ["server": "\(server)", "tool": "\(remark)"])
+        metadata: ["server": "\(server)", "tool": "\(warning)"])
     }
   }
 }

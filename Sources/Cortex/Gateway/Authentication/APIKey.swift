@@ -1,53 +1,35 @@
-/// What a key of the gateway stands for.
-package struct APIKey: Sendable, Hashable {
-  /// Its place in the file, from 1: for messages and logs.
-  package let entry: Int
-  /// Who uses it: in metrics and as whose budget it counts.
-  package let owner: String
-  /// Tokens in each interval, for this key alone; nil: the server's limit, shared by all keys of
-  /// the owner that have none of their own.
-  package let tokenLimit: Int?
-  /// Nil: all.
-  package let models: [ModelPattern]?
-  /// The first moment at which it is not valid any more, in seconds since 1970; nil: it does not
-  /// expire.
-  package let expiry: Int64?
-  private let digest: KeyDigest
+/// One entry of the API keys file.
+struct APIKey: Sendable, Hashable {
+  /// The position in the file, starting at 1.
+  let entry: Int
+  let digest: SHA256Hash
+  /// The user's name in metrics and logs.
+  let owner: String
+  /// Tokens per interval for this key alone. Keys without a limit share their owner's budget.
+  let tokenLimit: Int?
+  /// The allowed models; `nil` allows all.
+  let models: [ModelPattern]?
+  /// The Unix time from which the key is invalid, if it expires.
+  let expiry: Int64?
 
-  init(
-    entry: Int, digest: KeyDigest, owner: String, tokenLimit: Int? = nil,
-    models: [ModelPattern]? = nil, expiry: Int64? = nil
-  ) {
-    self.entry = entry
-    self.digest = digest
-    self.owner = owner
-    self.tokenLimit = tokenLimit
-    self.models = models
-    self.expiry = expiry
-  }
+  func isExpired(at now: Int64) -> Bool { expiry.map { now >= $0 } ?? false }
 
-  /// - Parameter now: in seconds since 1970.
-  package func isExpired(at now: Int64) -> Bool { expiry.map { now >= $0 } ?? false }
-
-  /// Whose budget its tokens come from. It stays the same when the file is written anew, and no
-  /// owner's name is like that of a key.
-  package var budget: String {
-    tokenLimit == nil ? "owner:\(owner)" : "key:\(digest.text)"
-  }
+  /// Identifies the token budget. It does not change when the file is rewritten.
+  var budgetKey: String { tokenLimit == nil ? "owner:\(owner)" : "key:\(digest.text)" }
 }
 
-/// A model's name, or the start of names before a `*`.
-package struct ModelPattern: Sendable, Hashable {
-  package let text: String
+/// A model name, or a prefix of model names followed by `*`.
+struct ModelPattern: Sendable, Hashable {
+  let text: String
 
-  /// - Returns: nil if there is a `*` elsewhere than at the end, or nothing.
-  package init?(_ text: String) {
+  /// Fails if `text` is empty or has a `*` before its end.
+  init?(_ text: String) {
     guard !text.isEmpty, !text.utf8.dropLast().contains(UInt8(ascii: "*")) else { return nil }
     self.text = text
   }
 
-  /// Byte by byte, as providers compare.
-  package func matches(_ model: String) -> Bool {
+  /// Compares bytes, as providers do, without Unicode normalization.
+  func matches(_ model: String) -> Bool {
     text.utf8.last == UInt8(ascii: "*")
       ? model.utf8.starts(with: text.utf8.dropLast()) : model.utf8.elementsEqual(text.utf8)
   }

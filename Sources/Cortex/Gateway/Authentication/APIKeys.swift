@@ -9,25 +9,25 @@
 /// - `token_limit`, if this key has a budget of its own: tokens in each interval;
 /// - `models`, if not all are allowed: names, with a `*` at the end for all that begin so;
 /// - `expires`, if it does: a date, the last day on which it is valid, or a moment, both in UTC.
-package struct APIKeys: Sendable {
+struct APIKeys: Sendable {
   /// The most bytes of a file.
-  package static let maximumBytes = 8 << 20
+  static let maximumBytes = 8 << 20
   /// The most entries.
-  package static let maximumKeys = 10_000
+  static let maximumKeys = 10_000
   /// The most bytes of a key that is looked up.
   static let maximumKeyLength = 1024
 
   /// In the order of the file.
-  package let all: [APIKey]
-  private let byDigest: [KeyDigest: APIKey]
+  let all: [APIKey]
+  private let byDigest: [SHA256Hash: APIKey]
 
-  package init() {
+  init() {
     all = []
     byDigest = [:]
   }
 
   /// - Throws: all that is wrong with the file, which is then not used at all.
-  package init(parsing bytes: [UInt8]) throws(APIKeysError) {
+  init(parsing bytes: [UInt8]) throws(APIKeysError) {
     byDigest = try APIKeysReader.read(bytes)
     all = byDigest.values.sorted { $0.entry < $1.entry }
   }
@@ -36,8 +36,42 @@ package struct APIKeys: Sendable {
   ///
   /// How long it takes tells nothing about the keys of the file: what is compared are digests, and
   /// who sends keys cannot choose their digests to come closer to one byte by byte.
-  package func find(_ key: String) -> APIKey? {
+  func find(_ key: String) -> APIKey? {
     guard !key.isEmpty, key.utf8.count <= Self.maximumKeyLength else { return nil }
-    return byDigest[KeyDigest(of: key)]
+    return byDigest[SHA256Hash(of: key)]
+  }
+}
+
+/// All that is wrong with a file of keys, in words that hold nothing of its secrets.
+struct APIKeysError: Error, Sendable, Hashable, CustomStringConvertible {
+  struct Problem: Sendable, Hashable, CustomStringConvertible {
+    /// From 1; nil: the file as a whole.
+    let entry: Int?
+    let field: String?
+    /// What is wrong, or what is allowed.
+    let message: String
+
+    init(entry: Int? = nil, field: String? = nil, _ message: String) {
+      self.entry = entry
+      self.field = field
+      self.message = message
+    }
+
+    var description: String {
+      let prefix = entry.map { "entry \($0): " } ?? ""
+      return prefix + (field.map { "\"\($0)\" " } ?? "") + message
+    }
+  }
+
+  /// How many are described.
+  private static let maximumShown = 10
+
+  /// At least one.
+  let problems: [Problem]
+
+  var description: String {
+    let texts = problems.prefix(Self.maximumShown).map(\.description)
+    let rest = problems.count - texts.count
+    return (texts + (rest > 0 ? ["and \(rest) more"] : [])).joined(separator: "; ")
   }
 }

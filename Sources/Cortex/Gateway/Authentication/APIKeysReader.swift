@@ -1,23 +1,24 @@
+import FoundationEssentials
 import JSON
 
-/// Reads a file of keys, see ``APIKeys``, and collects its faults.
+/// Reads a file of keys, see `APIKeys`, and collects its faults.
 struct APIKeysReader {
-  private typealias Fault = APIKeysError.Fault
+  private typealias Problem = APIKeysError.Problem
 
   /// The most bytes of a name.
   static let maximumNameLength = 256
   /// The most patterns of an entry.
   static let maximumModels = 1000
 
-  private var keys: [KeyDigest: APIKey] = [:]
-  private var faults: [Fault] = []
+  private var keys: [SHA256Hash: APIKey] = [:]
+  private var problems: [Problem] = []
 
-  static func read(_ bytes: [UInt8]) throws(APIKeysError) -> [KeyDigest: APIKey] {
+  static func read(_ bytes: [UInt8]) throws(APIKeysError) -> [SHA256Hash: APIKey] {
     var reader = APIKeysReader()
     for (index, node) in try entries(of: bytes).enumerated() {
       reader.read(node, entry: index + 1)
     }
-    if !reader.faults.isEmpty { throw APIKeysError(faults: reader.faults) }
+    if !reader.problems.isEmpty { throw APIKeysError(problems: reader.problems) }
     return reader.keys
   }
 
@@ -28,32 +29,32 @@ struct APIKeysReader {
         parsing: bytes, limits: .init(bytes: APIKeys.maximumBytes, depth: 8, values: 1 << 20)
       ).root
     } catch {
-      throw APIKeysError(faults: [Fault("it is no JSON that can be read: \(error)")])
+      throw APIKeysError(problems: [Problem("it is no JSON that can be read: \(error)")])
     }
     let members = root.members
     guard members.count == 1, members[0].key == "keys", members[0].value.isArray else {
       throw APIKeysError(
-        faults: [Fault(#"it has to be an object with a list "keys", and nothing else"#)])
+        problems: [Problem(#"it has to be an object with a list "keys", and nothing else"#)])
     }
     let entries = members[0].value.elements
     guard entries.count <= APIKeys.maximumKeys else {
-      throw APIKeysError(faults: [Fault("it has more than \(APIKeys.maximumKeys) entries")])
+      throw APIKeysError(problems: [Problem("it has more than \(APIKeys.maximumKeys) entries")])
     }
     return entries
   }
 
   private mutating func read(_ node: JSONNode, entry: Int) {
-    let before = faults.count
-    var digest: KeyDigest?
+    let before = problems.count
+    var digest: SHA256Hash?
     var owner: String?
     var tokenLimit: Int?
     var models: [ModelPattern]?
     var expiry: Int64?
-    if !node.isObject { return note(entry, nil, "has to be an object") }
+    if !node.isObject { return report(entry, nil, "has to be an object") }
     var seen: Set<String> = []
     for (name, value) in node.members {
       if !seen.insert(name).inserted {
-        note(entry, Self.isKnown(name) ? name : nil, "is there twice")
+        report(entry, Self.fields.contains(name) ? name : nil, "is there twice")
         continue
       }
       switch name {
@@ -61,15 +62,17 @@ struct APIKeysReader {
       case "owner": owner = ownerName(value, entry)
       case "token_limit": tokenLimit = limit(value, entry)
       case "models": models = patterns(value, entry)
-      case "expires": expiry = end(value, entry)
+      case "expires": expiry = expiryTime(value, entry)
       default:
-        note(entry, nil, "has a field that is not known; allowed: \(Self.known)")
+        report(
+          entry, nil,
+          "has a field that is not known; allowed: \(Self.fields.joined(separator: ", "))")
       }
     }
-    for name in ["sha256", "owner"] where !seen.contains(name) { note(entry, name, "is missing") }
-    guard faults.count == before, let digest, let owner else { return }
+    for name in ["sha256", "owner"] where !seen.contains(name) { report(entry, name, "is missing") }
+    guard problems.count == before, let digest, let owner else { return }
     if let other = keys[digest] {
-      return note(entry, "sha256", "is that of entry \(other.entry) too: each key is there once")
+      return report(entry, "sha256", "is that of entry \(other.entry) too: each key is there once")
     }
     keys[digest] = APIKey(
       entry: entry, digest: digest, owner: owner, tokenLimit: tokenLimit, models: models,
@@ -77,22 +80,20 @@ struct APIKeysReader {
   }
 
   private static let fields = ["sha256", "owner", "token_limit", "models", "expires"]
-  private static let known = fields.joined(separator: ", ")
-  private static func isKnown(_ name: String) -> Bool { fields.contains(name) }
 
-  private mutating func note(_ entry: Int, _ field: String?, _ message: String) {
-    faults.append(Fault(entry: entry, field: field, message))
+  private mutating func report(_ entry: Int, _ field: String?, _ message: String) {
+    problems.append(Problem(entry: entry, field: field, message))
   }
 
   // MARK: Fields. Their values are not repeated: a key may be where its hash should be.
 
-  private mutating func sha256(_ value: JSONNode, _ entry: Int) -> KeyDigest? {
-    guard let digest = value.string.flatMap(KeyDigest.init(parsing:)) else {
-      note(entry, "sha256", "has to be a text of 64 hexadecimal digits")
+  private mutating func sha256(_ value: JSONNode, _ entry: Int) -> SHA256Hash? {
+    guard let digest = value.string.flatMap(SHA256Hash.init(parsing:)) else {
+      report(entry, "sha256", "has to be a text of 64 hexadecimal digits")
       return nil
     }
-    guard digest != KeyDigest(of: "") else {
-      note(entry, "sha256", "is the hash of nothing: the key was empty when it was made")
+    guard digest != SHA256Hash(of: "") else {
+      report(entry, "sha256", "is the hash of nothing: the key was empty when it was made")
       return nil
     }
     return digest
@@ -100,7 +101,7 @@ struct APIKeysReader {
 
   private mutating func ownerName(_ value: JSONNode, _ entry: Int) -> String? {
     guard let name = value.string, Self.isName(name) else {
-      note(
+      report(
         entry, "owner",
         "has to be a text of 1 to \(Self.maximumNameLength) bytes without control characters")
       return nil
@@ -110,7 +111,7 @@ struct APIKeysReader {
 
   private mutating func limit(_ value: JSONNode, _ entry: Int) -> Int? {
     guard let tokens = value.integer, (1...1_000_000_000_000_000).contains(tokens) else {
-      note(entry, "token_limit", "has to be a whole number from 1 to 10^15, without quotes")
+      report(entry, "token_limit", "has to be a whole number from 1 to 10^15, without quotes")
       return nil
     }
     return tokens
@@ -123,7 +124,7 @@ struct APIKeysReader {
     }
     guard (1...Self.maximumModels).contains(elements.count), patterns.count == elements.count
     else {
-      note(
+      report(
         entry, "models",
         "has to be a list of names, each with at most one *, at its end; without the field all "
           + "models are allowed")
@@ -132,15 +133,29 @@ struct APIKeysReader {
     return patterns
   }
 
-  private mutating func end(_ value: JSONNode, _ entry: Int) -> Int64? {
-    guard let end = value.string.flatMap(CalendarTime.end(parsing:)) else {
-      note(
+  private mutating func expiryTime(_ value: JSONNode, _ entry: Int) -> Int64? {
+    guard let end = value.string.flatMap(Self.unixTime(endOf:)) else {
+      report(
         entry, "expires",
         "has to be a date such as 2027-01-31 or a moment such as "
           + "2027-01-31T12:00:00Z")
       return nil
     }
     return end
+  }
+
+  /// Parses a UTC timestamp, or a date, which ends at the following midnight. Other time zones and
+  /// fractional seconds are rejected.
+  private static func unixTime(endOf text: String) -> Int64? {
+    let isDate = text.utf8.count == 10
+    let timestamp = isDate ? text + "T00:00:00Z" : text
+    let style = Date.ISO8601FormatStyle()
+    // The parser is lenient, so check the shape first, and then that the date really exists.
+    guard String(timestamp.map { $0.isASCII && $0.isNumber ? "0" : $0 }) == "0000-00-00T00:00:00Z",
+      let date = try? style.parse(timestamp), style.format(date) == timestamp,
+      date.timeIntervalSince1970 >= 0
+    else { return nil }
+    return Int64(date.timeIntervalSince1970) + (isDate ? 86_400 : 0)
   }
 
   private static func isName(_ text: String) -> Bool {

@@ -1,20 +1,20 @@
-/// Who asks.
+/// The authenticated user of a request, and that user's permissions.
 struct Caller: Sendable {
-  /// For metrics, and as whose a stream can be resumed.
+  /// The user's name in metrics and logs.
   let name: String
-  /// Whose tokens are spent; differs from what is called the same elsewhere.
-  let budget: String
-  /// Nil: all models.
+  /// Identifies the token budget and the owner of resumable streams. Its prefix keeps a mesh user
+  /// apart from a key owner of the same name.
+  let budgetKey: String
+  /// The allowed models; `nil` allows all.
   var models: [ModelPattern]?
-  /// Tokens in an interval; nil: as everybody.
+  /// Tokens per interval; `nil` means the server's default.
   var tokenLimit: Int?
 
-  static let anonymous = Caller(name: "anonymous", budget: "anonymous")
+  static let anonymous = Caller(name: "anonymous", budgetKey: "anonymous")
 
-  /// Whether it is one user, not everybody without a name.
-  var isSomebody: Bool { budget != Self.anonymous.budget }
+  var isAnonymous: Bool { budgetKey == Self.anonymous.budgetKey }
 
-  /// - Parameter model: nil: the request does not say.
+  /// A caller who is limited to certain models must name one.
   func mayUse(_ model: String?) -> Bool {
     guard let models else { return true }
     guard let model else { return false }

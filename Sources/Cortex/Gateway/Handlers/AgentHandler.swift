@@ -52,7 +52,7 @@ struct AgentHandler: APIHandler {
     var (agent, browser) = await agents.makeAgent()
     agent.limits.tokens = min(agent.limits.tokens, context.availableTokens ?? .max)
     let run = AgentRun(
-      agent: agent, browser: browser, request: request, bodyLease: context.body.lease,
+      agent: agent, browser: browser, request: request, bodyReservation: context.body.reservation,
       owner: context.caller.budgetKey, model: model)
     if request.isStreaming { return streamer.response(from: run, context: context) }
     do {

@@ -25,7 +25,7 @@ package struct BreakerOptions: ParsableArguments {
       reader.integer(
         "flex-circuit-breaker-window-seconds", flag: flexCircuitBreakerWindowSeconds,
         default: 120, in: 1...86_400))
-    configuration.breaker.openTime = .seconds(
+    configuration.breaker.openDuration = .seconds(
       reader.integer(
         "flex-circuit-breaker-open-seconds", flag: flexCircuitBreakerOpenSeconds, default: 60,
         in: 1...86_400))

@@ -23,16 +23,16 @@ package struct GatewayConfiguration: Sendable {
   /// Also who has no key, and whom the mesh does not name.
   var allowsAnonymous = false
   /// Nobody has said that everybody may ask; only this machine can.
-  var refusesPages = false
+  var rejectsBrowserOrigins = false
   /// Clients may have keys of the provider's, with which they go around this server.
-  var allowsUncountedWork = false
+  var allowsUncounted = false
   /// Tokens of one user in one interval.
   var tokensPerInterval = 100_000
   var interval = Duration.seconds(3600)
   /// What is kept of streams for clients that come back.
   var buffer = BufferLimits()
   var unattended = UnattendedStreams.Limits()
-  var breaker = CircuitRules()
+  var breaker = CircuitConfiguration()
   /// In place of `flex` while the breaker is open.
   var fallbackTier = "auto"
   /// Nil: everything is in memory.
@@ -44,7 +44,7 @@ package struct GatewayConfiguration: Sendable {
   var maximumConnections = 16_384
 
   /// How long a budget is held for an answer that is never settled.
-  var longestAnswer: Duration {
+  var maximumResponseTime: Duration {
     let answers = providers.map { $0.answerTimeout + $0.idleTimeout }
     return answers.max() ?? .seconds(900)
   }

@@ -40,9 +40,9 @@ package struct StoreOptions: ParsableArguments {
     configuration.unattended.total = reader.integer(
       "max-unattended-streams", flag: maxUnattendedStreams,
       default: configuration.unattended.total, in: 0...1_000_000)
-    configuration.unattended.ofOneUser = reader.integer(
+    configuration.unattended.perUser = reader.integer(
       "max-unattended-streams-per-user", flag: maxUnattendedStreamsPerUser,
-      default: configuration.unattended.ofOneUser, in: 0...1_000_000)
+      default: configuration.unattended.perUser, in: 0...1_000_000)
     let host = reader.value(
       "redis-host", flag: redisHost, allowed: "a host name or an IP address"
     ) { $0.isEmpty || $0.contains(where: { "/@ ".contains($0) }) ? nil : $0 }

@@ -36,7 +36,7 @@ package struct UserOptions: ParsableArguments {
     configuration.trustsUserHeader = reader.bool(
       "trust-user-header", flag: trustUserHeader, default: false)
     let allowsAnonymous = reader.bool("allow-anonymous", flag: allowAnonymous, default: false)
-    configuration.allowsUncountedWork = reader.bool(
+    configuration.allowsUncounted = reader.bool(
       "allow-uncounted", flag: allowUncounted, default: false)
     configuration.keysFile = reader.string("api-keys-file", flag: apiKeysFile)
     configuration.tokensPerInterval = reader.integer(
@@ -55,6 +55,6 @@ package struct UserOptions: ParsableArguments {
     }
     // On this machine everybody may ask unless there is a way to tell who they are.
     configuration.allowsAnonymous = allowsAnonymous || !isGuarded
-    configuration.refusesPages = !isGuarded && !allowsAnonymous
+    configuration.rejectsBrowserOrigins = !isGuarded && !allowsAnonymous
   }
 }

@@ -1,3 +1,4 @@
+import Core
 import CoreMetrics
 import Metrics
 import ResumableStreams
@@ -7,35 +8,18 @@ struct GatewayGauges: Sendable {
   let breaker: CircuitBreaker
   let streams: ResumableStreams
   let unattendedStreams: UnattendedStreams
-  let bodies: BodyRoom
-  private let held = Gauge(label: "cortex_request_body_bytes")
-  private let state = Gauge(label: "cortex_flex_breaker_state")
-  private let bytes = Gauge(label: "cortex_buffer_bytes")
-  private let lag = Gauge(label: "cortex_buffer_lag_seconds")
-  private let lost = Gauge(label: "cortex_buffer_lost_events")
-  private let readers = Gauge(label: "cortex_buffer_readers")
-  private let open = Gauge(label: "cortex_buffer_streams")
-  private let unattended = Gauge(label: "cortex_unattended_streams")
-
-  init(
-    breaker: CircuitBreaker, streams: ResumableStreams, unattendedStreams: UnattendedStreams,
-    bodies: BodyRoom
-  ) {
-    self.breaker = breaker
-    self.streams = streams
-    self.unattendedStreams = unattendedStreams
-    self.bodies = bodies
-  }
+  let bodyBudget: ByteBudget
 
   func record() async {
-    state.record(await breaker.look().rawValue)
-    held.record(bodies.held)
+    let state = await breaker.currentState()
     let statistics = streams.statistics
-    bytes.record(statistics.bytes)
-    lag.record(statistics.lag / .seconds(1))
-    lost.record(statistics.lostEvents)
-    readers.record(statistics.waitingReaders)
-    open.record(statistics.openStreams)
-    unattended.record(unattendedStreams.total)
+    Gauge(label: "cortex_flex_breaker_state").record(state.rawValue)
+    Gauge(label: "cortex_request_body_bytes").record(bodyBudget.used)
+    Gauge(label: "cortex_buffer_bytes").record(statistics.bytes)
+    Gauge(label: "cortex_buffer_lag_seconds").record(statistics.lag / .seconds(1))
+    Gauge(label: "cortex_buffer_lost_events").record(statistics.lostEvents)
+    Gauge(label: "cortex_buffer_readers").record(statistics.waitingReaders)
+    Gauge(label: "cortex_buffer_streams").record(statistics.openStreams)
+    Gauge(label: "cortex_unattended_streams").record(unattendedStreams.total)
   }
 }

@@ -1,21 +1,20 @@
 import CoreMetrics
 import LLMProtocols
 import Metrics
-import NIOHTTP1
 import Synchronization
 
 /// What the gateway counts, by the names of OpenTelemetry's conventions for generative AI where
 /// there is one (https://opentelemetry.io/docs/specs/semconv/gen-ai/gen-ai-metrics/).
 final class GatewayMetrics: Sendable {
   /// Clients choose names of models and users: beyond so many, all others count as one.
-  private static let mostModels = 200
-  private static let mostUsers = 2000
+  private static let maximumModels = 200
+  private static let maximumUsers = 2000
   /// Of a user and a model.
-  private static let mostPairs = 4000
+  private static let maximumPairs = 4000
   private static let other = "other"
   /// Of one metric, which is `processed_tokens_total`: four of each pair, and of each user with
   /// all other models.
-  static let mostSeries = 4 * (mostPairs + mostUsers + 1)
+  static let maximumSeries = 4 * (maximumPairs + maximumUsers + 1)
 
   private struct ModelSeries: Sendable {
     let duration: Timer
@@ -25,7 +24,7 @@ final class GatewayMetrics: Sendable {
     let output: Recorder
   }
 
-  private struct AnswerKey: Hashable {
+  private struct ResponseKey: Hashable {
     let provider: String
     let outcome: String
   }
@@ -45,31 +44,31 @@ final class GatewayMetrics: Sendable {
   }
 
   private let requests: [Endpoint: [Counter]]
-  private let refusals = Counter(
+  private let invalidRequests = Counter(
     label: "cortex_requests_total", dimensions: [("endpoint", "none"), ("status", "4xx")])
   private let inFlight = Meter(label: "cortex_requests_in_flight")
   private let streams = Meter(label: "cortex_open_streams")
   private let connections = Meter(label: "cortex_connections")
-  private let brokenStreams: [StreamBreak: Counter]
+  private let failedStreams: [StreamFailureCause: Counter]
   private let failovers: [String: Counter]
-  private let repetitions = Counter(label: "cortex_retries_total")
+  private let retries = Counter(label: "cortex_retries_total")
   private let names = Mutex(Names())
-  private let answers = Mutex<[AnswerKey: Counter]>([:])
+  private let responses = Mutex<[ResponseKey: Counter]>([:])
 
-  private static let classes = ["none", "1xx", "2xx", "3xx", "4xx", "5xx", "499"]
+  private static let statusClasses = ["none", "1xx", "2xx", "3xx", "4xx", "5xx", "499"]
 
   init(providers: [String]) {
-    var requests: [Endpoint: [Counter]] = [:]
-    for endpoint in Endpoint.allCases {
-      requests[endpoint] = Self.classes.map { status in
-        Counter(
-          label: "cortex_requests_total",
-          dimensions: [("endpoint", endpoint.rawValue), ("status", status)])
-      }
-    }
-    self.requests = requests
-    brokenStreams = Dictionary(
-      uniqueKeysWithValues: StreamBreak.allCases.map { cause in
+    requests = Dictionary(
+      uniqueKeysWithValues: Endpoint.allCases.map { endpoint in
+        let counters = Self.statusClasses.map { status in
+          Counter(
+            label: "cortex_requests_total",
+            dimensions: [("endpoint", endpoint.rawValue), ("status", status)])
+        }
+        return (endpoint, counters)
+      })
+    failedStreams = Dictionary(
+      uniqueKeysWithValues: StreamFailureCause.allCases.map { cause in
         let labels = [("cause", cause.rawValue)]
         return (cause, Counter(label: "cortex_broken_streams_total", dimensions: labels))
       })
@@ -81,22 +80,22 @@ final class GatewayMetrics: Sendable {
     self.failovers = failovers
   }
 
-  func begin() { inFlight.increment() }
+  func requestBegan() { inFlight.increment() }
 
-  func end(_ visit: borrowing Visit) {
+  func requestEnded(_ endpoint: Endpoint, status: Int?, clientDisconnected: Bool) {
     inFlight.decrement()
-    let status = visit.isLeft ? 6 : min((visit.status ?? 0) / 100, 5)
-    requests[visit.endpoint]?[status].increment()
+    let index = clientDisconnected ? 6 : min((status ?? 0) / 100, 5)
+    requests[endpoint]?[index].increment()
   }
 
   /// An answer that generated something is over.
-  func count(_ bill: Bill) {
-    guard bill.hasFailed || bill.usage != nil else { return }
-    let (series, tokens) = series(bill)
-    if bill.hasFailed { series.failed.record(duration: .now - bill.start) }
-    guard let usage = bill.usage?.usage else { return }
-    if !bill.hasFailed { series.duration.record(duration: .now - bill.start) }
-    if let first = bill.firstPart { series.firstToken.record(duration: first - bill.start) }
+  func record(_ record: UsageRecord) {
+    guard record.providerFailed || record.usage != nil else { return }
+    let (series, tokens) = series(record)
+    if record.providerFailed { series.failed.record(duration: .now - record.start) }
+    guard let usage = record.usage?.usage else { return }
+    if !record.providerFailed { series.duration.record(duration: .now - record.start) }
+    if let first = record.firstToken { series.firstToken.record(duration: first - record.start) }
     series.input.record(usage.input)
     series.output.record(usage.output)
     tokens.input.increment(by: usage.input)
@@ -106,40 +105,40 @@ final class GatewayMetrics: Sendable {
   }
 
   /// An answer was given to what is no request.
-  func countRefusal() { refusals.increment() }
+  func countInvalidRequest() { invalidRequests.increment() }
   /// The next provider got a request.
   func countFailover(_ provider: String) { failovers[provider]?.increment() }
   /// - Parameter outcome: the status of a provider's answer, or what went wrong in its place.
-  func countAnswer(_ provider: String, _ outcome: String) {
-    let counter = answers.withLock { answers in
-      let key = AnswerKey(provider: provider, outcome: outcome)
-      if let counter = answers[key] { return counter }
+  func countProviderResponse(_ provider: String, _ outcome: String) {
+    let counter = responses.withLock { responses in
+      let key = ResponseKey(provider: provider, outcome: outcome)
+      if let counter = responses[key] { return counter }
       let counter = Counter(
         label: "cortex_provider_answers_total",
         dimensions: [("provider", provider), ("outcome", outcome)])
-      answers[key] = counter
+      responses[key] = counter
       return counter
     }
     counter.increment()
   }
   /// All providers got a request once more.
-  func countRepetition() { repetitions.increment() }
+  func countRetry() { retries.increment() }
   func streamBegan() { streams.increment() }
   func streamEnded() { streams.decrement() }
-  func streamBroke(_ cause: StreamBreak) { brokenStreams[cause]?.increment() }
+  func streamFailed(_ cause: StreamFailureCause) { failedStreams[cause]?.increment() }
   func connectionsChanged(by difference: Int) { connections.increment(by: Double(difference)) }
 
   // MARK: Series by name
 
   /// A name counts by itself once a provider has answered to it: invented ones take no room.
-  private func series(_ bill: Bill) -> (ModelSeries, Tokens) {
-    let endpoint = bill.endpoint
-    let isReal = bill.firstPart != nil || bill.usage.map { !$0.isEstimate } == true
+  private func series(_ record: UsageRecord) -> (ModelSeries, Tokens) {
+    let endpoint = record.endpoint
+    let isConfirmed = record.firstToken != nil || record.usage.map { !$0.isEstimate } == true
     return names.withLock { names in
-      var model = Self.known(bill.model, names.models.keys, isReal ? Self.mostModels : 0)
-      let user = Self.known(bill.user, names.users.keys, isReal ? Self.mostUsers : 0)
+      var model = Self.label(record.model, names.models.keys, isConfirmed ? Self.maximumModels : 0)
+      let user = Self.label(record.user, names.users.keys, isConfirmed ? Self.maximumUsers : 0)
       if names.users[user]?[model] == nil {
-        if names.pairs < Self.mostPairs { names.pairs += 1 } else { model = Self.other }
+        if names.pairs < Self.maximumPairs { names.pairs += 1 } else { model = Self.other }
       }
       let series = names.models[model]?[endpoint] ?? Self.newSeries(endpoint, model)
       names.models[model, default: [:]][endpoint] = series
@@ -149,11 +148,11 @@ final class GatewayMetrics: Sendable {
     }
   }
 
-  private static func known(
-    _ name: String, _ names: Dictionary<String, some Any>.Keys, _ most: Int
+  private static func label(
+    _ name: String, _ names: Dictionary<String, some Any>.Keys, _ limit: Int
   ) -> String {
     if names.contains(name) { return name }
-    return names.count < most && (1...128).contains(name.utf8.count) ? name : other
+    return names.count < limit && (1...128).contains(name.utf8.count) ? name : other
   }
 
   private static func newSeries(_ endpoint: Endpoint, _ model: String) -> ModelSeries {

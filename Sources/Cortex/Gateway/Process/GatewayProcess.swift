@@ -1,7 +1,6 @@
 import HTTPServer
 import Logging
 package import NIOCore
-import NIOHTTP1
 import OTLP
 import ResumableStreams
 package import ServiceKit
@@ -33,21 +32,23 @@ package struct GatewayProcess: Sendable {
         parse: { try APIKeys(parsing: $0) })
     }
     let stores = GatewayStores(configuration, eventLoopGroup: eventLoopGroup, logger: logger)
-    let agents = try AgentOffer(
-      configuration.agents, proxies: configuration.proxies, place: stores.agents,
+    let agents = try AgentFactory(
+      configuration.agents, proxies: configuration.proxies, blobs: stores.agents,
       eventLoopGroup: eventLoopGroup, logger: logger)
     let settlements = DeferredSettlements(store: stores.budgets, logger: logger)
     let streams = ResumableStreams(store: stores.streams)
-    let generations = Generations(eventLoopGroup)
+    let generations = GenerationRunner(eventLoopGroup)
     let readiness = Readiness(checks: [])
     var routes = MonitorRoutes()
     let breaker = CircuitBreaker(
       configuration.breaker, store: stores.circuits, logger: logger)
     let unattended = UnattendedStreams(configuration.unattended)
-    let bodies = BodyRoom(
-      limit: configuration.maximumBodyBytesInFlight, largest: configuration.maximumBodyBytes)
+    let bodyLimits = RequestBodyLimits(
+      maximumBytes: configuration.maximumBodyBytes,
+      totalBytes: configuration.maximumBodyBytesInFlight)
     let gauges = GatewayGauges(
-      breaker: breaker, streams: streams, unattendedStreams: unattended, bodies: bodies)
+      breaker: breaker, streams: streams, unattendedStreams: unattended,
+      bodyBudget: bodyLimits.budget)
     routes.addMetrics(telemetry.registry, readiness: readiness) { await gauges.record() }
     routes.addHealth()
     routes.addReadiness(readiness)
@@ -56,52 +57,50 @@ package struct GatewayProcess: Sendable {
       logger: logger, respond: routes.respond)
     let socket = try ListenSocket(configuration.address, option: "host")
     guard let descriptor = socket.take() else {
-      throw FatalError("\(socket.address) is served already", code: .serviceFailed)
+      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
-    let upstreams = Providers(
-      all: providers, retries: Retries(Self.retryRules), metrics: metrics,
-      troubles: ProviderTroubles(metrics: metrics, logger: logger), logger: logger)
+    let pool = ProviderPool(
+      providers, monitor: ProviderMonitor(metrics: metrics, logger: logger), tracing: tracing)
+    let limiter = TokenLimiter(
+      store: stores.budgets, settlements: settlements,
+      limit: TokenLimit(tokens: configuration.tokensPerInterval, interval: configuration.interval),
+      holdFor: configuration.maximumResponseTime, logger: logger)
+    let streamer = EventStreamer(
+      streams: streams, generations: generations, unattended: unattended,
+      bufferLimits: configuration.buffer, keepAliveInterval: configuration.keepAliveInterval,
+      metrics: metrics)
     let service = GatewayService(
-      providers: upstreams,
-      identification: Identification(
+      tracing: TracingMiddleware(tracing: tracing),
+      accessLog: AccessLogMiddleware(metrics: metrics),
+      errors: ErrorMiddleware(),
+      publicRoutes: PublicRoutesMiddleware(readiness: readiness),
+      authentication: AuthenticationMiddleware(
         trustsUserHeader: configuration.trustsUserHeader, keys: keys,
-        allowsAnonymous: configuration.allowsAnonymous, refusesPages: configuration.refusesPages),
-      budgets: Budgets(
-        store: stores.budgets, settlements: settlements,
-        limit: TokenLimit(
-          tokens: configuration.tokensPerInterval, interval: configuration.interval),
-        holdFor: configuration.longestAnswer, logger: logger),
-      breaker: breaker, streams: streams, generations: generations,
-      unattended: unattended, agents: agents,
-      patience: configuration.buffer.timeToLive, mostLag: configuration.buffer.streamBytes / 2,
-      keepAliveInterval: configuration.keepAliveInterval, fallbackTier: configuration.fallbackTier,
-      defaultModel: configuration.model,
-      maximumBodyBytes: configuration.maximumBodyBytes, bodies: bodies,
-      answers: WholeAnswers(bytes: configuration.maximumBodyBytesInFlight),
-      allowsUncountedWork: configuration.allowsUncountedWork, readiness: readiness,
-      metrics: metrics, tracing: tracing, logger: logger)
+        allowsAnonymous: configuration.allowsAnonymous,
+        rejectsBrowserOrigins: configuration.rejectsBrowserOrigins),
+      usage: UsageMiddleware(limiter: limiter, breaker: breaker, metrics: metrics),
+      router: Router(
+        configuration, providers: pool, limiter: limiter, breaker: breaker, streamer: streamer,
+        agents: agents, metrics: metrics),
+      bodyLimits: bodyLimits, logger: logger)
     let server = HTTPServer(
       descriptor: descriptor, limits: Self.limits(configuration), eventLoopGroup: eventLoopGroup,
       logger: logger, onConnections: { metrics.connectionsChanged(by: $0) },
-      onRefusal: { _ in metrics.countRefusal() },
-      respond: { exchange in
-        try await tracing.run(exchange.request.method, exchange.request.headers) {
-          try await service.answer(exchange)
-        }
-      })
-    let answers = AnswerService(
-      server: server, generations: generations, providers: upstreams,
+      onRefusal: { _ in metrics.countInvalidRequest() },
+      respond: { try await service.respond(to: $0) })
+    let drainingServer = DrainingServer(
+      server: server, generations: generations, providers: pool,
       streamsAreShared: configuration.redis != nil, gracePeriod: configuration.gracePeriod,
       logger: logger)
     // Ended in the reverse order: who uses something ends before it.
     var parts = telemetry.exporter.map { [ServiceRunner.Part($0)] } ?? []
     parts += stores.clients.map { .init($0, name: "redis") }
     parts += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
-    parts.append(.init(agents.remote, name: "MCP servers"))
+    parts.append(.init(agents.remoteTools, name: "MCP servers"))
     if let keys { parts.append(.init(keys)) }
-    parts += [.init(monitor), .init(answers, name: "server")]
+    parts += [.init(monitor), .init(drainingServer, name: "server")]
     self.parts = parts
     address = socket.address
     monitorAddress = monitor.address
@@ -122,13 +121,6 @@ package struct GatewayProcess: Sendable {
       parts, readiness: readiness, lameDuck: configuration.lameDuck,
       grace: configuration.gracePeriod, logger: logger
     ).run()
-  }
-
-  private static var retryRules: RetryRules {
-    var rules = RetryRules()
-    // Who has to wait for longer is told so, and waits where it costs nothing.
-    rules.longestRetryAfter = .seconds(2)
-    return rules
   }
 
   private static func limits(_ configuration: GatewayConfiguration) -> HTTPServerLimits {

@@ -11,7 +11,7 @@ struct GatewayStores: Sendable {
   let streams: any EntryStore
   let circuits: (any CircuitStore)?
   /// What agents keep.
-  let agents: any SealedPlace
+  let agents: any BlobStore
   /// The connections, which run before what uses them.
   let clients: [RedisClient]
 
@@ -24,7 +24,7 @@ struct GatewayStores: Sendable {
       budgets = MemoryTokenBudgetStore()
       streams = MemoryEntryStore(limits: configuration.buffer)
       circuits = nil
-      agents = MemoryPlace()
+      agents = MemoryBlobStore()
       clients = []
       return
     }
@@ -39,7 +39,7 @@ struct GatewayStores: Sendable {
     streams = RedisEntryStore(
       client: clients[0], connection: redis, limits: configuration.buffer,
       eventLoopGroup: eventLoopGroup, logger: logger)
-    agents = RedisPlace(client: clients[0])
+    agents = RedisBlobStore(client: clients[0])
     circuits = RedisCircuitStore(client: clients[0], name: "flex")
   }
 }

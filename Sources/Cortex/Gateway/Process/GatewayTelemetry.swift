@@ -15,7 +15,7 @@ package struct GatewayTelemetry: Sendable {
   package init(bootstrap level: Logger.Level, traces: OTLPConfiguration?) {
     JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
     registry = PrometheusRegistry(
-      component: "cortex-api", seriesLimit: GatewayMetrics.mostSeries)
+      component: "cortex-api", seriesLimit: GatewayMetrics.maximumSeries)
     for (name, help) in Self.helps {
       registry.describe(name, help: help, buckets: Self.buckets[name])
     }

@@ -3,21 +3,23 @@ import NIOHTTP1
 /// Which fields go on to the other side (RFC 9110, section 7.6.1, and what is this hop's alone).
 enum ForwardedHeaders {
   /// What belongs to one connection, or to the framing of a body, in lower case.
-  private static let hop: Set<String> = [
+  private static let hopByHop: Set<String> = [
     "connection", "keep-alive", "proxy-authenticate", "proxy-authorization", "proxy-connection",
     "te", "trailer", "transfer-encoding", "upgrade", "content-length", "expect", "host",
   ]
 
   /// Credentials of the client, who it is, and what only this server understands.
-  private static let own: Set<String> = [
+  private static let gatewayOnly: Set<String> = [
     "authorization", "api-key", "x-api-key", "cookie", "forwarded", "via", "accept-encoding",
     "last-event-id", "x-request-id", "traceparent", "tracestate", "baggage", "origin", "referer",
     "openai-organization", "openai-project", "anthropic-version", "anthropic-beta",
   ]
-  private static let ownPrefixes = ["x-forwarded-", "x-auth-request-", "x-envoy-", "cortex-"]
+  private static let gatewayOnlyPrefixes = [
+    "x-forwarded-", "x-auth-request-", "x-envoy-", "cortex-",
+  ]
 
   /// What the provider says to the server rather than to its clients.
-  private static let providers: Set<String> = [
+  private static let providerOnly: Set<String> = [
     "set-cookie", "date", "server", "alt-svc", "strict-transport-security", "x-request-id", "via",
     "openai-organization", "openai-project", "cf-ray", "cf-cache-status", "x-content-type-options",
     "access-control-allow-origin", "access-control-expose-headers",
@@ -25,12 +27,12 @@ enum ForwardedHeaders {
 
   /// The client's fields for the provider, without those that this server sets.
   static func toProvider(_ headers: HTTPHeaders) -> HTTPHeaders {
-    let named = connectionNames(headers)
+    let listed = connectionNames(headers)
     var forwarded = HTTPHeaders()
     for (name, value) in headers {
       let key = name.lowercased()
-      if hop.contains(key) || own.contains(key) || named.contains(key) { continue }
-      if ownPrefixes.contains(where: { key.hasPrefix($0) }) { continue }
+      if hopByHop.contains(key) || gatewayOnly.contains(key) || listed.contains(key) { continue }
+      if gatewayOnlyPrefixes.contains(where: { key.hasPrefix($0) }) { continue }
       forwarded.add(name: name, value: value)
     }
     return forwarded
@@ -38,10 +40,10 @@ enum ForwardedHeaders {
 
   /// The provider's fields for the client; its limits are those of the server's key.
   static func toClient(_ headers: HTTPHeaders) -> [(name: String, value: String)] {
-    let named = connectionNames(headers)
+    let listed = connectionNames(headers)
     return headers.filter { name, _ in
       let key = name.lowercased()
-      return !hop.contains(key) && !providers.contains(key) && !named.contains(key)
+      return !hopByHop.contains(key) && !providerOnly.contains(key) && !listed.contains(key)
         && !key.hasPrefix("x-ratelimit-")
     }
   }

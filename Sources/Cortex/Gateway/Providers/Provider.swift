@@ -3,13 +3,14 @@ import HTTPClient
 import NIOCore
 import NIOHTTP1
 import ServiceKit
+import WebSocket
 
 /// One provider, and the connections to it.
 final class Provider: Sendable {
   let configuration: ProviderConfiguration
-  let upstream: HTTPUpstream
+  private let upstream: HTTPUpstream
   /// Of the base URL, without a slash at its end.
-  let basePath: String
+  private let basePath: String
 
   var name: String { configuration.name }
 
@@ -55,7 +56,7 @@ final class Provider: Sendable {
   }
 
   /// Adds the server's key.
-  func authorize(_ headers: inout HTTPHeaders) {
+  private func authorize(_ headers: inout HTTPHeaders) {
     guard let key = configuration.key else { return }
     switch configuration.style {
     case .openai: headers.replaceOrAdd(name: "Authorization", value: "Bearer \(key.reveal)")
@@ -64,10 +65,7 @@ final class Provider: Sendable {
   }
 
   /// What the provider calls a model.
-  func name(of model: String?) -> String? { model.map { configuration.names[$0] ?? $0 } }
-
-  /// Whether its answers call a model otherwise than its clients do.
-  func isRenaming(_ model: String?) -> Bool { name(of: model) != model }
+  func upstreamName(of model: String?) -> String? { model.map { configuration.names[$0] ?? $0 } }
 
   /// Path and query of a request.
   func target(of call: ProviderCall) -> String {
@@ -76,7 +74,7 @@ final class Provider: Sendable {
     }
     var query = call.query.map { "\($0)&" } ?? ""
     query += "api-version=\(configuration.apiVersion ?? Self.azureVersion)"
-    guard Self.ofDeployments.contains(call.path), let model = name(of: call.model) else {
+    guard Self.deploymentPaths.contains(call.path), let model = upstreamName(of: call.model) else {
       return "\(basePath)/openai/\(call.path)?\(query)"
     }
     let deployment = PercentEncoding.encode(model)
@@ -85,15 +83,63 @@ final class Provider: Sendable {
 
   /// Where Azure has the model in the path; elsewhere it is in the body, as with OpenAI
   /// (https://learn.microsoft.com/azure/ai-foundry/openai/reference).
-  private static let ofDeployments: Set<String> = [
+  private static let deploymentPaths: Set<String> = [
     "completions", "chat/completions", "embeddings", "audio/transcriptions", "audio/translations",
     "audio/speech", "images/generations", "images/edits",
   ]
 
-  static let azureVersion = "2024-10-21"
+  private static let azureVersion = "2024-10-21"
 
   /// Ends all requests.
   func abort() { upstream.abort() }
+
+  private static let handshakeTimeout = Duration.seconds(15)
+  /// Errors are JSON, and have to be whole.
+  private static let maximumErrorBytes = 64 << 10
+
+  /// Opens a realtime session, up to where frames begin.
+  ///
+  /// - Parameters:
+  ///   - subprotocols: of which the provider may choose one.
+  ///   - headers: of the client's request, without those that are not for providers.
+  func openRealtime(
+    _ query: RealtimeQuery, subprotocols: [String], headers: HTTPHeaders,
+    on eventLoop: any EventLoop
+  ) async throws(WebSocketError) -> WebSocketChannel {
+    var settings = WebSocketConfiguration()
+    for (name, value) in headers where !Self.isHandshakeHeader(name) {
+      settings.headers.add(name: name, value: value)
+    }
+    authorize(&settings.headers)
+    settings.subprotocols = subprotocols
+    settings.tls = upstream.tls
+    settings.proxy = upstream.configuration.proxy
+    settings.connectTimeout = min(Self.handshakeTimeout, configuration.answerTimeout)
+    settings.maximumRefusalBytes = Self.maximumErrorBytes
+    let origin = upstream.configuration.origin
+    let url = WebSocketURL(
+      usesTLS: origin.usesTLS, host: origin.host, port: origin.port, target: target(of: query))
+    return try await WebSocketChannel.open(to: url, configuration: settings, on: eventLoop)
+  }
+
+  private static func isHandshakeHeader(_ name: String) -> Bool {
+    let name = name.lowercased()
+    return name.hasPrefix("sec-websocket-") || name == "content-type"
+  }
+
+  /// Path and query.
+  private func target(of query: RealtimeQuery) -> String {
+    let model = upstreamName(of: query.model)
+    switch configuration.style {
+    case .openai:
+      let text = query.text(model: model)
+      return "\(basePath)/realtime" + (text.isEmpty ? "" : "?\(text)")
+    case .azure:
+      let version = configuration.apiVersion ?? Self.azureVersion
+      return "\(basePath)/openai/realtime?"
+        + query.azureText(deployment: model, version: version)
+    }
+  }
 }
 
 /// What a request asks of a provider.
@@ -106,5 +152,5 @@ struct ProviderCall: Sendable {
   /// As clients call it.
   var model: String?
   /// Whether it is worth a pause and another attempt if there is no room for it now.
-  var mayBeRepeated = true
+  var allowsRetries = true
 }

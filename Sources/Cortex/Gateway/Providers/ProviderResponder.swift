@@ -69,7 +69,9 @@ struct ProviderResponder: Sendable {
     return Response(
       status: reply.response.status, headers: ForwardedHeaders.toClient(reply.response.headers),
       body: .stream(length: reply.contentLength) {
-        while let bytes = try await reply.response.next() { try await context.exchange.write(bytes) }
+        while let bytes = try await reply.response.next() {
+          try await context.exchange.write(bytes)
+        }
         try await context.exchange.finish()
       },
       usage: estimate(nil, context))

@@ -20,27 +20,27 @@ struct ProvidersFile {
   ]
 
   /// Why the file cannot be used: all that is wrong with it.
-  struct Fault: Error, CustomStringConvertible {
+  struct ParseError: Error, CustomStringConvertible {
     let description: String
   }
 
   private let environment: [String: String]
-  private var faults: [String] = []
+  private var problems: [String] = []
 
   /// - Parameter defaults: what entries do not say.
   static func read(
     _ bytes: [UInt8], defaults: ProviderConfiguration, environment: [String: String]
-  ) throws(Fault) -> [ProviderConfiguration] {
+  ) throws(ParseError) -> [ProviderConfiguration] {
     var file = ProvidersFile(environment: environment)
     let providers = file.entries(bytes).enumerated().map { index, node in
       file.read(node, index + 1, defaults)
     }
     for (index, provider) in providers.enumerated()
     where providers[..<index].contains(where: { $0.name == provider.name }) {
-      file.faults.append("entry \(index + 1): \"name\" is that of another entry too")
+      file.problems.append("entry \(index + 1): \"name\" is that of another entry too")
     }
-    guard file.faults.isEmpty else {
-      throw Fault(description: file.faults.joined(separator: "; "))
+    guard file.problems.isEmpty else {
+      throw ParseError(description: file.problems.joined(separator: "; "))
     }
     return providers
   }
@@ -55,9 +55,9 @@ struct ProvidersFile {
       if members.count == 1, members[0].key == "upstreams", !members[0].value.elements.isEmpty {
         return members[0].value.elements
       }
-      faults.append(#"it has to be an object with a list "upstreams", and nothing else"#)
+      problems.append(#"it has to be an object with a list "upstreams", and nothing else"#)
     } catch {
-      faults.append("it is no JSON that can be read: \(error)")
+      problems.append("it is no JSON that can be read: \(error)")
     }
     return []
   }
@@ -75,15 +75,15 @@ struct ProvidersFile {
       case "base_url":
         provider.baseURL = text ?? ""
         if HTTPOrigin.parse(provider.baseURL) == nil {
-          note(entry, name, "has to be http://host:port/path or https://…")
+          report(entry, name, "has to be http://host:port/path or https://…")
         }
       case "key_file": provider.key = key(inFile: text, entry)
       case "key_env":
         provider.key = text.flatMap { environment[$0] }.flatMap { $0.isEmpty ? nil : Secret($0) }
-        if provider.key == nil { note(entry, name, "has to name a variable that is set") }
+        if provider.key == nil { report(entry, name, "has to name a variable that is set") }
       case "type":
         guard let style = text.flatMap(ProviderConfiguration.Style.init) else {
-          note(entry, name, "has to be openai or azure")
+          report(entry, name, "has to be openai or azure")
           continue
         }
         provider.style = style
@@ -92,36 +92,36 @@ struct ProvidersFile {
       case "models":
         provider.models = value.elements.compactMap { $0.string.flatMap(ModelPattern.init) }
         if provider.models.isEmpty || provider.models.count != value.elements.count {
-          note(entry, name, "has to be a list of names, each with at most one *, at its end")
+          report(entry, name, "has to be a list of names, each with at most one *, at its end")
         }
       case "names":
-        for (own, theirs) in value.members {
-          guard let theirs = theirs.string else {
-            note(entry, name, "has to be an object of texts")
+        for (clientName, upstreamName) in value.members {
+          guard let upstreamName = upstreamName.string else {
+            report(entry, name, "has to be an object of texts")
             break
           }
-          provider.names[own] = theirs
+          provider.names[clientName] = upstreamName
         }
       default:
-        note(entry, name, "is not known; allowed: \(Self.fields.joined(separator: ", "))")
+        report(entry, name, "is not known; allowed: \(Self.fields.joined(separator: ", "))")
       }
     }
-    if provider.name.isEmpty { note(entry, "name", "is missing, or empty") }
-    if node.member("base_url") == nil { note(entry, "base_url", "is missing") }
+    if provider.name.isEmpty { report(entry, "name", "is missing, or empty") }
+    if node.member("base_url") == nil { report(entry, "base_url", "is missing") }
     return provider
   }
 
   private mutating func key(inFile path: String?, _ entry: Int) -> Secret? {
     guard let path, let bytes = try? SmallFile.read(path, limit: 64 << 10) else {
-      note(entry, "key_file", "has to name a file that can be read")
+      report(entry, "key_file", "has to name a file that can be read")
       return nil
     }
     let key = String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline }
-    if key.isEmpty { note(entry, "key_file", "names a file that is empty") }
+    if key.isEmpty { report(entry, "key_file", "names a file that is empty") }
     return Secret(String(key))
   }
 
-  private mutating func note(_ entry: Int, _ field: String, _ message: String) {
-    faults.append("entry \(entry): \"\(field)\" \(message)")
+  private mutating func report(_ entry: Int, _ field: String, _ message: String) {
+    problems.append("entry \(entry): \"\(field)\" \(message)")
   }
 }

@@ -1,33 +1,25 @@
 import Core
 import LLMProtocols
 
-/// What the target of a realtime session says: which model, and what only the provider understands.
+/// The query string of a realtime session: the model, and parameters that are only forwarded.
 struct RealtimeQuery {
-  private struct Item {
-    let name: String
-    /// As it was sent.
-    let text: Substring
-  }
-
-  /// As the client calls it; nil for sessions that name none, such as those of transcription.
+  /// The client's name for the model. Some sessions, such as transcriptions, name none.
   let model: String?
-  private let items: [Item]
+  /// The decoded name and the original text of each item.
+  private let items: [(name: String, text: String)]
 
-  /// - Parameter query: without its mark.
-  /// - Throws: 400 if servers could read it in different ways.
+  /// - Parameter query: The query string without its `?`.
+  /// - Throws: Status 400 if a provider could read a different model from it than the gateway does.
   init(_ query: String?) throws(APIError) {
-    var items: [Item] = []
+    var items: [(name: String, text: String)] = []
     var models: [String] = []
-    for text in (query ?? "").split(separator: "&") {
-      let parts = text.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      guard let name = PercentEncoding.decodeText(parts[0].utf8, plusIsSpace: true) else {
-        throw .invalidRequest("The query is not percent-encoded UTF-8.")
-      }
-      items.append(Item(name: name, text: text))
+    for item in QueryItem.split(query) {
+      let name = try QueryItem.decode(item.name)
+      items.append((name, String(item.text)))
       guard name == "model" else { continue }
-      guard parts.count == 2,
-        let value = PercentEncoding.decodeText(parts[1].utf8, plusIsSpace: true), !value.isEmpty
-      else { throw .invalidRequest("The query names no model.", param: "model") }
+      guard let value = try? QueryItem.decode(item.value), !value.isEmpty else {
+        throw .invalidRequest("The query names no model.", param: "model")
+      }
       models.append(value)
     }
     guard models.count <= 1 else {
@@ -37,23 +29,19 @@ struct RealtimeQuery {
     self.items = items
   }
 
-  /// The query for a provider.
-  ///
-  /// - Parameter name: what the provider calls the model.
+  /// The query string for a provider, given that provider's name for the model.
   func text(model name: String?) -> String {
     items.map { item in
-      guard item.name == "model", let name, name != model else { return String(item.text) }
+      guard item.name == "model", let name, name != model else { return item.text }
       return "model=\(PercentEncoding.encode(name))"
     }.joined(separator: "&")
   }
 
-  /// The query for Azure, where the model is a deployment.
+  /// The query string for Azure, where a deployment takes the place of the model.
   func azureText(deployment: String?, version: String) -> String {
     var texts = ["api-version=\(PercentEncoding.encode(version))"]
     if let deployment { texts.append("deployment=\(PercentEncoding.encode(deployment))") }
-    for item in items where !["model", "deployment", "api-version"].contains(item.name) {
-      texts.append(String(item.text))
-    }
+    texts += items.filter { !["model", "deployment", "api-version"].contains($0.name) }.map(\.text)
     return texts.joined(separator: "&")
   }
 }

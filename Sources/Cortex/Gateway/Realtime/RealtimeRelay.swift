@@ -7,53 +7,53 @@ import WebSocket
 /// Frames go on as they come, in the pieces in which they arrive; nothing is read at a side while the
 /// other takes no more. All of it happens on one event loop.
 final class RealtimeRelay: WebSocketRelay {
-  struct Times {
+  struct Timeouts {
     /// Who is silent for so long is asked for a sign of life, and has as long to give it.
-    var silence = TimeAmount.seconds(30)
+    var idle = TimeAmount.seconds(30)
     /// How long a side may take nothing of what there is for it.
     var stall = TimeAmount.seconds(60)
     /// From a side's goodbye to the end of both connections.
-    var goodbye = TimeAmount.seconds(5)
+    var closeHandshake = TimeAmount.seconds(5)
     /// For a client to take what is on its way to it.
-    var lastWords = TimeAmount.seconds(2)
+    var drain = TimeAmount.seconds(2)
   }
 
   /// The most bytes of one message: clients may send 15 MiB of audio at once.
   static let maximumMessageBytes = 64 << 20
 
-  let eventLoop: any EventLoop
-  let times: Times
-  var fromClient: RealtimeInbound
-  var fromProvider: RealtimeInbound
-  private(set) var client: RelayChannel?
-  private(set) var provider: RelayChannel?
+  private let eventLoop: any EventLoop
+  private let timeouts: Timeouts
+  private var clientPeer: RealtimePeer
+  private var providerPeer: RealtimePeer
+  private var client: RelayChannel?
+  private var provider: RelayChannel?
   private(set) var meter = RealtimeMeter()
   /// Why it ended, if not because the sides have said so.
   private(set) var failure: String?
-  private(set) var isClosing = false
+  private var isClosing = false
   /// One of the sides has said goodbye.
-  private(set) var isEnding = false
-  var timer: Scheduled<Void>?
+  private var isHandshakingClose = false
+  private var timer: Scheduled<Void>?
   private var done: EventLoopPromise<Void>?
   /// Something was spent; ends with the client's connection.
-  let spending: AsyncStream<Void>
-  private let spent: AsyncStream<Void>.Continuation
+  let usageUpdates: AsyncStream<Void>
+  private let usageContinuation: AsyncStream<Void>.Continuation
 
-  init(on eventLoop: any EventLoop, times: Times = Times()) {
+  init(on eventLoop: any EventLoop, timeouts: Timeouts = Timeouts()) {
     self.eventLoop = eventLoop
-    self.times = times
-    func inbound(_ sender: WebSocketSide) -> RealtimeInbound {
-      RealtimeInbound(
+    self.timeouts = timeouts
+    func peer(_ sender: WebSocketSide) -> RealtimePeer {
+      RealtimePeer(
         scanner: WebSocketFrameScanner(
           sentBy: sender, maximumMessageBytes: Self.maximumMessageBytes),
-        lastRead: eventLoop.now)
+        idleTimeout: timeouts.idle, lastRead: eventLoop.now)
     }
-    (fromClient, fromProvider) = (inbound(.client), inbound(.server))
-    (spending, spent) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    (clientPeer, providerPeer) = (peer(.client), peer(.server))
+    (usageUpdates, usageContinuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
-  /// The handlers of the two channels. Neither reads before ``start()``.
-  func handlers() -> (client: RelayChannel, provider: RelayChannel) {
+  /// The handlers of the two channels. Neither reads before `start()`.
+  func makeHandlers() -> (client: RelayChannel, provider: RelayChannel) {
     let client = RelayChannel(.client, of: self)
     let provider = RelayChannel(.server, of: self)
     (self.client, self.provider) = (client, provider)
@@ -64,18 +64,19 @@ final class RealtimeRelay: WebSocketRelay {
   func abandon() { (client, provider) = (nil, nil) }
 
   /// What was spent since the last call.
-  func takeUnsettled() -> TokenUsage? { meter.takeUnsettled() }
+  func takeUnsettledUsage() -> TokenUsage? { meter.takeUnsettledUsage() }
 
-  /// Both sides are gone: what a response has generated that was not finished is counted, too.
-  ///
-  /// - Returns: whether there was anything.
-  func endMeter() -> Bool { meter.end() }
+  /// Returns the usage of the whole session, including an estimate for an unfinished response.
+  func finishMetering() -> UsageMeter.Reading? {
+    let isEstimate = meter.finish()
+    return meter.usage.map { UsageMeter.Reading(usage: $0, isEstimate: isEstimate) }
+  }
 
   /// - Returns: what is fulfilled when the client's connection is over, and the provider's ends.
   func start() -> EventLoopFuture<Void> {
     let done = eventLoop.makePromise(of: Void.self)
     self.done = done
-    watch()
+    scheduleLivenessCheck()
     client?.begin()
     provider?.begin()
     return done.futureResult
@@ -91,7 +92,7 @@ final class RealtimeRelay: WebSocketRelay {
   }
 
   func writabilityChanged() {
-    noteBlocked()
+    updateBlocked()
     client?.readOn()
     provider?.readOn()
   }
@@ -107,28 +108,66 @@ final class RealtimeRelay: WebSocketRelay {
     guard !isClosing else { return }
     do throws(WebSocketFault) {
       switch side {
-      case .client: provider?.write(try fromClient.take(bytes, at: eventLoop.now) { _ in })
+      case .client: provider?.write(try clientPeer.scan(bytes, at: eventLoop.now) { _ in })
       case .server:
-        client?.write(try fromProvider.take(bytes, at: eventLoop.now) { meter.take($0) })
-        if meter.hasUnsettled { spent.yield() }
+        client?.write(try providerPeer.scan(bytes, at: eventLoop.now) { meter.observe($0) })
+        if meter.hasUnsettledUsage { usageContinuation.yield() }
       }
     } catch {
       switch side {
       case .client: close(error.closeCode, error.description)
       case .server:
-        failure = "the provider broke the protocol"
-        close(1011, "The provider broke the protocol: \(error.description).")
+        failure = "the provider violated the protocol"
+        close(1011, "The provider violated the protocol: \(error.description).")
       }
       return
     }
-    if fromClient.isOver || fromProvider.isOver { expectEnd() }
+    if clientPeer.hasClosed || providerPeer.hasClosed { awaitCloseHandshake() }
+  }
+
+  private func scheduleLivenessCheck() {
+    let step = min(timeouts.idle, timeouts.stall)
+    timer = client?.after(.nanoseconds(step.nanoseconds / 2)) { [self] in
+      checkLiveness()
+      if !isClosing, !isHandshakingClose { scheduleLivenessCheck() }
+    }
+  }
+
+  private func updateBlocked() {
+    clientPeer.setBlocked(client?.isWritable == false, at: eventLoop.now)
+    providerPeer.setBlocked(provider?.isWritable == false, at: eventLoop.now)
+  }
+
+  private func checkLiveness() {
+    guard !isClosing else { return }
+    let now = eventLoop.now
+    if let since = clientPeer.blockedSince, since + timeouts.stall <= now {
+      return fail(.client, "does not read")
+    }
+    if let since = providerPeer.blockedSince, since + timeouts.stall <= now {
+      return fail(.server, "does not read")
+    }
+    if clientPeer.isDead(isReading: mayRead(.client), at: now) {
+      return fail(.client, "does not respond to pings")
+    }
+    if providerPeer.isDead(isReading: mayRead(.server), at: now) {
+      return fail(.server, "does not respond to pings")
+    }
+    // Both answer to whoever sent the frame before: an answer too many means nothing.
+    if providerPeer.canInsertFrame, clientPeer.needsPing(at: now) {
+      client?.write(.webSocketPing(sentBy: .server))
+    }
+    if clientPeer.canInsertFrame, providerPeer.needsPing(at: now) {
+      provider?.write(.webSocketPing(sentBy: .client))
+    }
+    flush()
   }
 
   // MARK: The end
 
   /// Tells the client why it may not go on, as providers do, and ends the session.
-  func refuse(_ error: ErrorObject, eventID: String) {
-    if !isClosing, fromProvider.scanner.isBetweenMessages, !fromProvider.isOver {
+  func close(with error: ErrorObject, eventID: String) {
+    if !isClosing, providerPeer.scanner.isBetweenMessages, !providerPeer.hasClosed {
       let event = RealtimeEvent.encodeError(error, eventID: eventID)
       var frame = ByteBuffer()
       WebSocketFrameHead(opcode: .text, length: event.count).write(to: &frame)
@@ -141,10 +180,10 @@ final class RealtimeRelay: WebSocketRelay {
   /// Says goodbye to both sides, and closes their connections.
   func close(_ code: UInt16, _ reason: String) {
     guard !isClosing else { return }
-    if fromProvider.isOpenForMore {
+    if providerPeer.canInsertFrame {
       client?.write(.webSocketClose(code, reason, sentBy: .server))
     }
-    if fromClient.isOpenForMore {
+    if clientPeer.canInsertFrame {
       provider?.write(.webSocketClose(1001, "", sentBy: .client))
       provider?.flush()
     }
@@ -154,17 +193,17 @@ final class RealtimeRelay: WebSocketRelay {
   private func end() {
     isClosing = true
     provider?.close()
-    client?.closeWhenSent(within: times.lastWords)
+    client?.closeWhenSent(within: timeouts.drain)
     provider?.readOn()
     client?.readOn()
   }
 
   /// Who ends a session closes its connection, too; this does not wait for long.
-  private func expectEnd() {
-    guard !isEnding else { return }
-    isEnding = true
+  private func awaitCloseHandshake() {
+    guard !isHandshakingClose else { return }
+    isHandshakingClose = true
     timer?.cancel()
-    timer = client?.after(times.goodbye) { [self] in
+    timer = client?.after(timeouts.closeHandshake) { [self] in
       if !isClosing { end() }
     }
   }
@@ -175,19 +214,19 @@ final class RealtimeRelay: WebSocketRelay {
       // Who left without a word does so at the provider.
       if !isClosing { end() }
       timer?.cancel()
-      spent.finish()
+      usageContinuation.finish()
       done?.succeed()
       done = nil
     case .server:
       guard !isClosing else { return }
-      if fromProvider.isOver || fromClient.isOver { return end() }
+      if providerPeer.hasClosed || clientPeer.hasClosed { return end() }
       failure = "the provider ended the connection"
       close(1011, "The provider ended the connection.")
     }
   }
 
   /// A side does not do what it has to.
-  func giveUp(_ side: WebSocketSide, _ reason: String) {
+  private func fail(_ side: WebSocketSide, _ reason: String) {
     switch side {
     case .client:
       failure = "the client \(reason)"

@@ -1,26 +1,29 @@
-/// The name of one request in answers and logs: the client's own, if it sent a usable one.
+/// The `x-request-id` that identifies a request in responses and logs.
 enum RequestID {
-  private static let longest = 128
-
-  static func take(_ field: String?) -> String {
-    guard let field, !field.isEmpty, field.utf8.count <= longest,
-      field.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
-    else { return random() }
-    return field
-  }
-
-  private static func random() -> String {
-    let digits: StaticString = "0123456789abcdef"
-    return String(unsafeUninitializedCapacity: 36) { buffer in
-      for (index, byte) in "req_".utf8.enumerated() { buffer[index] = byte }
-      for half in 0..<2 {
-        var bits = UInt64.random(in: .min ... .max)
-        for index in 0..<16 {
-          buffer[4 + half * 16 + index] = digits.utf8Start[Int(bits & 15)]
-          bits >>= 4
-        }
-      }
-      return 36
+  /// Returns the client's ID if it is 1 to 128 visible ASCII characters, or else a random one.
+  static func make(from header: String?) -> String {
+    if let header, (1...128).contains(header.utf8.count),
+      header.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
+    {
+      return header
     }
+    return "req_" + RandomID().text
+  }
+}
+
+/// 128 random bits.
+struct RandomID: Sendable, Hashable {
+  private let high = UInt64.random(in: .min ... .max)
+  private let low = UInt64.random(in: .min ... .max)
+
+  /// 32 hexadecimal digits.
+  var text: String { high.hexadecimal + low.hexadecimal }
+}
+
+extension UInt64 {
+  /// 16 lowercase hexadecimal digits.
+  var hexadecimal: String {
+    let digits = String(self, radix: 16)
+    return String(repeating: "0", count: 16 - digits.utf8.count) + digits
   }
 }

@@ -4,15 +4,38 @@ import WebSocket
 
 /// Selects the handler for an authenticated request under `/v1/`.
 struct Router: Sendable {
-  let budget: BudgetMiddleware
-  let chat: ChatHandler
-  let responses: ResponsesHandler
-  let messages: MessagesHandler
-  let agent: AgentHandler
-  let realtime: RealtimeHandler
-  let passthrough: PassthroughHandler
-  let models: ModelsHandler
-  let resume: ResumeHandler
+  private let budget: BudgetMiddleware
+  private let chat: ChatHandler
+  private let responses: ResponsesHandler
+  private let messages: MessagesHandler
+  private let agent: AgentHandler
+  private let realtime: RealtimeHandler
+  private let passthrough: PassthroughHandler
+  private let models: ModelsHandler
+  private let resume: ResumeHandler
+
+  init(
+    _ configuration: GatewayConfiguration, providers: ProviderPool, limiter: TokenLimiter,
+    breaker: CircuitBreaker, streamer: EventStreamer, agents: AgentFactory, metrics: GatewayMetrics
+  ) {
+    let (model, allowsUncounted) = (configuration.model, configuration.allowsUncounted)
+    let client = CompletionClient(
+      providers: providers, breaker: breaker, fallbackTier: configuration.fallbackTier)
+    let responder = ProviderResponder(
+      reader: BufferedResponseReader(totalBytes: configuration.maximumBodyBytesInFlight),
+      streamer: streamer)
+    budget = BudgetMiddleware(limiter: limiter)
+    chat = ChatHandler(client: client, responder: responder, defaultModel: model)
+    responses = ResponsesHandler(
+      client: client, responder: responder, defaultModel: model, allowsUncounted: allowsUncounted)
+    messages = MessagesHandler(providers: providers, responder: responder)
+    agent = AgentHandler(agents: agents, client: client, streamer: streamer, defaultModel: model)
+    realtime = RealtimeHandler(providers: providers, metrics: metrics)
+    passthrough = PassthroughHandler(
+      providers: providers, responder: responder, allowsUncounted: allowsUncounted)
+    models = ModelsHandler(providers: providers)
+    resume = ResumeHandler(streamer: streamer)
+  }
 
   func respond(to context: RequestContext) async throws -> Response {
     if let response = try await resume.respond(to: context) { return response }

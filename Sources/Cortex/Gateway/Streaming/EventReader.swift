@@ -1,26 +1,35 @@
+import HTTPClient
 import JSON
 import LLMProtocols
 import NIOCore
 
-/// Takes the bytes of a provider apart.
+/// Reads the server-sent events of a provider's response.
 struct EventReader: Sendable {
-  /// Longer events are refused: nobody knows what to make of them.
-  private static var limits: ServerSentEventParser.Limits {
-    .init(lineBytes: 16 << 20, eventBytes: 16 << 20)
-  }
+  let response: HTTPUpstreamResponse
+  private var parser = ServerSentEventParser(
+    limits: .init(lineBytes: 16 << 20, eventBytes: 16 << 20))
 
-  private var parser = ServerSentEventParser(limits: limits)
+  init(_ response: HTTPUpstreamResponse) { self.response = response }
 
-  /// Returns the events that `bytes` completes, without the provider's comments and heartbeats.
+  /// Returns the events that the next chunk completes, without comments and heartbeats, or `nil` at
+  /// the end of the body.
   ///
-  /// - Throws: if the bytes are no events.
-  mutating func read(_ bytes: ByteBuffer) throws(APIError) -> [ServerSentEvent] {
+  /// - Throws: `APIError` if the stream is truncated, stalled or malformed, or `CancellationError`.
+  mutating func next() async throws -> [ServerSentEvent]? {
     do {
+      guard let bytes = try await response.next() else { return nil }
       return try parser.parse(bytes.readableBytesView).compactMap { element in
         if case .event(let event) = element, !event.isHeartbeat { event } else { nil }
       }
+    } catch let error as HTTPUpstreamError {
+      switch error.kind {
+      case .cancelled: throw CancellationError()
+      case .timedOut: throw APIError(.stalledStream)
+      case .shutDown: throw APIError.stopping
+      default: throw APIError(.truncatedStream)
+      }
     } catch {
-      throw APIError(.unreadableStream)
+      throw APIError(.malformedStream)
     }
   }
 }

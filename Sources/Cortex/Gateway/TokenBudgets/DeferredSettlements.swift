@@ -1,4 +1,4 @@
-package import Logging
+import Logging
 import ServiceLifecycle
 import Synchronization
 
@@ -7,53 +7,53 @@ import Synchronization
 ///
 /// What holds tokens, or may come to hold them when a store that stood still goes on, is tried until
 /// the hold would end by itself; the rest for a while. What cannot be settled in time is logged and
-/// counted as ``lost``; of many in a row the first is a warning.
-package final class DeferredSettlements: Service {
+/// counted as `droppedCount`; of many in a row the first is a warning.
+final class DeferredSettlements: Service {
   private struct Item: Sendable {
     let reservation: TokenReservation
     let used: Int
   }
 
   private let store: any TokenBudgetStore
-  private let patience: Duration
-  private let pause: Duration
+  private let retryTimeout: Duration
+  private let retryDelay: Duration
   private let concurrency = 64
   private let logger: Logger
   private let items: AsyncStream<Item>
   private let continuation: AsyncStream<Item>.Continuation
-  private let lostItems = Atomic(0)
-  private let isLosing = Atomic(false)
+  private let dropped = Atomic(0)
+  private let isDropping = Atomic(false)
 
   /// - Parameters:
   ///   - capacity: how many may wait.
-  ///   - patience: for how long each is tried, with `pause` between two attempts, before it is given
+  ///   - patience: for how long each is tried, with `retryDelay` between two attempts, before it is given
   ///     up or, if it may hold tokens, waits behind the others for its next turn.
-  package init(
-    store: any TokenBudgetStore, capacity: Int = 10_000, patience: Duration = .seconds(10),
-    pause: Duration = .milliseconds(200), logger: Logger
+  init(
+    store: any TokenBudgetStore, capacity: Int = 10_000, retryTimeout: Duration = .seconds(10),
+    retryDelay: Duration = .milliseconds(200), logger: Logger
   ) {
     self.store = store
-    self.patience = patience
-    self.pause = pause
+    self.retryTimeout = retryTimeout
+    self.retryDelay = retryDelay
     self.logger = logger
     (items, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(capacity))
   }
 
   /// Settlements that were given up.
-  package var lost: Int { lostItems.load(ordering: .relaxed) }
+  var droppedCount: Int { dropped.load(ordering: .relaxed) }
 
   /// Settles for good; never waits.
-  package func settle(_ reservation: TokenReservation, used: Int) {
+  func settle(_ reservation: TokenReservation, used: Int) {
     switch continuation.yield(Item(reservation: reservation, used: used)) {
     case .enqueued: break
-    default: giveUp("there are too many, or the process ends")
+    default: drop("there are too many, or the process ends")
     }
   }
 
   /// Settles until it is cancelled; at a graceful shutdown until nothing is left. So in a group of
   /// services, which end in reverse order, it stands behind the store's clients and in front of
   /// those who serve requests.
-  package func run() async throws {
+  func run() async throws {
     await withGracefulShutdownHandler {
       await withTaskGroup(of: Void.self) { group in
         var running = 0
@@ -72,26 +72,28 @@ package final class DeferredSettlements: Service {
   }
 
   private func settle(_ item: Item) async {
-    let deadline = ContinuousClock.now + patience
+    let deadline = ContinuousClock.now + retryTimeout
     while true {
       do throws(BudgetError) {
         try await store.settle(item.reservation, used: item.used)
-        return isLosing.store(false, ordering: .relaxed)
+        return isDropping.store(false, ordering: .relaxed)
       } catch {
-        if error.kind == .cancelled { return giveUp("the process ends") }
+        if error.kind == .cancelled { return drop("the process ends") }
         let now = ContinuousClock.now
         let end = max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
-        guard error.isRepeatable, now < end else { return giveUp(error.message) }
-        guard (try? await Task.sleep(for: pause)) != nil else { return giveUp("the process ends") }
+        guard error.isRepeatable, now < end else { return drop(error.message) }
+        guard (try? await Task.sleep(for: retryDelay)) != nil else {
+          return drop("the process ends")
+        }
         if now >= deadline { return settle(item.reservation, used: item.used) }
       }
     }
   }
 
-  private func giveUp(_ reason: String) {
-    lostItems.wrappingAdd(1, ordering: .relaxed)
+  private func drop(_ reason: String) {
+    dropped.wrappingAdd(1, ordering: .relaxed)
     logger.log(
-      level: isLosing.exchange(true, ordering: .relaxed) ? .debug : .warning,
+      level: isDropping.exchange(true, ordering: .relaxed) ? .debug : .warning,
       "Tokens were used and not counted", metadata: ["reason": "\(reason)"])
   }
 }

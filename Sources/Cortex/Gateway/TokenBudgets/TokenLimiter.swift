@@ -1,96 +1,82 @@
 import CoreMetrics
-import LLMProtocols
 import Logging
 import Metrics
 import Synchronization
 
-/// What each user may spend.
+/// Enforces each user's token budget.
 ///
-/// While the store is away, requests are served without a limit, and the log says so once: a gateway
-/// that refuses everybody because it cannot count is worse than one that counts later. What was
-/// spent meanwhile is counted when the store is back, as far as that is soon.
-final class Budgets: Sendable {
+/// It fails open: while the store is unavailable, requests are served without a limit, and the
+/// outage is logged once. Their usage is charged afterwards if the store recovers soon enough.
+final class TokenLimiter: Sendable {
+  struct Admission {
+    var isRefused = false
+    /// To be settled once the usage is known; `nil` if the request was refused.
+    let reservation: TokenReservation?
+    /// The rate limit headers for the response.
+    var headers: HeaderList = []
+    /// The tokens that the request may use in total; `nil` while the store is unavailable.
+    var availableTokens: Int?
+  }
+
   private let store: any TokenBudgetStore
   private let settlements: DeferredSettlements
-  private let limit: TokenLimit
-  /// The longest that a request may take.
+  private let defaultLimit: TokenLimit
   private let holdFor: Duration
-  private let isAway = Atomic(false)
+  private let isStoreUnavailable = Atomic(false)
   private let unlimited = Counter(label: "cortex_unlimited_requests_total")
   private let refused = Counter(label: "cortex_limited_requests_total")
   private let logger: Logger
 
+  /// - Parameter holdFor: The longest that a request may take.
   init(
     store: any TokenBudgetStore, settlements: DeferredSettlements, limit: TokenLimit,
     holdFor: Duration, logger: Logger
   ) {
     self.store = store
     self.settlements = settlements
-    self.limit = limit
+    defaultLimit = limit
     self.holdFor = holdFor
     self.logger = logger
   }
 
-  /// What a request got.
-  struct Admission {
-    /// To be settled once the cost is known; nil: it was refused.
-    let reservation: TokenReservation?
-    /// For the answer.
-    let fields: [(name: String, value: String)]
-    let refusal: TokenRefusal?
-    /// What the request may use in all; nil: nobody counts at the moment.
-    let tokens: Int?
-  }
-
-  /// - Parameter estimate: of the prompt, in tokens.
-  func admit(_ caller: Caller, estimate: Int) async throws -> Admission {
-    let limit = limit(of: caller)
+  /// Reserves the estimated prompt size, in tokens.
+  func admit(_ caller: Caller, estimate: Int) async throws(CancellationError) -> Admission {
+    let limit =
+      caller.tokenLimit.map { TokenLimit(tokens: $0, interval: defaultLimit.interval) }
+      ?? defaultLimit
     let estimate = min(estimate, limit.tokens)
     do throws(BudgetError) {
       let admission = try await store.admit(
-        caller.budget, limit: limit, estimate: estimate, holdFor: holdFor)
-      note(isAway: false)
-      var refusal: TokenRefusal?
-      if case .refused(let reason) = admission {
-        refusal = reason
-        refused.increment()
+        caller.budgetKey, limit: limit, estimate: estimate, holdFor: holdFor)
+      if isStoreUnavailable.exchange(false, ordering: .relaxed) {
+        logger.notice("The token budget store has recovered; limits are enforced again")
       }
+      if admission.reservation == nil { refused.increment() }
       return Admission(
-        reservation: admission.reservation, fields: RateLimitHeaders(admission).fields,
-        refusal: refusal, tokens: admission.standing.remaining + estimate)
+        isRefused: admission.reservation == nil, reservation: admission.reservation,
+        headers: RateLimitHeaders(admission).headers,
+        availableTokens: admission.status.remaining + estimate)
     } catch {
       if case .cancelled = error.kind {
         settlements.settle(error.reservation, used: 0)
         throw CancellationError()
       }
-      note(isAway: true, error)
+      if !isStoreUnavailable.exchange(true, ordering: .relaxed) {
+        logger.error("The token budget store is unavailable; limits are not enforced", error: error)
+      }
       unlimited.increment()
-      return Admission(reservation: error.reservation, fields: [], refusal: nil, tokens: nil)
+      return Admission(reservation: error.reservation)
     }
   }
 
-  private func limit(of caller: Caller) -> TokenLimit {
-    guard let tokens = caller.tokenLimit else { return limit }
-    return TokenLimit(tokens: tokens, interval: limit.interval)
-  }
-
-  /// Counts what was spent.
+  /// Charges `used` tokens and releases the reservation. This continues in the background if the
+  /// task is cancelled or the store fails.
   func settle(_ reservation: TokenReservation, used: Int) async {
+    if Task.isCancelled { return settlements.settle(reservation, used: used) }
     do throws(BudgetError) {
-      // Who has left is settled for elsewhere: a task that is cancelled waits for nobody.
-      if Task.isCancelled { return settlements.settle(reservation, used: used) }
       try await store.settle(reservation, used: used)
     } catch {
       if error.isRepeatable { settlements.settle(error.reservation, used: used) }
-    }
-  }
-
-  private func note(isAway away: Bool, _ error: BudgetError? = nil) {
-    guard isAway.exchange(away, ordering: .relaxed) != away else { return }
-    if let error {
-      logger.error("tokens are not limited: their store fails", error: error)
-    } else {
-      logger.notice("tokens are limited again")
     }
   }
 }

@@ -62,7 +62,7 @@ final class UsageTracker: Sendable {
   /// Returns and throws what `EventSource.run(to:willFinish:)` does.
   func meter(_ source: some EventSource, to sink: some EventSink) async throws -> APIError? {
     var source = source
-    var sink = FirstEventObserver(sink) { await self.recordFirstEvent() }
+    var sink = FirstEventObserver(sink: sink) { await self.recordFirstEvent() }
     defer { update { $0.usage = source.usage } }
     return try await withProbeLease {
       try await source.run(to: &sink) { await settle($0.usage) }

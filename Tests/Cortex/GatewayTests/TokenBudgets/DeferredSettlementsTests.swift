@@ -66,13 +66,13 @@ import Testing
   @Test func theyAreTriedUntilTheStoreIsBack() async throws {
     let store = FailingStore(failures: [.unavailable, .timedOut, .unavailable])
     let settlements = DeferredSettlements(
-      store: store, patience: .seconds(60), pause: .milliseconds(1), logger: .silent)
+      store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
     let reservation = try await reservation(store)
     try await running(settlements) {
       settlements.settle(reservation, used: 7)
       try await store.state.first { $0.settled == [7] ? () : nil }
     }
-    #expect(settlements.lost == 0)
+    #expect(settlements.droppedCount == 0)
   }
 
   @Test func aCallerWhoIsCancelledSettlesAllTheSame() async throws {
@@ -92,7 +92,7 @@ import Testing
   @Test func whatMightCountTwiceIsNotTriedTwice() async throws {
     let store = FailingStore(failures: [.timedOut, .unavailable], mayHaveRun: true)
     let settlements = DeferredSettlements(
-      store: store, patience: .seconds(60), pause: .milliseconds(1), logger: .silent)
+      store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
     // Nobody knows whether it was admitted.
     let unknown = TokenReservation("ann", limit: limit, estimate: 10)
     let known = try await reservation(store)
@@ -102,18 +102,18 @@ import Testing
       settlements.settle(known, used: 8)
       try await store.state.first { $0.settled == [8] ? () : nil }
     }
-    #expect(settlements.lost == 1)
+    #expect(settlements.droppedCount == 1)
   }
 
   @Test func aStoreThatStaysAwayLosesThem() async throws {
     let store = FailingStore(failures: Array(repeating: .unavailable, count: 100_000))
     let settlements = DeferredSettlements(
-      store: store, patience: .zero, pause: .milliseconds(1), logger: .silent)
+      store: store, retryTimeout: .zero, retryDelay: .milliseconds(1), logger: .silent)
     let reservation = try await reservation(store, holdFor: .milliseconds(50))
     try await running(settlements) {
       settlements.settle(reservation, used: 7)
       try await withDeadline(.seconds(60), "it is given up") {
-        while settlements.lost == 0 { try await Task.sleep(for: .milliseconds(2)) }
+        while settlements.droppedCount == 0 { try await Task.sleep(for: .milliseconds(2)) }
       }
     }
   }
@@ -121,7 +121,7 @@ import Testing
   @Test func whatIsHeldIsTriedUntilTheHoldEndsAndLetsOthersPass() async throws {
     let store = FailingStore(failures: Array(repeating: .unavailable, count: 200))
     let settlements = DeferredSettlements(
-      store: store, patience: .zero, pause: .milliseconds(1), logger: .silent)
+      store: store, retryTimeout: .zero, retryDelay: .milliseconds(1), logger: .silent)
     let held = try await reservation(store)
     try await running(settlements) {
       settlements.settle(held, used: 7)
@@ -129,13 +129,13 @@ import Testing
       settlements.settle(TokenReservation("ann", limit: limit, estimate: 10), used: 8)
       try await store.state.first { $0.settled == [7] ? () : nil }
     }
-    #expect(settlements.lost == 1)
+    #expect(settlements.droppedCount == 1)
   }
 
   @Test func atAShutdownAllAreSettledFirst() async throws {
     let store = FailingStore(failures: [.unavailable, .unavailable])
     let settlements = DeferredSettlements(
-      store: store, patience: .seconds(60), pause: .milliseconds(1), logger: .silent)
+      store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
     for used in 1...200 { settlements.settle(try await reservation(store), used: used) }
     let group = ServiceGroup(services: [settlements], logger: .silent)
     try await withThrowingTaskGroup(of: Void.self) { tasks in
@@ -147,7 +147,7 @@ import Testing
     #expect(Set(store.state.current.settled) == Set(1...200))
     // From here on nobody would do it.
     settlements.settle(try await reservation(store), used: 1)
-    #expect(settlements.lost == 1)
+    #expect(settlements.droppedCount == 1)
   }
 
   @Test func noMoreWaitThanAllowed() async throws {
@@ -156,7 +156,7 @@ import Testing
     for _ in 0..<5 {
       settlements.settle(try await reservation(store), used: 1)
     }
-    #expect(settlements.lost == 2)
+    #expect(settlements.droppedCount == 2)
     try await running(settlements) {
       try await store.state.first { $0.settled.count == 3 ? () : nil }
     }

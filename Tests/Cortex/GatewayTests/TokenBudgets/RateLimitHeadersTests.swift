@@ -5,11 +5,12 @@ import Testing
 @Suite struct RateLimitHeadersTests {
   private let limit = TokenLimit(tokens: 100_000, interval: .seconds(3600))
 
-  private func standing(
-    used: Int, held: Int = 0, untilReset: Duration = .seconds(390)
-  ) -> BudgetStanding {
-    BudgetStanding(
-      limit: limit, used: used, held: held, untilRoom: .zero, untilReset: untilReset)
+  private func status(
+    used: Int, held: Int = 0, timeUntilReset: Duration = .seconds(390)
+  ) -> BudgetStatus {
+    BudgetStatus(
+      limit: limit, used: used, held: held, timeUntilAvailable: .zero,
+      timeUntilReset: timeUntilReset)
   }
 
   @Test(
@@ -36,26 +37,26 @@ import Testing
   }
 
   @Test func anAnswerSaysHowTheBudgetStands() {
-    let fields = RateLimitHeaders(standing(used: 30_000, held: 500)).fields
+    let headers = RateLimitHeaders(status(used: 30_000, held: 500)).headers
     #expect(
-      fields.map { "\($0.name): \($0.value)" } == [
+      headers.map { "\($0.name): \($0.value)" } == [
         "X-RateLimit-Limit-Tokens: 100000", "X-RateLimit-Remaining-Tokens: 69500",
         "X-RateLimit-Reset: 6m30s",
       ])
   }
 
   @Test func moreThanTheLimitLeavesNothing() {
-    #expect(RateLimitHeaders(standing(used: 100_001, held: 7)).remaining == "0")
+    #expect(RateLimitHeaders(status(used: 100_001, held: 7)).remaining == "0")
   }
 
   @Test func aRefusalSaysWhenToComeBack() {
-    let spent = TokenRefusal(
-      reason: .spent, standing: standing(used: 100_000), retryAfter: .milliseconds(1500))
-    #expect(RateLimitHeaders(spent).fields.last?.name == "Retry-After")
-    #expect(RateLimitHeaders(.refused(spent)).fields.last?.value == "2")
+    let exhausted = TokenRefusal(
+      reason: .exhausted, status: status(used: 100_000), retryAfter: .milliseconds(1500))
+    #expect(RateLimitHeaders(exhausted).headers.last?.name == "Retry-After")
+    #expect(RateLimitHeaders(.refused(exhausted)).headers.last?.value == "2")
     let never = TokenRefusal(
-      reason: .tooLarge, standing: standing(used: 0), retryAfter: nil)
-    #expect(!RateLimitHeaders(never).fields.contains { $0.name == "Retry-After" })
+      reason: .tooLarge, status: status(used: 0), retryAfter: nil)
+    #expect(!RateLimitHeaders(never).headers.contains { $0.name == "Retry-After" })
   }
 
   @Test(arguments: [

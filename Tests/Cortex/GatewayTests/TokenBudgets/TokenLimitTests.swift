@@ -18,8 +18,8 @@ import Testing
     let high = TokenLimit(tokens: .max, interval: .seconds(Int64.max))
     #expect(high.tokens == 1_000_000_000_000_000)
     #expect(high.interval == .seconds(366 * 86_400))
-    #expect(Tokens.ofRequest(.max) == 1_000_000_000_000)
-    #expect(Tokens.ofRequest(.min) == 0)
+    #expect(Tokens.clamped(.max) == 1_000_000_000_000)
+    #expect(Tokens.clamped(.min) == 0)
   }
 
   @Test(
@@ -29,17 +29,17 @@ import Testing
       (.seconds(3) + .nanoseconds(1), 3001, 3000),
     ] as [(Duration, Int64, Int64)])
   func millisecondsAreRoundedUpAndClocksDown(duration: Duration, up: Int64, down: Int64) {
-    #expect(duration.wholeMilliseconds == up)
-    #expect(duration.passedMilliseconds == down)
+    #expect(duration.millisecondsRoundedUp == up)
+    #expect(duration.millisecondsRoundedDown == down)
   }
 
   @Test func usersAreToldApartByTheirBytes() {
     // printf %s ann | sha256sum
     #expect(
-      UserDigest("ann").text
+      SHA256Hash(of: "ann").text
         == "49915e0d7d4b402e3017d010bc1c0e83cac6c797d6c16e66340fe3268693a6a1")
     // Equal as Swift's strings.
-    #expect(UserDigest("\u{E9}") != UserDigest("e\u{301}"))
-    #expect(UserDigest(String(repeating: "x", count: 1 << 20)).text.utf8.count == 64)
+    #expect(SHA256Hash(of: "\u{E9}") != SHA256Hash(of: "e\u{301}"))
+    #expect(SHA256Hash(of: String(repeating: "x", count: 1 << 20)).text.utf8.count == 64)
   }
 }

@@ -18,7 +18,9 @@ struct ModelsHandler: Sendable {
     // The gateway paginates; the provider does not know Anthropic's parameters.
     let query = try ModelsQuery(isList ? call.query : nil)
     call.query = nil
-    if !isList { call.model = PercentEncoding.decodeText(call.path.dropFirst("models/".count).utf8) }
+    if !isList {
+      call.model = PercentEncoding.decodeText(call.path.dropFirst("models/".count).utf8)
+    }
     let reply = try await providers.send(
       call, headers: providers.headers(forwarding: context.headers)
     ) { _ throws(APIError) in nil }
@@ -34,7 +36,8 @@ struct ModelsHandler: Sendable {
       guard let list = try? ModelList(parsing: bytes, limits: Self.limits) else {
         throw APIError.badGateway("The provider's response is not a list of models.")
       }
-      return .json(try ModelsPage(list.models.filter { context.caller.mayUse($0.id) }, query).encoded)
+      return .json(
+        try ModelsPage(list.models.filter { context.caller.mayUse($0.id) }, query).encoded)
     }
     guard let root = try? JSONDocument(parsing: bytes, limits: Self.limits).root,
       let model = ModelList.Model(root)

@@ -1,6 +1,6 @@
+import FoundationEssentials
 import JSON
 import LLMProtocols
-import ServiceKit
 
 /// Models as Anthropic's API lists them: the newest first.
 struct ModelsPage {
@@ -15,20 +15,20 @@ struct ModelsPage {
       let created = (left.element.created ?? 0, right.element.created ?? 0)
       return created.0 == created.1 ? left.offset < right.offset : created.0 > created.1
     }.map(\.element)
-    func place(_ id: String, _ name: String) throws(APIError) -> Int {
-      guard let place = sorted.firstIndex(where: { $0.id == id }) else {
-        throw .invalidRequest("\(name) names no model of the list.", param: name)
+    func position(_ id: String, _ name: String) throws(APIError) -> Int {
+      guard let position = sorted.firstIndex(where: { $0.id == id }) else {
+        throw .invalidRequest("\(name) is not a model in the list.", param: name)
       }
-      return place
+      return position
     }
     if let before = query.before {
-      let end = try place(before, "before_id")
+      let end = try position(before, "before_id")
       let rest = sorted[..<end]
       models = rest.suffix(query.limit)
       hasMore = models.count < rest.count
     } else {
       var start = 0
-      if let after = query.after { start = try place(after, "after_id") + 1 }
+      if let after = query.after { start = try position(after, "after_id") + 1 }
       let rest = sorted[start...]
       models = rest.prefix(query.limit)
       hasMore = models.count < rest.count
@@ -58,11 +58,13 @@ struct ModelsPage {
   private static func write(_ model: ModelList.Model, to writer: inout JSONWriter) {
     // An unknown release is one in 1970, says Anthropic; and years have four digits.
     let created = min(max(model.created ?? 0, 0), 253_402_300_799)
+    let date = Date(timeIntervalSince1970: Double(created))
     writer.object { entry in
       entry.field("type", "model")
       entry.field("id", model.id)
       entry.field("display_name", model.id)
-      entry.field("created_at", LogTimestamp.text(seconds: created, milliseconds: 0))
+      entry.field(
+        "created_at", Date.ISO8601FormatStyle(includingFractionalSeconds: true).format(date))
       entry.field("lifecycle", "active")
     }
   }

@@ -1,34 +1,26 @@
-import Core
 import LLMProtocols
 
-/// Which page of the list of models a client of Anthropic's API wants
+/// The pagination parameters of Anthropic's model list
 /// (https://platform.claude.com/docs/en/api/models/list).
 struct ModelsQuery: Equatable {
   var limit = 20
-  /// The page begins behind this model …
+  /// The ID of the model after which the page starts.
   var after: String?
-  /// … or ends in front of this one.
+  /// The ID of the model before which the page ends.
   var before: String?
 
-  init() {}
-
-  /// - Parameter query: without its mark; what else it says is passed over.
-  /// - Throws: 400.
+  /// Parses a query string without its `?`, ignoring unknown parameters.
   init(_ query: String?) throws(APIError) {
-    for item in (query ?? "").split(separator: "&") {
-      let parts = item.split(separator: "=", maxSplits: 1, omittingEmptySubsequences: false)
-      let value = parts.count == 2 ? parts[1] : ""
-      guard let text = PercentEncoding.decodeText(value.utf8, plusIsSpace: true) else {
-        throw .invalidRequest("The query is not percent-encoded UTF-8.")
-      }
-      switch parts[0] {
+    for item in QueryItem.split(query) {
+      let value = try QueryItem.decode(item.value)
+      switch item.name {
       case "limit":
-        guard let number = Int(text), (1...1000).contains(number) else {
+        guard let number = Int(value), (1...1000).contains(number) else {
           throw .invalidRequest("limit must be from 1 to 1000.", param: "limit")
         }
         limit = number
-      case "after_id": after = text
-      case "before_id": before = text
+      case "after_id": after = value
+      case "before_id": before = value
       default: break
       }
     }

@@ -9,7 +9,7 @@ import Synchronization
 /// One task puts in, another takes out.
 final class LiveFeed: Sendable {
   /// Beyond it, a client reads on from the buffer.
-  private static let mostBytes = 128 << 10
+  private static let maximumBytes = 128 << 10
 
   enum Part: Sendable {
     /// Events as they are sent.
@@ -21,7 +21,7 @@ final class LiveFeed: Sendable {
   }
 
   private enum End {
-    case whole
+    case complete
     /// Before any event: the error is still the status of the answer.
     case failed(APIError)
   }
@@ -29,116 +29,120 @@ final class LiveFeed: Sendable {
   private struct State {
     var bytes: [UInt8] = []
     /// The event that the last bytes belong to.
-    var last: String?
+    var lastID: String?
     var isBehind = false
     /// What a client that is behind has not taken from the buffer.
     var lag = 0
     /// Holds what comes next in the buffer until that client reads there.
-    var place: (any ReaderPlace)?
+    var pin: (any ReaderPlace)?
     var end: End?
     /// Nil while the client listens.
-    var left: ContinuousClock.Instant?
+    var disconnectedAt: ContinuousClock.Instant?
     var isUnattended = false
-    var waiter: CheckedContinuation<Void, Never>?
+    var consumer: CheckedContinuation<Void, Never>?
     /// The generation, while it waits for the client.
-    var maker: CheckedContinuation<Void, Never>?
+    var producer: CheckedContinuation<Void, Never>?
 
     /// Whether an event is the first one that a client has to read from the buffer: behind another one,
     /// so that there is a place to read on from.
-    func isTooMuch(_ payload: Int) -> Bool {
-      left == nil && !isBehind && last != nil && !bytes.isEmpty && bytes.count + payload > mostBytes
+    func overflows(_ byteCount: Int) -> Bool {
+      disconnectedAt == nil && !isBehind && lastID != nil && !bytes.isEmpty
+        && bytes.count + byteCount > maximumBytes
     }
   }
 
   private let state = Mutex(State())
-  private let isForsaken = Observed(false)
+  private let isAbandoned = Observed(false)
 
   // MARK: The generation's side
 
   /// Comes before an event is in the buffer, which could give it up at once.
   ///
   /// - Parameter place: asked, if the client has to read on there from this event on, for its place.
-  func prepare(_ payload: Int, _ place: () -> (any ReaderPlace)?) {
+  func willAppend(_ byteCount: Int, _ makePin: () -> (any ReaderPlace)?) {
     state.withLock { state in
-      guard state.isTooMuch(payload) else { return }
+      guard state.overflows(byteCount) else { return }
       state.isBehind = true
-      state.place = place()
+      state.pin = makePin()
     }
   }
 
   /// Never waits.
   func offer(_ id: String, _ payload: [UInt8]) {
-    let waiter = state.withLock { state -> CheckedContinuation<Void, Never>? in
-      guard state.left == nil else { return nil }
-      if state.isTooMuch(payload.count) { state.isBehind = true }
+    let consumer = state.withLock { state -> CheckedContinuation<Void, Never>? in
+      guard state.disconnectedAt == nil else { return nil }
+      if state.overflows(payload.count) { state.isBehind = true }
       guard !state.isBehind else {
         state.lag += Self.cost(payload.count)
         return nil
       }
       ResumableEvent.append(id, payload, to: &state.bytes)
-      state.last = id
-      return state.waiter.take()
+      state.lastID = id
+      return state.consumer.take()
     }
-    waiter?.resume()
+    consumer?.resume()
   }
 
   /// For a client that listens now; nobody else gets it.
   func offer(comment: [UInt8]) {
-    let waiter = state.withLock { state -> CheckedContinuation<Void, Never>? in
-      guard state.left == nil, !state.isBehind, state.bytes.count < Self.mostBytes else {
+    let consumer = state.withLock { state -> CheckedContinuation<Void, Never>? in
+      guard state.disconnectedAt == nil, !state.isBehind, state.bytes.count < Self.maximumBytes
+      else {
         return nil
       }
       state.bytes += comment
-      return state.waiter.take()
+      return state.consumer.take()
     }
-    waiter?.resume()
+    consumer?.resume()
   }
 
   /// At least what the buffer counts for an event.
-  static func cost(_ payload: Int) -> Int { payload + 256 }
+  static func cost(_ byteCount: Int) -> Int { byteCount + 256 }
 
-  /// Waits while a client that listens lags behind by more than `most` bytes: it would lose events
+  /// Waits while a client that listens lags behind by more than `limit` bytes: it would lose events
   /// that the buffer gives up. One that takes nothing at all is disconnected by the server, in time.
   ///
   /// - Parameter most: asked anew whenever the client has taken something, and only if it lags.
-  func untilRoom(_ most: @autoclosure () -> Int) async {
-    while let lag, lag > most(), !Task.isCancelled { await untilTaken(from: lag) }
+  func waitForReader(_ limit: @autoclosure () -> Int) async {
+    while let lag, lag > limit(), !Task.isCancelled { await waitForProgress(from: lag) }
   }
 
   /// Nil for a client that keeps up or has left.
-  private var lag: Int? { state.withLock { $0.left == nil && $0.lag > 0 ? $0.lag : nil } }
+  private var lag: Int? { state.withLock { $0.disconnectedAt == nil && $0.lag > 0 ? $0.lag : nil } }
 
-  private func untilTaken(from lag: Int) async {
+  private func waitForProgress(from lag: Int) async {
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
-        let isOver = state.withLock { state in
-          guard state.lag == lag, state.left == nil, !Task.isCancelled else { return true }
-          state.maker = continuation
+        let isReady = state.withLock { state in
+          guard state.lag == lag, state.disconnectedAt == nil, !Task.isCancelled else {
+            return true
+          }
+          state.producer = continuation
           return false
         }
-        if isOver { continuation.resume() }
+        if isReady { continuation.resume() }
       }
     } onCancel: {
-      state.withLock { $0.maker.take() }?.resume()
+      state.withLock { $0.producer.take() }?.resume()
     }
   }
 
   /// What a client that has left was not given any more, in bytes; zero from the second call on.
-  func takeUndelivered() -> Int { state.withLock { exchange(&$0.lag, with: 0) } }
+  func takeUndeliveredBytes() -> Int { state.withLock { exchange(&$0.lag, with: 0) } }
 
-  func finish() { end(.whole) }
+  func finish() { end(.complete) }
   func fail(_ error: APIError) { end(.failed(error)) }
 
   private func end(_ end: End) {
-    let waiter = state.withLock { state in
+    let consumer = state.withLock { state in
       state.end = state.end ?? end
-      return state.waiter.take()
+      return state.consumer.take()
     }
-    waiter?.resume()
+    consumer?.resume()
   }
 
   /// For how long nobody has been listening; nil: somebody is.
-  var timeWithoutListener: Duration? { state.withLock { $0.left.map { .now - $0 } } }
+  var timeSinceDisconnect: Duration? { state.withLock { $0.disconnectedAt.map { .now - $0 } } }
 
   // MARK: The client's side
 
@@ -153,13 +157,13 @@ final class LiveFeed: Sendable {
         await withCheckedContinuation { continuation in
           let isReady = state.withLock { state in
             guard state.bytes.isEmpty, state.end == nil, !Task.isCancelled else { return true }
-            state.waiter = continuation
+            state.consumer = continuation
             return false
           }
           if isReady { continuation.resume() }
         }
       } onCancel: {
-        state.withLock { $0.waiter.take() }?.resume()
+        state.withLock { $0.consumer.take() }?.resume()
       }
     }
   }
@@ -171,10 +175,10 @@ final class LiveFeed: Sendable {
         swap(&bytes, &state.bytes)
         return (.bytes(bytes), nil)
       }
-      if state.isBehind, let last = state.last { return (.behind(after: last), nil) }
+      if state.isBehind, let lastID = state.lastID { return (.behind(after: lastID), nil) }
       switch state.end {
       case nil: return (nil, nil)
-      case .whole: return (.end, nil)
+      case .complete: return (.end, nil)
       case .failed(let error): return (nil, error)
       }
     }
@@ -183,14 +187,14 @@ final class LiveFeed: Sendable {
   }
 
   /// The client has taken an event from the buffer.
-  func took(_ payload: Int) {
-    let maker = state.withLock { state in
-      state.lag -= Self.cost(payload)
+  func didReplay(byteCount: Int) {
+    let producer = state.withLock { state in
+      state.lag -= Self.cost(byteCount)
       // Whoever reads there has a place of their own.
-      state.place = nil
-      return state.maker.take()
+      state.pin = nil
+      return state.producer.take()
     }
-    maker?.resume()
+    producer?.resume()
   }
 
   /// The client listens no more.
@@ -198,24 +202,24 @@ final class LiveFeed: Sendable {
   /// - Parameter mayGoOn: asked, if the generation is not over, whether it is to go on by itself.
   /// - Returns: false: it ends now.
   @discardableResult
-  func leave(mayGoOn: () -> Bool) -> Bool {
-    let (goesOn, maker) = state.withLock { state in
-      state.left = .now
+  func disconnect(mayContinue: () -> Bool) -> Bool {
+    let (continues, producer) = state.withLock { state in
+      state.disconnectedAt = .now
       state.lag += state.bytes.count
       state.bytes = []
-      state.place = nil
-      let maker = state.maker.take()
-      guard state.end == nil else { return (true, maker) }
-      state.isUnattended = mayGoOn()
-      return (state.isUnattended, maker)
+      state.pin = nil
+      let producer = state.producer.take()
+      guard state.end == nil else { return (true, producer) }
+      state.isUnattended = mayContinue()
+      return (state.isUnattended, producer)
     }
-    maker?.resume()
-    if !goesOn { isForsaken.update { $0 = true } }
-    return goesOn
+    producer?.resume()
+    if !continues { isAbandoned.update { $0 = true } }
+    return continues
   }
 
   /// Returns when nobody wants the rest, or the task is cancelled.
-  func untilForsaken() async { _ = try? await isForsaken.first { $0 ? true : nil } }
+  func waitUntilAbandoned() async { _ = try? await isAbandoned.first { $0 ? true : nil } }
 
   /// Whether the generation went on without its client.
   var wasUnattended: Bool { state.withLock { $0.isUnattended } }

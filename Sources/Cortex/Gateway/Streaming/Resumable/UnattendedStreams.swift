@@ -4,7 +4,7 @@ import Synchronization
 final class UnattendedStreams: Sendable {
   struct Limits: Sendable {
     var total = 1024
-    var ofOneUser = 64
+    var perUser = 64
   }
 
   private struct Counts {
@@ -17,22 +17,22 @@ final class UnattendedStreams: Sendable {
 
   init(_ limits: Limits) { self.limits = limits }
 
-  /// - Returns: whether there is room for one more of this user; then ``end(_:)`` has to follow.
-  func begin(_ user: String) -> Bool {
+  /// - Returns: whether there is room for one more of this user; then `end(_:)` has to follow.
+  func acquire(_ user: String) -> Bool {
     counts.withLock { counts in
-      let ofUser = counts.users[user, default: 0]
-      guard counts.total < limits.total, ofUser < limits.ofOneUser else { return false }
+      let count = counts.users[user, default: 0]
+      guard counts.total < limits.total, count < limits.perUser else { return false }
       counts.total += 1
-      counts.users[user] = ofUser + 1
+      counts.users[user] = count + 1
       return true
     }
   }
 
-  func end(_ user: String) {
+  func release(_ user: String) {
     counts.withLock { counts in
       counts.total -= 1
-      let ofUser = counts.users[user, default: 1] - 1
-      counts.users[user] = ofUser > 0 ? ofUser : nil
+      let count = counts.users[user, default: 1] - 1
+      counts.users[user] = count > 0 ? count : nil
     }
   }
 

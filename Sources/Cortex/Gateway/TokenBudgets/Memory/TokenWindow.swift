@@ -1,9 +1,9 @@
 /// One user's budget as a value: the rules without a store. Times are milliseconds of one clock.
 ///
-/// The scripts for Redis (``BudgetScripts``) do the same, step by step.
+/// The scripts for Redis (`BudgetScripts`) do the same, step by step.
 struct TokenWindow: Sendable {
   /// A part of an interval, by its number since the clock's zero, and what was used in it.
-  struct Part: Sendable, Hashable {
+  struct Bucket: Sendable, Hashable {
     var number: Int64
     var tokens: Int
   }
@@ -17,41 +17,41 @@ struct TokenWindow: Sendable {
     var outstanding: Int { max(0, tokens - charged) }
   }
 
-  let length: Int64
-  let width: Int64
+  let windowMilliseconds: Int64
+  let bucketMilliseconds: Int64
   /// The oldest first; each once, none that has left the window or that is empty.
-  private(set) var parts: [Part] = []
+  private(set) var buckets: [Bucket] = []
   private(set) var used = 0
-  private var holds: [ReservationID: Hold] = [:]
+  private var holds: [RandomID: Hold] = [:]
   private(set) var held = 0
   /// No hold ends earlier.
   private var earliestEnd = Int64.max
 
   init(_ limit: TokenLimit) {
-    length = limit.length
-    width = limit.width
+    windowMilliseconds = limit.windowMilliseconds
+    bucketMilliseconds = limit.bucketMilliseconds
   }
 
-  var isEmpty: Bool { parts.isEmpty && holds.isEmpty }
+  var isEmpty: Bool { buckets.isEmpty && holds.isEmpty }
 
   /// Before this nothing makes it empty but settling with less than was held.
   var occupiedUntil: Int64 {
-    max(parts.last.map { leaving($0.number) } ?? 0, holds.isEmpty ? 0 : earliestEnd)
+    max(buckets.last.map { expiry($0.number) } ?? 0, holds.isEmpty ? 0 : earliestEnd)
   }
 
   /// When a part has left the window.
-  func leaving(_ number: Int64) -> Int64 { (number + 1) * width + length }
+  func expiry(_ number: Int64) -> Int64 { (number + 1) * bucketMilliseconds + windowMilliseconds }
 
-  enum Verdict { case admitted(end: Int64), refused(TokenRefusal.Reason) }
+  enum Decision { case admitted(end: Int64), refused(TokenRefusal.Reason) }
 
   mutating func admit(
     _ reservation: TokenReservation, holdFor: Int64, maximumHolds: Int, now: Int64
-  ) -> Verdict {
-    forget(now: now)
+  ) -> Decision {
+    removeExpired(now: now)
     let limit = reservation.limit.tokens
     if reservation.tokens > limit { return .refused(.tooLarge) }
     if holds.count >= maximumHolds { return .refused(.tooManyInFlight) }
-    if used + held + reservation.tokens > limit { return .refused(.spent) }
+    if used + held + reservation.tokens > limit { return .refused(.exhausted) }
     let end = now + holdFor
     holds[reservation.id] = Hold(tokens: reservation.tokens, end: end)
     held += reservation.tokens
@@ -63,7 +63,7 @@ struct TokenWindow: Sendable {
   mutating func settle(
     _ reservation: TokenReservation, used: Int, keepFor: Int64?, now: Int64
   ) -> TokenReservation {
-    forget(now: now)
+    removeExpired(now: now)
     var next = reservation
     next.end = 0
     if var hold = holds[reservation.id] {
@@ -90,20 +90,20 @@ struct TokenWindow: Sendable {
 
   private mutating func charge(_ tokens: Int, now: Int64) {
     guard tokens > 0 else { return }
-    let number = now / width
+    let number = now / bucketMilliseconds
     used += tokens
-    if parts.last?.number == number {
-      parts[parts.count - 1].tokens += tokens
+    if buckets.last?.number == number {
+      buckets[buckets.count - 1].tokens += tokens
     } else {
-      parts.append(Part(number: number, tokens: tokens))
+      buckets.append(Bucket(number: number, tokens: tokens))
     }
   }
 
   /// Lets go what has left the window, and holds that have ended.
-  mutating func forget(now: Int64) {
-    let gone = parts.prefix { leaving($0.number) <= now }
-    used -= gone.reduce(0) { $0 + $1.tokens }
-    parts.removeFirst(gone.count)
+  mutating func removeExpired(now: Int64) {
+    let expired = buckets.prefix { expiry($0.number) <= now }
+    used -= expired.reduce(0) { $0 + $1.tokens }
+    buckets.removeFirst(expired.count)
     if now >= earliestEnd {
       for (id, hold) in holds where hold.end <= now {
         held -= hold.outstanding
@@ -111,5 +111,26 @@ struct TokenWindow: Sendable {
       }
       earliestEnd = holds.values.reduce(Int64.max) { min($0, $1.end) }
     }
+  }
+
+  /// How it stands, after `removeExpired(now:)`.
+  func status(_ limit: TokenLimit, now: Int64) -> BudgetStatus {
+    // What is held counts from now if it is used now.
+    let latest = held > 0 ? now / bucketMilliseconds : buckets.last?.number
+    return BudgetStatus(
+      limit: limit, used: used, held: held,
+      timeUntilAvailable: timeUntilAvailable(1, limit, now: now),
+      timeUntilReset: .milliseconds(latest.map { expiry($0) - now } ?? 0))
+  }
+
+  /// The time until so many tokens have room, were nothing held; nil: they never have.
+  func timeUntilAvailable(_ tokens: Int, _ limit: TokenLimit, now: Int64) -> Duration? {
+    if tokens > limit.tokens { return nil }
+    var left = used
+    for bucket in buckets where left + tokens > limit.tokens {
+      left -= bucket.tokens
+      if left + tokens <= limit.tokens { return .milliseconds(expiry(bucket.number) - now) }
+    }
+    return .zero
   }
 }

@@ -1,6 +1,6 @@
 /// The store could not decide or count.
-package struct BudgetError: Error, Sendable, CustomStringConvertible {
-  package enum Kind: Sendable, Hashable {
+struct BudgetError: Error, Sendable, CustomStringConvertible {
+  enum Kind: Sendable, Hashable {
     /// The store cannot be reached, or answers with an error.
     case unavailable
     /// No answer within the deadline.
@@ -11,14 +11,14 @@ package struct BudgetError: Error, Sendable, CustomStringConvertible {
     case tooManyUsers
   }
 
-  package let kind: Kind
+  let kind: Kind
   /// What was tried and what came of it; without the user.
-  package let message: String
+  let message: String
   /// The store may have done it, or do it yet.
-  package let mayHaveRun: Bool
+  let mayHaveRun: Bool
   /// What to settle with: that of the failed settlement, or a new one if admitting failed.
-  package internal(set) var reservation: TokenReservation
-  package let cause: (any Error)?
+  var reservation: TokenReservation
+  let cause: (any Error)?
 
   init(
     _ kind: Kind, _ message: String, mayHaveRun: Bool = false, reservation: TokenReservation,
@@ -32,9 +32,9 @@ package struct BudgetError: Error, Sendable, CustomStringConvertible {
   }
 
   /// Whether to settle once more cannot count twice.
-  package var isRepeatable: Bool {
+  var isRepeatable: Bool {
     reservation.isHeld || reservation.mayBeHeldUntil != nil || !mayHaveRun
   }
 
-  package var description: String { message }
+  var description: String { message }
 }

@@ -1,10 +1,10 @@
 import Redis
 
-/// What happens in Redis: each script is one atomic step, by the rules of ``TokenWindow``, and costs
+/// What happens in Redis: each script is one atomic step, by the rules of `TokenWindow`, and costs
 /// the same however many requests there were. The time is always the server's.
 ///
 /// ARGV of both begins with: interval in ms, length of a part in ms, limit, id.
-/// Both return ``BudgetAnswer``: {verdict, used, held, ms until room for one token or -1, ms until
+/// Both return `BudgetReply`: {verdict, used, held, ms until room for one token or -1, ms until
 /// reset, ms until room for the request or -1, charged, end of the hold, generation of the holds}.
 struct BudgetScripts: Sendable {
   /// ARGV: tokens, for how many ms to hold, the most holds.
@@ -24,25 +24,25 @@ struct BudgetScripts: Sendable {
 
   /// - Parameter clock: what says in Lua what `now` is, in ms.
   init(clock: String) {
-    let terms = clock + Self.terms + Self.forgetting + Self.answering
-    admit = RedisScript(name: "admit", source: terms + Self.admitting)
-    settle = RedisScript(name: "settle", source: terms + Self.settling)
+    let prelude = clock + Self.prelude + Self.expiring + Self.helpers
+    admit = RedisScript(name: "admit", source: prelude + Self.admitting)
+    settle = RedisScript(name: "settle", source: prelude + Self.settling)
   }
 
   /// - `text(number)`: Lua's own would round.
   /// - `used`, `first`, `last`: the sum of the parts, and their numbers. They stand beside the parts,
-  ///   as most calls need no more of them than the `part` of now.
+  ///   as most calls need no more of them than the `bucket` of now.
   /// - `held`, `record`: what all holds take from the budget, and the hold of the request.
   /// - `generation`: a number that the holds got with the first of them; nil: there are none.
-  private static let terms = """
+  private static let prelude = """
     local usage, holds, ends = KEYS[1], KEYS[2], KEYS[3]
     local interval, width = tonumber(ARGV[1]), tonumber(ARGV[2])
     local limit, id = tonumber(ARGV[3]), ARGV[4]
     local current = math.floor(now / width)
     local function text(number) return string.format('%.0f', number) end
-    local function leaving(number) return (number + 1) * width + interval end
+    local function expiry(number) return (number + 1) * width + interval end
     local known = redis.call('HMGET', usage, 'used', 'first', 'last', text(current))
-    local used, part = tonumber(known[1] or '0'), tonumber(known[4] or '0')
+    local used, bucket = tonumber(known[1] or '0'), tonumber(known[4] or '0')
     local first, last = tonumber(known[2]), tonumber(known[3])
     known = redis.call('HMGET', holds, 'held', id, 'generation')
     local held, record, generation = tonumber(known[1] or '0'), known[2], tonumber(known[3])
@@ -54,62 +54,62 @@ struct BudgetScripts: Sendable {
   /// What has left the window is let go, and so are holds that have ended. Parts that lie in the
   /// future were written before the server's clock was set back: they count from now on, or they
   /// would stay for as long as it was ahead.
-  private static let forgetting = """
+  private static let expiring = """
     local function charge(tokens)
       if tokens <= 0 then return end
-      used, part = used + tokens, part + tokens
+      used, bucket = used + tokens, bucket + tokens
       if last == current then
-        redis.call('HSET', usage, text(current), text(part), 'used', text(used))
+        redis.call('HSET', usage, text(current), text(bucket), 'used', text(used))
       else
         first, last = first or current, current
         redis.call(
-          'HSET', usage, text(current), text(part), 'used', text(used), 'first', text(first),
+          'HSET', usage, text(current), text(bucket), 'used', text(used), 'first', text(first),
           'last', text(last))
         -- Longer than what follows in this part will count.
         redis.call('PEXPIRE', usage, text(interval + 2 * width))
       end
     end
-    if last and (last > current or leaving(first) <= now) then
-      local gone, ahead, fields = {}, 0, redis.call('HGETALL', usage)
+    if last and (last > current or expiry(first) <= now) then
+      local expired, future, fields = {}, 0, redis.call('HGETALL', usage)
       used, first, last = 0, nil, nil
-      for place = 1, #fields, 2 do
-        local number, tokens = tonumber(fields[place]), tonumber(fields[place + 1])
+      for index = 1, #fields, 2 do
+        local number, tokens = tonumber(fields[index]), tonumber(fields[index + 1])
         if number and number > current then
-          ahead = ahead + tokens
-          gone[#gone + 1] = fields[place]
-        elseif number and leaving(number) <= now then
-          gone[#gone + 1] = fields[place]
+          future = future + tokens
+          expired[#expired + 1] = fields[index]
+        elseif number and expiry(number) <= now then
+          expired[#expired + 1] = fields[index]
         elseif number then
           used = used + tokens
           first, last = math.min(first or number, number), math.max(last or number, number)
         end
       end
       if first then
-        if #gone > 0 then redis.call('HDEL', usage, unpack(gone)) end
+        if #expired > 0 then redis.call('HDEL', usage, unpack(expired)) end
         redis.call(
           'HSET', usage, 'used', text(used), 'first', text(first), 'last', text(last))
       else
         redis.call('DEL', usage)
       end
-      charge(ahead)
+      charge(future)
     end
     repeat
       local ended = redis.call('ZRANGEBYSCORE', ends, '-inf', text(now), 'LIMIT', 0, 1000)
       if #ended > 0 then
-        local given = 0
-        for place, hold in ipairs(redis.call('HMGET', holds, unpack(ended))) do
+        local released = 0
+        for index, hold in ipairs(redis.call('HMGET', holds, unpack(ended))) do
           local tokens, charged = string.match(hold or '', '^(%d+) (%d+)$')
-          if tokens then given = given + math.max(0, tokens - charged) end
-          if ended[place] == id then record = false end
+          if tokens then released = released + math.max(0, tokens - charged) end
+          if ended[index] == id then record = false end
         end
         -- What a server without memory refuses comes last: it does not refuse it after another.
         redis.call('ZREM', ends, unpack(ended))
         redis.call('HDEL', holds, unpack(ended))
-        if given > 0 then held = redis.call('HINCRBY', holds, 'held', text(-given)) end
+        if released > 0 then held = redis.call('HINCRBY', holds, 'held', text(-released)) end
       end
     until #ended < 1000
-    local flying = redis.call('ZCARD', ends)
-    if held ~= 0 and flying == 0 then
+    local inFlight = redis.call('ZCARD', ends)
+    if held ~= 0 and inFlight == 0 then
       -- A part of it was evicted or deleted.
       redis.call('DEL', holds)
       held, record, generation = 0, false, nil
@@ -117,16 +117,16 @@ struct BudgetScripts: Sendable {
 
     """
 
-  /// - `hold(record, life)`: keeps the request's hold for so long, and `held`. The keys live as long
+  /// - `hold(record, ttl)`: keeps the request's hold for so long, and `held`. The keys live as long
   ///   at least, and a minute more at most; they always get their times together.
   /// - `room(tokens)`: ms until so many have room, were nothing held; -1: never.
-  private static let answering = """
-    local function hold(record, life)
-      redis.call('ZADD', ends, text(now + life), id)
+  private static let helpers = """
+    local function hold(record, ttl)
+      redis.call('ZADD', ends, text(now + ttl), id)
       redis.call('HSET', holds, id, record, 'held', text(held))
-      if flying == 0 or not generation or redis.call('PTTL', ends) < life then
-        redis.call('PEXPIRE', ends, text(life + 60000))
-        redis.call('PEXPIRE', holds, text(life + 60000))
+      if inFlight == 0 or not generation or redis.call('PTTL', ends) < ttl then
+        redis.call('PEXPIRE', ends, text(ttl + 60000))
+        redis.call('PEXPIRE', holds, text(ttl + 60000))
       end
       if not generation then
         -- As random as the id. A time would not do: clocks are set back.
@@ -134,66 +134,66 @@ struct BudgetScripts: Sendable {
         redis.call('HSET', holds, 'generation', text(generation))
       end
     end
-    local function room(tokens)
+    local function waitFor(tokens)
       if tokens > limit then return -1 end
       local left = used
       if left + tokens <= limit then return 0 end
       for number = first, last do
         left = left - tonumber(redis.call('HGET', usage, text(number)) or '0')
-        if left + tokens <= limit then return leaving(number) - now end
+        if left + tokens <= limit then return expiry(number) - now end
       end
       return 0
     end
-    local function answer(verdict, tokens, charged, ending)
+    local function reply(decision, tokens, charged, expiresAt)
       local latest, reset = last, 0
       if held > 0 then latest = current end
-      if latest then reset = leaving(latest) - now end
-      local soon = room(1)
+      if latest then reset = expiry(latest) - now end
+      local soon = waitFor(1)
       local wait = soon
-      if tokens ~= 1 then wait = room(tokens) end
-      return {verdict, used, held, soon, reset, wait, charged, ending, generation or 0}
+      if tokens ~= 1 then wait = waitFor(tokens) end
+      return {decision, used, held, soon, reset, wait, charged, expiresAt, generation or 0}
     end
 
     """
 
   private static let admitting = """
-    local tokens, life = tonumber(ARGV[5]), tonumber(ARGV[6])
+    local tokens, ttl = tonumber(ARGV[5]), tonumber(ARGV[6])
     -- It arrives after its settlement: the caller has long given up.
-    if record then return answer(1, 1, 0, 0) end
-    if tokens > limit then return answer(-1, tokens, 0, 0) end
-    if flying >= tonumber(ARGV[7]) then return answer(-2, tokens, 0, 0) end
-    if used + held + tokens > limit then return answer(0, tokens, 0, 0) end
+    if record then return reply(1, 1, 0, 0) end
+    if tokens > limit then return reply(-1, tokens, 0, 0) end
+    if inFlight >= tonumber(ARGV[7]) then return reply(-2, tokens, 0, 0) end
+    if used + held + tokens > limit then return reply(0, tokens, 0, 0) end
     held = held + tokens
-    hold(text(tokens) .. ' 0', life)
-    return answer(1, 1, 0, now + life)
+    hold(text(tokens) .. ' 0', ttl)
+    return reply(1, 1, 0, now + ttl)
     """
 
   private static let settling = """
     local amount, known = tonumber(ARGV[5]), tonumber(ARGV[6])
-    local ending, life = tonumber(ARGV[7]), tonumber(ARGV[8])
-    local unanswered = tonumber(ARGV[10])
-    if not record and unanswered > 0 then record = '0 ' .. text(known) end
+    local expiresAt, ttl = tonumber(ARGV[7]), tonumber(ARGV[8])
+    local tombstone = tonumber(ARGV[10])
+    if not record and tombstone > 0 then record = '0 ' .. text(known) end
     if not record then
       -- Its hold ended by itself, or the server lost it. Else this is a repetition.
-      if now >= ending or generation ~= tonumber(ARGV[9]) then charge(amount - known) end
-      return answer(1, 1, math.max(known, amount), 0)
+      if now >= expiresAt or generation ~= tonumber(ARGV[9]) then charge(amount - known) end
+      return reply(1, 1, math.max(known, amount), 0)
     end
     local tokens, charged = string.match(record, '^(%d+) (%d+)$')
     local before = math.max(0, tokens - charged)
     local sum = math.max(charged, amount)
-    ending, held = 0, held - before
-    if life >= 0 then
-      ending, held = now + life, held + math.max(0, tokens - sum)
-      hold(tokens .. ' ' .. text(sum), life)
-    elseif unanswered > 0 and (tokens == '0' or sum > 0) then
+    expiresAt, held = 0, held - before
+    if ttl >= 0 then
+      expiresAt, held = now + ttl, held + math.max(0, tokens - sum)
+      hold(tokens .. ' ' .. text(sum), ttl)
+    elseif tombstone > 0 and (tokens == '0' or sum > 0) then
       -- Stays without tokens: the admission may arrive yet, and this settlement once more.
-      hold('0 ' .. text(sum), unanswered)
+      hold('0 ' .. text(sum), tombstone)
     else
       redis.call('ZREM', ends, id)
       redis.call('HDEL', holds, id)
       redis.call('HSET', holds, 'held', text(held))
     end
     charge(amount - charged)
-    return answer(1, 1, sum, ending)
+    return reply(1, 1, sum, expiresAt)
     """
 }

@@ -1,53 +1,46 @@
-package import Core
-package import Redis
+import Core
+import Redis
 
 /// Budgets on one Redis server (6 or later), which all replicas share.
 ///
 /// All keys have a time to live, the clock is the server's, and names of users are not in it. A
 /// server that evicts keys forgets what was used: give it `maxmemory-policy noeviction`.
-package final class RedisTokenBudgetStore: TokenBudgetStore {
-  package struct Configuration: Sendable {
+final class RedisTokenBudgetStore: TokenBudgetStore {
+  struct Configuration: Sendable {
     /// Goes in front of every key in Redis.
-    package var keyPrefix = "cortex:"
+    var keyPrefix = "cortex:"
     /// How long a step may take.
-    package var timeout = Duration.milliseconds(500)
+    var timeout = Duration.milliseconds(500)
     /// Requests of one user in flight.
-    package var maximumHolds = 10_000
-
-    package init() {}
+    var maximumHolds = 10_000
   }
 
   private let clients: EventLoopLanes<RedisClient>
   private let configuration: Configuration
   private let scripts: BudgetScripts
 
-  /// - Parameter clients: all of the same server. Whoever made them runs them.
-  package convenience init(
-    clients: EventLoopLanes<RedisClient>, configuration: Configuration = Configuration()
-  ) {
-    self.init(clients: clients, configuration: configuration, scripts: .atServerTime)
-  }
-
+  /// - Parameter clients: Clients of the same server. The caller runs them.
   init(
-    clients: EventLoopLanes<RedisClient>, configuration: Configuration, scripts: BudgetScripts
+    clients: EventLoopLanes<RedisClient>, configuration: Configuration = Configuration(),
+    scripts: BudgetScripts = .atServerTime
   ) {
     self.clients = clients
     self.configuration = configuration
     self.scripts = scripts
   }
 
-  package func admit(
+  func admit(
     _ user: String, limit: TokenLimit, estimate: Int?, holdFor: Duration
   ) async throws(BudgetError) -> TokenAdmission {
     let reservation = TokenReservation(user, limit: limit, estimate: estimate).held(for: holdFor)
     do throws(BudgetError) {
-      let answer = try await run(
+      let reply = try await run(
         scripts.admit, reservation,
         [
-          .integer(Int64(reservation.tokens)), .integer(holdFor.holding),
+          .integer(Int64(reservation.tokens)), .integer(holdFor.clampedMilliseconds),
           .integer(Int64(configuration.maximumHolds)),
         ])
-      return answer.admission(of: reservation)
+      return reply.admission(of: reservation)
     } catch {
       var error = error
       if !error.mayHaveRun { error.reservation.mayBeHeldUntil = nil }
@@ -55,40 +48,138 @@ package final class RedisTokenBudgetStore: TokenBudgetStore {
     }
   }
 
-  package func settle(
+  func settle(
     _ reservation: TokenReservation, used: Int, keepFor: Duration?
   ) async throws(BudgetError) -> TokenSettlement {
-    let answer = try await run(
+    let reply = try await run(
       scripts.settle, reservation,
       [
-        .integer(Int64(Tokens.ofRequest(used))), .integer(Int64(reservation.charged)),
-        .integer(reservation.end), .integer(keepFor?.holding ?? -1),
-        .integer(reservation.generation), .integer(reservation.unansweredFor),
+        .integer(Int64(Tokens.clamped(used))), .integer(Int64(reservation.charged)),
+        .integer(reservation.end), .integer(keepFor?.clampedMilliseconds ?? -1),
+        .integer(reservation.generation), .integer(reservation.tombstoneMilliseconds),
       ])
-    return answer.settlement(of: reservation, keepFor: keepFor)
+    return reply.settlement(of: reservation, keepFor: keepFor)
   }
 
   private func run(
     _ script: RedisScript, _ reservation: TokenReservation, _ arguments: [RESPArgument]
-  ) async throws(BudgetError) -> BudgetAnswer {
+  ) async throws(BudgetError) -> BudgetReply {
     let limit = reservation.limit
     let keys = BudgetKeys(prefix: configuration.keyPrefix, user: reservation.user, limit: limit)
-    let terms: [RESPArgument] = [
-      .integer(limit.length), .integer(limit.width), .integer(Int64(limit.tokens)),
+    let common: [RESPArgument] = [
+      .integer(limit.windowMilliseconds), .integer(limit.bucketMilliseconds),
+      .integer(Int64(limit.tokens)),
       .string(reservation.id.text),
     ]
-    let reply: RESPValue
+    let value: RESPValue
     do throws(RedisError) {
-      reply = try await clients[clients.current].evaluate(
-        script, keys: keys.all, arguments: terms + arguments, timeout: configuration.timeout)
+      value = try await clients[clients.current].evaluate(
+        script, keys: keys.all, arguments: common + arguments, timeout: configuration.timeout)
     } catch {
       throw BudgetError(error, script, reservation)
     }
-    guard let answer = BudgetAnswer(reply) else {
+    guard let reply = BudgetReply(value) else {
       throw BudgetError(
-        .unavailable, "token budgets: Redis answers '\(script.name)' with something else",
+        .unavailable, "token budgets: unexpected reply to the script '\(script.name)'",
         mayHaveRun: true, reservation: reservation)
     }
-    return answer
+    return reply
+  }
+}
+
+/// The names under which one user's budget lives in Redis.
+///
+/// The user's digest stands in braces: in a cluster all keys of a user are on one node.
+struct BudgetKeys: Sendable {
+  /// In the order in which the scripts know them: what was used (hash: number of the part, tokens;
+  /// and their sum, `used`, and the `first` and `last` number), the holds (hash: id,
+  /// `tokens charged`; and `held`, all that they take from the budget, and the hash's `generation`),
+  /// and when they end (sorted set: Unix time in ms).
+  let all: [String]
+
+  init(prefix: String, user: SHA256Hash, limit: TokenLimit) {
+    // Parts of another length are not numbered alike.
+    let start =
+      "\(prefix)tokens:{\(user.text)}:\(limit.windowMilliseconds)/\(TokenLimit.bucketCount):"
+    all = [start + "used", start + "holds", start + "ends"]
+  }
+}
+
+/// What the scripts say; see `BudgetScripts`.
+private struct BudgetReply: Sendable {
+  private let numbers: [Int64]
+
+  init?(_ reply: RESPValue) {
+    let numbers = (reply.array ?? []).compactMap(\.integer)
+    guard numbers.count == 9 else { return nil }
+    self.numbers = numbers
+  }
+
+  func admission(of reservation: TokenReservation) -> TokenAdmission {
+    let status = status(reservation.limit)
+    let reason: TokenRefusal.Reason
+    switch numbers[0] {
+    case 1: return .admitted(settled(reservation), status)
+    case -1: reason = .tooLarge
+    case -2: reason = .tooManyInFlight
+    default: reason = .exhausted
+    }
+    return .refused(
+      TokenRefusal(reason: reason, status: status, retryAfter: duration(numbers[5])))
+  }
+
+  func settlement(of reservation: TokenReservation, keepFor: Duration?) -> TokenSettlement {
+    let next = settled(reservation)
+    return TokenSettlement(
+      reservation: next.held(for: next.isHeld ? keepFor : nil),
+      status: status(reservation.limit))
+  }
+
+  private func settled(_ reservation: TokenReservation) -> TokenReservation {
+    var next = reservation
+    next.charged = Int(numbers[6])
+    next.end = numbers[7]
+    next.generation = numbers[8]
+    return next
+  }
+
+  private func status(_ limit: TokenLimit) -> BudgetStatus {
+    BudgetStatus(
+      limit: limit, used: Int(numbers[1]), held: Int(numbers[2]),
+      timeUntilAvailable: duration(numbers[3]), timeUntilReset: .milliseconds(numbers[4]))
+  }
+
+  private func duration(_ milliseconds: Int64) -> Duration? {
+    milliseconds < 0 ? nil : .milliseconds(milliseconds)
+  }
+}
+
+extension BudgetError {
+  /// With these Redis refuses a command, or a script at its first write: nothing ran.
+  private static let refusals: Set<Substring> = [
+    "ASK", "BUSY", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "MISCONF", "MOVED", "NOREPLICAS", "OOM",
+    "READONLY", "TRYAGAIN",
+  ]
+
+  fileprivate init(_ error: RedisError, _ script: RedisScript, _ reservation: TokenReservation) {
+    let kind: Kind =
+      switch error.kind {
+      case .cancelled: .cancelled
+      case .timedOut: .timedOut
+      default: .unavailable
+      }
+    self.init(
+      kind, "token budgets: cannot \(script.name): \(error)",
+      mayHaveRun: error.mayHaveRun && !Self.isRefusal(error), reservation: reservation,
+      cause: error)
+  }
+
+  private static func isRefusal(_ error: RedisError) -> Bool {
+    guard case .server(let code) = error.kind else { return false }
+    if refusals.contains(code[...]) { return true }
+    // Redis 6 wraps what a script met: `ERR Error running script (…): …: -OOM command not …`.
+    return error.message.split(separator: " ").contains {
+      $0.first == "-" && refusals.contains($0.dropFirst())
+    }
   }
 }

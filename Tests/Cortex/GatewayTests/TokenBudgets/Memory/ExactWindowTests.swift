@@ -10,33 +10,33 @@ import Testing
     // Intervals that parts divide, and that they do not.
     let interval = Duration.milliseconds([60_000, 61_234, 3_600_000, 100, 59][Int(seed % 5)])
     let limit = TokenLimit(tokens: 1000, interval: interval)
-    let subject = Subject()
+    let fixture = StoreFixture()
     var schedule = Schedule(seed: seed, limit: limit)
-    var player = Player(subject, limit)
+    var runner = ScheduleRunner(fixture, limit)
     var model = ExactModel()
     var last: (TokenReservation, used: Int)?
     for step in 0..<600 {
       let next = schedule.next()
-      let known = player.reservations
-      let outcome = try await player.play(next)
-      let now = subject.time.now.passedMilliseconds
-      let place = "seed \(seed), step \(step): \(next)"
+      let known = runner.reservations
+      let outcome = try await runner.run(next)
+      let now = fixture.time.now.millisecondsRoundedDown
+      let index = "seed \(seed), step \(step): \(next)"
 
       // What the model says before the step.
       let held = model.held(now: now)
-      let least = model.used(in: limit.length, now: now)
-      let most = model.used(in: limit.length + limit.width, now: now)
+      let least = model.used(in: limit.windowMilliseconds, now: now)
+      let most = model.used(in: limit.windowMilliseconds + limit.bucketMilliseconds, now: now)
       switch next {
       case .advance: continue
       case .admit(_, let tokens, _):
         let need = max(1, tokens ?? 1)
-        if player.reservations.count > known.count {
-          #expect(least + held + need <= limit.tokens, "\(place)")
-          model.admitted(player.reservations[known.count])
-        } else if outcome.reason == .spent {
-          #expect(most + held + need > limit.tokens, "\(place)")
+        if runner.reservations.count > known.count {
+          #expect(least + held + need <= limit.tokens, "\(index)")
+          model.admitted(runner.reservations[known.count])
+        } else if outcome.reason == .exhausted {
+          #expect(most + held + need > limit.tokens, "\(index)")
         } else {
-          #expect(outcome.reason == .tooLarge && need > limit.tokens, "\(place)")
+          #expect(outcome.reason == .tooLarge && need > limit.tokens, "\(index)")
         }
       case .settle(let back, let fraction, let keepFor):
         guard back < known.count else { continue }
@@ -51,35 +51,38 @@ import Testing
           last.0, used: last.used, keptUntil: outcome.end > 0 ? outcome.end : nil, now: now)
       }
 
-      let standing = try #require(outcome.standing)
-      #expect(standing.held == model.held(now: now), "\(place)")
-      #expect(standing.used >= model.used(in: limit.length, now: now), "\(place)")
-      #expect(standing.used <= model.used(in: limit.length + limit.width, now: now), "\(place)")
+      let status = try #require(outcome.status)
+      #expect(status.held == model.held(now: now), "\(index)")
+      #expect(status.used >= model.used(in: limit.windowMilliseconds, now: now), "\(index)")
+      #expect(
+        status.used
+          <= model.used(in: limit.windowMilliseconds + limit.bucketMilliseconds, now: now),
+        "\(index)")
     }
   }
 
   @Test(arguments: 1...UInt64(Soak.size(4, soaking: 20)))
   func noIntervalHasMoreThanTheLimitWhereRequestsKeepToTheirEstimates(seed: UInt64) async throws {
     let limit = TokenLimit(tokens: 500, interval: .seconds(60))
-    let subject = Subject()
+    let fixture = StoreFixture()
     var random = SeededRandom(seed: seed)
     var charges: [(time: Duration, tokens: Int)] = []
     var open: [TokenReservation] = []
     for _ in 0..<1500 {
-      try await subject.advance(by: .milliseconds(Int.random(in: 0...700, using: &random)))
+      try await fixture.advance(by: .milliseconds(Int.random(in: 0...700, using: &random)))
       let estimate = Int.random(in: 0...40, using: &random)
-      if let reservation = try await subject.admit("ann", limit, estimate).reservation {
+      if let reservation = try await fixture.admit("ann", limit, estimate).reservation {
         open.append(reservation)
       }
       if Bool.random(using: &random), let reservation = open.popLast() {
         let used = Int.random(in: 0...reservation.tokens, using: &random)
-        _ = try await subject.settle(reservation, used)
-        charges.append((subject.time.now, used))
+        _ = try await fixture.settle(reservation, used)
+        charges.append((fixture.time.now, used))
       }
     }
     // Every interval that ends with a charge.
-    for (place, charge) in charges.enumerated() {
-      let used = charges[...place].reversed().prefix { $0.time > charge.time - limit.interval }
+    for (index, charge) in charges.enumerated() {
+      let used = charges[...index].reversed().prefix { $0.time > charge.time - limit.interval }
         .reduce(0) { $0 + $1.tokens }
       #expect(used <= limit.tokens)
     }

@@ -6,7 +6,7 @@ import Testing
   private let limit = TokenLimit(tokens: 100, interval: .seconds(60))
 
   private func store(
-    users: Int = 100_000, holds: Int = 10_000, time: FakeTime
+    users: Int = 100_000, holds: Int = 10_000, time: FakeClock
   ) -> MemoryTokenBudgetStore {
     var configuration = MemoryTokenBudgetStore.Configuration()
     configuration.maximumUsers = users
@@ -15,11 +15,11 @@ import Testing
   }
 
   @Test func usersWithNothingInTheWindowLeave() async throws {
-    let time = FakeTime()
+    let time = FakeClock()
     let store = store(time: time)
     let limit = TokenLimit(tokens: 100, interval: .seconds(3600))
     /// Each call lets a few go.
-    func visitAll() async throws {
+    func sweep() async throws {
       for _ in 0..<100 {
         _ = try await store.admit("other", limit: limit, estimate: 1000, holdFor: .seconds(1))
       }
@@ -30,16 +30,16 @@ import Testing
       try await store.settle(try #require(admission.reservation), used: number % 2)
     }
     #expect(store.userCount == 1000)
-    time.advance(by: MemoryTokenBudgetStore.visitInterval)
-    try await visitAll()
+    time.advance(by: MemoryTokenBudgetStore.sweepInterval)
+    try await sweep()
     #expect(store.userCount == 500)
     time.advance(by: limit.interval + limit.granularity)
-    try await visitAll()
+    try await sweep()
     #expect(store.userCount == 0)
   }
 
   @Test func moreUsersThanAllowedAreAnErrorUntilOthersLeave() async throws {
-    let time = FakeTime()
+    let time = FakeClock()
     let store = store(users: 10, time: time)
     for number in 0..<10 {
       _ = try await store.admit(
@@ -73,7 +73,7 @@ import Testing
       reservation.end = end
       _ = window.settle(reservation, used: 3, keepFor: nil, now: now)
     }
-    #expect(window.parts.count <= TokenLimit.parts + 1)
+    #expect(window.buckets.count <= TokenLimit.bucketCount + 1)
     #expect(window.held == 0)
   }
 

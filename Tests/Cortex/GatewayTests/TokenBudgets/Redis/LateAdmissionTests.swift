@@ -10,7 +10,7 @@ import Testing
   private let limit = TokenLimit(tokens: 1000, interval: .seconds(3600))
 
   /// Says what became of settlements.
-  private struct WatchedStore: TokenBudgetStore {
+  private struct RecordingStore: TokenBudgetStore {
     let store: RedisTokenBudgetStore
     let failures = Observed(0)
     let successes = Observed(0)
@@ -45,19 +45,20 @@ import Testing
   /// and one that waits for it.
   private func withServer(
     _ body:
-      @escaping @Sendable (RedisServer, _ hasty: RedisClient, _ patient: RedisClient) async throws
+      @escaping @Sendable (RedisServer, _ shortTimeout: RedisClient, _ longTimeout: RedisClient)
+      async throws
       -> Void
   ) async throws {
     try await withRedisServers(count: 1) { servers in
-      try await withClients(servers, silenceLimit: .milliseconds(100)) { hasty in
-        try await withClients(servers) { patient in
-          let store = store(patient[0], timeout: .seconds(60))
+      try await withClients(servers, silenceLimit: .milliseconds(100)) { shortTimeout in
+        try await withClients(servers) { longTimeout in
+          let store = store(longTimeout[0], timeout: .seconds(60))
           let first = try await store.admit(
             "bob", limit: limit, estimate: 1, holdFor: .seconds(60))
           try await store.settle(try #require(first.reservation), used: 1)
-          try await hasty[0].waitUntilAnswered()
+          try await shortTimeout[0].waitUntilReady()
           try await withDeadline(.seconds(240), "the test ends") {
-            try await body(servers[0], hasty[0], patient[0])
+            try await body(servers[0], shortTimeout[0], longTimeout[0])
           }
         }
       }
@@ -65,7 +66,7 @@ import Testing
   }
 
   /// Nobody hears whether it was admitted.
-  private func admitUnheard(_ client: RedisClient) async throws -> TokenReservation {
+  private func admitWithoutReply(_ client: RedisClient) async throws -> TokenReservation {
     let error = await #expect(throws: BudgetError.self) {
       try await store(client, timeout: .seconds(3)).admit(
         "ann", limit: limit, estimate: 500, holdFor: .seconds(900))
@@ -76,28 +77,28 @@ import Testing
   }
 
   @Test func whatItHoldsThenIsGivenBackHoweverLongItStoodStill() async throws {
-    try await withServer { server, hasty, patient in
-      let watched = WatchedStore(store: store(hasty, timeout: .milliseconds(300)))
+    try await withServer { server, shortTimeout, longTimeout in
+      let recording = RecordingStore(store: store(shortTimeout, timeout: .milliseconds(300)))
       let settlements = DeferredSettlements(
-        store: watched, patience: .zero, pause: .milliseconds(10), logger: .silent)
+        store: recording, retryTimeout: .zero, retryDelay: .milliseconds(10), logger: .silent)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await settlements.run() }
         defer { group.cancelAll() }
         try await server.pause()
-        settlements.settle(try await admitUnheard(hasty), used: 7)
+        settlements.settle(try await admitWithoutReply(shortTimeout), used: 7)
         // Its patience has ended with the first.
-        try await watched.failures.first { $0 >= 1 ? () : nil }
+        try await recording.failures.first { $0 >= 1 ? () : nil }
         server.resume()
-        while watched.successes.current == 0, settlements.lost == 0 {
+        while recording.successes.current == 0, settlements.droppedCount == 0 {
           try await Task.sleep(for: .milliseconds(5))
         }
       }
-      #expect(settlements.lost == 0)
-      let standing = try await store(patient, timeout: .seconds(60)).admit(
+      #expect(settlements.droppedCount == 0)
+      let status = try await store(longTimeout, timeout: .seconds(60)).admit(
         "ann", limit: limit, estimate: 1, holdFor: .seconds(60)
-      ).standing
-      #expect(standing.used == 7)
-      #expect(standing.held == 1)
+      ).status
+      #expect(status.used == 7)
+      #expect(status.held == 1)
     }
   }
 
@@ -108,21 +109,22 @@ import Testing
         .held(for: .seconds(900))
       // Once more, as if its answer had got lost.
       for _ in 0..<2 {
-        #expect(try await store.settle(reservation, used: 7).standing.used == 7)
+        #expect(try await store.settle(reservation, used: 7).status.used == 7)
       }
       // By a connection that took longer.
       _ = try await client.evaluate(
         BudgetScripts.atServerTime.admit,
         keys: BudgetKeys(prefix: "cortex:", user: reservation.user, limit: limit).all,
         arguments: [
-          .integer(limit.length), .integer(limit.width), .integer(Int64(limit.tokens)),
+          .integer(limit.windowMilliseconds), .integer(limit.bucketMilliseconds),
+          .integer(Int64(limit.tokens)),
           .string(reservation.id.text), .integer(500), .integer(900_000), .integer(10_000),
         ], timeout: .seconds(60))
-      let standing = try await store.admit(
+      let status = try await store.admit(
         "ann", limit: limit, estimate: 1, holdFor: .seconds(60)
-      ).standing
-      #expect(standing.used == 7)
-      #expect(standing.held == 1)
+      ).status
+      #expect(status.used == 7)
+      #expect(status.held == 1)
     }
   }
 }

@@ -18,16 +18,16 @@ import Testing
     #expect(admitting?.message.contains(code) == true)
     #expect(admitting?.mayHaveRun == false)
     // It was served while there was no connection.
-    let unasked = TokenReservation(user, limit: limit, estimate: 10)
+    let neverAdmitted = TokenReservation(user, limit: limit, estimate: 10)
     let settling = await #expect(throws: BudgetError.self) {
-      try await store.settle(unasked, used: 123)
+      try await store.settle(neverAdmitted, used: 123)
     }
     #expect(settling?.message.contains(code) == true)
     #expect(settling?.isRepeatable == true)
     try await undo()
-    let standing = try await store.settle(unasked, used: 123).standing
-    #expect(standing.used == 123)
-    #expect(standing.held == 0)
+    let status = try await store.settle(neverAdmitted, used: 123).status
+    #expect(status.used == 123)
+    #expect(status.held == 0)
   }
 
   private func store(_ client: RedisClient) -> RedisTokenBudgetStore {
@@ -44,17 +44,17 @@ import Testing
     ])
     try await withRedisServers(count: 1, settings: settings) { servers in
       try await withClients([servers[0], servers[0]]) { clients in
-        try await clients[0].ask(
+        try await clients[0].command(
           "EVAL", "for key = 1, 5000 do redis.call('SET', key, string.rep('x', 1024)) end", "0")
         // Microseconds for each key: loading takes 100 s unless the test ends the delay.
-        try await clients[0].ask("CONFIG", "SET", "key-load-delay", "20000")
-        async let reload = clients[1].ask("DEBUG", "RELOAD")
+        try await clients[0].command("CONFIG", "SET", "key-load-delay", "20000")
+        async let reload = clients[1].command("DEBUG", "RELOAD")
         try await withDeadline(.seconds(60), "it loads") {
-          while (try? await clients[0].ask("GET", "1")) != nil { try Task.checkCancellation() }
+          while (try? await clients[0].command("GET", "1")) != nil { try Task.checkCancellation() }
         }
         try await expectThatAllIsCounted(store(clients[0]), "ann", code: "LOADING") {
-          try await clients[0].ask("CONFIG", "SET", "key-load-delay", "0")
-          while (try? await clients[0].ask("GET", "1")) == nil { try Task.checkCancellation() }
+          try await clients[0].command("CONFIG", "SET", "key-load-delay", "0")
+          while (try? await clients[0].command("GET", "1")) == nil { try Task.checkCancellation() }
         }
         _ = try await reload
       }
@@ -78,15 +78,15 @@ import Testing
     let client = try #require(
       kind == .redis7
         ? SharedServers.redis7 : kind == .redis8 ? SharedServers.redis8 : SharedServers.redis6)
-    func ask(_ command: String) async throws {
+    func send(_ command: String) async throws {
       let words = command.split(separator: " ").map(String.init)
       _ = try await client.send(
         RESPCommand(words[0], arguments: words.dropFirst().map { .string($0) }),
         timeout: .seconds(60))
     }
-    try await ask(refusal.begin)
+    try await send(refusal.begin)
     try await expectThatAllIsCounted(store(client), refusal.code, code: refusal.code) {
-      try await ask(refusal.end)
+      try await send(refusal.end)
     }
   }
 }

@@ -26,7 +26,7 @@ import Testing
   }
 
   /// 64 requests at once, half of them at each replica.
-  private func ask(
+  private func send(
     _ stores: [RedisTokenBudgetStore], _ estimate: Int?
   ) async throws -> [TokenReservation] {
     try await withThrowingTaskGroup(of: TokenReservation?.self) { group in
@@ -44,7 +44,7 @@ import Testing
   @Test func theirRequestsAtOnceGetTheBudgetExactly() async throws {
     try await withReplicas { stores, _ in
       for round in 0..<5 {
-        let admitted = try await ask(stores, 1000)
+        let admitted = try await send(stores, 1000)
         #expect(admitted.count == 10)
         // Each is settled at the other replica, with what leaves the next round its 10.
         let settlements = try await withThrowingTaskGroup(of: TokenSettlement.self) { group in
@@ -53,15 +53,15 @@ import Testing
           }
           return try await group.reduce(into: []) { $0.append($1) }
         }
-        #expect(settlements.contains { $0.standing.remaining == 10_000 }, "round \(round)")
+        #expect(settlements.contains { $0.status.remaining == 10_000 }, "round \(round)")
       }
-      let sevens = try await ask(stores, 700)
+      let sevens = try await send(stores, 700)
       #expect(sevens.count == 14)
       for reservation in sevens {
         try await stores[0].settle(reservation, used: 700)
       }
-      #expect(try await ask(stores, 201).isEmpty)
-      #expect(try await ask(stores, 100).count == 2)
+      #expect(try await send(stores, 201).isEmpty)
+      #expect(try await send(stores, 100).count == 2)
     }
   }
 
@@ -70,15 +70,15 @@ import Testing
       let first = try await stores[0].admit(
         "ann", limit: limit, estimate: 9_990, holdFor: .seconds(600))
       try await stores[1].settle(try #require(first.reservation), used: 9_990)
-      let admitted = try await ask(stores, nil)
+      let admitted = try await send(stores, nil)
       #expect(admitted.count == 10)
       for reservation in admitted { try await stores[0].settle(reservation, used: 500) }
-      #expect(try await ask(stores, nil).isEmpty)
-      let standing = try await stores[0].admit(
+      #expect(try await send(stores, nil).isEmpty)
+      let status = try await stores[0].admit(
         "ann", limit: limit, estimate: 1, holdFor: .seconds(1)
-      ).standing
-      #expect(standing.used == 9_990 + 10 * 500)
-      #expect(standing.remaining == 0)
+      ).status
+      #expect(status.used == 9_990 + 10 * 500)
+      #expect(status.remaining == 0)
     }
   }
 
@@ -103,8 +103,8 @@ import Testing
     try await withReplicas { stores, _ in
       let first = try await stores[0].admit(
         "ann", limit: short, estimate: 10, holdFor: .seconds(600))
-      let standing = try await stores[0].settle(try #require(first.reservation), used: 10).standing
-      #expect(standing.untilReset <= short.interval + short.granularity)
+      let status = try await stores[0].settle(try #require(first.reservation), used: 10).status
+      #expect(status.timeUntilReset <= short.interval + short.granularity)
       try await withDeadline(.seconds(60), "the window has room again") {
         while try await stores[1].admit(
           "ann", limit: short, estimate: 10, holdFor: .seconds(600)

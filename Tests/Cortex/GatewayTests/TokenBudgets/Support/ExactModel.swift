@@ -14,11 +14,11 @@ struct ExactModel {
   }
 
   private(set) var charges: [Charge] = []
-  private var holds: [ReservationID: Hold] = [:]
+  private var holds: [RandomID: Hold] = [:]
 
-  /// What was used in the `length` before `now`.
-  func used(in length: Int64, now: Int64) -> Int {
-    charges.filter { $0.time > now - length }.reduce(0) { $0 + $1.tokens }
+  /// What was used in the `windowMilliseconds` before `now`.
+  func used(in windowMilliseconds: Int64, now: Int64) -> Int {
+    charges.filter { $0.time > now - windowMilliseconds }.reduce(0) { $0 + $1.tokens }
   }
 
   func held(now: Int64) -> Int {

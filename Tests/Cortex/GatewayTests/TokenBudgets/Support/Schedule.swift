@@ -33,9 +33,9 @@ struct Schedule {
     case 0..<6:
       // Often within a part, sometimes to its very end, seldom far.
       switch Int.random(in: 0..<10, using: &random) {
-      case 0..<5: return .advance(duration(limit.width / 2))
-      case 5..<9: return .advance(duration(limit.width * 8))
-      default: return .advance(duration(limit.length * 2))
+      case 0..<5: return .advance(duration(limit.bucketMilliseconds / 2))
+      case 5..<9: return .advance(duration(limit.bucketMilliseconds * 8))
+      default: return .advance(duration(limit.windowMilliseconds * 2))
       }
     case 6..<12:
       let tokens: Int? =
@@ -46,72 +46,73 @@ struct Schedule {
         }
       return .admit(
         user: Int.random(in: 0..<users, using: &random), tokens: tokens,
-        holdFor: duration(limit.length / 4))
+        holdFor: duration(limit.windowMilliseconds / 4))
     case 12..<19:
       let isOver = Int.random(in: 0..<6, using: &random) == 0
       return .settle(
         back: Int.random(in: 0..<6, using: &random),
         fraction: Int.random(in: 0...(isOver ? 200 : 100), using: &random),
-        keepFor: Int.random(in: 0..<3, using: &random) == 0 ? duration(limit.length / 4) : nil)
+        keepFor: Int.random(in: 0..<3, using: &random) == 0
+          ? duration(limit.windowMilliseconds / 4) : nil)
     default: return .repeatSettlement
     }
   }
 }
 
 /// Does to a store what a schedule says.
-struct Player {
+struct ScheduleRunner {
   /// What can be compared between stores.
   struct Outcome: Equatable {
     var reason: TokenRefusal.Reason?
     var retryAfter: Duration?
-    var standing: BudgetStanding?
+    var status: BudgetStatus?
     var charged = 0
     var end: Int64 = 0
   }
 
-  let subject: Subject
+  let fixture: StoreFixture
   let limit: TokenLimit
   private(set) var reservations: [TokenReservation] = []
   private var last: (TokenReservation, used: Int, keepFor: Duration?)?
 
-  init(_ subject: Subject, _ limit: TokenLimit) {
-    self.subject = subject
+  init(_ fixture: StoreFixture, _ limit: TokenLimit) {
+    self.fixture = fixture
     self.limit = limit
   }
 
-  mutating func play(_ step: Schedule.Step) async throws -> Outcome {
+  mutating func run(_ step: Schedule.Step) async throws -> Outcome {
     switch step {
     case .advance(let duration):
-      try await subject.advance(by: duration)
+      try await fixture.advance(by: duration)
       return Outcome()
     case .admit(let user, let tokens, let holdFor):
-      switch try await subject.admit("user-\(user)", limit, tokens, holdFor: holdFor) {
-      case .admitted(let reservation, let standing):
+      switch try await fixture.admit("user-\(user)", limit, tokens, holdFor: holdFor) {
+      case .admitted(let reservation, let status):
         reservations.append(reservation)
-        return Outcome(standing: standing, end: reservation.end)
+        return Outcome(status: status, end: reservation.end)
       case .refused(let refusal):
         return Outcome(
-          reason: refusal.reason, retryAfter: refusal.retryAfter, standing: refusal.standing)
+          reason: refusal.reason, retryAfter: refusal.retryAfter, status: refusal.status)
       }
     case .settle(let back, let fraction, let keepFor):
       guard back < reservations.count else { return Outcome() }
-      let place = reservations.count - 1 - back
-      let reservation = reservations[place]
+      let index = reservations.count - 1 - back
+      let reservation = reservations[index]
       let used = reservation.tokens * fraction / 100
       last = (reservation, used, keepFor)
-      let settlement = try await subject.settle(reservation, used, keepFor: keepFor)
-      reservations[place] = settlement.reservation
+      let settlement = try await fixture.settle(reservation, used, keepFor: keepFor)
+      reservations[index] = settlement.reservation
       return Outcome(settlement)
     case .repeatSettlement:
       guard let last else { return Outcome() }
-      return Outcome(try await subject.settle(last.0, last.used, keepFor: last.keepFor))
+      return Outcome(try await fixture.settle(last.0, last.used, keepFor: last.keepFor))
     }
   }
 }
 
-extension Player.Outcome {
+extension ScheduleRunner.Outcome {
   fileprivate init(_ settlement: TokenSettlement) {
-    standing = settlement.standing
+    status = settlement.status
     charged = settlement.reservation.charged
     end = settlement.reservation.end
   }

@@ -12,12 +12,12 @@ enum StoreKind: CaseIterable, CustomTestStringConvertible {
   var testDescription: String { "\(self)" }
 
   /// A store of its own for a test. Needs ``SharedServers`` around it.
-  func subject(_ name: String = #function) async throws -> Subject {
+  func fixture(_ name: String = #function) async throws -> StoreFixture {
     switch self {
-    case .memory: Subject()
-    case .redis7: try await Subject(redis: #require(SharedServers.redis7), name: name)
-    case .redis6: try await Subject(redis: #require(SharedServers.redis6), name: name)
-    case .redis8: try await Subject(redis: #require(SharedServers.redis8), name: name)
+    case .memory: StoreFixture()
+    case .redis7: try await StoreFixture(redis: #require(SharedServers.redis7), name: name)
+    case .redis6: try await StoreFixture(redis: #require(SharedServers.redis6), name: name)
+    case .redis8: try await StoreFixture(redis: #require(SharedServers.redis8), name: name)
     }
   }
 }
@@ -80,21 +80,21 @@ extension RedisClient {
 
   /// Asks the server itself.
   @discardableResult
-  func ask(_ name: String, _ arguments: String...) async throws -> RESPValue {
+  func command(_ name: String, _ arguments: String...) async throws -> RESPValue {
     try await send(
       RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(60))
   }
 
   /// Returns once commands are answered.
-  func waitUntilAnswered() async throws {
+  func waitUntilReady() async throws {
     try await withDeadline(.seconds(60), "commands are answered") {
-      while (try? await self.ask("PING")) == nil { try await Task.sleep(for: .milliseconds(5)) }
+      while (try? await self.command("PING")) == nil { try await Task.sleep(for: .milliseconds(5)) }
     }
   }
 
   /// The names of all keys that begin so.
   func keys(_ prefix: String) async throws -> [String] {
-    try await ask("KEYS", "\(prefix)*").array?.compactMap(\.string).sorted() ?? []
+    try await send("KEYS", "\(prefix)*").array?.compactMap(\.string).sorted() ?? []
   }
 }
 

@@ -1,0 +1,91 @@
+import Agent
+import ChromeDevTools
+import Core
+import HTTPClient
+import Logging
+import NIOCore
+import ServiceKit
+import WebTools
+
+/// Builds the agent and its tools for each request with `Cortex-Mode: true`.
+struct AgentFactory: Sendable {
+  let remoteTools: RemoteTools
+  /// The agent with the tools that all requests share.
+  private let agent: Agent
+  private let browsers: BrowserEndpoint?
+  private let lookup: GuardedLookup
+  /// Makes the tools that read pages, using the request's browser if there is one.
+  private let pageTools: @Sendable (BrowserVisit?) -> [any AgentTool]
+  private let eventLoopGroup: any EventLoopGroup
+
+  /// - Parameter proxies: for everything on `https` that agents ask.
+  /// - Throws: if something that is configured cannot work.
+  init(
+    _ configuration: AgentConfiguration, proxies: ProxyRules?, blobs: any BlobStore,
+    eventLoopGroup: any EventLoopGroup, logger: Logger
+  ) throws(FatalError) {
+    let metrics = AgentMetrics()
+    agent = Agent(
+      tools: ToolBox(try Self.search(configuration, proxies, eventLoopGroup)),
+      instructions: configuration.instructions, limits: configuration.limits,
+      store: EncryptedAgentStore(blobs: blobs), logger: logger, report: { metrics.count($0) })
+    browsers = configuration.browsers.map {
+      BrowserEndpoint($0, token: configuration.browserToken?.reveal)
+    }
+    lookup = GuardedLookup(rules: AddressGuard(allowed: configuration.networks))
+    var web = GuardedWebClient.Configuration()
+    web.lookup = lookup
+    web.proxies = proxies
+    web.authorityFile = configuration.authorityFile
+    let client = GuardedWebClient(web, eventLoopGroup: eventLoopGroup)
+    let connectors = configuration.accounts.connectors(client)
+    let documents = DocumentTurns()
+    pageTools = { browser in
+      let open = OpenTool(openers: connectors, client: client, documents: documents, visit: browser)
+      return [open] + (browser.map { [BrowseTool($0)] } ?? [])
+    }
+    remoteTools = RemoteTools(
+      try Self.clients(configuration, proxies, eventLoopGroup), logger: logger)
+    self.eventLoopGroup = eventLoopGroup
+  }
+
+  /// Returns an agent for one request, with a browser session of its own.
+  func makeAgent() async -> (agent: Agent, browser: BrowserVisit?) {
+    let browser = browsers.map { BrowserVisit($0, lookup: lookup, eventLoopGroup: eventLoopGroup) }
+    var agent = agent
+    agent.tools = ToolBox(pageTools(browser) + agent.tools.all + (await remoteTools.tools()))
+    return (agent, browser)
+  }
+
+  private static func search(
+    _ configuration: AgentConfiguration, _ proxies: ProxyRules?, _ group: any EventLoopGroup
+  ) throws(FatalError) -> [any AgentTool] {
+    guard let (origin, path) = configuration.search else { return [] }
+    var settings = HTTPUpstreamConfiguration(
+      origin: origin, authorityFile: configuration.authorityFile)
+    settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
+    do throws(HTTPUpstreamError) {
+      let upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: group)
+      return [SearchTool(upstream, path: path)]
+    } catch {
+      throw FatalError("search-url: \(error)", cause: error)
+    }
+  }
+
+  private static func clients(
+    _ configuration: AgentConfiguration, _ proxies: ProxyRules?, _ group: any EventLoopGroup
+  ) throws(FatalError) -> [MCPClient] {
+    try configuration.remoteServers.map { server throws(FatalError) in
+      var server = server
+      server.authorityFile = configuration.authorityFile
+      let origin = server.address.origin
+      do throws(HTTPUpstreamError) {
+        return try MCPClient(
+          server, proxy: proxies?.proxy(forHost: origin.host, port: origin.port),
+          eventLoopGroup: group)
+      } catch {
+        throw FatalError("mcp-servers: \(server.name): \(error)", cause: error)
+      }
+    }
+  }
+}

@@ -1,0 +1,77 @@
+import Agent
+import Core
+import LLMProtocols
+import WebTools
+
+/// One agent response, together with the browser session that lasts as long as it does.
+struct AgentRun: EventSource {
+  let agent: Agent
+  let browser: BrowserVisit?
+  let request: ChatCompletionRequest
+  /// Keeps the request counted in the byte budget, because every round sends it again.
+  let bodyReservation: ByteBudget.Reservation?
+  let owner: String
+  let model: ProviderModel
+  let tokens = SpentTokens()
+
+  var usage: UsageMeter.Reading { tokens.reading }
+
+  mutating func run(
+    to sink: inout some EventSink, willFinish: (UsageMeter.Reading) async -> Void
+  ) async throws -> APIError? {
+    var output = StreamedOutput(sink: sink)
+    defer { sink = output.sink }
+    do {
+      try await generate(to: &output)
+    } catch let error as APIError where !output.sink.isUnsent {
+      await willFinish(usage)
+      try await output.sink.send(failure: [ServerSentEvent(data: error.error.encoded)])
+      return error
+    }
+    await willFinish(usage)
+    try await output.sink.send([ServerSentEvent(data: ChunkEncoder.done)])
+    return nil
+  }
+
+  /// Runs the agent to its end and returns the encoded chat completion.
+  func collect() async throws -> [UInt8] {
+    var output = CollectedOutput()
+    try await generate(to: &output)
+    return output.completion.encoded
+  }
+
+  private func generate(to output: inout some AgentAudience) async throws {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      if let browser { group.addTask { await browser.run() } }
+      defer { group.cancelAll() }
+      try await agent.answer(
+        request, of: owner, by: model, called: model.call.model ?? "", to: &output, spent: tokens)
+    }
+  }
+}
+
+/// Forwards chunks as events, except `[DONE]`, which must wait until usage is settled.
+private struct StreamedOutput<Sink: EventSink>: AgentAudience {
+  var sink: Sink
+
+  mutating func send(_ data: [UInt8]) async throws {
+    if data == ChunkEncoder.done { return }
+    try await sink.send([ServerSentEvent(data: data)])
+  }
+
+  mutating func tell(progress: String) async throws { try await sink.send(comment: progress) }
+}
+
+/// Accumulates chunks into one chat completion.
+private struct CollectedOutput: AgentAudience {
+  var completion = CompletionAccumulator()
+
+  mutating func send(_ data: [UInt8]) async throws {
+    guard case .chunk(let chunk) = try ChatStreamPayload(parsing: data) else { return }
+    do { try completion.add(chunk) } catch {
+      throw APIError.badGateway("The response cannot be assembled: \(error).")
+    }
+  }
+
+  mutating func tell(progress: String) async throws {}
+}

@@ -1,0 +1,212 @@
+import Redis
+
+/// The rules of `Circuit` in one atomic step each, by the clock of the server.
+///
+/// KEYS of all scripts: the circuit (hash: `epoch`, `openedAt` and `probe` in milliseconds or empty,
+/// `failures` as times, `calls` as `slot:total:slow`), and the latencies (hash: for each kind of
+/// calls the number of its last use and its values; `uses` counts them). Both go away by themselves
+/// two days after the last change, which is longer than anything in them counts.
+///
+/// ARGV of all scripts: the time in milliseconds, empty for the server's own (only tests give one);
+/// for how long it is open; the lease of a probe; then those of the script.
+///
+/// All return {verdict, era, state, wait}: `Circuit/Reply`.
+enum RedisCircuitScripts {
+  /// - `keepRenewing(field, value, …)` writes what is known, and what else is given.
+  /// - `change(at)` opens the circuit at this time, or closes it.
+  static let prelude = """
+    local now = tonumber(ARGV[1])
+    if not now then
+      local time = redis.call('TIME')
+      now = time[1] * 1000 + math.floor(time[2] / 1000)
+    end
+    local openDuration, leaseDuration = tonumber(ARGV[2]), tonumber(ARGV[3])
+    local known = redis.call('HMGET', KEYS[1], 'era', 'opened', 'probe')
+    local epoch, opened, probe =
+      tonumber(known[1] or '') or 0, tonumber(known[2] or ''), tonumber(known[3] or '')
+    local ttl = 172800000
+    local function text(number) return number and string.format('%.0f', number) or '' end
+    local function save(...)
+      redis.call(
+        'HSET', KEYS[1], 'era', text(epoch), 'opened', text(opened), 'probe', text(probe), ...)
+      redis.call('PEXPIRE', KEYS[1], ttl)
+    end
+    local function nextEpoch() epoch = math.max(epoch + 1, now) end
+    local function transition(at)
+      nextEpoch()
+      opened, probe = at, nil
+      save('failures', '', 'calls', '')
+    end
+    local function reply(verdict)
+      if not opened then return {verdict, epoch, 0, 0} end
+      local wait = math.min(opened, now) + openDuration - now
+      if wait > 0 then return {verdict, epoch, 2, wait} end
+      local lease = probe and math.min(probe, now + leaseDuration) - now or 0
+      return {verdict, epoch, 1, math.max(lease, 0)}
+    end
+
+    """
+
+  /// - `middles(values)`: the median, and the median absolute deviation.
+  /// - `classify()` is `LatencyTable/classify(_:of:_:)`: nil, if too few are known.
+  /// - `count(isSlow)` is `CallWindow/count(isSlow:at:slotMilliseconds:)`: the new text, and the totals.
+  static let statistics = """
+    local minimum = tonumber(ARGV[10])
+
+    local function medianAndDeviation(values)
+      local sorted = {unpack(values)}
+      table.sort(sorted)
+      local half = math.floor((#sorted + 1) / 2)
+      local median, distance = sorted[half], 0
+      -- From the median outwards, so that the distances come in order without another sort.
+      local low, high = half, half + 1
+      for _ = 1, half do
+        local left = sorted[low] and median - sorted[low]
+        local right = sorted[high] and sorted[high] - median
+        if left and (not right or left <= right) then
+          distance, low = left, low - 1
+        else
+          distance, high = right, high + 1
+        end
+      end
+      return median, distance
+    end
+
+    local function evictOldest()
+      local oldest, least = nil, math.huge
+      local all = redis.call('HGETALL', KEYS[2])
+      for index = 1, #all, 2 do
+        if all[index] ~= 'uses' then
+          local used = tonumber(string.match(all[index + 1], '^%d+') or '0')
+          if used < least then oldest, least = all[index], used end
+        end
+      end
+      if oldest then redis.call('HDEL', KEYS[2], oldest) end
+    end
+
+    local function classify()
+      local uses = redis.call('HINCRBY', KEYS[2], 'uses', 1)
+      local field = 'kind ' .. ARGV[15]
+      local entry = redis.call('HGET', KEYS[2], field)
+      if not entry and redis.call('HLEN', KEYS[2]) - 1 >= tonumber(ARGV[14]) then evictOldest() end
+      local afterFirst = '^%d+ (.*)$'
+      local texts, values = string.match(entry or '', afterFirst) or '', {}
+      for value in string.gmatch(texts, '%d+') do values[#values + 1] = tonumber(value) end
+      local latency, isSlow = tonumber(ARGV[16]), nil
+      if #values > 0 and #values >= minimum then
+        local median, deviation = medianAndDeviation(values)
+        local unit = math.max(1.4826 * deviation, 0.1 * median, 1)
+        local limit = math.min(median + tonumber(ARGV[12]) * unit, 3600000)
+        isSlow = latency > limit
+        if isSlow then latency = math.floor(limit) end
+      end
+      texts = texts == '' and text(latency) or texts .. ' ' .. text(latency)
+      for _ = tonumber(ARGV[13]), #values do texts = string.match(texts, afterFirst) or '' end
+      redis.call('HSET', KEYS[2], field, text(uses) .. ' ' .. texts)
+      redis.call('PEXPIRE', KEYS[2], ttl)
+      return isSlow
+    end
+
+    local function count(isSlow)
+      local current = math.floor(now / tonumber(ARGV[8]))
+      local known = redis.call('HGET', KEYS[1], 'calls') or ''
+      known = known .. ' ' .. text(current) .. ':1:' .. (isSlow and 1 or 0)
+      local slots, total, slow = {}, 0, 0
+      for index, calls, slowCalls in string.gmatch(known, '(%d+):(%d+):(%d+)') do
+        index, calls, slowCalls = tonumber(index), tonumber(calls), tonumber(slowCalls)
+        if index > current - tonumber(ARGV[9]) then
+          index = math.min(index, current)
+          total, slow = total + calls, slow + slowCalls
+          local last = slots[#slots]
+          if last and last[1] == index then
+            last[2], last[3] = last[2] + calls, last[3] + slowCalls
+          else
+            slots[#slots + 1] = {index, calls, slowCalls}
+          end
+        end
+      end
+      local texts = {}
+      for index, slot in ipairs(slots) do
+        texts[index] = text(slot[1]) .. ':' .. text(slot[2]) .. ':' .. text(slot[3])
+      end
+      return table.concat(texts, ' '), total, slow
+    end
+
+    """
+
+  /// A closed circuit lets calls through without a write.
+  static let admit = RedisScript(
+    name: "admit",
+    source: prelude + """
+      if not opened then return reply(1) end
+      local latest = now + leaseDuration
+      if opened > now or (probe and probe > latest) then
+        opened = math.min(opened, now)
+        probe = probe and math.min(probe, latest)
+        save()
+      end
+      local status = reply(0)
+      if status[4] > 0 then return status end
+      nextEpoch()
+      probe = latest
+      save()
+      return reply(2)
+      """)
+
+  /// ARGV: era.
+  static let renew = RedisScript(
+    name: "renew",
+    source: prelude + """
+      if not (opened and probe and epoch == tonumber(ARGV[4])) then return reply(0) end
+      probe = now + leaseDuration
+      save()
+      return reply(1)
+      """)
+
+  static let currentState = RedisScript(name: "look", source: prelude + "return answer(0)")
+
+  /// ARGV: era, `success`, `failure` or `abandoned`; then of the rules: length of the window, failures
+  /// that open, length of a slot, number of slots, samples at least, share and score of slow calls,
+  /// samples and kinds at most; of a success its kind and its latency in milliseconds.
+  static let report = RedisScript(
+    name: "settle",
+    source: prelude + RedisCircuitScripts.statistics + """
+      if epoch ~= tonumber(ARGV[4]) or (opened and not probe) then return reply(0) end
+      local outcome = ARGV[5]
+      if opened then
+        if outcome == 'success' then
+          classify()
+          transition(nil)
+        elseif outcome == 'failure' then
+          transition(now)
+        else
+          nextEpoch()
+          probe = nil
+          save()
+        end
+      elseif outcome == 'failure' then
+        local times = {}
+        for time in string.gmatch(redis.call('HGET', KEYS[1], 'failures') or '', '%d+') do
+          time = math.min(tonumber(time), now)
+          if time > now - tonumber(ARGV[6]) then times[#times + 1] = text(time) end
+        end
+        times[#times + 1] = text(now)
+        if #times >= tonumber(ARGV[7]) then
+          transition(now)
+        else
+          save('failures', table.concat(times, ' '))
+        end
+      elseif outcome == 'success' then
+        local isSlow = classify()
+        if isSlow ~= nil then
+          local calls, total, slow = count(isSlow)
+          if total >= minimum and slow > tonumber(ARGV[11]) * total then
+            transition(now)
+          else
+            save('calls', calls)
+          end
+        end
+      end
+      return reply(1)
+      """)
+}

@@ -1,0 +1,80 @@
+import Core
+import LLMProtocols
+import NIOHTTP1
+import ServiceKit
+
+/// Identifies the caller by the service mesh's user header or by an API key.
+struct AuthenticationMiddleware: Middleware {
+  /// The mesh in front of the gateway must set this header and strip it from client requests.
+  private static let userHeader = "x-auth-request-user"
+  private static let maximumNameBytes = 256
+
+  let trustsUserHeader: Bool
+  let keys: ReloadingFile<APIKeys>?
+  let allowsAnonymous: Bool
+  /// Whether to reject requests with an `Origin` header. Without authentication, any web page could
+  /// otherwise use a gateway on its visitor's machine (CSRF).
+  let rejectsBrowserOrigins: Bool
+
+  func handle(_ context: RequestContext, next: (RequestContext) async throws -> Void) async throws {
+    var context = context
+    context.caller = try caller(
+      of: context.endpoint == .realtime
+        ? RealtimeSubprotocols.credentials(context.headers) : context.headers)
+    context.log.user = context.caller.name
+    try await next(context)
+  }
+
+  private func caller(of headers: HTTPHeaders) throws(APIError) -> Caller {
+    if trustsUserHeader, let user = try meshUser(headers) { return user }
+    guard let keys else {
+      guard !rejectsBrowserOrigins || !headers.contains(name: "origin") else {
+        throw .forbidden(
+          "Cross-origin requests are not allowed: start the server with keys, or --allow-anonymous."
+        )
+      }
+      guard allowsAnonymous else {
+        throw .unauthenticated("The service mesh did not identify the user.")
+      }
+      return .anonymous
+    }
+    guard let key = Self.apiKey(headers) else {
+      guard allowsAnonymous else {
+        throw .unauthenticated("An API key is required: Authorization: Bearer KEY.")
+      }
+      return .anonymous
+    }
+    // Reload on a miss, so that a key works as soon as it is added to the file.
+    guard let entry = keys.value.find(key) ?? (keys.refresh() ? keys.value.find(key) : nil) else {
+      throw .unauthenticated("The API key is unknown.")
+    }
+    guard !entry.isExpired(at: HTTPDate.now) else {
+      throw .unauthenticated("The API key has expired.")
+    }
+    return Caller(
+      name: entry.owner, budgetKey: entry.budgetKey, models: entry.models,
+      tokenLimit: entry.tokenLimit)
+  }
+
+  private func meshUser(_ headers: HTTPHeaders) throws(APIError) -> Caller? {
+    let names = headers[Self.userHeader]
+    guard let name = names.first, !name.isEmpty || names.count > 1 else { return nil }
+    guard names.count == 1 else {
+      throw .invalidRequest("X-Auth-Request-User appears more than once.")
+    }
+    guard name.utf8.count <= Self.maximumNameBytes else {
+      throw .invalidRequest("X-Auth-Request-User is longer than \(Self.maximumNameBytes) bytes.")
+    }
+    return Caller(name: name, budgetKey: "user:\(name)")
+  }
+
+  /// Reads the key from the headers that OpenAI, Anthropic and Azure clients use.
+  private static func apiKey(_ headers: HTTPHeaders) -> String? {
+    if let header = headers.first(name: "authorization") {
+      let parts = header.split(separator: " ", maxSplits: 1)
+      guard parts.count == 2, parts[0].lowercased() == "bearer" else { return nil }
+      return String(parts[1].drop { $0 == " " })
+    }
+    return headers.first(name: "x-api-key") ?? headers.first(name: "api-key")
+  }
+}

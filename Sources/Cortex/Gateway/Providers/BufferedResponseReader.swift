@@ -1,0 +1,50 @@
+import Core
+import HTTPClient
+import LLMProtocols
+import NIOCore
+
+/// Reads provider responses into memory, and limits how many large ones are there at once.
+///
+/// Embeddings and images can be tens of megabytes each, and hundreds can arrive together.
+final class BufferedResponseReader: Sendable {
+  /// Larger responses fail with status 502.
+  static let maximumBytes = 64 << 20
+  /// Larger responses wait for a slot.
+  private static let smallResponseBytes = 1 << 20
+
+  private let freeSlots: Observed<Int>
+
+  /// - Parameter totalBytes: The memory for all large responses together.
+  init(totalBytes: Int) { freeSlots = Observed(max(1, totalBytes / Self.maximumBytes)) }
+
+  /// Reads the whole body and calls `process`. The slot is held until `process` returns.
+  func read<Result>(
+    _ response: HTTPUpstreamResponse, _ process: (ByteBuffer) async throws -> Result
+  ) async throws -> Result {
+    var body = ByteBuffer()
+    var hasSlot = false
+    defer { if hasSlot { freeSlots.update { $0 += 1 } } }
+    while var chunk = try await response.next() {
+      let length = body.readableBytes + chunk.readableBytes
+      guard length <= Self.maximumBytes else {
+        response.close()
+        throw APIError.badGateway("The provider's response is too large.")
+      }
+      if length > Self.smallResponseBytes, !hasSlot {
+        try await acquireSlot()
+        hasSlot = true
+      }
+      if body.readableBytes == 0 { body = chunk } else { body.writeBuffer(&chunk) }
+    }
+    return try await process(body)
+  }
+
+  private func acquireSlot() async throws {
+    let tryAcquire: @Sendable (inout Int) -> Bool = { free in
+      guard free > 0 else { return false }
+      free -= 1
+      return true
+    }
+    while !freeSlots.update(tryAcquire) { _ = try await freeSlots.first { $0 > 0 ? $0 : nil } }
+  }
+}

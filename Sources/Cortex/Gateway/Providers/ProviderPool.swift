@@ -1,0 +1,195 @@
+import HTTPClient
+import LLMProtocols
+import NIOCore
+import NIOHTTP1
+import OTLP
+import Synchronization
+
+/// Sends requests to the providers in their configured order, with failover and retries.
+final class ProviderPool: Sendable {
+  private let providers: [Provider]
+  private let monitor: ProviderMonitor
+  private let tracing: RequestTracing
+  private let retryBudget = Mutex(RetryBudget(now: monotonicTime()))
+
+  init(_ providers: [Provider], monitor: ProviderMonitor, tracing: RequestTracing) {
+    self.providers = providers
+    self.monitor = monitor
+    self.tracing = tracing
+  }
+
+  /// Whether the model affects where a request goes or how it is written.
+  var routesByModel: Bool {
+    providers.count > 1
+      || providers.contains { !$0.configuration.names.isEmpty || $0.configuration.style == .azure }
+  }
+
+  /// Returns the providers that serve a model, or throws a 404 if there are none.
+  func candidates(for model: String?) throws(APIError) -> [Provider] {
+    let candidates = providers.filter { $0.configuration.serves(model) }
+    guard !candidates.isEmpty else { throw .modelNotFound(model ?? "") }
+    return candidates
+  }
+
+  /// Returns the client's headers that a provider may see, plus the current trace context.
+  func headers(forwarding clientHeaders: HTTPHeaders) -> HTTPHeaders {
+    var headers = ForwardedHeaders.toProvider(clientHeaders)
+    tracing.inject(into: &headers)
+    return headers
+  }
+
+  /// Tries each candidate until one gives a final response. If all fail, waits and starts over, as
+  /// far as the retry budget allows.
+  ///
+  /// A request is repeated only before any output has reached the client: when a provider is
+  /// unreachable, closes the connection without a response, or is overloaded.
+  ///
+  /// - Parameter body: Returns the body, given a provider's name for the model.
+  func send(
+    _ call: ProviderCall, headers: HTTPHeaders,
+    body: (_ model: String?) async throws(APIError) -> ByteBuffer?
+  ) async throws -> ProviderReply {
+    let candidates = try candidates(for: call.model)
+    retryBudget.withLock { $0.callBegan(at: monotonicTime()) }
+    var number = 1
+    while true {
+      let attempt = try await attempt(call, headers, candidates, body)
+      guard call.allowsRetries, let retryAfter = attempt.minimumRetryDelay(call.endpoint),
+        let delay = retryBudget.withLock({
+          $0.delay(afterAttempt: number, retryAfter: retryAfter, at: monotonicTime())
+        })
+      else { return try attempt.result() }
+      monitor.recordRetry()
+      attempt.close()
+      try await Task.sleep(for: delay)
+      number += 1
+    }
+  }
+
+  /// Like `send(_:headers:body:)` for JSON, which is encoded off the event loop if it is large.
+  func sendJSON(
+    _ call: ProviderCall, headers: HTTPHeaders, byteCount: Int,
+    body: (_ model: String?) throws(APIError) -> [UInt8]
+  ) async throws -> ProviderReply {
+    var headers = headers
+    headers.replaceOrAdd(name: "Content-Type", value: "application/json")
+    return try await send(call, headers: headers) { model throws(APIError) in
+      try await CPUOffload.run(byteCount: byteCount) { () throws(APIError) in
+        ByteBuffer(bytes: try body(model))
+      }
+    }
+  }
+
+  /// Streams a body to the first candidate. There is no failover, because it can be read only once.
+  func send(
+    _ call: ProviderCall, headers: HTTPHeaders, length: Int?, from source: any HTTPUpstreamSource
+  ) async throws -> ProviderReply {
+    try await send(
+      call, to: candidates(for: call.model)[0], headers, .stream(length: length), source)
+  }
+
+  /// Fails all current and future requests.
+  func abort() {
+    for provider in providers { provider.abort() }
+  }
+
+  private func attempt(
+    _ call: ProviderCall, _ headers: HTTPHeaders, _ candidates: [Provider],
+    _ body: (String?) async throws(APIError) -> ByteBuffer?
+  ) async throws(APIError) -> Attempt {
+    var attempt = Attempt()
+    for provider in candidates {
+      let isLast = provider === candidates.last
+      let content = try await body(provider.upstreamName(of: call.model))
+      do throws(HTTPUpstreamError) {
+        let reply = try await send(
+          call, to: provider, headers, content.map { .bytes([$0]) } ?? .none)
+        let isFinal = !Self.allowsFailover(reply.response.status, call.endpoint)
+        attempt.record(reply, isFinal: isFinal)
+        if isLast || isFinal { break }
+        monitor.recordFailover(from: provider.name, reason: "\(reply.response.status)")
+      } catch {
+        attempt.record(error)
+        let isSafeToRepeat = !error.mayHaveRun || call.endpoint.isRepeatable
+        if isLast || error.kind == .cancelled || !isSafeToRepeat { break }
+        monitor.recordFailover(from: provider.name, reason: "\(error.kind)", error: error)
+      }
+    }
+    return attempt
+  }
+
+  private func send(
+    _ call: ProviderCall, to provider: Provider, _ headers: HTTPHeaders,
+    _ body: HTTPUpstreamRequest.Body, _ source: (any HTTPUpstreamSource)? = nil
+  ) async throws(HTTPUpstreamError) -> ProviderReply {
+    do throws(HTTPUpstreamError) {
+      let response = try await provider.send(call, headers: headers, body: body, from: source)
+      monitor.record(response, of: provider.name)
+      return ProviderReply(response, from: provider, model: call.model)
+    } catch {
+      monitor.record(error, of: provider.name)
+      throw error
+    }
+  }
+
+  private static func allowsFailover(_ status: Int, _ endpoint: Endpoint) -> Bool {
+    switch status {
+    // The provider did nothing: it rejected the gateway's key, or it is overloaded.
+    case 401, 429, 503, 529: true
+    case 500, 502, 504: endpoint.isRepeatable
+    default: false
+    }
+  }
+}
+
+/// The outcome of one pass over the candidates.
+private struct Attempt {
+  /// The outcome at the last provider tried, which decides whether to retry.
+  private var last: Result<HTTPUpstreamResponse, HTTPUpstreamError>?
+  /// The response that is most useful to the client so far. All others are closed.
+  private var best: ProviderReply?
+
+  /// - Parameter isFinal: Whether the response ends the failover, and so replaces all earlier ones.
+  mutating func record(_ reply: ProviderReply, isFinal: Bool) {
+    last = .success(reply.response)
+    if let best, !isFinal, Self.rank(best) > Self.rank(reply) {
+      reply.response.close()
+    } else {
+      close()
+      best = reply
+    }
+  }
+
+  mutating func record(_ error: HTTPUpstreamError) { last = .failure(error) }
+
+  /// The delay that the provider asks for, or `nil` if the outcome does not allow a retry.
+  func minimumRetryDelay(_ endpoint: Endpoint) -> Duration? {
+    switch last {
+    case .success(let response)
+    where endpoint.isRepeatable && [502, 503, 529].contains(response.status):
+      response.retryAfter ?? .zero
+    case .failure(let error) where !error.mayHaveRun && error.kind == .notConnected: Duration.zero
+    default: nil
+    }
+  }
+
+  func result() throws -> ProviderReply {
+    if case .failure(let error) = last, best == nil || error.kind == .cancelled {
+      close()
+      throw error
+    }
+    guard let best else { throw APIError.internal() }
+    return best
+  }
+
+  func close() { best?.response.close() }
+
+  /// How much an error status tells the client about what to do next.
+  private static func rank(_ reply: ProviderReply) -> Int {
+    switch reply.response.status {
+    case 429: 2
+    case 503, 529: 1
+    default: 0
+    }
+  }
+}

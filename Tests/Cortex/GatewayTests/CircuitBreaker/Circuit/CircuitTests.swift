@@ -1,0 +1,183 @@
+import Testing
+
+@testable import Gateway
+
+@Suite final class CircuitTests {
+  private static let kind = CallKind(model: "m", effort: "high")
+
+  /// With the rules of the specification, at 1000 s.
+  private var circuit = Circuit()
+  private var now: Int64 = 1_000_000
+
+  private func call(_ outcome: Circuit.Outcome) -> Circuit.Reply {
+    apply(.report(epoch: apply(.admit).epoch, outcome))
+  }
+
+  private func fail(times: Int) { for _ in 0..<times { _ = call(.failure) } }
+
+  private func succeed(_ milliseconds: Int, times: Int = 1) {
+    for _ in 0..<times { _ = call(.success(Self.kind, latency: .milliseconds(milliseconds))) }
+  }
+
+  private func apply(_ command: Circuit.Command) -> Circuit.Reply {
+    circuit.apply(command, at: now)
+  }
+
+  private var state: Circuit.State { apply(.currentState).state }
+
+  @Test func opensAtTheThirdFailure() {
+    fail(times: 2)
+    #expect(state == .closed)
+    #expect(call(.failure).state == .open)
+    #expect(apply(.admit).verdict == .rejected)
+  }
+
+  @Test func failuresOutOfTheWindowDoNotCount() {
+    fail(times: 2)
+    now += 119_999
+    succeed(100)
+    fail(times: 1)
+    #expect(state == .open)
+
+    circuit = Circuit()
+    fail(times: 2)
+    now += 120_000
+    fail(times: 2)
+    #expect(state == .closed)
+  }
+
+  @Test func isHalfOpenAfterAMinuteWithOneProbe() {
+    fail(times: 3)
+    now += 59_999
+    #expect(state == .open)
+    let refusal = apply(.admit)
+    #expect(refusal.verdict == .rejected && refusal.wait == 1)
+    now += 1
+    #expect(state == .halfOpen)
+    #expect(apply(.admit).verdict == .probe)
+    #expect(apply(.admit).verdict == .rejected)
+    #expect(state == .halfOpen)
+  }
+
+  @Test func theProbesSuccessCloses() {
+    fail(times: 3)
+    now += 60_000
+    succeed(100)
+    #expect(state == .closed)
+    #expect(apply(.admit).verdict == .accepted)
+    // What was before is forgotten.
+    fail(times: 2)
+    #expect(state == .closed)
+  }
+
+  @Test func theProbesFailureOpensForTheFullTime() {
+    fail(times: 3)
+    now += 70_000
+    fail(times: 1)
+    now += 59_999
+    #expect(state == .open)
+    now += 1
+    #expect(apply(.admit).verdict == .probe)
+  }
+
+  @Test func anAbandonedProbeGivesItsPlaceBack() {
+    fail(times: 3)
+    now += 60_000
+    let probe = apply(.admit)
+    #expect(apply(.report(epoch: probe.epoch, .abandoned)).state == .halfOpen)
+    #expect(apply(.report(epoch: probe.epoch, .failure)).verdict == .rejected)
+    #expect(apply(.admit).verdict == .probe)
+  }
+
+  @Test func aProbeThatIsSilentLosesItsPlace() {
+    fail(times: 3)
+    now += 60_000
+    let dead = apply(.admit)
+    now += 29_999
+    #expect(apply(.admit).verdict == .rejected)
+    now += 1
+    #expect(apply(.admit).verdict == .probe)
+    #expect(apply(.renew(epoch: dead.epoch)).verdict == .rejected)
+    let late = apply(
+      .report(epoch: dead.epoch, .success(Self.kind, latency: .seconds(90))))
+    #expect(late.verdict == .rejected && late.state == .halfOpen)
+  }
+
+  @Test func aRenewedProbeKeepsItsPlace() {
+    fail(times: 3)
+    now += 60_000
+    let probe = apply(.admit)
+    for _ in 0..<20 {
+      now += 29_000
+      #expect(apply(.renew(epoch: probe.epoch)).verdict == .accepted)
+      #expect(apply(.admit).verdict == .rejected)
+    }
+    #expect(apply(.report(epoch: probe.epoch, .failure)).state == .open)
+  }
+
+  @Test func callsOfBeforeHaveNoSay() {
+    let early = apply(.admit)
+    fail(times: 3)
+    let success = Circuit.Outcome.success(Self.kind, latency: .zero)
+    #expect(apply(.report(epoch: early.epoch, success)).state == .open)
+    now += 60_000
+    #expect(apply(.report(epoch: early.epoch, success)).state == .halfOpen)
+    succeed(100)
+    for _ in 0..<3 {
+      #expect(apply(.report(epoch: early.epoch, .failure)).state == .closed)
+    }
+  }
+
+  @Test func opensWhenMoreThanHalfTheCallsAreSlow() {
+    succeed(100, times: 20)
+    // Ten of them could be judged, and none was slow.
+    succeed(1000, times: 10)
+    #expect(state == .closed)
+    succeed(1000)
+    #expect(state == .open)
+  }
+
+  @Test func fewCallsAreNoShare() {
+    succeed(100, times: 10)
+    succeed(1000, times: 9)
+    #expect(state == .closed)
+    succeed(1000)
+    #expect(state == .open)
+  }
+
+  @Test func slowCallsOutOfTheWindowDoNotCount() {
+    succeed(100, times: 10)
+    succeed(1000, times: 9)
+    now += 120_000
+    succeed(1000, times: 5)
+    #expect(state == .closed)
+  }
+
+  @Test func aClockThatIsSetBackProlongsNothing() {
+    fail(times: 3)
+    now -= 500_000
+    #expect(apply(.admit).wait == 60_000)
+    now += 60_000
+    #expect(apply(.admit).verdict == .probe)
+    now -= 100_000
+    #expect(apply(.admit).verdict == .rejected)
+    now += 60_000
+    #expect(apply(.admit).verdict == .probe)
+  }
+
+  @Test func theStatesAreTheNumbersOfTheMetric() {
+    #expect(Circuit.State.closed.rawValue == 0)
+    #expect(Circuit.State.halfOpen.rawValue == 1)
+    #expect(Circuit.State.open.rawValue == 2)
+  }
+
+  @Test func saysWhatIsWrongWithRules() {
+    var configuration = CircuitConfiguration()
+    configuration.failureThreshold = 0
+    configuration.window = .zero
+    configuration.slowShare = 1
+    configuration.slowScore = .nan
+    circuit = Circuit(configuration)
+    #expect(apply(.report(epoch: 0, .failure)).state == .open)
+  }
+}

@@ -1,0 +1,37 @@
+import Core
+import Synchronization
+
+@testable import Gateway
+
+/// A shared circuit in memory, which a test can take away.
+final class MemoryCircuitStore: CircuitStore {
+  private struct State {
+    var circuit: Circuit
+    var failure: CircuitStoreError.Kind?
+  }
+
+  let time: FakeClock
+  let commands = Observed<[Circuit.Command]>([])
+  private let state: Mutex<State>
+
+  init(_ configuration: CircuitConfiguration = CircuitConfiguration(), time: FakeClock) {
+    self.time = time
+    state = Mutex(State(circuit: Circuit(configuration)))
+  }
+
+  /// From now on each question fails so; nil: it is back.
+  func fail(_ kind: CircuitStoreError.Kind?) { state.withLock { $0.failure = kind } }
+
+  func apply(
+    _ command: Circuit.Command, _ configuration: CircuitConfiguration, timeout: Duration
+  ) async throws(CircuitStoreError) -> Circuit.Reply {
+    commands.update { $0.append(command) }
+    let now = time.now.millisecondsRoundedDown
+    let reply = state.withLock { state in
+      state.failure == nil ? state.circuit.apply(command, at: now) : nil
+    }
+    if let reply { return reply }
+    throw CircuitStoreError(
+      kind: state.withLock { $0.failure } ?? .unavailable, message: "injected failure")
+  }
+}

@@ -1,0 +1,153 @@
+import LLMProtocols
+import Testing
+
+@testable import Gateway
+
+@Suite struct EventTranslatorTests {
+  private static func chunk(_ content: String) -> String {
+    #"{"id":"c","created":1,"model":"m","choices":[{"index":0,"delta":{"content":"\#(content)"}}]}"#
+  }
+
+  private static let usage =
+    #"{"id":"c","created":1,"model":"m","choices":[],"usage":{"prompt_tokens":3,"completion_tokens":2}}"#
+
+  private func run(
+    _ events: some EventTranslator, _ data: [String]
+  ) -> (texts: [String], events: any EventTranslator) {
+    var events = events
+    var output: [ServerSentEvent] = []
+    for text in data {
+      let isTaken = events.translate(ServerSentEvent(data: text), into: &output)
+      #expect(isTaken)
+    }
+    return (output.map { String(decoding: $0.data, as: UTF8.self) }, events)
+  }
+
+  @Test func usageIsCountedAndHiddenFromThoseWhoDidNotAsk() {
+    let sent = [Self.chunk("a"), Self.chunk("b"), Self.usage, "[DONE]"]
+    let (hidden, events) = run(ChatEventTranslator(hidesUsage: true, model: nil), sent)
+    #expect(hidden == [sent[0], sent[1], sent[3]])
+    let reading = events.usage(promptTokens: 100)
+    #expect(reading.usage.input == 3 && reading.usage.output == 2 && !reading.isEstimate)
+    #expect(events.isFinished)
+    let (shown, _) = run(ChatEventTranslator(hidesUsage: false, model: nil), sent)
+    #expect(shown == sent)
+  }
+
+  @Test func modelsHaveTheClientsNames() {
+    let (texts, _) = run(ChatEventTranslator(hidesUsage: true, model: "mine"), [Self.chunk("a")])
+    #expect(texts == [Self.chunk("a").replacing(#""model":"m""#, with: #""model":"mine""#)])
+  }
+
+  @Test func withoutUsageItIsEstimated() {
+    let (_, events) = run(
+      ChatEventTranslator(hidesUsage: true, model: nil), [Self.chunk("a"), Self.chunk("b")])
+    let reading = events.usage(promptTokens: 7)
+    #expect(reading.isEstimate && reading.usage.input == 7 && reading.usage.output == 2)
+  }
+
+  @Test func aSketchOfAPictureCountsAsOne() {
+    let partialImage = #"{"type":"image_generation.partial_image","b64_json":"AAAA"}"#
+    func output(_ endpoint: Endpoint, _ data: [String]) -> Int {
+      run(PassthroughEventTranslator(for: endpoint), data).events.usage(promptTokens: 7).usage
+        .output
+    }
+    #expect(output(.images, []) == 0)
+    #expect(output(.images, [partialImage]) == MediaEstimate.imageTokens)
+    #expect(output(.other, [partialImage, partialImage]) == 2)
+    let done = #"{"usage":{"input_tokens":5,"output_tokens":9}}"#
+    #expect(output(.images, [partialImage, done]) == 9)
+  }
+
+  @Test func whatIsNoEventIsSaidToBe() {
+    var output: [ServerSentEvent] = []
+    var chat = ChatEventTranslator(hidesUsage: true, model: nil)
+    var responses = ResponsesEventTranslator()
+    for data in ["garbage", "[]", "{", "1"] {
+      let isChunk = chat.translate(ServerSentEvent(data: data), into: &output)
+      #expect(!isChunk)
+      let isResponse = responses.translate(ServerSentEvent(data: data), into: &output)
+      #expect(!isResponse)
+    }
+    #expect(output.isEmpty)
+  }
+
+  @Test func anEndIsNeeded() {
+    var output: [ServerSentEvent] = []
+    var chat = ChatEventTranslator(hidesUsage: true, model: nil)
+    let isComplete = chat.finish(into: &output)
+    #expect(!isComplete)
+    chat.fail(.truncatedStream, into: &output)
+    #expect(chat.isFinished)
+    #expect(output.count == 1)
+    #expect(String(decoding: output[0].data, as: UTF8.self).hasPrefix(#"{"error":{"message":"#))
+    var other = PassthroughEventTranslator(for: .other)
+    let isOtherComplete = other.finish(into: &output)
+    #expect(isOtherComplete)
+  }
+
+  @Test func errorsOfResponsesHaveTheNextNumber() {
+    var events = ResponsesEventTranslator()
+    var output: [ServerSentEvent] = []
+    let first = #"{"type":"response.created","sequence_number":4}"#
+    let isEvent = events.translate(
+      ServerSentEvent(name: "response.created", data: first), into: &output)
+    #expect(isEvent)
+    events.fail(.truncatedStream, into: &output)
+    #expect(output.map(\.name) == ["response.created", "error"])
+    #expect(String(decoding: output[1].data, as: UTF8.self).contains(#""sequence_number":5"#))
+  }
+
+  private static let message = MessagesResponse.Expectations(
+    id: "msg_1", model: "m", showsThinking: false, stopSequences: [], estimatedPromptTokens: 9,
+    toolNames: ToolNames())
+
+  @Test(arguments: [
+    (#""type":"invalid_request_error""#, true), (#""code":"context_length_exceeded""#, true),
+    (#""code":"invalid_prompt""#, true), (#""type":"BadRequestError","code":400"#, true),
+    (#""type":"invalid_request_error","code":"invalid_api_key""#, false),
+    (#""type":"server_error""#, false), (#""type":"invalid_request_error","code":429"#, false),
+  ])
+  func everyProtocolTellsWhoIsToBlame(fields: String, isRequest: Bool) {
+    let event = ServerSentEvent(data: Array(#"{"type":"error","error":{\#(fields)}}"#.utf8))
+    let all: [any EventTranslator] = [
+      ChatEventTranslator(hidesUsage: false, model: nil), ResponsesEventTranslator(),
+      MessagesEventTranslator(Self.message),
+    ]
+    for var events in all {
+      var output: [ServerSentEvent] = []
+      _ = events.translate(event, into: &output)
+      #expect(events.failure?.blamesRequest == isRequest, "\(type(of: events))")
+    }
+  }
+
+  @Test func aMessageThatBreaksOffHasFailed() {
+    var events = MessagesEventTranslator(Self.message)
+    var output: [ServerSentEvent] = []
+    let isPart = events.translate(ServerSentEvent(data: Self.chunk("a")), into: &output)
+    #expect(isPart && events.failure == nil)
+    let isComplete = events.finish(into: &output)
+    #expect(!isComplete && events.failure != nil && events.isFinished)
+    // The client is told once.
+    events.fail(.truncatedStream, into: &output)
+    #expect(output.count { $0.name == "error" } == 1)
+  }
+
+  @Test func chunksBecomeAMessage() {
+    var events = MessagesEventTranslator(Self.message)
+    var output: [ServerSentEvent] = []
+    let isMessage = events.finish(into: &output)
+    #expect(!isMessage)
+    let stop = #"{"id":"c","choices":[{"index":0,"delta":{},"finish_reason":"stop"}]}"#
+    for data in [Self.chunk("a"), stop, Self.usage, "[DONE]"] {
+      let isPart = events.translate(ServerSentEvent(data: data), into: &output)
+      #expect(isPart)
+    }
+    #expect(
+      output.map(\.name) == [
+        "message_start", "content_block_start", "content_block_delta", "content_block_stop",
+        "message_delta", "message_stop",
+      ])
+    #expect(events.isFinished)
+  }
+}

@@ -1,0 +1,29 @@
+import Testing
+
+@testable import Gateway
+
+@Suite struct UnattendedStreamsTests {
+  @Test func eachUserHasSomeOfThem() {
+    let streams = UnattendedStreams(.init(total: 3, perUser: 2))
+    let first = [streams.acquire("ada"), streams.acquire("ada"), streams.acquire("ada")]
+    #expect(first == [true, true, false])
+    let others = [streams.acquire("bob"), streams.acquire("cyd")]
+    #expect(others == [true, false])
+    streams.release("ada")
+    let later = [streams.acquire("cyd"), streams.acquire("cyd")]
+    #expect(later == [true, false])
+    for user in ["ada", "bob", "cyd"] { streams.release(user) }
+    #expect(streams.total == 0)
+  }
+
+  @Test func aStreamThatIsOverCountsNoMore() {
+    let feed = LiveFeed()
+    feed.finish()
+    let mayContinue = feed.disconnect {
+      Issue.record("it is not asked")
+      return false
+    }
+    #expect(mayContinue)
+    #expect(!feed.wasUnattended)
+  }
+}

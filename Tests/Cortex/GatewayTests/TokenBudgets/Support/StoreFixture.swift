@@ -1,0 +1,80 @@
+import Core
+import LocalServers
+import Redis
+import Testing
+
+@testable import Gateway
+
+/// A store whose time a test moves.
+struct StoreFixture: Sendable {
+  let store: any TokenBudgetStore
+  let time: FakeClock
+  /// The server behind it, if there is one, and where its clock is kept.
+  private let redis: RedisClient?
+  private let clockKey: String
+
+  init(memory configuration: MemoryTokenBudgetStore.Configuration = .init()) {
+    let time = FakeClock()
+    self.time = time
+    store = MemoryTokenBudgetStore(configuration: configuration) { time.now }
+    redis = nil
+    clockKey = ""
+  }
+
+  /// - Parameter name: of the test: what is in Redis is its own.
+  init(redis: RedisClient, name: String, maximumHolds: Int = 10_000) async throws {
+    time = FakeClock()
+    self.redis = redis
+    clockKey = "clock:\(name)"
+    var configuration = RedisTokenBudgetStore.Configuration()
+    configuration.keyPrefix = "\(name):"
+    configuration.timeout = .seconds(60)
+    configuration.maximumHolds = maximumHolds
+    store = RedisTokenBudgetStore(
+      clients: redis.lanes, configuration: configuration,
+      scripts: BudgetScripts(
+        clock: "local now = tonumber(redis.call('GET', '\(clockKey)'))\n"))
+    try await advance(by: .zero)
+  }
+
+  func advance(by duration: Duration) async throws {
+    time.advance(by: duration)
+    try await redis?.command("SET", clockKey, "\(time.now.millisecondsRoundedDown)")
+  }
+
+  // MARK: Shorter calls
+
+  func admit(
+    _ user: String = "ann", _ limit: TokenLimit, _ estimate: Int? = nil,
+    holdFor: Duration = .seconds(600)
+  ) async throws -> TokenAdmission {
+    try await store.admit(user, limit: limit, estimate: estimate, holdFor: holdFor)
+  }
+
+  /// Admits what has to be admitted.
+  func hold(
+    _ user: String = "ann", _ limit: TokenLimit, _ estimate: Int? = nil,
+    holdFor: Duration = .seconds(600), sourceLocation: SourceLocation = #_sourceLocation
+  ) async throws -> TokenReservation {
+    let admission = try await admit(user, limit, estimate, holdFor: holdFor)
+    return try #require(admission.reservation, sourceLocation: sourceLocation)
+  }
+
+  func settle(
+    _ reservation: TokenReservation, _ used: Int, keepFor: Duration? = nil
+  ) async throws -> TokenSettlement {
+    try await store.settle(reservation, used: used, keepFor: keepFor)
+  }
+
+  /// Has so many tokens used now.
+  @discardableResult
+  func use(
+    _ user: String = "ann", _ limit: TokenLimit, _ tokens: Int
+  ) async throws -> TokenSettlement {
+    try await settle(try await hold(user, limit, tokens), tokens)
+  }
+}
+
+extension TokenAdmission {
+  var refusal: TokenRefusal? { if case .refused(let refusal) = self { refusal } else { nil } }
+}
