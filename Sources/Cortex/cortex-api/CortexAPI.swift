@@ -6,11 +6,12 @@ struct Program {
   static func main() async { await CommandLineProgram.main(CortexAPI.self) }
 }
 
+/// The root command.
 struct CortexAPI: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "cortex-api",
-    abstract: "A gateway to models behind the OpenAI API: limits, accounting, resumable streams.",
-    discussion: "Without a subcommand it serves: `cortex-api serve --help` tells the options.",
-    version: CommandLineProgram.version, subcommands: [Serve.self, Ask.self],
+    abstract: "An LLM gateway with token budgets, usage accounting and resumable streams.",
+    discussion: "The default subcommand is serve. See `cortex-api serve --help` for its options.",
+    version: CommandLineProgram.version, subcommands: [Serve.self, Chat.self],
     defaultSubcommand: Serve.self)
 }

@@ -4,15 +4,16 @@ import NIOPosix
 import OTLP
 import ServiceKit
 
+/// The `serve` subcommand, which runs the gateway.
 struct Serve: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Serve the API in front of a provider of models (the default).")
+    abstract: "Run the gateway (the default).")
 
   @OptionGroup(title: "Serving") var options: GatewayOptions
   @OptionGroup var logging: LoggingOptions
 
   func run() async throws {
-    // Prompts may have megabytes.
+    // Prompts can be megabytes in size; do not let malloc keep that memory.
     LargeAllocations.returnToSystem()
     var reader = OptionReader()
     let configuration = options.resolve(&reader)

@@ -2,10 +2,11 @@ import HTTPClient
 import ServiceKit
 import WebTools
 
-/// As whom agents read pages of services; services without an account are read as any other page.
+/// The accounts with which agents read GitHub, Slack and Google Drive. A service without an account
+/// is fetched like any other website.
 struct AgentAccounts: Sendable {
   var github: Secret?
-  /// nil for the services themselves, as for the others.
+  /// Each site replaces the service's public address, if set.
   var githubSite: WebAddress?
   var slack: Secret?
   var slackSite: WebAddress?

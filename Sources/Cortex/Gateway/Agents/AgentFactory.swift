@@ -18,8 +18,8 @@ struct AgentFactory: Sendable {
   private let pageTools: @Sendable (BrowserVisit?) -> [any AgentTool]
   private let eventLoopGroup: any EventLoopGroup
 
-  /// - Parameter proxies: for everything on `https` that agents ask.
-  /// - Throws: if something that is configured cannot work.
+  /// - Parameter proxies: Applies to all of the agents' HTTPS requests.
+  /// - Throws: If the search URL or an MCP server is misconfigured.
   init(
     _ configuration: AgentConfiguration, proxies: ProxyRules?, blobs: any BlobStore,
     eventLoopGroup: any EventLoopGroup, logger: Logger

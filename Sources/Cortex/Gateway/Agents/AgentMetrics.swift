@@ -3,14 +3,14 @@ import CoreMetrics
 import Metrics
 import Synchronization
 
-/// What agents do, by tool.
+/// Records the duration and outcome of agents' tool calls.
 final class AgentMetrics: Sendable {
   private struct Key: Hashable {
     let tool: String
     let outcome: ToolReport.Outcome
   }
 
-  /// As many as there are tools: their names come from the configuration, and from servers that it names.
+  /// Bounded, because tool names come from the configuration and its MCP servers, not from clients.
   private let timers = Mutex<[Key: Timer]>([:])
 
   func count(_ report: ToolReport) {

@@ -4,8 +4,8 @@ import NIOCore
 import Redis
 import Synchronization
 
-/// What an agent keeps, where others may look: nothing in it can be read or recognised without the secret
-/// that it was written under.
+/// Encrypts an agent's cached values with AES-GCM. Both the key and the storage name derive from a
+/// secret, without which a value can be neither read nor identified.
 struct EncryptedAgentStore: AgentStore {
   let largest = 8 << 20
   let blobs: any BlobStore
@@ -40,26 +40,26 @@ struct EncryptedAgentStore: AgentStore {
   }
 }
 
-/// Where sealed values lie, by names that say nothing.
+/// Best-effort storage for encrypted values under opaque names.
 protocol BlobStore: Sendable {
   func read(_ name: String) async -> [UInt8]?
   func write(_ value: [UInt8], under name: String, for time: Duration) async
 }
 
-/// On Redis, for all replicas; the oldest values go when there are too many, so that they push no
-/// streams and budgets out of it. Without it nothing is kept, and agents do everything anew.
+/// Stores values in Redis, for all replicas. It evicts the oldest itself, so that they do not
+/// displace streams and budgets. While Redis is unavailable, every read is a miss.
 struct RedisBlobStore: BlobStore {
   private static let timeout = Duration.seconds(1)
-  /// In bytes: a value goes when so much has been written after it.
+  /// A value is evicted once this many bytes have been written after it.
   private static let limit = 32 << 20
 
-  /// KEYS: the value, and a sorted set of all values by the bytes written up to their ends. ARGV: the
-  /// value, its time to live in ms.
+  /// KEYS: the value, and a sorted set of all values scored by the cumulative bytes written. ARGV:
+  /// the value, and its TTL in milliseconds.
   private static let writeScript = RedisScript(
     name: "keep",
     source: """
       local before = redis.call('ZRANGE', KEYS[2], -1, -1, 'WITHSCORES')[2] or 0
-      -- With what Redis itself needs for a key.
+      -- Includes Redis's overhead per key.
       local written = before + #ARGV[1] + 256
       redis.call('SET', KEYS[1], ARGV[1], 'PX', ARGV[2])
       redis.call('ZADD', KEYS[2], written, KEYS[1])
@@ -90,7 +90,7 @@ struct RedisBlobStore: BlobStore {
   private func key(_ name: String) -> String { "cortex:agent:\(name)" }
 }
 
-/// In this process; the oldest values go when there are too many.
+/// Stores values in memory and evicts the oldest.
 final class MemoryBlobStore: BlobStore {
   private struct Entry {
     let value: [UInt8]
@@ -99,7 +99,7 @@ final class MemoryBlobStore: BlobStore {
 
   private struct Entries {
     var all: [String: Entry] = [:]
-    /// In the order in which they were written.
+    /// Oldest first.
     var names: [String] = []
     var bytes = 0
 
@@ -111,7 +111,7 @@ final class MemoryBlobStore: BlobStore {
   private let limit: Int
   private let entries = Mutex(Entries())
 
-  /// - Parameter limit: in bytes, all values together.
+  /// - Parameter limit: The total size of all values, in bytes.
   init(limit: Int = 64 << 20) { self.limit = limit }
 
   func read(_ name: String) async -> [UInt8]? {

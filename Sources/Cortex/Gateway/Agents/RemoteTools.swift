@@ -5,18 +5,17 @@ import ServiceLifecycle
 import Synchronization
 import WebTools
 
-/// The tools of remote servers, as far as those can be asked.
+/// Lists the tools of the configured MCP servers, skipping servers that are unavailable.
 final class RemoteTools: Service {
-  /// What nobody who waits for an answer has to wait for longer.
+  /// The longest that a request waits for a server's tool list.
   private static let timeout = Duration.seconds(5)
-  /// How long a server that did not answer is left alone.
+  /// How long a server is skipped after a failure.
   private static let cooldown = Duration.seconds(30)
 
   private let clients: [MCPClient]
   private let logger: Logger
-  /// Of servers, by their names.
+  /// Keyed by server name.
   private let lastFailures = Mutex<[String: ContinuousClock.Instant]>([:])
-  /// What was said of their tools.
   private let loggedWarnings = Mutex<Set<String>>([])
 
   init(_ clients: [MCPClient], logger: Logger) {
@@ -24,7 +23,7 @@ final class RemoteTools: Service {
     self.logger = logger
   }
 
-  /// Of all servers that answer now, in the order of the servers.
+  /// Returns the tools of all available servers, in configuration order.
   func tools() async -> [any AgentTool] {
     await withTaskGroup(of: (index: Int, tools: [MCPTool]).self) { group in
       for (index, client) in clients.enumerated() where isAvailable(client.server.name) {
@@ -36,7 +35,7 @@ final class RemoteTools: Service {
     }
   }
 
-  /// Ends the sessions when the process ends.
+  /// Waits for shutdown, and then closes the MCP sessions.
   func run() async throws {
     try? await gracefulShutdown()
     await withTaskGroup(of: Void.self) { group in
@@ -59,9 +58,9 @@ final class RemoteTools: Service {
       guard !Task.isCancelled else { return [] }
       lastFailures.withLock { $0[name] = .now }
       let reason =
-        error is DeadlinePassed ? "it does not answer within \(Self.timeout)" : "\(error)"
+        error is DeadlinePassed ? "no response within \(Self.timeout)" : "\(error)"
       logger.warning(
-        "Agents do without the tools of an MCP server",
+        "An MCP server is unavailable; its tools are not offered",
         metadata: ["server": "\(name)", "reason": "\(reason)"])
       return []
     }
@@ -69,7 +68,7 @@ final class RemoteTools: Service {
 
   private func logSkipped(_ leftOut: [String], of server: String) {
     let new = loggedWarnings.withLock { loggedWarnings in
-      // Nobody reads more than that, and servers can say something new each time.
+      // Bound the set, because a server can produce new warnings on every call.
       leftOut.filter {
         loggedWarnings.count < 1000 && loggedWarnings.insert("\(server): \($0)").inserted
       }

@@ -1,23 +1,20 @@
-/// The keys of a file: who may use the gateway, and for what.
+/// The contents of the API keys file: who may use the gateway, and with which limits.
 ///
-/// A JSON object with a list `keys`. Each entry has
-/// - `sha256`: the SHA-256 of the key's text in 64 hexadecimal digits, so that the file holds no
-///   secret (`printf %s "$KEY" | sha256sum`). Keys are random and long, 128 bits or more: for such
-///   a plain hash is enough, as nobody can try them all, which words of people would need a slow one
-///   for;
-/// - `owner`: who uses it;
-/// - `token_limit`, if this key has a budget of its own: tokens in each interval;
-/// - `models`, if not all are allowed: names, with a `*` at the end for all that begin so;
-/// - `expires`, if it does: a date, the last day on which it is valid, or a moment, both in UTC.
+/// The file is a JSON object with an array `keys`. Each entry has these fields:
+/// - `sha256`: The key's hash in hexadecimal (`printf %s "$KEY" | sha256sum`), so that the file
+///   holds no secret. A fast hash is enough because keys, unlike passwords, have at least 128
+///   random bits.
+/// - `owner`: The user's name.
+/// - `token_limit` (optional): Tokens per interval, in a budget for this key alone.
+/// - `models` (optional): The allowed models. A trailing `*` matches any suffix.
+/// - `expires` (optional): The last valid day, or a timestamp, in UTC.
 struct APIKeys: Sendable {
-  /// The most bytes of a file.
   static let maximumBytes = 8 << 20
-  /// The most entries.
   static let maximumKeys = 10_000
-  /// The most bytes of a key that is looked up.
+  /// Longer keys are rejected without hashing them.
   static let maximumKeyLength = 1024
 
-  /// In the order of the file.
+  /// The entries in file order.
   let all: [APIKey]
   private let byDigest: [SHA256Hash: APIKey]
 
@@ -26,29 +23,28 @@ struct APIKeys: Sendable {
     byDigest = [:]
   }
 
-  /// - Throws: all that is wrong with the file, which is then not used at all.
+  /// - Throws: Every problem in the file. No entry of an invalid file is used.
   init(parsing bytes: [UInt8]) throws(APIKeysError) {
     byDigest = try APIKeysReader.read(bytes)
     all = byDigest.values.sorted { $0.entry < $1.entry }
   }
 
-  /// The entry of a key that somebody brings, expired or not; nil: it is unknown.
+  /// Returns the entry for a key, even if it has expired.
   ///
-  /// How long it takes tells nothing about the keys of the file: what is compared are digests, and
-  /// who sends keys cannot choose their digests to come closer to one byte by byte.
+  /// The lookup leaks nothing through timing: it compares hashes, which an attacker cannot steer
+  /// toward a match byte by byte.
   func find(_ key: String) -> APIKey? {
     guard !key.isEmpty, key.utf8.count <= Self.maximumKeyLength else { return nil }
     return byDigest[SHA256Hash(of: key)]
   }
 }
 
-/// All that is wrong with a file of keys, in words that hold nothing of its secrets.
+/// The problems in an API keys file. The description never contains values from the file.
 struct APIKeysError: Error, Sendable, Hashable, CustomStringConvertible {
   struct Problem: Sendable, Hashable, CustomStringConvertible {
-    /// From 1; nil: the file as a whole.
+    /// The position of the entry, starting at 1; `nil` for the file as a whole.
     let entry: Int?
     let field: String?
-    /// What is wrong, or what is allowed.
     let message: String
 
     init(entry: Int? = nil, field: String? = nil, _ message: String) {
@@ -63,10 +59,9 @@ struct APIKeysError: Error, Sendable, Hashable, CustomStringConvertible {
     }
   }
 
-  /// How many are described.
   private static let maximumShown = 10
 
-  /// At least one.
+  /// Never empty.
   let problems: [Problem]
 
   var description: String {

@@ -1,13 +1,13 @@
 import FoundationEssentials
 import JSON
 
-/// Reads a file of keys, see `APIKeys`, and collects its faults.
+/// Parses the file that `APIKeys` describes, and collects all its problems.
 struct APIKeysReader {
   private typealias Problem = APIKeysError.Problem
 
-  /// The most bytes of a name.
+  /// The limit on owner and model names, in bytes.
   static let maximumNameLength = 256
-  /// The most patterns of an entry.
+  /// The limit on model patterns per entry.
   static let maximumModels = 1000
 
   private var keys: [SHA256Hash: APIKey] = [:]
@@ -29,12 +29,12 @@ struct APIKeysReader {
         parsing: bytes, limits: .init(bytes: APIKeys.maximumBytes, depth: 8, values: 1 << 20)
       ).root
     } catch {
-      throw APIKeysError(problems: [Problem("it is no JSON that can be read: \(error)")])
+      throw APIKeysError(problems: [Problem("it is not valid JSON: \(error)")])
     }
     let members = root.members
     guard members.count == 1, members[0].key == "keys", members[0].value.isArray else {
       throw APIKeysError(
-        problems: [Problem(#"it has to be an object with a list "keys", and nothing else"#)])
+        problems: [Problem(#"it must be an object with only a list "keys""#)])
     }
     let entries = members[0].value.elements
     guard entries.count <= APIKeys.maximumKeys else {
@@ -50,11 +50,11 @@ struct APIKeysReader {
     var tokenLimit: Int?
     var models: [ModelPattern]?
     var expiry: Int64?
-    if !node.isObject { return report(entry, nil, "has to be an object") }
+    if !node.isObject { return report(entry, nil, "must be an object") }
     var seen: Set<String> = []
     for (name, value) in node.members {
       if !seen.insert(name).inserted {
-        report(entry, Self.fields.contains(name) ? name : nil, "is there twice")
+        report(entry, Self.fields.contains(name) ? name : nil, "appears twice")
         continue
       }
       switch name {
@@ -66,13 +66,13 @@ struct APIKeysReader {
       default:
         report(
           entry, nil,
-          "has a field that is not known; allowed: \(Self.fields.joined(separator: ", "))")
+          "has an unknown field; allowed: \(Self.fields.joined(separator: ", "))")
       }
     }
     for name in ["sha256", "owner"] where !seen.contains(name) { report(entry, name, "is missing") }
     guard problems.count == before, let digest, let owner else { return }
     if let other = keys[digest] {
-      return report(entry, "sha256", "is that of entry \(other.entry) too: each key is there once")
+      return report(entry, "sha256", "duplicates entry \(other.entry)")
     }
     keys[digest] = APIKey(
       entry: entry, digest: digest, owner: owner, tokenLimit: tokenLimit, models: models,
@@ -85,15 +85,15 @@ struct APIKeysReader {
     problems.append(Problem(entry: entry, field: field, message))
   }
 
-  // MARK: Fields. Their values are not repeated: a key may be where its hash should be.
+  // MARK: Fields. Messages never quote a value, which could be a key pasted instead of its hash.
 
   private mutating func sha256(_ value: JSONNode, _ entry: Int) -> SHA256Hash? {
     guard let digest = value.string.flatMap(SHA256Hash.init(parsing:)) else {
-      report(entry, "sha256", "has to be a text of 64 hexadecimal digits")
+      report(entry, "sha256", "must be a string of 64 hexadecimal digits")
       return nil
     }
     guard digest != SHA256Hash(of: "") else {
-      report(entry, "sha256", "is the hash of nothing: the key was empty when it was made")
+      report(entry, "sha256", "is the hash of an empty key")
       return nil
     }
     return digest
@@ -103,7 +103,7 @@ struct APIKeysReader {
     guard let name = value.string, Self.isName(name) else {
       report(
         entry, "owner",
-        "has to be a text of 1 to \(Self.maximumNameLength) bytes without control characters")
+        "must be a string of 1 to \(Self.maximumNameLength) bytes without control characters")
       return nil
     }
     return name
@@ -111,7 +111,7 @@ struct APIKeysReader {
 
   private mutating func limit(_ value: JSONNode, _ entry: Int) -> Int? {
     guard let tokens = value.integer, (1...1_000_000_000_000_000).contains(tokens) else {
-      report(entry, "token_limit", "has to be a whole number from 1 to 10^15, without quotes")
+      report(entry, "token_limit", "must be a whole number from 1 to 10^15, without quotes")
       return nil
     }
     return tokens
@@ -126,7 +126,7 @@ struct APIKeysReader {
     else {
       report(
         entry, "models",
-        "has to be a list of names, each with at most one *, at its end; without the field all "
+        "must be a list of names, each with at most one *, at its end; without the field all "
           + "models are allowed")
       return nil
     }
@@ -137,7 +137,7 @@ struct APIKeysReader {
     guard let end = value.string.flatMap(Self.unixTime(endOf:)) else {
       report(
         entry, "expires",
-        "has to be a date such as 2027-01-31 or a moment such as "
+        "must be a date such as 2027-01-31 or a timestamp such as "
           + "2027-01-31T12:00:00Z")
       return nil
     }

@@ -1,15 +1,15 @@
-/// Calls whose latencies can be compared.
+/// A class of calls whose latencies are comparable.
 struct CallKind: Sendable, Hashable {
-  /// The longest names of models and efforts, in bytes; the rest is cut off.
+  /// Longer model and effort names are truncated.
   static let maximumNameBytes = 128
 
-  /// As one text.
+  /// The key under which the latencies are stored.
   let text: String
 
   /// - Parameters:
-  ///   - effort: the reasoning effort; empty if the request has none.
-  ///   - isStreamed: whether the latency is the time to the first part, not to the whole.
-  ///   - runsTools: whether the time of tools, and of further rounds, is part of the latency.
+  ///   - effort: The reasoning effort, or empty.
+  ///   - isStreamed: Whether the latency is the time to first token instead of the total time.
+  ///   - runsTools: Whether the latency includes an agent's tool calls and further rounds.
   init(
     model: String, effort: String = "", isStreamed: Bool = false, runsTools: Bool = false
   ) {

@@ -1,17 +1,17 @@
-/// How many of the calls of late were slow, counted in slots of time: as many as the window has, so
-/// the window is up to one slot shorter than it is set.
+/// Counts recent calls and slow calls in time slots. The effective window is up to one slot shorter
+/// than configured.
 struct CallWindow: Sendable, Hashable {
   struct Slot: Sendable, Hashable {
-    /// Its start, in lengths of a slot.
+    /// The start time divided by the slot length.
     var index: Int64
     var total: Int
     var slow: Int
   }
 
-  /// By time.
+  /// Oldest first.
   private(set) var slots: [Slot] = []
 
-  /// Since the last count.
+  /// The totals as of the last `count` call.
   var totals: (total: Int, slow: Int) {
     slots.reduce(into: (0, 0)) { totals, slot in
       totals.0 += slot.total
@@ -19,13 +19,13 @@ struct CallWindow: Sendable, Hashable {
     }
   }
 
-  /// Counts one call, and forgets those out of the window.
+  /// Counts a call and drops the slots that have left the window.
   mutating func count(isSlow: Bool, at now: Int64, slotMilliseconds: Int64) {
     let current = now / slotMilliseconds
     var kept: [Slot] = []
     let call = Slot(index: current, total: 1, slow: isSlow ? 1 : 0)
     for slot in slots + [call] where slot.index > current - CircuitConfiguration.slots {
-      // A clock that was set back leaves slots in the future: those count as now.
+      // If the clock was set back, slots in the future count as the current one.
       let index = min(slot.index, current)
       if let last = kept.last, last.index == index {
         kept[kept.count - 1].total += slot.total

@@ -1,73 +1,71 @@
-/// The rules of a circuit breaker, as a value: it is told the time, and says what may be done.
+/// The state machine of a circuit breaker. `RedisCircuitScripts` implements the same rules in Lua.
 ///
-/// Closed, it lets calls through and listens to how they ended. Too many failures, or too great a
-/// share of slow calls, open it: then it refuses calls, until it is half-open by the passing of time.
-/// Half-open it lets one call through, the probe: its success closes the circuit, its failure opens
-/// it for the full time again. A probe has its place for a lease.
+/// A closed circuit admits calls. Too many failures or slow calls open it, and it then rejects
+/// calls until it becomes half-open. A half-open circuit leases one call, the probe. If the probe
+/// succeeds the circuit closes; if it fails the circuit opens again.
 ///
-/// Each change begins an *era*, a number that only grows. A call brings back the era in which it was
-/// let through, and has no say in another one: the failures of before do not open what has just
-/// closed, and of two probes, the first of which was taken for dead, only the second counts.
+/// Each transition starts a new *epoch*, which works as a fencing token: an outcome counts only in
+/// the epoch that admitted its call. So old failures cannot reopen a circuit, and a probe whose
+/// lease was taken over is ignored.
 ///
-/// Times are milliseconds since any origin, not negative. If they go backward (a shared clock may,
-/// when its server is replaced), nothing lasts longer than it would have from then on.
-///
-/// The script in Redis has the same rules: `RedisCircuitScripts`.
+/// Times are nonnegative milliseconds from any origin. If a shared clock goes backward, no state
+/// lasts longer than its full duration from then on.
 struct Circuit: Sendable {
-  /// The numbers are those of metrics.
+  /// The raw values are exported as a metric.
   enum State: Int, Sendable, Hashable {
     case closed = 0
     case halfOpen = 1
     case open = 2
   }
 
-  /// How a call ended, in the words of the caller: it knows what counts as failure.
+  /// How a call ended. The caller decides what counts as a failure.
   enum Outcome: Sendable, Hashable {
-    /// The latency had better be that of the first token: how long an answer takes depends on how
-    /// long it is.
+    /// The latency should be the time to first token, because the total depends on the output
+    /// length.
     case success(CallKind, latency: Duration)
     case failure
-    /// Nothing can be said of the provider, as the client left, say. A probe's place is free again.
+    /// The call says nothing about the provider, as after a client disconnect. This frees a probe's
+    /// lease.
     case abandoned
   }
 
-  /// What a circuit is asked and told.
+  /// An input to the state machine.
   enum Command: Sendable, Hashable {
-    /// Whether a call may go through.
+    /// Requests permission for a call.
     case admit
-    /// Keeps the place of the probe that was let through in `epoch`.
+    /// Extends the lease of the probe admitted in `epoch`.
     case renew(epoch: Int64)
-    /// How a call ended that was let through in `epoch`. Once for each call.
+    /// Reports the outcome of a call admitted in `epoch`.
     case report(epoch: Int64, Outcome)
-    /// How the circuit stands. Changes nothing.
+    /// Reads the state without changing it.
     case currentState
   }
 
-  enum Verdict: Int, Sendable, Hashable {
-    /// A call: refused. News of a call: it came too late to count.
+  enum Decision: Int, Sendable, Hashable {
+    /// The call is refused, or the report or renewal is stale.
     case rejected = 0
-    /// A call: let through. News of a call: they counted.
+    /// The call is admitted, or the report or renewal was applied.
     case accepted = 1
-    /// Let through, as the probe.
+    /// The call is admitted as the probe.
     case probe = 2
   }
 
-  /// The same for all questions, so that whoever asks anything knows how the circuit stands.
+  /// The result of any command. It always includes the state, which keeps local copies current.
   struct Reply: Sendable, Hashable {
-    var verdict: Verdict
+    var decision: Decision
     var epoch: Int64
-    /// Afterwards.
+    /// The state after the command.
     var state: State
-    /// Until it is half-open, or until the probe's lease ends; 0 if neither is so.
+    /// The milliseconds until the circuit is half-open or the probe's lease expires; otherwise 0.
     var wait: Int64
   }
 
   let configuration: CircuitConfiguration
   private(set) var epoch: Int64 = 0
-  /// Nil: closed.
+  /// `nil` while closed.
   private(set) var openedAt: Int64?
   private(set) var probeExpiry: Int64?
-  /// When the latest calls failed, as many as may open it.
+  /// The times of recent failures.
   private(set) var failures: [Int64] = []
   private(set) var calls = CallWindow()
   private(set) var latencies = LatencyTable()
@@ -76,7 +74,7 @@ struct Circuit: Sendable {
     self.configuration = configuration
   }
 
-  // MARK: Questions
+  // MARK: Commands
 
   mutating func apply(_ command: Command, at now: Int64) -> Reply {
     switch command {
@@ -112,7 +110,7 @@ struct Circuit: Sendable {
     return reply(counts ? .accepted : .rejected, at: now)
   }
 
-  // MARK: What follows
+  // MARK: Transitions
 
   private mutating func recordCall(_ outcome: Outcome, at now: Int64) {
     switch outcome {
@@ -164,7 +162,7 @@ struct Circuit: Sendable {
     calls = CallWindow()
   }
 
-  /// Also after a loss of all that was known, an era is none that was before.
+  /// Using the time keeps epochs unique even after all state is lost.
   private mutating func beginEpoch(at now: Int64) { epoch = max(epoch + 1, now) }
 
   private mutating func clampTimes(to now: Int64) {
@@ -174,20 +172,20 @@ struct Circuit: Sendable {
 
   private func status(at now: Int64) -> (state: State, wait: Int64) {
     guard let openedAt else { return (.closed, 0) }
-    let closedFor = min(openedAt, now) + configuration.openMilliseconds - now
-    if closedFor > 0 { return (.open, closedFor) }
+    let openFor = min(openedAt, now) + configuration.openMilliseconds - now
+    if openFor > 0 { return (.open, openFor) }
     let lease = probeExpiry.map { min($0, now + configuration.leaseMilliseconds) - now } ?? 0
     return (.halfOpen, max(lease, 0))
   }
 
-  private func reply(_ verdict: Verdict, at now: Int64) -> Reply {
+  private func reply(_ decision: Decision, at now: Int64) -> Reply {
     let (state, wait) = status(at: now)
-    return Reply(verdict: verdict, epoch: epoch, state: state, wait: wait)
+    return Reply(decision: decision, epoch: epoch, state: state, wait: wait)
   }
 
-  // MARK: News from elsewhere
+  // MARK: Shared state
 
-  /// Takes over what the circuit that all share has answered.
+  /// Copies the state from a reply of the shared circuit.
   mutating func adopt(_ reply: Reply, at now: Int64) {
     if (reply.state == .closed) != (openedAt == nil) { reset(at: now) }
     switch reply.state {
@@ -197,7 +195,7 @@ struct Circuit: Sendable {
         now - configuration.openMilliseconds + min(reply.wait, configuration.openMilliseconds)
       probeExpiry = nil
     case .halfOpen:
-      if reply.verdict == .probe { beginEpoch(at: now) }
+      if reply.decision == .probe { beginEpoch(at: now) }
       openedAt = now - configuration.openMilliseconds
       probeExpiry = reply.wait > 0 ? now + reply.wait : nil
     }

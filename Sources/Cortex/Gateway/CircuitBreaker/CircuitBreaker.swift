@@ -1,36 +1,33 @@
 import Logging
 import Synchronization
 
-/// A circuit breaker for calls of one sort: alone in this process, or one with all who share its
-/// store.
+/// A circuit breaker that is local to this process, or shared between replicas through a store.
 ///
-/// Ask `admit()` before each call, and `report(_:_:)` once for each that was admitted. While a
-/// probe is under way, `withProbeLease(_:_:)` keeps its place.
+/// Call `admit()` before each call, and `report(_:_:)` after each admitted one. Run the call inside
+/// `withProbeLease(_:_:)`, in case it is the probe.
 ///
-/// Without the store, this process goes on by itself, by the same rules: it starts with what it last
-/// knew of the shared circuit and with the calls that it saw itself, and until the store is back
-/// each process may have its own probe. That, and the return, are said once in the log. A store that
-/// failed is asked again after `retryDelay`, by whoever comes next; all others do not wait for it.
+/// While the store is unavailable, each process continues with a local circuit, seeded with the
+/// last shared state and its own calls, and may run its own probe. The outage and the recovery are
+/// each logged once. One call per `retryDelay` tries the store again; the others do not wait.
 final class CircuitBreaker: Sendable {
   /// Whether a call may be made.
   enum Admission: Sendable, Hashable {
     case admitted(Ticket)
-    /// No: use something else. With the time after which it may be different, for logs and headers.
+    /// The circuit is open, or a probe is in flight, for up to `retryAfter`.
     case refused(retryAfter: Duration)
   }
 
-  /// The right to one call. It ends with `report(_:_:)`, or means nothing any more once the circuit
-  /// has changed.
+  /// Permission for one call. It is ignored once the circuit has changed state.
   struct Ticket: Sendable, Hashable {
     /// Whether this is the call that decides if the circuit closes.
     let isProbe: Bool
-    /// Nil: it came from this process alone.
+    /// `nil` if the local circuit issued the ticket.
     let sharedEpoch: Int64?
     let localEpoch: Int64
   }
 
   private struct LocalState {
-    /// What this process knows: the circuit itself, or what it goes on with without the store.
+    /// The only circuit if there is no store, and otherwise the fallback for an outage.
     var circuit: Circuit
     var storeHealth = StoreHealth()
   }
@@ -43,10 +40,10 @@ final class CircuitBreaker: Sendable {
   private let logger: Logger
 
   /// - Parameters:
-  ///   - store: nil for a circuit of this process alone.
-  ///   - timeout: the longest that any question waits for the store.
-  ///   - retryDelay: for how long the store is not asked after it has failed.
-  ///   - now: the time since any origin, which never goes backward.
+  ///   - store: `nil` for a circuit that is local to this process.
+  ///   - timeout: The timeout of each store command.
+  ///   - retryDelay: How long to bypass the store after it has failed.
+  ///   - now: A monotonic clock with any origin.
   init(
     _ configuration: CircuitConfiguration = CircuitConfiguration(),
     store: (any CircuitStore)? = nil,
@@ -62,42 +59,38 @@ final class CircuitBreaker: Sendable {
       LocalState(circuit: Circuit(configuration), storeHealth: StoreHealth(retryDelay: retryDelay)))
   }
 
-  /// How the circuit stands, as far as this process knows: it asks nobody, so that a process without
-  /// calls may be behind. For metrics, see `currentState()`.
+  /// The last known state, which can be stale in an idle process. See `currentState()`.
   var state: Circuit.State { apply(.currentState).state }
 
-  /// How the circuit stands, asking the store if there is one.
+  /// Returns the state, from the store if it is available.
   func currentState() async -> Circuit.State {
     await applyToStore(.currentState)?.reply.state ?? state
   }
 
-  /// Whether a call may be made now. Waits for the store at most for the time-out.
+  /// Decides whether a call may be made now.
   func admit() async -> Admission {
     let shared = await applyToStore(.admit)
     let reply = shared?.reply ?? apply(.admit)
-    guard reply.verdict != .rejected else {
+    guard reply.decision != .rejected else {
       return .refused(retryAfter: .milliseconds(reply.wait))
     }
     return .admitted(
       Ticket(
-        isProbe: reply.verdict == .probe, sharedEpoch: shared?.reply.epoch,
+        isProbe: reply.decision == .probe, sharedEpoch: shared?.reply.epoch,
         localEpoch: shared?.localEpoch ?? reply.epoch))
   }
 
-  /// Says how an admitted call ended. Waits for the store at most for the time-out, also in a task
-  /// that was cancelled.
+  /// Reports the outcome of an admitted call. This works even in a cancelled task.
   func report(_ ticket: Ticket, _ outcome: Circuit.Outcome) async {
     _ = apply(.report(epoch: ticket.localEpoch, outcome))
     guard let epoch = ticket.sharedEpoch, store != nil else { return }
-    // A task of its own, as the caller's is often cancelled: the client that left is the news. It
-    // is awaited, and ends by the time-out.
+    // Use an unstructured task, because the caller is often cancelled by a client disconnect. The
+    // store's timeout bounds the wait.
     _ = await Task { await self.applyToStore(.report(epoch: epoch, outcome)) }.value
   }
 
-  /// Runs `body`, the call of a ticket. If it is a probe, its place is kept for as long as `body`
-  /// runs, however long that is; if this process dies, it is free when the lease ends.
-  ///
-  /// Does not settle the ticket.
+  /// Runs `body`. For a probe, renews its lease meanwhile, so that it expires only if this process
+  /// dies. The caller must still report the outcome.
   func withProbeLease<Result>(
     _ ticket: Ticket, _ body: () async throws -> Result
   ) async rethrows -> Result {
@@ -106,7 +99,7 @@ final class CircuitBreaker: Sendable {
     return try await body()
   }
 
-  /// Renews until the place is lost or the task is cancelled.
+  /// Renews until the lease is lost or the task is cancelled.
   private func keepRenewing(_ ticket: Ticket) async {
     repeat {
       // Ends early only by cancellation.
@@ -115,17 +108,17 @@ final class CircuitBreaker: Sendable {
     } while await renew(ticket)
   }
 
-  /// Keeps the place of a probe for another lease. False: it is lost, and its outcome will not count.
+  /// Returns `false` if the lease is lost, in which case the probe's outcome will be ignored.
   private func renew(_ ticket: Ticket) async -> Bool {
     let localReply = apply(.renew(epoch: ticket.localEpoch))
     guard let epoch = ticket.sharedEpoch, store != nil else {
-      return localReply.verdict == .accepted
+      return localReply.decision == .accepted
     }
-    // No answer is no reason to give up.
-    return await applyToStore(.renew(epoch: epoch))?.reply.verdict != .rejected
+    // Keep trying if the store does not reply.
+    return await applyToStore(.renew(epoch: epoch))?.reply.decision != .rejected
   }
 
-  // MARK: Asking
+  // MARK: Commands
 
   private var milliseconds: Int64 { max(now().millisecondsRoundedDown, 0) }
 
@@ -134,7 +127,8 @@ final class CircuitBreaker: Sendable {
     return local.withLock { $0.circuit.apply(command, at: now) }
   }
 
-  /// Asks the shared circuit, and takes over how it stands. Nil: there is none, or no answer.
+  /// Sends a command to the store and copies the resulting state into the local circuit. Returns
+  /// `nil` if there is no store or it is unavailable.
   private func applyToStore(
     _ command: Circuit.Command
   ) async -> (reply: Circuit.Reply, localEpoch: Int64)? {
@@ -148,14 +142,14 @@ final class CircuitBreaker: Sendable {
         local.circuit.adopt(reply, at: now)
         return (local.storeHealth.recordSuccess(sentAt: sentAt), local.circuit.epoch)
       }
-      if hasRecovered { logger.info("circuit breaker is shared again") }
+      if hasRecovered { logger.info("The circuit breaker store has recovered") }
       return (reply, localEpoch)
     } catch {
       guard error.kind != .cancelled else { return nil }
       let now = milliseconds
       if local.withLock({ $0.storeHealth.recordFailure(at: now) }) {
         logger.warning(
-          "circuit breaker goes on without its store, each process by itself",
+          "The circuit breaker store is unavailable; using local state",
           metadata: ["reason": "\(error)"])
       }
       return nil

@@ -1,26 +1,25 @@
-/// When a circuit opens, and how it closes again.
+/// The thresholds and timeouts of a circuit breaker.
 struct CircuitConfiguration: Sendable, Hashable {
-  /// So many failures within `window` open it.
+  /// The number of failures within `window` that opens the circuit.
   var failureThreshold = 3
   /// How far back failures and slow calls count.
   var window = Duration.seconds(120)
   /// A call is slow if its robust z-score (`LatencySamples`) is above this.
   var slowScore = 2.0
-  /// A greater share of slow calls among those judged within `window` opens it.
+  /// The circuit opens if more than this share of the classified calls within `window` are slow.
   var slowShare = 0.5
-  /// A call is judged by no fewer latencies than these, and the share is one of no fewer calls.
+  /// The samples needed to classify a call, and the classified calls needed to apply `slowShare`.
   var minimumSamples = 10
-  /// For how long nothing is let through once it has opened. Then it is half-open.
+  /// How long the circuit stays open before it becomes half-open.
   var openDuration = Duration.seconds(60)
-  /// For how long a probe has its place unless it is renewed: so long after its process has died,
-  /// another may probe.
+  /// How long a probe's lease lasts without renewal. After that, another call may probe.
   var probeLease = Duration.seconds(30)
-  /// Latencies that are kept of each kind of call.
+  /// The number of latencies kept per `CallKind`.
   var samplesPerKind = 64
-  /// Kinds of calls whose latencies are kept; the one used least recently makes room.
+  /// The number of call kinds tracked. The least recently used one is evicted.
   var maximumKinds = 64
 
-  // MARK: As the circuit counts, in memory and in Redis: within bounds, times in milliseconds.
+  // MARK: Clamped values, used both in memory and in Redis
 
   static let slots: Int64 = 12
 
@@ -30,7 +29,7 @@ struct CircuitConfiguration: Sendable, Hashable {
   var windowMilliseconds: Int64 { window.boundedMilliseconds }
   var openMilliseconds: Int64 { openDuration.boundedMilliseconds }
   var leaseMilliseconds: Int64 { probeLease.boundedMilliseconds }
-  /// Slow calls are counted in slots of this length, so that they cost the same at any rate.
+  /// Slow calls are counted in slots of this length, so that memory does not grow with traffic.
   var slotMilliseconds: Int64 { (windowMilliseconds + Self.slots - 1) / Self.slots }
 }
 

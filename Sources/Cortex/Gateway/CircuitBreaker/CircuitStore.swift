@@ -1,21 +1,19 @@
-/// A circuit that several processes share.
+/// Stores a circuit that several processes share.
 protocol CircuitStore: Sendable {
-  /// Asks or tells the circuit, by the clock of the store: one atomic step.
-  ///
-  /// - Parameter timeout: the longest to wait for the answer.
+  /// Applies a command atomically, using the store's clock.
   func apply(
     _ command: Circuit.Command, _ configuration: CircuitConfiguration, timeout: Duration
   ) async throws(CircuitStoreError) -> Circuit.Reply
 }
 
-/// The shared circuit has not answered.
+/// A command to the circuit store failed.
 struct CircuitStoreError: Error, Sendable, CustomStringConvertible {
   enum Kind: Sendable, Hashable {
-    /// The store is away, or too slow. It may have heard the question.
+    /// The store is unreachable or too slow. It may have applied the command.
     case unavailable
-    /// What it answered makes no sense.
+    /// The reply is invalid.
     case malformed
-    /// The calling task was cancelled: says nothing of the store.
+    /// The calling task was cancelled, which says nothing about the store.
     case cancelled
   }
 
@@ -26,8 +24,8 @@ struct CircuitStoreError: Error, Sendable, CustomStringConvertible {
   var description: String { cause.map { "\(message): \($0)" } ?? message }
 }
 
-/// Whether the store is worth asking: one that has failed is left alone for a moment, then somebody
-/// tries it. Times are milliseconds.
+/// Tracks outages of the store, so that it is tried only occasionally during one. Times are in
+/// milliseconds.
 struct StoreHealth: Sendable {
   private let retryDelay: Int64
   private var unavailableSince: Int64?
@@ -37,7 +35,7 @@ struct StoreHealth: Sendable {
     self.retryDelay = max(retryDelay.millisecondsRoundedDown, 1)
   }
 
-  /// Whether to ask now. While the store is away, that is for one in each delay.
+  /// During an outage, returns `true` once per retry delay.
   mutating func shouldTry(at now: Int64) -> Bool {
     guard unavailableSince != nil else { return true }
     guard now >= nextTry else { return false }
@@ -45,7 +43,7 @@ struct StoreHealth: Sendable {
     return true
   }
 
-  /// Returns whether it is lost from now on.
+  /// Returns whether this failure starts an outage.
   mutating func recordFailure(at now: Int64) -> Bool {
     nextTry = now + retryDelay
     guard unavailableSince == nil else { return false }
@@ -53,8 +51,8 @@ struct StoreHealth: Sendable {
     return true
   }
 
-  /// Returns whether it is back. An answer to what was asked before it failed is no news.
-  mutating func recordSuccess(sentAt sentAt: Int64) -> Bool {
+  /// Returns whether this ends an outage. A reply to a command sent before the outage does not.
+  mutating func recordSuccess(sentAt: Int64) -> Bool {
     guard let unavailableSince, sentAt >= unavailableSince else { return false }
     self.unavailableSince = nil
     return true

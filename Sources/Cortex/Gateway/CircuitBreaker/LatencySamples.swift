@@ -1,25 +1,21 @@
-/// The latencies of the latest successful calls of one kind, in milliseconds, the oldest first.
+/// The latencies of recent successful calls of one kind, in milliseconds, oldest first.
 ///
-/// A call is compared with those before it, by a robust z-score (Iglewicz and Hoaglin): its distance
-/// from the median, in units of 1.4826 times the median absolute deviation, which for normally
-/// distributed values is the standard deviation. One giant value moves neither, where it would hide
-/// all others behind a mean and a standard deviation. The unit is at least a tenth of the median and
-/// 1 ms, so that calls that all take the same do not make one slow that takes a little longer.
+/// A call is classified by its robust z-score (Iglewicz and Hoaglin): its distance from the median,
+/// in units of 1.4826 times the median absolute deviation. Unlike a mean and standard deviation,
+/// these are not skewed by one huge value. The unit is at least 1 ms and a tenth of the median, so
+/// that nearly constant latencies do not make a small increase count as slow.
 ///
-/// A slow call is remembered as if it had been just not slow. So a provider that gets slower is the
-/// new normal only after more than half of the remembered calls were slow, and even then by one such
-/// step; a single outlier is as good as none.
+/// A slow call is stored as the threshold value. So the baseline rises only after more than half of
+/// the stored calls were slow, and then only by one step at a time.
 struct LatencySamples: Sendable, Hashable {
-  /// Longer calls count as so long: an hour.
+  /// Latencies are capped at one hour.
   static let maximum: Int64 = 3_600_000
 
   private(set) var values: [Int64] = []
 
   static func bounded(_ latency: Int64) -> Int64 { min(max(latency, 0), maximum) }
 
-  /// Compares a call, and remembers it.
-  ///
-  /// - Returns: whether it was slow; nil: too few are known to say so.
+  /// Stores a latency and returns whether it is slow, or `nil` if there are too few samples.
   mutating func classify(_ latency: Int64, _ configuration: CircuitConfiguration) -> Bool? {
     let latency = Self.bounded(latency)
     guard values.count >= configuration.minimumSamples, let limit = limit(configuration.slowScore)
@@ -47,16 +43,16 @@ struct LatencySamples: Sendable, Hashable {
     }
   }
 
-  /// The lower one of two.
+  /// Returns the lower middle value if the count is even.
   private static func median(_ values: [Int64]) -> Int64? {
     values.isEmpty ? nil : values.sorted()[(values.count - 1) / 2]
   }
 }
 
-/// The latencies of all kinds of calls, of a bounded number of kinds.
+/// An LRU cache of `LatencySamples` by call kind.
 struct LatencyTable: Sendable, Hashable {
   struct Entry: Sendable, Hashable {
-    /// When it was used last, in uses of the table.
+    /// The value of `uses` at the last access.
     var used: Int64
     var samples: LatencySamples
   }
@@ -64,7 +60,7 @@ struct LatencyTable: Sendable, Hashable {
   private(set) var entries: [CallKind: Entry] = [:]
   private var uses: Int64 = 0
 
-  /// See `LatencySamples/classify(_:_:)`.
+  /// Stores a latency and returns whether it is slow for its kind, or `nil` if that is unknown.
   mutating func classify(_ latency: Int64, of kind: CallKind, _ configuration: CircuitConfiguration)
     -> Bool?
   {

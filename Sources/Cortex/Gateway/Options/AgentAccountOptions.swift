@@ -2,41 +2,41 @@ package import ArgumentParser
 import ServiceKit
 import WebTools
 
-/// As whom agents read pages of services: they see what these accounts see, whoever asks.
+/// Flags for the accounts that agents use. Every caller's agent sees what these accounts can see.
 package struct AgentAccountOptions: ParsableArguments {
   @Option(
-    help: "A file with a token for GitHub; GITHUB_TOKEN holds the token itself.",
+    help: "A file with a GitHub token. Alternatively, set GITHUB_TOKEN.",
     completion: .file())
   package var githubTokenFile: String?
 
-  @Option(help: "A server of GitHub Enterprise (default: https://github.com).")
+  @Option(help: "The URL of a GitHub Enterprise server (default: https://github.com).")
   package var githubURL: String?
 
   @Option(
-    help: "A file with a bot's token for Slack; SLACK_BOT_TOKEN holds the token itself.",
+    help: "A file with a Slack bot token. Alternatively, set SLACK_BOT_TOKEN.",
     completion: .file())
   package var slackBotTokenFile: String?
 
-  @Option(help: "What answers in place of https://slack.com, such as a proxy.")
+  @Option(help: "A URL to use instead of https://slack.com, such as a proxy.")
   package var slackURL: String?
 
-  @Option(help: "The key file of a service account that reads Google Drive.")
+  @Option(help: "The key file of a service account for Google Drive.")
   package var googleServiceAccountKey: String?
 
-  @Option(help: "Instead of that key: the client that somebody has allowed to read their Drive.")
+  @Option(help: "An OAuth client ID for Google Drive, instead of a service account key.")
   package var googleClientID: String?
 
   @Option(
-    help: "A file with its secret; GOOGLE_CLIENT_SECRET holds the secret itself.",
+    help: "A file with the OAuth client secret. Alternatively, set GOOGLE_CLIENT_SECRET.",
     completion: .file())
   package var googleClientSecretFile: String?
 
   @Option(
-    help: "A file with the refresh token; GOOGLE_PRE_ISSUED_REFRESH_TOKEN holds the token itself.",
+    help: "A file with the refresh token. Alternatively, set GOOGLE_PRE_ISSUED_REFRESH_TOKEN.",
     completion: .file())
   package var googlePreIssuedRefreshTokenFile: String?
 
-  @Option(help: "What answers in place of https://www.googleapis.com, such as a proxy.")
+  @Option(help: "A URL to use instead of https://www.googleapis.com, such as a proxy.")
   package var googleURL: String?
 
   package init() {}

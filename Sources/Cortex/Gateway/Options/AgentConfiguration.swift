@@ -4,19 +4,19 @@ import HTTPClient
 import ServiceKit
 import WebTools
 
-/// What agents have, and how far they go.
+/// The tools, accounts and limits of agents.
 struct AgentConfiguration: Sendable {
   var limits = AgentLimits()
-  /// The operator's own.
+  /// The operator's addition to the system prompt.
   var instructions = ""
-  /// An address of browsers; nil: there are none.
+  /// The URL of a Chrome DevTools Protocol server, if any.
   var browsers: String?
   var browserToken: Secret?
   var search: (origin: HTTPOrigin, path: String)?
-  /// Beside the public ones.
+  /// Private networks that the SSRF guard allows.
   var networks: [AddressRange] = []
   var accounts = AgentAccounts()
   var remoteServers: [MCPServer] = []
-  /// PEM: who may sign the certificates of all of them; nil for the system's authorities.
+  /// The PEM file of the CAs to trust for all agent requests; `nil` uses the system's.
   var authorityFile: String?
 }

@@ -5,44 +5,44 @@ import HTTPClient
 import ServiceKit
 import WebTools
 
-/// What agents have and may do (`Cortex-Mode: true`).
+/// Flags for the tools and limits of agents (`Cortex-Mode: true`).
 package struct AgentOptions: ParsableArguments {
-  @Option(help: "The most calls of the model for one answer (default: 10).")
+  @Option(help: "The maximum number of model calls per response (default: 10).")
   package var loopBudget: String?
 
-  @Option(help: "How long an agent may use tools for one answer (default: 10m).")
+  @Option(help: "How long an agent may use tools per response (default: 10m).")
   package var loopTime: String?
 
-  @Option(help: "The tokens after which it has to answer with what it has (default: 500000).")
+  @Option(help: "The token count after which an agent must stop using tools (default: 500000).")
   package var loopTokens: String?
 
-  @Option(help: "What models read at once; longer conversations are summed up (default: 120000).")
+  @Option(help: "The context size; longer conversations are summarized (default: 120000).")
   package var contextTokens: String?
 
-  @Option(help: "Your own instructions for agents, beside those that are built in.")
+  @Option(help: "Instructions to add to the agents' built-in system prompt.")
   package var systemPrompt: String?
 
-  @Option(help: "How long results of tools are used again (default: 600).")
+  @Option(help: "How long tool results are cached, in seconds (default: 600).")
   package var toolCacheTTLSeconds: String?
 
-  @Option(help: "Where browsers are, such as http://127.0.0.1:59222; without, pages are only read.")
+  @Option(help: "A CDP server, such as http://127.0.0.1:59222. Without it, pages are only fetched.")
   package var chromeDevtoolsProtocolURL: String?
 
   @Option(
-    help: "A file with its token; CHROME_DEVTOOLS_PROTOCOL_TOKEN holds the token itself.",
+    help: "A file with the CDP server's token. Alternatively, set CHROME_DEVTOOLS_PROTOCOL_TOKEN.",
     completion: .file())
   package var chromeDevtoolsProtocolTokenFile: String?
 
-  @Option(help: "A search engine that speaks as SearXNG does, with its format json allowed.")
+  @Option(help: "The URL of a SearXNG-compatible search engine with the json format enabled.")
   package var searchURL: String?
 
-  @Option(help: "A JSON file with servers of the Model Context Protocol, whose tools agents get.")
+  @Option(help: "A JSON file of Model Context Protocol servers whose tools agents may use.")
   package var mcpServers: String?
 
-  @Option(help: "Networks that agents may open pages in although they are not public.")
+  @Option(help: "Private networks in which agents may open pages.")
   package var agentNetworks: String?
 
-  @OptionGroup(title: "Accounts of agents") package var accounts: AgentAccountOptions
+  @OptionGroup(title: "Agent accounts") package var accounts: AgentAccountOptions
 
   package init() {}
 

@@ -1,18 +1,18 @@
 package import ArgumentParser
 import ServiceKit
 
-/// When `service_tier: flex` is not asked for any more, for a while.
+/// Flags for the circuit breaker of `service_tier: flex`.
 package struct BreakerOptions: ParsableArguments {
-  @Option(help: "Failures that open the breaker (default: 3).")
+  @Option(help: "The number of failures that opens the breaker (default: 3).")
   package var flexCircuitBreakerFailureThreshold: String?
 
-  @Option(help: "Seconds in which these failures come (default: 120).")
+  @Option(help: "The window in which failures are counted, in seconds (default: 120).")
   package var flexCircuitBreakerWindowSeconds: String?
 
-  @Option(help: "Seconds for which it stays open (default: 60).")
+  @Option(help: "How long the breaker stays open, in seconds (default: 60).")
   package var flexCircuitBreakerOpenSeconds: String?
 
-  @Option(help: "The service tier that is asked for while it is open (default: auto).")
+  @Option(help: "The service tier to use while the breaker is open (default: auto).")
   package var flexCircuitBreakerFallbackTier: String?
 
   package init() {}

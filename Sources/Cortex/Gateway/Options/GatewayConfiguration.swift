@@ -3,7 +3,7 @@ import Redis
 import ResumableStreams
 import ServiceKit
 
-/// How cortex-api serves, and where its answers come from.
+/// The validated settings of the gateway. `GatewayOptions` creates them.
 package struct GatewayConfiguration: Sendable {
   var address = ListenAddress.tcp(host: "127.0.0.1", port: 8080)
   var monitorAddress = ListenAddress.tcp(host: "127.0.0.1", port: 8081)
@@ -11,73 +11,73 @@ package struct GatewayConfiguration: Sendable {
   var lameDuck = Duration.seconds(1)
   /// How long a stream may be idle before the client gets a keep-alive comment.
   var keepAliveInterval = Duration.seconds(15)
-  /// In the order in which they are tried.
+  /// In failover order.
   var providers: [ProviderConfiguration] = []
-  /// For providers on `https`; nil: they are reached directly.
+  /// The proxy for HTTPS providers; `nil` connects directly.
   var proxies: ProxyRules?
-  /// For requests that name none.
+  /// The model for requests that name none.
   var model: String?
-  /// Takes the user from the header that the mesh sets.
+  /// Whether to take the user from the header that the service mesh sets.
   var trustsUserHeader = false
   var keysFile: String?
-  /// Also who has no key, and whom the mesh does not name.
+  /// Whether to serve requests that have neither an API key nor a mesh user.
   var allowsAnonymous = false
-  /// Nobody has said that everybody may ask; only this machine can.
+  /// Set when the server is open only because it listens on loopback.
   var rejectsBrowserOrigins = false
-  /// Clients may have keys of the provider's, with which they go around this server.
+  /// Whether to allow requests whose usage cannot be counted; see `UncountedOperation`.
   var allowsUncounted = false
-  /// Tokens of one user in one interval.
+  /// The default token budget per user.
   var tokensPerInterval = 100_000
   var interval = Duration.seconds(3600)
-  /// What is kept of streams for clients that come back.
+  /// The limits of the buffer for resumable streams.
   var buffer = BufferLimits()
   var unattended = UnattendedStreams.Limits()
   var breaker = CircuitConfiguration()
-  /// In place of `flex` while the breaker is open.
+  /// The tier that replaces `flex` while the breaker is open.
   var fallbackTier = "auto"
-  /// Nil: everything is in memory.
+  /// `nil` keeps all state in memory.
   var redis: RedisConfiguration?
   var agents = AgentConfiguration()
   var maximumBodyBytes = 32 << 20
-  /// Of all requests that wait for the beginning of their answer.
+  /// The limit on all buffered request bodies together.
   var maximumBodyBytesInFlight = 256 << 20
   var maximumConnections = 16_384
 
-  /// How long a budget is held for an answer that is never settled.
+  /// How long a token reservation lasts if it is never settled.
   var maximumResponseTime: Duration {
-    let answers = providers.map { $0.answerTimeout + $0.idleTimeout }
-    return answers.max() ?? .seconds(900)
+    let timeouts = providers.map { $0.answerTimeout + $0.idleTimeout }
+    return timeouts.max() ?? .seconds(900)
   }
 }
 
-/// One provider of models.
+/// The settings of one provider.
 struct ProviderConfiguration: Sendable {
   enum Style: String, CaseIterable, Sendable {
     case openai
-    /// Models are deployments with paths of their own, and the key has a header of its own.
+    /// Models are deployments with their own paths, and the key goes in the `api-key` header.
     case azure
   }
 
-  /// For metrics and logs.
+  /// The name in metrics and logs.
   var name: String
   /// Such as `https://api.openai.com/v1`.
   var baseURL: String
   var key: Secret?
   var style = Style.openai
-  /// `api-version` of Azure.
+  /// Azure's `api-version` parameter.
   var apiVersion: String?
-  /// Empty: all.
+  /// The models it serves; empty means all.
   var models: [ModelPattern] = []
-  /// What the provider calls a model, by the name that clients use.
+  /// Maps clients' model names to the provider's.
   var names: [String: String] = [:]
-  /// PEM: who may sign its certificate; nil: whom the system trusts.
+  /// The PEM file of the CAs to trust; `nil` uses the system's.
   var authorityFile: String?
-  /// From the end of a request to the head of its answer.
+  /// The timeout from the end of a request to the response head.
   var answerTimeout = Duration.seconds(600)
-  /// How long an answer may stand still.
+  /// The timeout between two chunks of a response body.
   var idleTimeout = Duration.seconds(300)
 
-  /// Whether it is to be asked for a model; nil: for none in particular.
+  /// Every provider serves requests that name no model.
   func serves(_ model: String?) -> Bool {
     guard !models.isEmpty, let model else { return true }
     return models.contains { $0.matches(model) }

@@ -1,7 +1,7 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// How cortex-api is told what to do.
+/// The command-line flags of `cortex-api serve`.
 package struct GatewayOptions: ParsableArguments {
   @Option(help: "The address to serve on (default: 127.0.0.1).")
   package var host: String?
@@ -15,16 +15,16 @@ package struct GatewayOptions: ParsableArguments {
   @Option(help: "How long requests in flight may take after SIGTERM, in seconds (default: 10).")
   package var terminationGracePeriodSeconds: String?
 
-  @Option(help: "How long to serve on after SIGTERM, before that begins (default: 1s).")
+  @Option(help: "How long to keep serving after SIGTERM before draining (default: 1s).")
   package var lameduck: String?
 
   @Option(help: "How long a stream may be idle before a keep-alive comment (default: 15s).")
   package var sseKeepAliveInterval: String?
 
-  @Option(help: "The most connections at one time (default: 16384).")
+  @Option(help: "The maximum number of client connections (default: 16384).")
   package var maxConnections: String?
 
-  @Option(help: "The most bytes of bodies that are held at one time (default: 268435456).")
+  @Option(help: "The maximum bytes of all buffered request bodies (default: 268435456).")
   package var maxBodyBytesInFlight: String?
 
   @OptionGroup(title: "Provider") package var provider: ProviderOptions
@@ -35,7 +35,8 @@ package struct GatewayOptions: ParsableArguments {
 
   package init() {}
 
-  /// Notes every fault in `reader`; the result counts only if there was none.
+  /// Combines flags, environment variables and defaults. The result is valid only if `reader` has
+  /// recorded no error.
   package func resolve(_ reader: inout OptionReader) -> GatewayConfiguration {
     var configuration = GatewayConfiguration()
     let host = reader.value(

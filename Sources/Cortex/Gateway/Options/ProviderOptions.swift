@@ -2,47 +2,47 @@ package import ArgumentParser
 import HTTPClient
 import ServiceKit
 
-/// Where answers come from.
+/// Flags for the upstream providers.
 package struct ProviderOptions: ParsableArguments {
-  @Option(help: "The provider's API (default: https://api.openai.com/v1).")
+  @Option(help: "The provider's base URL (default: https://api.openai.com/v1).")
   package var openaiBaseURL: String?
 
   @Option(
-    help: "A file with the provider's key; OPENAI_API_KEY holds the key itself.",
+    help: "A file with the provider's API key. Alternatively, set OPENAI_API_KEY.",
     completion: .file())
   package var openaiAPIKeyFile: String?
 
   @Option(
-    help: "openai, or azure for deployments of Azure (default: openai).",
+    help: "The provider's API type: openai or azure (default: openai).",
     completion: .choices(of: ProviderConfiguration.Style.self))
   package var openaiAPIType: String?
 
-  @Option(help: "The api-version of Azure (default: 2024-10-21).")
+  @Option(help: "Azure's api-version parameter (default: 2024-10-21).")
   package var openaiAPIVersion: String?
 
-  @Option(help: "A JSON file with several providers, tried in order, in place of the one above.")
+  @Option(help: "A JSON file of providers in failover order, instead of a single provider.")
   package var upstreams: String?
 
-  @Option(help: "The model of requests that name none.")
+  @Option(help: "The model for requests that name none.")
   package var model: String?
 
-  @Option(help: "A PEM file: who may sign the provider's certificate.", completion: .file())
+  @Option(help: "A PEM file of the CAs to trust for providers.", completion: .file())
   package var sslCertFile: String?
 
   @Option(
     help: """
-      An HTTP proxy for providers on https, as http://host:port. HTTPS_PROXY may have a user and a \
-      password, too.
+      An HTTP proxy for HTTPS providers, as http://host:port. HTTPS_PROXY may also contain a user \
+      and a password.
       """)
   package var httpsProxy: String?
 
-  @Option(help: "Providers that are reached without it: names, addresses, ranges, or *.")
+  @Option(help: "Hosts that bypass the proxy: names, addresses, ranges, or *.")
   package var noProxy: String?
 
-  @Option(help: "How long the provider may take to begin an answer (default: 10m).")
+  @Option(help: "How long the provider may take to begin a response (default: 10m).")
   package var upstreamTimeout: String?
 
-  @Option(help: "How long an answer may stand still (default: 5m).")
+  @Option(help: "How long a response may be idle (default: 5m).")
   package var upstreamIdleTimeout: String?
 
   package init() {}
@@ -81,15 +81,15 @@ package struct ProviderOptions: ParsableArguments {
   private func proxies(_ reader: inout OptionReader) -> ProxyRules? {
     let exceptions = reader.string("no-proxy", flag: noProxy, default: "")
     guard let address = reader.string("https-proxy", flag: httpsProxy) else { return nil }
-    // Every user of the machine can see arguments.
+    // Reject credentials in a flag, because every local user can see process arguments.
     if let proxy = HTTPProxy(address), httpsProxy == nil || !proxy.hasCredentials {
       return ProxyRules(proxy, except: exceptions)
     }
-    // What was given may be a password.
+    // Do not echo the value, which may contain a password.
     reader.reject(
       "https-proxy", value: nil,
       allowed: "http://host:port, in the environment also http://user:password@host:port "
-        + "with %40 and the like for what has a meaning in addresses")
+        + "with reserved characters percent-encoded, such as %40")
     return nil
   }
 }

@@ -3,29 +3,29 @@ import Redis
 import ResumableStreams
 import ServiceKit
 
-/// Where replicas keep what they share.
+/// Flags for Redis and the stream buffer.
 package struct StoreOptions: ParsableArguments {
-  @Option(help: "A Redis server for limits, streams and the breaker (default: in memory).")
+  @Option(help: "The Redis host for budgets, streams and the breaker (default: in memory).")
   package var redisHost: String?
 
-  @Option(help: "Its port (default: 6379).")
+  @Option(help: "The Redis port (default: 6379).")
   package var redisPort: String?
 
   @Option(
-    help: "A file with its password; REDIS_PASSWORD holds the password itself.", completion: .file()
+    help: "A file with the Redis password. Alternatively, set REDIS_PASSWORD.", completion: .file()
   )
   package var redisPasswordFile: String?
 
-  @Option(help: "How long a stream waits for its client to come back (default: 300).")
+  @Option(help: "How long a stream can be resumed, in seconds (default: 300).")
   package var sseBufferTTLSeconds: String?
 
-  @Option(help: "What all streams that are kept may take, in bytes (default: 67108864).")
+  @Option(help: "The maximum bytes of all buffered streams (default: 67108864).")
   package var sseBufferMaxBytes: String?
 
-  @Option(help: "The most streams that go on without their clients (default: 1024).")
+  @Option(help: "The maximum number of streams that continue without a client (default: 1024).")
   package var maxUnattendedStreams: String?
 
-  @Option(help: "The most of them of one user (default: 64).")
+  @Option(help: "The maximum number of such streams per user (default: 64).")
   package var maxUnattendedStreamsPerUser: String?
 
   package init() {}
@@ -53,8 +53,8 @@ package struct StoreOptions: ParsableArguments {
       address: RedisAddress(host: host, port: port),
       credentials: password.map { RedisCredentials(password: $0.reveal) })
     redis.clientName = "cortex-api"
-    // Requests do without Redis rather than wait for it, one after the other. Below the time-outs of
-    // who asks, so that nobody waits twice.
+    // Fail fast instead of making each request wait for an unresponsive server. The limit is below
+    // the token store's timeout, so that a request does not wait twice.
     redis.silenceLimit = .milliseconds(400)
     redis.reconnectDelays = .milliseconds(50) ... .seconds(1)
     configuration.redis = redis

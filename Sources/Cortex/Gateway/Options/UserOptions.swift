@@ -1,33 +1,33 @@
 package import ArgumentParser
 import ServiceKit
 
-/// Who may ask.
+/// Flags for authentication and token budgets.
 package struct UserOptions: ParsableArguments {
   @Flag(
     inversion: .prefixedNo,
-    help: "Take the user from X-Auth-Request-User, which a mesh in front has to set (default: no).")
+    help: "Take the user from X-Auth-Request-User, which a service mesh must set (default: no).")
   package var trustUserHeader: Bool?
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Let everybody ask who can connect, also from other machines (default: no).")
+    help: "Allow unauthenticated requests, even from other machines (default: no).")
   package var allowAnonymous: Bool?
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Let the provider give short-lived keys to clients, who use them uncounted (default: no)."
+    help: "Allow requests whose usage cannot be counted, such as ephemeral keys (default: no)."
   )
   package var allowUncounted: Bool?
 
   @Option(
-    help: "A JSON file: hashes of keys, whose they are, what they may be used for.",
+    help: "A JSON file of API key hashes with their owners and limits.",
     completion: .file())
   package var apiKeysFile: String?
 
-  @Option(help: "Tokens of one user in one interval (default: 100000).")
+  @Option(help: "The token budget per user and interval (default: 100000).")
   package var rateLimitPerInterval: String?
 
-  @Option(help: "The interval's seconds, which slides (default: 3600).")
+  @Option(help: "The length of the sliding interval, in seconds (default: 3600).")
   package var rateLimitIntervalSeconds: String?
 
   package init() {}
@@ -46,15 +46,15 @@ package struct UserOptions: ParsableArguments {
       reader.integer(
         "rate-limit-interval-seconds", flag: rateLimitIntervalSeconds, default: 3600,
         in: 1...31_622_400))
-    let isGuarded = configuration.trustsUserHeader || configuration.keysFile != nil
-    if !isGuarded, !allowsAnonymous, !configuration.address.isLoopback {
+    let hasAuthentication = configuration.trustsUserHeader || configuration.keysFile != nil
+    if !hasAuthentication, !allowsAnonymous, !configuration.address.isLoopback {
       reader.reject(
         "host", value: "\(configuration.address)",
         allowed: "a loopback address, unless with --trust-user-header, --api-keys-file or "
           + "--allow-anonymous")
     }
-    // On this machine everybody may ask unless there is a way to tell who they are.
-    configuration.allowsAnonymous = allowsAnonymous || !isGuarded
-    configuration.rejectsBrowserOrigins = !isGuarded && !allowsAnonymous
+    // Without authentication the server listens on loopback, and any local process may use it.
+    configuration.allowsAnonymous = allowsAnonymous || !hasAuthentication
+    configuration.rejectsBrowserOrigins = !hasAuthentication && !allowsAnonymous
   }
 }

@@ -2,19 +2,17 @@ import HTTPServer
 import Logging
 import ServiceLifecycle
 
-/// The server, and the streams that go on without their clients: ended while there still is time to
-/// say so and to count what they have cost.
+/// Runs the HTTP server and the generations, and drains them within the shutdown grace period.
 ///
-/// After the beginning of a graceful shutdown answers may come to their end for two thirds of the
-/// grace period, at least for all but its last three seconds. Then all requests to providers end:
-/// who listens gets an error. Who does not take even that is cut off a moment later, so that the
-/// rest of the time is left for those who come after: settlements, the buffer of streams, their
-/// store.
+/// Responses may finish normally until the last third of the grace period, or its last three
+/// seconds if that is shorter. Then all provider requests are aborted, which sends clients an
+/// error. Clients that do not read it are disconnected shortly after. The remaining time is for
+/// settling usage and flushing the stream buffer.
 struct DrainingServer: Service {
   let server: HTTPServer
   let generations: GenerationRunner
   let providers: ProviderPool
-  /// Whether a stream can be read from another process, too.
+  /// Whether another replica can resume this process's streams.
   let streamsAreShared: Bool
   let gracePeriod: Duration
   let logger: Logger
@@ -26,7 +24,7 @@ struct DrainingServer: Service {
     case abortTimedOut
   }
 
-  /// For everything that has to be done after the last answer.
+  /// The part of the grace period that is reserved for work after the last response.
   private var cleanupTime: Duration { min(.seconds(3), gracePeriod / 3) }
 
   func run() async throws {
@@ -49,18 +47,18 @@ struct DrainingServer: Service {
         switch event {
         case .connectionsEnded:
           generations.finish()
-          // Nobody can come back for what is left.
+          // No client can resume the remaining streams.
           if !streamsAreShared { providers.abort() }
         case .generationsEnded: return
         case .drainTimedOut:
-          logger.notice("answers are ended that are not whole in time")
+          logger.notice("Aborting responses that did not finish within the grace period")
           providers.abort()
           group.addTask {
             try await Task.sleep(for: cleanupTime / 3)
             return .abortTimedOut
           }
         case .abortTimedOut:
-          logger.warning("connections are cut off that do not end")
+          logger.warning("Closing connections that are still open")
           return await closeConnections(&group)
         }
       }
@@ -70,7 +68,7 @@ struct DrainingServer: Service {
   private func closeConnections(_ group: inout ThrowingTaskGroup<Event, any Error>) async {
     group.cancelAll()
     generations.finish()
-    // What was cancelled may say so.
+    // Wait for the cancelled tasks and ignore their errors.
     while let result = await group.nextResult() { _ = result }
   }
 }

@@ -3,7 +3,7 @@ import CoreMetrics
 import Metrics
 import ResumableStreams
 
-/// What is looked at when somebody asks for metrics.
+/// Samples the gauges on each metrics scrape.
 struct GatewayGauges: Sendable {
   let breaker: CircuitBreaker
   let streams: ResumableStreams

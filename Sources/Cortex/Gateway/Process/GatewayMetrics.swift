@@ -3,17 +3,17 @@ import LLMProtocols
 import Metrics
 import Synchronization
 
-/// What the gateway counts, by the names of OpenTelemetry's conventions for generative AI where
-/// there is one (https://opentelemetry.io/docs/specs/semconv/gen-ai/gen-ai-metrics/).
+/// The gateway's metrics. Names follow OpenTelemetry's conventions for generative AI where those
+/// apply (https://opentelemetry.io/docs/specs/semconv/gen-ai/gen-ai-metrics/).
 final class GatewayMetrics: Sendable {
-  /// Clients choose names of models and users: beyond so many, all others count as one.
+  /// Cardinality limits. Clients choose model and user names; any beyond these count as `other`.
   private static let maximumModels = 200
   private static let maximumUsers = 2000
-  /// Of a user and a model.
+  /// The limit on combinations of user and model.
   private static let maximumPairs = 4000
   private static let other = "other"
-  /// Of one metric, which is `processed_tokens_total`: four of each pair, and of each user with
-  /// all other models.
+  /// The size of the largest metric, `processed_tokens_total`: four series per pair, and four per
+  /// user for the model `other`.
   static let maximumSeries = 4 * (maximumPairs + maximumUsers + 1)
 
   private struct ModelSeries: Sendable {
@@ -88,7 +88,7 @@ final class GatewayMetrics: Sendable {
     requests[endpoint]?[index].increment()
   }
 
-  /// An answer that generated something is over.
+  /// Records the duration and tokens of a finished request.
   func record(_ record: UsageRecord) {
     guard record.providerFailed || record.usage != nil else { return }
     let (series, tokens) = series(record)
@@ -104,11 +104,10 @@ final class GatewayMetrics: Sendable {
     tokens.reasoning.increment(by: usage.reasoning)
   }
 
-  /// An answer was given to what is no request.
+  /// Counts a request that the HTTP server rejected before it reached the gateway.
   func countInvalidRequest() { invalidRequests.increment() }
-  /// The next provider got a request.
   func countFailover(_ provider: String) { failovers[provider]?.increment() }
-  /// - Parameter outcome: the status of a provider's answer, or what went wrong in its place.
+  /// - Parameter outcome: The response status, or the kind of transport error.
   func countProviderResponse(_ provider: String, _ outcome: String) {
     let counter = responses.withLock { responses in
       let key = ResponseKey(provider: provider, outcome: outcome)
@@ -121,16 +120,16 @@ final class GatewayMetrics: Sendable {
     }
     counter.increment()
   }
-  /// All providers got a request once more.
   func countRetry() { retries.increment() }
   func streamBegan() { streams.increment() }
   func streamEnded() { streams.decrement() }
   func streamFailed(_ cause: StreamFailureCause) { failedStreams[cause]?.increment() }
   func connectionsChanged(by difference: Int) { connections.increment(by: Double(difference)) }
 
-  // MARK: Series by name
+  // MARK: Series per model and user
 
-  /// A name counts by itself once a provider has answered to it: invented ones take no room.
+  /// A name gets its own label only once a provider has responded to it, so that made-up names do
+  /// not use up the limits.
   private func series(_ record: UsageRecord) -> (ModelSeries, Tokens) {
     let endpoint = record.endpoint
     let isConfirmed = record.firstToken != nil || record.usage.map { !$0.isEstimate } == true

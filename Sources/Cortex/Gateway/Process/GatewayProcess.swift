@@ -6,17 +6,20 @@ import ResumableStreams
 package import ServiceKit
 import ServiceLifecycle
 
-/// cortex-api, assembled: providers, the server in front of them, metrics and probes beside.
+/// The assembled gateway: the API server, its background services, and the metrics server.
 package struct GatewayProcess: Sendable {
-  /// Where it serves; port 0 has become the port that the kernel chose.
+  /// The bound address of the API. If port 0 was requested, this has the actual port.
   package let address: ListenAddress
+  /// The bound address of the metrics and health endpoints.
   package let monitorAddress: ListenAddress
   private let parts: [ServiceRunner.Part]
   private let readiness: Readiness
   private let configuration: GatewayConfiguration
   private let logger: Logger
 
-  /// Binds the addresses: what cannot work is said here.
+  /// Loads the configured files and binds both addresses.
+  ///
+  /// - Throws: If a file is invalid or an address is unavailable.
   package init(
     configuration: GatewayConfiguration, eventLoopGroup: any EventLoopGroup,
     telemetry: GatewayTelemetry
@@ -94,7 +97,7 @@ package struct GatewayProcess: Sendable {
       server: server, generations: generations, providers: pool,
       streamsAreShared: configuration.redis != nil, gracePeriod: configuration.gracePeriod,
       logger: logger)
-    // Ended in the reverse order: who uses something ends before it.
+    // Services stop in reverse order, so each comes after those it depends on.
     var parts = telemetry.exporter.map { [ServiceRunner.Part($0)] } ?? []
     parts += stores.clients.map { .init($0, name: "redis") }
     parts += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
@@ -109,7 +112,7 @@ package struct GatewayProcess: Sendable {
     self.logger = logger
   }
 
-  /// Runs until SIGTERM or until a part fails.
+  /// Runs until SIGTERM or until a service fails.
   package func run() async throws {
     logger.notice(
       "Serving",
@@ -125,10 +128,10 @@ package struct GatewayProcess: Sendable {
 
   private static func limits(_ configuration: GatewayConfiguration) -> HTTPServerLimits {
     var limits = HTTPServerLimits()
-    // Each client may need a connection to a provider, and there are files and Redis besides.
+    // Each client may need a provider connection too. Leave some descriptors for files and Redis.
     limits.connections = min(
       configuration.maximumConnections, max(16, (OpenFiles.raiseLimit() - 256) / 2))
-    // A client that ends its side has left: its answer costs money.
+    // Treat a half-close as a disconnect, because generating a response costs money.
     limits.answersHalfClosed = false
     return limits
   }

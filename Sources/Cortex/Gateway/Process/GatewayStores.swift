@@ -5,14 +5,14 @@ import Redis
 import ResumableStreams
 import ServiceKit
 
-/// What replicas share, on Redis; or, of a gateway that is alone, in memory.
+/// The state that replicas share through Redis, or its in-memory equivalent without Redis.
 struct GatewayStores: Sendable {
   let budgets: any TokenBudgetStore
   let streams: any EntryStore
   let circuits: (any CircuitStore)?
-  /// What agents keep.
+  /// The agents' cache.
   let agents: any BlobStore
-  /// The connections, which run before what uses them.
+  /// One client per event loop. They must be running before the stores are used.
   let clients: [RedisClient]
 
   init(
@@ -20,7 +20,7 @@ struct GatewayStores: Sendable {
   ) {
     guard let redis = configuration.redis else {
       logger.notice(
-        "Limits, streams and the breaker are in memory: of this process alone, and gone with it")
+        "Budgets, streams and the breaker are in memory: not shared, and lost on restart")
       budgets = MemoryTokenBudgetStore()
       streams = MemoryEntryStore(limits: configuration.buffer)
       circuits = nil

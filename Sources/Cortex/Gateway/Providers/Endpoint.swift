@@ -1,6 +1,6 @@
 import NIOHTTP1
 
-/// What is asked of a provider, for metrics and for what may be repeated.
+/// The API family of a request. The raw values are metric labels.
 enum Endpoint: String, CaseIterable, Sendable {
   case chat
   case messages
@@ -13,7 +13,7 @@ enum Endpoint: String, CaseIterable, Sendable {
   /// Anything else under `/v1/`.
   case other
 
-  /// - Parameter path: without `/v1/`.
+  /// - Parameter path: The path after `/v1/`.
   init(path: Substring) {
     self =
       switch path {
@@ -30,7 +30,7 @@ enum Endpoint: String, CaseIterable, Sendable {
       }
   }
 
-  /// The name of OpenTelemetry's conventions (`gen_ai.operation.name`).
+  /// The value of OpenTelemetry's `gen_ai.operation.name`.
   var operation: String {
     switch self {
     case .chat, .messages, .responses: "chat"
@@ -40,7 +40,7 @@ enum Endpoint: String, CaseIterable, Sendable {
     }
   }
 
-  /// Whether its streams are kept for clients that come back.
+  /// Whether its streams are buffered for clients that reconnect.
   var isResumable: Bool {
     switch self {
     case .chat, .messages, .responses: true
@@ -48,8 +48,8 @@ enum Endpoint: String, CaseIterable, Sendable {
     }
   }
 
-  /// Whether another provider may be asked when one that may have worked on it gave no answer: what
-  /// nobody saw costs tokens, but changes nothing.
+  /// Whether a request that a provider may have processed can be sent again. For these endpoints
+  /// that costs tokens but has no side effects.
   var isRepeatable: Bool {
     switch self {
     case .chat, .messages, .responses, .embeddings, .models: true

@@ -1,14 +1,14 @@
 import NIOHTTP1
 
-/// Which fields go on to the other side (RFC 9110, section 7.6.1, and what is this hop's alone).
+/// Selects the headers that are forwarded between client and provider (RFC 9110, section 7.6.1).
 enum ForwardedHeaders {
-  /// What belongs to one connection, or to the framing of a body, in lower case.
+  /// Headers about one connection or the framing of a body. All names here are lowercase.
   private static let hopByHop: Set<String> = [
     "connection", "keep-alive", "proxy-authenticate", "proxy-authorization", "proxy-connection",
     "te", "trailer", "transfer-encoding", "upgrade", "content-length", "expect", "host",
   ]
 
-  /// Credentials of the client, who it is, and what only this server understands.
+  /// The client's credentials and identity, and headers that the gateway itself handles.
   private static let gatewayOnly: Set<String> = [
     "authorization", "api-key", "x-api-key", "cookie", "forwarded", "via", "accept-encoding",
     "last-event-id", "x-request-id", "traceparent", "tracestate", "baggage", "origin", "referer",
@@ -18,14 +18,14 @@ enum ForwardedHeaders {
     "x-forwarded-", "x-auth-request-", "x-envoy-", "cortex-",
   ]
 
-  /// What the provider says to the server rather than to its clients.
+  /// Response headers that concern the gateway, not its clients.
   private static let providerOnly: Set<String> = [
     "set-cookie", "date", "server", "alt-svc", "strict-transport-security", "x-request-id", "via",
     "openai-organization", "openai-project", "cf-ray", "cf-cache-status", "x-content-type-options",
     "access-control-allow-origin", "access-control-expose-headers",
   ]
 
-  /// The client's fields for the provider, without those that this server sets.
+  /// Returns the request headers to send to a provider.
   static func toProvider(_ headers: HTTPHeaders) -> HTTPHeaders {
     let listed = connectionNames(headers)
     var forwarded = HTTPHeaders()
@@ -38,7 +38,8 @@ enum ForwardedHeaders {
     return forwarded
   }
 
-  /// The provider's fields for the client; its limits are those of the server's key.
+  /// Returns the response headers to send to the client. The provider's rate limit headers are
+  /// dropped, because they describe the gateway's own API key.
   static func toClient(_ headers: HTTPHeaders) -> [(name: String, value: String)] {
     let listed = connectionNames(headers)
     return headers.filter { name, _ in
@@ -48,7 +49,7 @@ enum ForwardedHeaders {
     }
   }
 
-  /// What `Connection` names is for this hop, too.
+  /// Headers listed in `Connection` are hop-by-hop too.
   private static func connectionNames(_ headers: HTTPHeaders) -> Set<String> {
     guard headers.contains(name: "connection") else { return [] }
     return Set(headers[canonicalForm: "connection"].map { $0.lowercased() })

@@ -5,36 +5,36 @@ import NIOHTTP1
 import ServiceKit
 import WebSocket
 
-/// One provider, and the connections to it.
+/// One upstream LLM provider and its connection pool.
 final class Provider: Sendable {
   let configuration: ProviderConfiguration
   private let upstream: HTTPUpstream
-  /// Of the base URL, without a slash at its end.
+  /// The path of the base URL, without a trailing slash.
   private let basePath: String
 
   var name: String { configuration.name }
 
-  /// - Throws: if the base URL or the authorities cannot be used.
+  /// - Throws: If the base URL or the CA file is invalid.
   init(
     _ configuration: ProviderConfiguration, proxies: ProxyRules? = nil,
     eventLoopGroup: any EventLoopGroup
   ) throws(FatalError) {
     guard let (origin, path) = HTTPOrigin.parse(configuration.baseURL) else {
       throw FatalError(
-        "\(configuration.name): \(configuration.baseURL) is no base URL: "
-          + "http://host:port/path or https://… is allowed")
+        "\(configuration.name): \(configuration.baseURL) is not a base URL: "
+          + "use http://host:port/path or https://…")
     }
     self.configuration = configuration
     basePath = path
     var settings = HTTPUpstreamConfiguration(
       origin: origin, authorityFile: configuration.authorityFile)
     settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
-    // Answers take minutes, and each holds its connection.
+    // Responses take minutes, and each one occupies a connection.
     settings.maximumConnections = 4096
     settings.maximumWaiting = 4096
     settings.answerTimeout = configuration.answerTimeout
     settings.bodyIdleTimeout = configuration.idleTimeout
-    // Some compatible servers speak HTTP/1.0; streams say themselves when they are whole.
+    // Some compatible servers use HTTP/1.0. Truncation is detected from the content instead.
     settings.takesBodiesOfUnknownLength = true
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
@@ -43,7 +43,7 @@ final class Provider: Sendable {
     }
   }
 
-  /// Asks for the head of an answer.
+  /// Sends a request and returns once the response head has arrived.
   func send(
     _ call: ProviderCall, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
     from source: (any HTTPUpstreamSource)? = nil
@@ -55,7 +55,7 @@ final class Provider: Sendable {
         call.method, target(of: call), headers: headers, body: body), from: source)
   }
 
-  /// Adds the server's key.
+  /// Adds the gateway's API key for this provider.
   private func authorize(_ headers: inout HTTPHeaders) {
     guard let key = configuration.key else { return }
     switch configuration.style {
@@ -64,10 +64,10 @@ final class Provider: Sendable {
     }
   }
 
-  /// What the provider calls a model.
+  /// Maps a client's name for a model to this provider's.
   func upstreamName(of model: String?) -> String? { model.map { configuration.names[$0] ?? $0 } }
 
-  /// Path and query of a request.
+  /// Returns the path and query to request.
   func target(of call: ProviderCall) -> String {
     guard configuration.style == .azure else {
       return "\(basePath)/\(call.path)" + (call.query.map { "?\($0)" } ?? "")
@@ -81,7 +81,7 @@ final class Provider: Sendable {
     return "\(basePath)/openai/deployments/\(deployment)/\(call.path)?\(query)"
   }
 
-  /// Where Azure has the model in the path; elsewhere it is in the body, as with OpenAI
+  /// The endpoints where Azure expects the model in the path instead of the body
   /// (https://learn.microsoft.com/azure/ai-foundry/openai/reference).
   private static let deploymentPaths: Set<String> = [
     "completions", "chat/completions", "embeddings", "audio/transcriptions", "audio/translations",
@@ -90,18 +90,18 @@ final class Provider: Sendable {
 
   private static let azureVersion = "2024-10-21"
 
-  /// Ends all requests.
+  /// Fails all current and future requests.
   func abort() { upstream.abort() }
 
   private static let handshakeTimeout = Duration.seconds(15)
-  /// Errors are JSON, and have to be whole.
+  /// Large enough for a complete JSON error body.
   private static let maximumErrorBytes = 64 << 10
 
-  /// Opens a realtime session, up to where frames begin.
+  /// Completes the WebSocket handshake of a realtime session.
   ///
   /// - Parameters:
-  ///   - subprotocols: of which the provider may choose one.
-  ///   - headers: of the client's request, without those that are not for providers.
+  ///   - subprotocols: The subprotocols to offer.
+  ///   - headers: The client's headers, already filtered for providers.
   func openRealtime(
     _ query: RealtimeQuery, subprotocols: [String], headers: HTTPHeaders,
     on eventLoop: any EventLoop
@@ -127,7 +127,7 @@ final class Provider: Sendable {
     return name.hasPrefix("sec-websocket-") || name == "content-type"
   }
 
-  /// Path and query.
+  /// Returns the path and query of a realtime session.
   private func target(of query: RealtimeQuery) -> String {
     let model = upstreamName(of: query.model)
     switch configuration.style {
@@ -142,15 +142,15 @@ final class Provider: Sendable {
   }
 }
 
-/// What a request asks of a provider.
+/// A request to a provider, without its headers and body.
 struct ProviderCall: Sendable {
   var method: HTTPMethod
   let endpoint: Endpoint
-  /// Without `/v1/`, as it was sent.
+  /// The path after `/v1/`.
   let path: String
   var query: String?
-  /// As clients call it.
+  /// The client's name for the model.
   var model: String?
-  /// Whether it is worth a pause and another attempt if there is no room for it now.
+  /// Whether to retry after a delay when all providers have failed. Failover happens either way.
   var allowsRetries = true
 }

@@ -2,8 +2,9 @@ import HTTPClient
 import Logging
 import Synchronization
 
-/// Counts what comes of each attempt, and says in the log when a provider is in trouble: at once, and
-/// then not more often than every ten seconds, with how often that was meanwhile.
+/// Counts the outcome of each provider request, and logs failures.
+///
+/// It logs at most one failure per provider every ten seconds, with the number suppressed since.
 final class ProviderMonitor: Sendable {
   private struct Throttle {
     var until: ContinuousClock.Instant
@@ -34,7 +35,7 @@ final class ProviderMonitor: Sendable {
   func record(_ error: HTTPUpstreamError, of provider: String) {
     metrics.countProviderResponse(provider, Self.label(error.kind))
     switch error.kind {
-    // Nothing that it has done.
+    // These are not the provider's failures.
     case .cancelled, .shutDown, .sourceFailed: return
     default: log(provider, ["kind": "\(error.kind)", "error": "\(error)"])
     }

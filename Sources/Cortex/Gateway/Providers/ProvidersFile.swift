@@ -3,23 +3,23 @@ import JSON
 import LLMProtocols
 import ServiceKit
 
-/// The file of `--upstreams`: several providers, in the order in which they are tried.
+/// Parses the `--upstreams` file, which lists providers in failover order.
 ///
-/// A JSON object with a list `upstreams`. Each entry has
-/// - `name`: for metrics and logs, unique;
-/// - `base_url`: such as `https://api.openai.com/v1`;
-/// - `key_file` or `key_env`, if it needs a key: where it is read at start;
-/// - `type`: `openai` (the default) or `azure`, with `api_version`;
-/// - `models`, if it does not serve all: names, with a `*` at the end for all that begin so;
-/// - `names`: what it calls a model, by the name that clients use;
-/// - `ca_file`: PEM, who may sign its certificate.
+/// The file is a JSON object with an array `upstreams`. Each entry has these fields:
+/// - `name`: A unique name for metrics and logs.
+/// - `base_url`: For example, `https://api.openai.com/v1`.
+/// - `key_file` or `key_env` (optional): Where to read the API key at startup.
+/// - `type` (optional): `openai` (the default), or `azure` together with `api_version`.
+/// - `models` (optional): The models it serves. A trailing `*` matches any suffix.
+/// - `names` (optional): Maps clients' model names to the provider's.
+/// - `ca_file` (optional): The PEM file of the CAs to trust.
 struct ProvidersFile {
   static let maximumBytes = 1 << 20
   private static let fields = [
     "name", "base_url", "key_file", "key_env", "type", "api_version", "models", "names", "ca_file",
   ]
 
-  /// Why the file cannot be used: all that is wrong with it.
+  /// Lists every problem in the file.
   struct ParseError: Error, CustomStringConvertible {
     let description: String
   }
@@ -27,7 +27,7 @@ struct ProvidersFile {
   private let environment: [String: String]
   private var problems: [String] = []
 
-  /// - Parameter defaults: what entries do not say.
+  /// - Parameter defaults: The values for settings that an entry omits.
   static func read(
     _ bytes: [UInt8], defaults: ProviderConfiguration, environment: [String: String]
   ) throws(ParseError) -> [ProviderConfiguration] {
@@ -37,7 +37,7 @@ struct ProvidersFile {
     }
     for (index, provider) in providers.enumerated()
     where providers[..<index].contains(where: { $0.name == provider.name }) {
-      file.problems.append("entry \(index + 1): \"name\" is that of another entry too")
+      file.problems.append("entry \(index + 1): \"name\" duplicates another entry")
     }
     guard file.problems.isEmpty else {
       throw ParseError(description: file.problems.joined(separator: "; "))
@@ -55,9 +55,9 @@ struct ProvidersFile {
       if members.count == 1, members[0].key == "upstreams", !members[0].value.elements.isEmpty {
         return members[0].value.elements
       }
-      problems.append(#"it has to be an object with a list "upstreams", and nothing else"#)
+      problems.append(#"it must be an object with only a list "upstreams""#)
     } catch {
-      problems.append("it is no JSON that can be read: \(error)")
+      problems.append("it is not valid JSON: \(error)")
     }
     return []
   }
@@ -75,15 +75,15 @@ struct ProvidersFile {
       case "base_url":
         provider.baseURL = text ?? ""
         if HTTPOrigin.parse(provider.baseURL) == nil {
-          report(entry, name, "has to be http://host:port/path or https://…")
+          report(entry, name, "must be http://host:port/path or https://…")
         }
       case "key_file": provider.key = key(inFile: text, entry)
       case "key_env":
         provider.key = text.flatMap { environment[$0] }.flatMap { $0.isEmpty ? nil : Secret($0) }
-        if provider.key == nil { report(entry, name, "has to name a variable that is set") }
+        if provider.key == nil { report(entry, name, "must name a variable that is set") }
       case "type":
         guard let style = text.flatMap(ProviderConfiguration.Style.init) else {
-          report(entry, name, "has to be openai or azure")
+          report(entry, name, "must be openai or azure")
           continue
         }
         provider.style = style
@@ -92,18 +92,18 @@ struct ProvidersFile {
       case "models":
         provider.models = value.elements.compactMap { $0.string.flatMap(ModelPattern.init) }
         if provider.models.isEmpty || provider.models.count != value.elements.count {
-          report(entry, name, "has to be a list of names, each with at most one *, at its end")
+          report(entry, name, "must be a list of names, each with at most one *, at its end")
         }
       case "names":
         for (clientName, upstreamName) in value.members {
           guard let upstreamName = upstreamName.string else {
-            report(entry, name, "has to be an object of texts")
+            report(entry, name, "must be an object of strings")
             break
           }
           provider.names[clientName] = upstreamName
         }
       default:
-        report(entry, name, "is not known; allowed: \(Self.fields.joined(separator: ", "))")
+        report(entry, name, "is unknown; allowed: \(Self.fields.joined(separator: ", "))")
       }
     }
     if provider.name.isEmpty { report(entry, "name", "is missing, or empty") }
@@ -113,11 +113,11 @@ struct ProvidersFile {
 
   private mutating func key(inFile path: String?, _ entry: Int) -> Secret? {
     guard let path, let bytes = try? SmallFile.read(path, limit: 64 << 10) else {
-      report(entry, "key_file", "has to name a file that can be read")
+      report(entry, "key_file", "must name a file that can be read")
       return nil
     }
     let key = String(decoding: bytes, as: UTF8.self).prefix { !$0.isNewline }
-    if key.isEmpty { report(entry, "key_file", "names a file that is empty") }
+    if key.isEmpty { report(entry, "key_file", "names an empty file") }
     return Secret(String(key))
   }
 

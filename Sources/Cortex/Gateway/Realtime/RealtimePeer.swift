@@ -1,35 +1,35 @@
 import NIOCore
 import WebSocket
 
-/// What comes from one side of a realtime session.
+/// The framing and liveness state of one side of a realtime session.
 struct RealtimePeer {
   var scanner: WebSocketFrameScanner
-  /// The part of a head.
+  /// An incomplete frame header.
   var unread = ByteBuffer()
   let idleTimeout: TimeAmount
   var lastRead: NIODeadline
   var awaitsPong = false
-  /// Since when it takes nothing.
+  /// When writes to this peer began to block.
   var blockedSince: NIODeadline?
 
-  /// Whether a frame of this gateway's own fits in behind what has come.
+  /// Whether the gateway can insert its own frame after those forwarded from this peer.
   var canInsertFrame: Bool { scanner.isBetweenFrames && !scanner.isOver }
-  /// Whether it has said goodbye, all of it.
+  /// Whether the peer's close frame has arrived in full.
   var hasClosed: Bool { scanner.isBetweenFrames && scanner.isOver }
 
-  /// What can go on of all that has come; the rest is the part of a head.
+  /// Returns the bytes that can be forwarded, and keeps an incomplete frame header for later.
   mutating func scan(
     _ bytes: ByteBuffer, at now: NIODeadline,
     _ observe: (WebSocketFrameScanner.Piece) -> Void
   ) throws(WebSocketFault) -> ByteBuffer {
     (lastRead, awaitsPong) = (now, false)
-    // Nothing follows a goodbye.
+    // Discard anything after a close frame.
     if hasClosed { return ByteBuffer() }
     if unread.readableBytes == 0 { unread = bytes } else { unread.writeImmutableBuffer(bytes) }
     let all = unread
     while !hasClosed, let piece = try scanner.next(&unread) { observe(piece) }
     let count = all.readableBytes - unread.readableBytes
-    // A slice would keep all that came with it.
+    // Copy, because a slice would keep the whole buffer alive.
     unread = hasClosed ? ByteBuffer() : ByteBuffer(bytes: unread.readableBytesView)
     return all.getSlice(at: all.readerIndex, length: count) ?? ByteBuffer()
   }
@@ -38,12 +38,14 @@ struct RealtimePeer {
     if !isBlocked { blockedSince = nil } else if blockedSince == nil { blockedSince = now }
   }
 
-  /// - Parameter isRead: if not, it cannot be heard; and who takes nothing does not hear.
+  /// Whether a ping has timed out. The timer restarts while the peer is not being read or is
+  /// blocked, because then the ping or its pong cannot get through.
   mutating func isDead(isReading: Bool, at now: NIODeadline) -> Bool {
     if !isReading || blockedSince != nil { (lastRead, awaitsPong) = (now, false) }
     return awaitsPong && lastRead + idleTimeout <= now
   }
 
+  /// Whether the peer has been idle for too long. If so, the caller must send a ping.
   mutating func needsPing(at now: NIODeadline) -> Bool {
     guard !awaitsPong, lastRead + idleTimeout <= now else { return false }
     (awaitsPong, lastRead) = (true, now)

@@ -2,23 +2,23 @@ import LLMProtocols
 import NIOCore
 import WebSocket
 
-/// A realtime session: a client's connection and the provider's that belongs to it.
+/// Relays WebSocket frames between a client and a provider.
 ///
-/// Frames go on as they come, in the pieces in which they arrive; nothing is read at a side while the
-/// other takes no more. All of it happens on one event loop.
+/// Frames are forwarded in the pieces in which they arrive. For backpressure, one side is not read
+/// while the other is not writable. The relay is confined to one event loop.
 final class RealtimeRelay: WebSocketRelay {
   struct Timeouts {
-    /// Who is silent for so long is asked for a sign of life, and has as long to give it.
+    /// A peer that is silent for this long gets a ping, and has the same time to respond.
     var idle = TimeAmount.seconds(30)
-    /// How long a side may take nothing of what there is for it.
+    /// How long writes to a peer may stay blocked.
     var stall = TimeAmount.seconds(60)
-    /// From a side's goodbye to the end of both connections.
+    /// From the first close frame until both connections are closed.
     var closeHandshake = TimeAmount.seconds(5)
-    /// For a client to take what is on its way to it.
+    /// For the client to read pending frames before its connection is closed.
     var drain = TimeAmount.seconds(2)
   }
 
-  /// The most bytes of one message: clients may send 15 MiB of audio at once.
+  /// Clients may send 15 MiB of audio in one message.
   static let maximumMessageBytes = 64 << 20
 
   private let eventLoop: any EventLoop
@@ -28,14 +28,14 @@ final class RealtimeRelay: WebSocketRelay {
   private var client: RelayChannel?
   private var provider: RelayChannel?
   private(set) var meter = RealtimeMeter()
-  /// Why it ended, if not because the sides have said so.
+  /// Why the session ended abnormally, for the access log.
   private(set) var failure: String?
   private var isClosing = false
-  /// One of the sides has said goodbye.
+  /// Whether either peer has sent a close frame.
   private var isHandshakingClose = false
   private var timer: Scheduled<Void>?
   private var done: EventLoopPromise<Void>?
-  /// Something was spent; ends with the client's connection.
+  /// Yields when there is unsettled usage, and finishes when the client's connection closes.
   let usageUpdates: AsyncStream<Void>
   private let usageContinuation: AsyncStream<Void>.Continuation
 
@@ -52,7 +52,7 @@ final class RealtimeRelay: WebSocketRelay {
     (usageUpdates, usageContinuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
-  /// The handlers of the two channels. Neither reads before `start()`.
+  /// Returns the handlers for the two channels. Neither reads before `start()`.
   func makeHandlers() -> (client: RelayChannel, provider: RelayChannel) {
     let client = RelayChannel(.client, of: self)
     let provider = RelayChannel(.server, of: self)
@@ -60,10 +60,10 @@ final class RealtimeRelay: WebSocketRelay {
     return (client, provider)
   }
 
-  /// It never starts.
+  /// Breaks the reference cycle with the handlers of a relay that will not start.
   func abandon() { (client, provider) = (nil, nil) }
 
-  /// What was spent since the last call.
+  /// Returns the usage since the last call.
   func takeUnsettledUsage() -> TokenUsage? { meter.takeUnsettledUsage() }
 
   /// Returns the usage of the whole session, including an estimate for an unfinished response.
@@ -72,7 +72,7 @@ final class RealtimeRelay: WebSocketRelay {
     return meter.usage.map { UsageMeter.Reading(usage: $0, isEstimate: isEstimate) }
   }
 
-  /// - Returns: what is fulfilled when the client's connection is over, and the provider's ends.
+  /// Starts relaying. The future succeeds when the client's connection has closed.
   func start() -> EventLoopFuture<Void> {
     let done = eventLoop.makePromise(of: Void.self)
     self.done = done
@@ -83,7 +83,7 @@ final class RealtimeRelay: WebSocketRelay {
   }
 
   func mayRead(_ side: WebSocketSide) -> Bool {
-    // What comes then is dropped; the end of a connection shows only to who reads.
+    // Keep reading and discarding, because only a read detects the end of a connection.
     if isClosing { return true }
     return switch side {
     case .client: provider?.isWritable == true
@@ -153,7 +153,7 @@ final class RealtimeRelay: WebSocketRelay {
     if providerPeer.isDead(isReading: mayRead(.server), at: now) {
       return fail(.server, "does not respond to pings")
     }
-    // Both answer to whoever sent the frame before: an answer too many means nothing.
+    // The pong is forwarded to the other peer, which ignores unsolicited pongs.
     if providerPeer.canInsertFrame, clientPeer.needsPing(at: now) {
       client?.write(.webSocketPing(sentBy: .server))
     }
@@ -163,9 +163,9 @@ final class RealtimeRelay: WebSocketRelay {
     flush()
   }
 
-  // MARK: The end
+  // MARK: Closing
 
-  /// Tells the client why it may not go on, as providers do, and ends the session.
+  /// Sends the client an error event, as a provider would, and ends the session.
   func close(with error: ErrorObject, eventID: String) {
     if !isClosing, providerPeer.scanner.isBetweenMessages, !providerPeer.hasClosed {
       let event = RealtimeEvent.encodeError(error, eventID: eventID)
@@ -177,7 +177,7 @@ final class RealtimeRelay: WebSocketRelay {
     close(1008, error.message)
   }
 
-  /// Says goodbye to both sides, and closes their connections.
+  /// Sends close frames to both peers and closes their connections.
   func close(_ code: UInt16, _ reason: String) {
     guard !isClosing else { return }
     if providerPeer.canInsertFrame {
@@ -198,7 +198,7 @@ final class RealtimeRelay: WebSocketRelay {
     client?.readOn()
   }
 
-  /// Who ends a session closes its connection, too; this does not wait for long.
+  /// Gives the peers a short time to finish the close handshake themselves.
   private func awaitCloseHandshake() {
     guard !isHandshakingClose else { return }
     isHandshakingClose = true
@@ -211,7 +211,7 @@ final class RealtimeRelay: WebSocketRelay {
   func ended(_ side: WebSocketSide) {
     switch side {
     case .client:
-      // Who left without a word does so at the provider.
+      // If the client sent no close frame, the provider gets none either.
       if !isClosing { end() }
       timer?.cancel()
       usageContinuation.finish()
@@ -225,7 +225,7 @@ final class RealtimeRelay: WebSocketRelay {
     }
   }
 
-  /// A side does not do what it has to.
+  /// Ends the session because a peer timed out.
   private func fail(_ side: WebSocketSide, _ reason: String) {
     switch side {
     case .client:

@@ -1,19 +1,19 @@
 import NIOHTTP1
 import WebSocket
 
-/// What clients of realtime sessions say by the names of subprotocols, since browsers let them set
-/// no headers (https://platform.openai.com/docs/guides/realtime-websocket).
+/// Handles credentials sent as WebSocket subprotocols, which browsers use because they cannot set
+/// headers (https://platform.openai.com/docs/guides/realtime-websocket).
 enum RealtimeSubprotocols {
   private static let keyPrefix = "openai-insecure-api-key."
-  /// What is about the client's account, and not for the provider's.
+  /// These describe the client's account and must not reach the provider.
   private static let accountPrefixes = [keyPrefix, "openai-organization.", "openai-project."]
 
-  /// Those that go on to the provider.
+  /// Returns the subprotocols to offer to the provider.
   static func forwarded(_ offered: [String]) -> [String] {
     offered.filter { name in !accountPrefixes.contains { name.hasPrefix($0) } }
   }
 
-  /// The fields that say who asks: a key among the subprotocols stands for all others.
+  /// Returns the headers to authenticate with. A key in a subprotocol overrides all others.
   static func credentials(_ headers: HTTPHeaders) -> HTTPHeaders {
     guard
       let name = WebSocketOffer.subprotocols(headers).first(where: { $0.hasPrefix(keyPrefix) })

@@ -1,4 +1,5 @@
 import HTTPServer
+import JSON
 import LLMProtocols
 import Logging
 import NIOHTTP1

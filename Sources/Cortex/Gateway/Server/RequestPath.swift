@@ -1,12 +1,11 @@
 import Core
 
-/// What a request's target names.
+/// The route that a request target selects.
 enum RequestPath: Equatable {
-  /// Under `/v1/`: the rest of the path, and the query without its mark.
+  /// The normalized path after `/v1/`, and the query string without its `?`.
   case api(Substring, query: Substring?)
   case health
   case readiness
-  /// None that is served.
   case unknown
 
   init(_ target: String) {
@@ -19,26 +18,26 @@ enum RequestPath: Equatable {
     case "/healthz": self = .health
     case "/readyz": self = .readiness
     case _ where path.hasPrefix("/v1/"):
-      self = Self.normal(path.dropFirst(4)).map { .api($0, query: query) } ?? .unknown
+      self = Self.normalized(path.dropFirst(4)).map { .api($0, query: query) } ?? .unknown
     default: self = .unknown
     }
   }
 
-  /// The path as everybody reads it; nil: a server could take it for another one, or for a way out
-  /// of the base path.
-  private static func normal(_ path: Substring) -> Substring? {
+  /// Returns the canonical form of a path, or `nil` if a provider could read it as a different path
+  /// or as a traversal out of its base path.
+  private static func normalized(_ path: Substring) -> Substring? {
     var parts: [Substring] = []
     for part in path.split(separator: "/", omittingEmptySubsequences: false) {
       guard let decoded = PercentEncoding.decodeText(part.utf8), !decoded.contains("\\"),
-        // Names of models may have a slash, which is escaped; elsewhere some would read another path.
+        // Only model names may contain an escaped slash. Elsewhere it could select another path.
         !decoded.contains("/") || parts.first == "models",
         decoded.split(separator: "/", omittingEmptySubsequences: false)
           .allSatisfy({ !["", ".", ".."].contains($0) })
       else { return nil }
-      // One spelling for what needs no escapes: what is limited is limited however it is written.
+      // Remove needless escapes, so that they cannot be used to bypass a limit.
       parts.append(part.contains("%") ? Substring(PercentEncoding.encode(decoded)) : part)
     }
-    // Azure and old clients name a model there, where nobody looks for it.
+    // Azure and legacy clients put the model in these paths, where it would go unchecked.
     if let first = parts.first?.lowercased(), ["deployments", "engines"].contains(first) {
       return nil
     }

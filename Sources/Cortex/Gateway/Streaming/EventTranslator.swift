@@ -1,31 +1,31 @@
 import LLMProtocols
 
-/// Makes the events of a provider those that a client gets, and counts what they cost.
+/// Converts a provider's events into the client's, and counts their tokens.
 protocol EventTranslator: Sendable {
-  /// Whether the provider has said all.
+  /// Whether the stream's final event has been produced.
   var isFinished: Bool { get }
 
-  /// The error that the client has been told in place of the rest.
+  /// The error event from the provider that was passed on to the client, if any.
   var failure: ErrorObject? { get }
 
-  /// Appends what the client gets for an event: it, another, several, or none.
+  /// Appends any number of client events for one provider event.
   ///
-  /// - Returns: false if it is no event of the protocol.
+  /// - Returns: `false` if the event is malformed.
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool
 
-  /// The provider's bytes have ended.
+  /// Handles the end of the provider's body.
   ///
-  /// - Returns: whether the answer is whole; if not, `fail(_:into:)` follows.
+  /// - Returns: Whether the response is complete. If not, the caller calls `fail(_:into:)`.
   mutating func finish(into output: inout [ServerSentEvent]) -> Bool
 
-  /// Appends what tells the client that the rest does not come.
+  /// Appends the error event that ends the stream, unless it has already ended.
   mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent])
 
-  /// What was spent so far, as the provider counted or by estimate.
+  /// The usage so far, as the provider reported it or else estimated.
   func usage(promptTokens: Int) -> UsageMeter.Reading
 }
 
-/// Chunks of chat completions, each as it came but for what the client did not ask for.
+/// Forwards chat completion chunks, restoring the model name and hiding unrequested usage.
 struct ChatEventTranslator: EventTranslator {
   private var rewriter: ChunkRewriter
   private var meter = UsageMeter()
@@ -49,7 +49,7 @@ struct ChatEventTranslator: EventTranslator {
         output.append(ServerSentEvent(name: event.name, data: data))
       }
     case .error(let error):
-      // Nothing follows but `[DONE]`, if that.
+      // At most `[DONE]` can follow.
       (isFinished, failure) = (true, error)
       output.append(ServerSentEvent(name: event.name, data: event.data))
     case .done:
@@ -59,7 +59,7 @@ struct ChatEventTranslator: EventTranslator {
     return true
   }
 
-  /// `[DONE]` has to come; or at least the end of every choice, as some servers leave it at that.
+  /// Some servers omit `[DONE]`, so the response is also complete once every choice has finished.
   mutating func finish(into output: inout [ServerSentEvent]) -> Bool {
     if isFinished { return true }
     guard hasChoices, unfinishedChoices.isEmpty else { return false }
@@ -88,7 +88,7 @@ struct ChatEventTranslator: EventTranslator {
   func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
 }
 
-/// Events of `/v1/responses`, as they came.
+/// Forwards the events of `/v1/responses` unchanged.
 struct ResponsesEventTranslator: EventTranslator {
   private(set) var failure: ErrorObject?
   private var meter = UsageMeter()
@@ -97,7 +97,7 @@ struct ResponsesEventTranslator: EventTranslator {
 
   mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
     guard !isFinished else { return true }
-    // Some servers end these streams as those of chat completions.
+    // Some servers end these streams like chat completions.
     if event.data.starts(with: "[DONE]".utf8) {
       isFinished = true
     } else {
@@ -125,10 +125,10 @@ struct ResponsesEventTranslator: EventTranslator {
   func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
 }
 
-/// Events of other endpoints, which are not looked into but for what they cost.
+/// Forwards the events of any other endpoint unchanged, looking only for usage.
 struct PassthroughEventTranslator: EventTranslator {
   let failure: ErrorObject? = nil
-  /// What a first piece says that was generated, in tokens.
+  /// The estimated output as soon as any event has arrived.
   private let minimumOutputTokens: Int
   private var reportedUsage: TokenUsage?
   private var eventCount = 0
@@ -145,7 +145,7 @@ struct PassthroughEventTranslator: EventTranslator {
     return true
   }
 
-  /// Nothing else tells the end.
+  /// These streams have no known final event.
   mutating func finish(into output: inout [ServerSentEvent]) -> Bool { true }
 
   mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
@@ -155,7 +155,7 @@ struct PassthroughEventTranslator: EventTranslator {
 
   func usage(promptTokens: Int) -> UsageMeter.Reading {
     if let reportedUsage { return UsageMeter.Reading(usage: reportedUsage, isEstimate: false) }
-    // As of other streams: a token for each piece. But the first sketch of a picture is most of it.
+    // One token per event, except that the first partial image already costs most of an image.
     let output = eventCount == 0 ? 0 : max(eventCount, minimumOutputTokens)
     return UsageMeter.Reading(
       usage: TokenUsage(input: promptTokens, output: output), isEstimate: true)
@@ -163,30 +163,30 @@ struct PassthroughEventTranslator: EventTranslator {
 }
 
 extension ErrorObject {
-  /// What came is no event of the protocol.
+  /// The provider sent something that is not a valid event.
   static let malformedStream = ErrorObject(
-    "The provider sent something that is no part of an answer.", type: "server_error",
+    "The provider sent a malformed event.", type: "server_error",
     code: "upstream_error")
 
-  /// The bytes ended before the answer did.
+  /// The body ended before the final event.
   static let truncatedStream = ErrorObject(
-    "The provider broke off the answer.", type: "server_error", code: "upstream_error")
+    "The provider's response was truncated.", type: "server_error", code: "upstream_error")
 
-  /// The provider has told the client itself.
+  /// The provider sent an error event.
   static let reported = ErrorObject(
     "The provider reported an error.", type: "server_error", code: "upstream_error")
 
-  /// The provider has told the client itself what is wrong with its request.
+  /// The provider sent an error event that blames the request.
   static let refused = ErrorObject(
     "The provider refused the request.", type: "invalid_request_error")
 
-  /// Nothing came for too long.
+  /// The idle timeout expired.
   static let stalledStream = ErrorObject(
-    "The provider stopped in the middle of the answer.", type: "server_error",
+    "The provider's response stalled.", type: "server_error",
     code: "upstream_timeout")
 }
 
-/// Chunks of chat completions as the events of a Messages stream.
+/// Translates chat completion chunks into the events of Anthropic's Messages API.
 struct MessagesEventTranslator: EventTranslator {
   private var translator: MessagesStreamTranslator
 
@@ -206,7 +206,7 @@ struct MessagesEventTranslator: EventTranslator {
   }
 
   mutating func finish(into output: inout [ServerSentEvent]) -> Bool {
-    // Before the first event, the error is the status of the answer.
+    // Before the first event, the failure can still become the HTTP status.
     guard translator.hasStarted else { return false }
     add(translator.finish(), to: &output)
     return failure == nil

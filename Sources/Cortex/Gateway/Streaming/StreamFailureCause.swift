@@ -1,28 +1,26 @@
 import HTTPServer
 import LLMProtocols
 
-/// Why a streamed answer did not come to its end, for labels.
+/// Why a streamed response did not complete. The raw values are metric labels.
 enum StreamFailureCause: String, CaseIterable, Sendable {
-  /// The client has left and the answer with it, or nobody has come back for the rest.
+  /// The client disconnected and did not resume.
   case clientDisconnected = "client_left"
   case providerDisconnected = "provider_broke_off"
-  /// Nothing came from the provider for too long.
   case providerTimedOut = "provider_timed_out"
-  /// The provider told an error in the middle of the answer.
+  /// The provider sent an error event.
   case providerFailed = "provider_failed"
-  /// What came from the provider is no part of an answer.
   case providerMalformed = "provider_malformed"
   case gatewayStopping = "gateway_stopping"
   case other
 
-  /// - Parameter failure: what the client was told, or would have been.
+  /// - Parameter failure: The error that was, or would have been, sent to the client.
   init(_ failure: ErrorObject) {
     self =
       switch failure {
       case .reported, .refused: .providerFailed
       case .malformedStream: .providerMalformed
       case APIError.stopping.error: .gatewayStopping
-      // An agent's provider is away in words of its own.
+      // Compare codes, because an agent's provider failures have other messages.
       case _ where failure.code == ErrorObject.stalledStream.code: .providerTimedOut
       case _ where failure.code == ErrorObject.truncatedStream.code: .providerDisconnected
       default: .other

@@ -2,12 +2,12 @@ import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Settles in the background, for callers who cannot wait for it: their client has left and their
-/// task is cancelled, or the store is away just now.
+/// Settles reservations in the background, when the request's task is cancelled or the store is
+/// unavailable.
 ///
-/// What holds tokens, or may come to hold them when a store that stood still goes on, is tried until
-/// the hold would end by itself; the rest for a while. What cannot be settled in time is logged and
-/// counted as `droppedCount`; of many in a row the first is a warning.
+/// A reservation that holds tokens, or may do so once a stalled store resumes, is retried until its
+/// hold expires. Any other is retried for `retryTimeout`. Dropped settlements are counted, and the
+/// first of a series is logged as a warning.
 final class DeferredSettlements: Service {
   private struct Item: Sendable {
     let reservation: TokenReservation
@@ -25,9 +25,10 @@ final class DeferredSettlements: Service {
   private let isDropping = Atomic(false)
 
   /// - Parameters:
-  ///   - capacity: how many may wait.
-  ///   - patience: for how long each is tried, with `retryDelay` between two attempts, before it is given
-  ///     up or, if it may hold tokens, waits behind the others for its next turn.
+  ///   - capacity: The maximum length of the queue.
+  ///   - retryTimeout: How long to retry a settlement. After that it is dropped, or moved to the
+  ///     back of the queue if it may hold tokens.
+  ///   - retryDelay: The delay between two attempts.
   init(
     store: any TokenBudgetStore, capacity: Int = 10_000, retryTimeout: Duration = .seconds(10),
     retryDelay: Duration = .milliseconds(200), logger: Logger
@@ -39,20 +40,18 @@ final class DeferredSettlements: Service {
     (items, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(capacity))
   }
 
-  /// Settlements that were given up.
   var droppedCount: Int { dropped.load(ordering: .relaxed) }
 
-  /// Settles for good; never waits.
+  /// Queues a final settlement, without waiting.
   func settle(_ reservation: TokenReservation, used: Int) {
     switch continuation.yield(Item(reservation: reservation, used: used)) {
     case .enqueued: break
-    default: drop("there are too many, or the process ends")
+    default: drop("the queue is full or the process is stopping")
     }
   }
 
-  /// Settles until it is cancelled; at a graceful shutdown until nothing is left. So in a group of
-  /// services, which end in reverse order, it stands behind the store's clients and in front of
-  /// those who serve requests.
+  /// Runs until cancelled, or until the queue is empty after a graceful shutdown. It must stop
+  /// after the server and before the store's clients.
   func run() async throws {
     await withGracefulShutdownHandler {
       await withTaskGroup(of: Void.self) { group in
@@ -78,12 +77,12 @@ final class DeferredSettlements: Service {
         try await store.settle(item.reservation, used: item.used)
         return isDropping.store(false, ordering: .relaxed)
       } catch {
-        if error.kind == .cancelled { return drop("the process ends") }
+        if error.kind == .cancelled { return drop("the process is stopping") }
         let now = ContinuousClock.now
         let end = max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
         guard error.isRepeatable, now < end else { return drop(error.message) }
         guard (try? await Task.sleep(for: retryDelay)) != nil else {
-          return drop("the process ends")
+          return drop("the process is stopping")
         }
         if now >= deadline { return settle(item.reservation, used: item.used) }
       }
@@ -94,6 +93,6 @@ final class DeferredSettlements: Service {
     dropped.wrappingAdd(1, ordering: .relaxed)
     logger.log(
       level: isDropping.exchange(true, ordering: .relaxed) ? .debug : .warning,
-      "Tokens were used and not counted", metadata: ["reason": "\(reason)"])
+      "Token usage could not be recorded", metadata: ["reason": "\(reason)"])
   }
 }

@@ -1,10 +1,10 @@
-/// What an answer says of its user's budget.
+/// The response headers that describe the caller's token budget.
 struct RateLimitHeaders: Sendable, Hashable {
   var limit: String
   var remaining: String
-  /// Until the budget is whole again, as OpenAI writes it: `6m30s`.
+  /// The time until the budget is full again, in OpenAI's format: `6m30s`.
   var reset: String
-  /// Whole seconds; nil where the request was not refused, or where waiting does not help.
+  /// Whole seconds; `nil` if the request was admitted or waiting would not help.
   var retryAfter: String?
 
   init(_ status: BudgetStatus) {
@@ -35,8 +35,7 @@ struct RateLimitHeaders: Sendable, Hashable {
     return headers
   }
 
-  /// `17ms`, `1s`, `6m0s`, `1h0m30s`: rounded up, below a second to milliseconds and else to
-  /// seconds. Zero and less is `0s`.
+  /// Formats a duration as `17ms`, `1s`, `6m0s` or `1h0m30s`, rounding up. The minimum is `0s`.
   static func duration(_ duration: Duration) -> String {
     let milliseconds = max(0, duration.millisecondsRoundedUp)
     if (1..<1000).contains(milliseconds) { return "\(milliseconds)ms" }
@@ -46,8 +45,8 @@ struct RateLimitHeaders: Sendable, Hashable {
     return minutes > 0 ? "\(minutes)m\(seconds % 60)s" : "\(seconds)s"
   }
 
-  /// Seconds as `Retry-After` has them (RFC 9110, section 10.2.3): rounded up, and at least 1, since
-  /// some clients take 0 for nothing said.
+  /// Formats `Retry-After` (RFC 9110, section 10.2.3). It rounds up to at least 1, because some
+  /// clients ignore 0.
   static func seconds(_ duration: Duration) -> String {
     String(max(1, (max(0, duration.millisecondsRoundedUp) + 999) / 1000))
   }

@@ -1,45 +1,41 @@
-/// Where it is counted what users have used, and what is held for requests under way.
+/// Stores the tokens that each user has used, and the *holds* for requests in flight.
 ///
-/// A request takes two steps: `admit(_:limit:estimate:holdFor:)` before it, which holds its
-/// estimate, and `settle(_:used:keepFor:)` with what it really used. The hold of one whose process
-/// died ends by itself.
+/// `admit` places a hold on a request's estimated tokens, and `settle` replaces it with the actual
+/// usage. If the process dies in between, the hold expires.
 protocol TokenBudgetStore: Sendable {
-  /// Lets a request through if what was used in the window, what is held, and its estimate are no
-  /// more than the limit; in one step, so that requests at once share one budget exactly.
+  /// Admits a request if the used, held and estimated tokens together are within the limit. This is
+  /// atomic, so concurrent requests share a budget exactly.
   ///
-  /// Every request holds one token at least: without estimates, what comes out above the limit is
-  /// what the requests in flight use, and there are no more of those than tokens were left.
+  /// Every request holds at least one token. So even without estimates, no more requests are in
+  /// flight than there were tokens left.
   ///
   /// - Parameters:
-  ///   - user: any text. The same user with another interval has another budget; another number of
-  ///     tokens is the same budget with another limit.
-  ///   - estimate: the most that the request is expected to use; nil: unknown.
-  ///   - holdFor: when the hold ends if nobody settles: the longest that the request may take.
-  /// - Throws: if the store could not decide. The error brings a reservation: who serves the request
-  ///   all the same settles with it, and who does not settles it with 0.
+  ///   - user: Any string. A user has one budget per interval length, whatever the token limit.
+  ///   - estimate: The tokens that the request is expected to use, or `nil` if unknown.
+  ///   - holdFor: How long the hold lasts if it is never settled.
+  /// - Throws: If the store could not decide. The error carries a reservation, which the caller
+  ///   must settle: with the usage if it serves the request anyway, or else with 0.
   func admit(
     _ user: String, limit: TokenLimit, estimate: Int?, holdFor: Duration
   ) async throws(BudgetError) -> TokenAdmission
 
-  /// Counts what a request used, as used now, and gives back what was held for it beyond that.
+  /// Charges a request's usage at the current time and releases the rest of its hold.
   ///
-  /// Numbers are totals of the request, so a settlement whose answer got lost is repeated as it was
-  /// and counts once. What was counted stays: a smaller number than before changes nothing. A hold
-  /// that ended by itself, or that the store lost, is no obstacle: what was used counts in full
-  /// (where such a settlement is repeated with the same reservation, twice).
+  /// `used` is cumulative, so repeating a settlement counts once, and a smaller number changes
+  /// nothing. If the hold has expired or the store has lost it, the usage still counts in full;
+  /// only then does a repetition with the same reservation count twice.
   ///
   /// - Parameters:
-  ///   - reservation: of the admission, or of the last settlement.
-  ///   - used: by the request up to now; after a failure 0.
-  ///   - keepFor: nil ends the request. Otherwise it goes on, and what is left of its hold is held
-  ///     for that long from now.
+  ///   - reservation: From the admission or the previous settlement.
+  ///   - used: The request's total so far; 0 after a failure.
+  ///   - keepFor: How long to keep holding the remainder, or `nil` if the request has ended.
   func settle(
     _ reservation: TokenReservation, used: Int, keepFor: Duration?
   ) async throws(BudgetError) -> TokenSettlement
 }
 
 extension TokenBudgetStore {
-  /// Settles for good.
+  /// Settles a request that has ended.
   @discardableResult
   func settle(
     _ reservation: TokenReservation, used: Int

@@ -1,14 +1,14 @@
-/// What costs no tokens, and so none of a user's budget.
+/// Requests that use no tokens, and so need no budget.
 enum FreeOperation {
   private static let paths: Set<String> = ["moderations", "responses/input_tokens"]
 
   /// - Parameters:
-  ///   - path: without `/v1/`.
-  ///   - model: nil: the request names none, or nobody here can see it.
+  ///   - path: The path after `/v1/`.
+  ///   - model: `nil` if the request names none or its body is not parsed.
   static func matches(_ endpoint: Endpoint, path: String, model: String?) -> Bool {
     if paths.contains(path) { return true }
-    // Files and the like have no model. Completions do not have to name one: servers that have a single
-    // model take it, and some read JSON whatever its type says.
+    // Files and similar resources have no model. Completions are never free: single-model servers
+    // accept them without a model, and some servers parse JSON whatever its media type.
     return endpoint == .other && model == nil && !path.lowercased().hasSuffix("completions")
   }
 }

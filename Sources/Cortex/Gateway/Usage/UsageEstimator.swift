@@ -1,11 +1,11 @@
 import JSON
 import LLMProtocols
 
-/// What an answer has cost that does not say so, or not in tokens.
+/// Estimates the usage of a response that reports none, or none in tokens.
 enum UsageEstimator {
   /// - Parameters:
-  ///   - promptTokens: the estimate of what was sent.
-  ///   - answer: nil: it is not JSON.
+  ///   - promptTokens: The estimated size of the prompt.
+  ///   - response: `nil` if the body is not JSON.
   static func estimate(
     _ endpoint: Endpoint, path: String, promptTokens: Int, response: JSONNode?
   ) -> UsageMeter.Reading {
@@ -13,7 +13,7 @@ enum UsageEstimator {
     switch endpoint {
     case .images: usage = TokenUsage(input: promptTokens, output: images(in: response))
     case .audio where path.hasSuffix("/speech"):
-      // Four bytes of the text make a token of the estimate.
+      // The prompt was estimated at four bytes per token.
       usage = TokenUsage(
         input: promptTokens, output: MediaEstimate.spoken(utf8Bytes: promptTokens * 4))
     case .audio: usage = transcription(response, promptTokens)
@@ -22,7 +22,7 @@ enum UsageEstimator {
     return UsageMeter.Reading(usage: usage, isEstimate: true)
   }
 
-  /// What a model has said, with what is around it.
+  /// The size of the generated output, including its JSON framing.
   private static func text(in response: JSONNode?) -> Int {
     let output = response?.member("choices") ?? response?.member("output")
     return TokenEstimate.tokens(utf8Bytes: output?.rawBytes.count ?? 0)
@@ -33,7 +33,7 @@ enum UsageEstimator {
     return images * MediaEstimate.imageTokens
   }
 
-  /// Some are counted in seconds, or say how long the sound was.
+  /// Uses the audio duration if the response has one, as `usage.seconds` or `duration`.
   private static func transcription(_ response: JSONNode?, _ promptTokens: Int) -> TokenUsage {
     guard let root = response else { return TokenUsage(input: promptTokens) }
     let length = root.member("usage")?.member("seconds") ?? root.member("duration")

@@ -73,7 +73,7 @@ import Testing
     #expect(key.isExpired(at: expiry))
   }
 
-  // MARK: Faults
+  // MARK: Invalid files
 
   private func problems(_ text: String) throws -> String {
     let error = try #require(
@@ -102,14 +102,14 @@ import Testing
     let text = try problems(
       #"{"keys": [{"owner": "bob", "sha256": "\#(Self.writer)"}, {"#
         + (others + [field]).joined(separator: ", ") + "}]}")
-    let isHashOfNothing = field.contains("e3b0c442")
-    #expect(text.hasPrefix("entry 2: \"\(name)\" \(isHashOfNothing ? "is" : "has to be") "))
+    let isHashOfEmptyKey = field.contains("e3b0c442")
+    #expect(text.hasPrefix("entry 2: \"\(name)\" \(isHashOfEmptyKey ? "is" : "must be") "))
   }
 
   @Test(arguments: [
-    ("", "it is no JSON"), ("[]", "it has to be an object"), ("{}", "it has to be an object"),
-    (#"{"keys": {}}"#, "it has to be"), (#"{"keys": [], "more": 1}"#, "it has to be"),
-    (#"{"keys": [], "keys": []}"#, "it has to be"), (#"{"keys": [5]}"#, "entry 1: has to be"),
+    ("", "it is not valid JSON"), ("[]", "it must be an object"), ("{}", "it must be an object"),
+    (#"{"keys": {}}"#, "it must be"), (#"{"keys": [], "more": 1}"#, "it must be"),
+    (#"{"keys": [], "keys": []}"#, "it must be"), (#"{"keys": [5]}"#, "entry 1: must be"),
     (#"{"keys": [{}]}"#, #"entry 1: "sha256" is missing; entry 1: "owner" is missing"#),
   ])
   func aFileWithAFaultIsRefused(text: String, problem: String) throws {
@@ -124,25 +124,25 @@ import Testing
         {"sha256": "\(Self.reader.uppercased())", "owner": "bob"}
       ]}
       """)
-    #expect(text == #"entry 3: "sha256" is that of entry 1 too: each key is there once"#)
+    #expect(text == #"entry 3: "sha256" duplicates entry 1"#)
   }
 
   @Test func allFaultsAreToldAtOnceAndNoneWithASecret() throws {
     let text = try problems(
       """
       {"keys": [
-        {"sha256": "sk-geheim", "owner": "ann", "token_limit": 0},
-        {"sha256": "\(Self.reader)", "owner": "ann", "owner": "bob", "sk-geheim": 1},
+        {"sha256": "sk-secret", "owner": "ann", "token_limit": 0},
+        {"sha256": "\(Self.reader)", "owner": "ann", "owner": "bob", "sk-secret": 1},
         {"sha256": "\(Self.reader)"}
       ]}
       """)
-    #expect(!text.contains("geheim"))
+    #expect(!text.contains("secret"))
     #expect(
       text == """
-        entry 1: "sha256" has to be a text of 64 hexadecimal digits; \
-        entry 1: "token_limit" has to be a whole number from 1 to 10^15, without quotes; \
-        entry 2: "owner" is there twice; \
-        entry 2: has a field that is not known; \
+        entry 1: "sha256" must be a string of 64 hexadecimal digits; \
+        entry 1: "token_limit" must be a whole number from 1 to 10^15, without quotes; \
+        entry 2: "owner" appears twice; \
+        entry 2: has an unknown field; \
         allowed: sha256, owner, token_limit, models, expires; \
         entry 3: "owner" is missing
         """)

@@ -34,7 +34,8 @@ import Testing
   }
 
   @Test(arguments: [
-    ("", "no JSON"), ("[]", "an object with a list"), (#"{"upstreams":[]}"#, "an object with"),
+    ("", "not valid JSON"), ("[]", "an object with only a list"),
+    (#"{"upstreams":[]}"#, "an object with"),
     (#"{"upstreams":[{}]}"#, #"entry 1: "name" is missing, or empty; entry 1: "base_url" is"#),
     (#"{"upstreams":[{"name":"a","base_url":"ftp://x"}]}"#, "http://host:port/path"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","key_env":"NO"}]}"#, "a variable that"),
@@ -42,17 +43,17 @@ import Testing
     (#"{"upstreams":[{"name":"a","base_url":"http://x","type":"b"}]}"#, "openai or azure"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","models":"b"}]}"#, "a list of names"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","models":["*b"]}]}"#, "a list of names"),
-    (#"{"upstreams":[{"name":"a","base_url":"http://x","names":{"b":1}}]}"#, "object of texts"),
+    (#"{"upstreams":[{"name":"a","base_url":"http://x","names":{"b":1}}]}"#, "object of strings"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","url":1}]}"#, "allowed: name, base_url"),
     (
       #"{"upstreams":[{"name":"a","base_url":"http://x"},{"name":"a","base_url":"http://y"}]}"#,
-      "entry 2: \"name\" is that of another"
+      "entry 2: \"name\" duplicates another"
     ),
   ])
   func faultsAreNamed(_ text: String, _ mention: String) {
     do {
       _ = try read(text)
-      Issue.record("it was read")
+      Issue.record("the file was accepted")
     } catch {
       #expect("\(error)".contains(mention), "\(error)")
       #expect(!"\(error)".contains("secret"))

@@ -1,19 +1,18 @@
 import Redis
 
-/// The rules of `Circuit` in one atomic step each, by the clock of the server.
+/// The Lua version of `Circuit`. Each script is atomic and uses the server's clock.
 ///
-/// KEYS of all scripts: the circuit (hash: `epoch`, `openedAt` and `probe` in milliseconds or empty,
-/// `failures` as times, `calls` as `slot:total:slow`), and the latencies (hash: for each kind of
-/// calls the number of its last use and its values; `uses` counts them). Both go away by themselves
-/// two days after the last change, which is longer than anything in them counts.
+/// KEYS are two hashes, which expire two days after their last change:
+/// - The circuit: `era` (the epoch), `opened` and `probe` (in ms, or empty), `failures` (times),
+///   and `calls` (`slot:total:slow` items).
+/// - The latencies: per call kind, its last use and its samples; `uses` is the use counter.
 ///
-/// ARGV of all scripts: the time in milliseconds, empty for the server's own (only tests give one);
-/// for how long it is open; the lease of a probe; then those of the script.
-///
-/// All return {verdict, era, state, wait}: `Circuit/Reply`.
+/// ARGV starts with the time in ms (empty except in tests), the open duration and the probe lease.
+/// Every script returns a `Circuit.Reply` as `{decision, epoch, state, wait}`.
 enum RedisCircuitScripts {
-  /// - `keepRenewing(field, value, …)` writes what is known, and what else is given.
-  /// - `change(at)` opens the circuit at this time, or closes it.
+  /// Loads the state and defines:
+  /// - `save(field, value, …)`: Writes the state and any further fields.
+  /// - `transition(at)`: Opens the circuit at the given time, or closes it for `nil`.
   static let prelude = """
     local now = tonumber(ARGV[1])
     if not now then
@@ -37,19 +36,19 @@ enum RedisCircuitScripts {
       opened, probe = at, nil
       save('failures', '', 'calls', '')
     end
-    local function reply(verdict)
-      if not opened then return {verdict, epoch, 0, 0} end
+    local function reply(decision)
+      if not opened then return {decision, epoch, 0, 0} end
       local wait = math.min(opened, now) + openDuration - now
-      if wait > 0 then return {verdict, epoch, 2, wait} end
+      if wait > 0 then return {decision, epoch, 2, wait} end
       local lease = probe and math.min(probe, now + leaseDuration) - now or 0
-      return {verdict, epoch, 1, math.max(lease, 0)}
+      return {decision, epoch, 1, math.max(lease, 0)}
     end
 
     """
 
-  /// - `middles(values)`: the median, and the median absolute deviation.
-  /// - `classify()` is `LatencyTable/classify(_:of:_:)`: nil, if too few are known.
-  /// - `count(isSlow)` is `CallWindow/count(isSlow:at:slotMilliseconds:)`: the new text, and the totals.
+  /// Defines the latency statistics:
+  /// - `classify()`: Mirrors `LatencyTable.classify`.
+  /// - `count(isSlow)`: Mirrors `CallWindow.count`, and returns the encoded slots and their totals.
   static let statistics = """
     local minimum = tonumber(ARGV[10])
 
@@ -58,7 +57,7 @@ enum RedisCircuitScripts {
       table.sort(sorted)
       local half = math.floor((#sorted + 1) / 2)
       local median, distance = sorted[half], 0
-      -- From the median outwards, so that the distances come in order without another sort.
+      -- Walk outward from the median, which yields the distances in order without another sort.
       local low, high = half, half + 1
       for _ = 1, half do
         local left = sorted[low] and median - sorted[low]
@@ -134,7 +133,7 @@ enum RedisCircuitScripts {
 
     """
 
-  /// A closed circuit lets calls through without a write.
+  /// A closed circuit admits calls without a write.
   static let admit = RedisScript(
     name: "admit",
     source: prelude + """
@@ -153,7 +152,7 @@ enum RedisCircuitScripts {
       return reply(2)
       """)
 
-  /// ARGV: era.
+  /// Further ARGV: the epoch.
   static let renew = RedisScript(
     name: "renew",
     source: prelude + """
@@ -163,13 +162,13 @@ enum RedisCircuitScripts {
       return reply(1)
       """)
 
-  static let currentState = RedisScript(name: "look", source: prelude + "return answer(0)")
+  static let currentState = RedisScript(name: "status", source: prelude + "return reply(0)")
 
-  /// ARGV: era, `success`, `failure` or `abandoned`; then of the rules: length of the window, failures
-  /// that open, length of a slot, number of slots, samples at least, share and score of slow calls,
-  /// samples and kinds at most; of a success its kind and its latency in milliseconds.
+  /// Further ARGV: the epoch; `success`, `failure` or `abandoned`; the window length, failure
+  /// threshold, slot length, slot count, minimum samples, slow share, slow score, samples per kind
+  /// and maximum kinds; and for a success, its kind and its latency in ms.
   static let report = RedisScript(
-    name: "settle",
+    name: "report",
     source: prelude + RedisCircuitScripts.statistics + """
       if epoch ~= tonumber(ARGV[4]) or (opened and not probe) then return reply(0) end
       local outcome = ARGV[5]

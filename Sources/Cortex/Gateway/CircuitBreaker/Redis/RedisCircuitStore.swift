@@ -1,8 +1,8 @@
 import Redis
 
-/// A circuit on a Redis server, for all who name it alike.
+/// Keeps a circuit in Redis, shared by all processes that use the same name.
 ///
-/// Its owner runs the client. A server that loses its data leaves a closed circuit.
+/// The caller runs the client. If the server loses its data, the circuit is closed.
 struct RedisCircuitStore: CircuitStore {
   private let client: RedisClient
   let keys: [String]
@@ -88,12 +88,12 @@ extension Circuit.Command {
 }
 
 extension Circuit.Reply {
-  /// Nil: that is no answer of the scripts.
+  /// Fails if the reply does not have the scripts' format.
   fileprivate init?(_ reply: RESPValue) {
     guard let numbers = reply.array?.compactMap(\.integer), numbers.count == 4,
-      let verdict = Circuit.Verdict(rawValue: Int(numbers[0])),
+      let decision = Circuit.Decision(rawValue: Int(numbers[0])),
       let state = Circuit.State(rawValue: Int(numbers[2])), numbers[1] >= 0, numbers[3] >= 0
     else { return nil }
-    self.init(verdict: verdict, epoch: numbers[1], state: state, wait: numbers[3])
+    self.init(decision: decision, epoch: numbers[1], state: state, wait: numbers[3])
   }
 }

@@ -2,13 +2,13 @@ import FoundationEssentials
 import JSON
 import LLMProtocols
 
-/// Models as Anthropic's API lists them: the newest first.
+/// One page of the model list in Anthropic's format, newest first.
 struct ModelsPage {
   private let models: ArraySlice<ModelList.Model>
-  /// Whether there are more in the direction in which the client goes.
+  /// Whether more models follow in the direction of paging.
   let hasMore: Bool
 
-  /// - Throws: 400 if the page is to begin or end at a model that is not there.
+  /// - Throws: Status 400 if the query refers to a model that is not in the list.
   init(_ all: [ModelList.Model], _ query: ModelsQuery) throws(APIError) {
     var seen: Set<String> = []
     let sorted = all.filter { seen.insert($0.id).inserted }.enumerated().sorted { left, right in
@@ -48,7 +48,7 @@ struct ModelsPage {
     return writer.bytes
   }
 
-  /// One model, as it is asked for by its id.
+  /// Encodes the response to a request for a single model.
   static func encoded(_ model: ModelList.Model) -> [UInt8] {
     var writer = JSONWriter(reserving: 192)
     write(model, to: &writer)
@@ -56,7 +56,7 @@ struct ModelsPage {
   }
 
   private static func write(_ model: ModelList.Model, to writer: inout JSONWriter) {
-    // An unknown release is one in 1970, says Anthropic; and years have four digits.
+    // Anthropic uses the epoch for an unknown release date. The upper bound is the year 9999.
     let created = min(max(model.created ?? 0, 0), 253_402_300_799)
     let date = Date(timeIntervalSince1970: Double(created))
     writer.object { entry in

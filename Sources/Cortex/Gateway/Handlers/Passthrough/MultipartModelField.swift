@@ -1,20 +1,19 @@
 import Glibc
 import LLMProtocols
 
-/// Finds the model in a form (RFC 7578), as requests about audio and images have it.
+/// Finds the `model` field in a multipart form (RFC 7578), as used by audio and image requests.
 enum MultipartModelField {
-  /// Fields that are looked at.
   private static let maximumParts = 64
   private static let maximumHeaderBytes = 4096
   private static let malformed = APIError.invalidRequest(
-    "The form is not as RFC 7578 has it: lines end with CRLF and are not folded, the head of a field "
-      + "has \(maximumHeaderBytes) bytes at most and no name*, there is one boundary, which is in "
-      + "no field, and the last one ends with --.")
+    "The form must follow RFC 7578: lines end with CRLF and are not folded, the headers of a part "
+      + "have at most \(maximumHeaderBytes) bytes and no name*, there is one boundary, which occurs in "
+      + "no part, and the last boundary ends with --.")
 
-  /// Where the value of the field `model` is; nil: it is not a form, or has no such field.
+  /// Returns the position of the value, or `nil` if the body is not a form or has no such field.
   ///
-  /// - Throws: 400 if there are two, or if the form is so odd that a provider could find another in it:
-  ///   providers disagree about which of them counts.
+  /// - Throws: Status 400 if the field appears twice, or the form is ambiguous enough that a
+  ///   provider could find a different model in it.
   static func find(in body: [UInt8], contentType: String) throws(APIError) -> Range<Int>? {
     guard let boundary = try boundary(contentType) else { return nil }
     let delimiter = Array("--\(boundary)".utf8)
@@ -40,7 +39,7 @@ enum MultipartModelField {
       }
       start = next
     }
-    // What comes behind is not looked at, and could name another one.
+    // The remaining parts were not checked and could name another model.
     throw .invalidRequest("The form has more than \(maximumParts) fields.")
   }
 
@@ -58,10 +57,10 @@ enum MultipartModelField {
     return String(value)
   }
 
-  /// Whether the head of a part says that it is the model, in any spelling that some parser takes.
+  /// Whether a part's headers name it `model`, in any spelling that some parser accepts.
   private static func isModelPart(_ head: ArraySlice<UInt8>) throws(APIError) -> Bool {
     var isModel = false
-    // Blanks may follow a boundary (RFC 2046, section 5.1.1).
+    // Whitespace may follow a boundary (RFC 2046, section 5.1.1).
     for line in ascii(head).lowercased().drop(while: \.isWhitespace).split(separator: "\r\n") {
       guard line.first?.isWhitespace == false, !line.contains(where: \.isNewline) else {
         throw malformed
@@ -76,7 +75,7 @@ enum MultipartModelField {
     return isModel
   }
 
-  /// With `~` for every other byte: some letters would join a separator, and hide it.
+  /// Replaces non-ASCII bytes with `~`. A combining character could otherwise hide a separator.
   private static func ascii(_ bytes: some Collection<UInt8>) -> String {
     String(decoding: bytes.map { $0 < 0x80 ? $0 : UInt8(ascii: "~") }, as: UTF8.self)
   }
@@ -85,7 +84,7 @@ enum MultipartModelField {
     bytes.withUnsafeBytes { bytes in
       guard let base = bytes.baseAddress else { return nil }
       var index = start
-      // Files are long: from one candidate to the next.
+      // Files are large, so skip from one candidate to the next with `memchr`.
       while index + pattern.count <= bytes.count,
         let found = memchr(base + index, Int32(pattern[0]), bytes.count - index)
       {

@@ -1,14 +1,14 @@
 import JSON
 import LLMProtocols
 
-/// A request with a JSON body that nothing is known of but its model.
+/// A JSON request of which only `model` and `stream` are interpreted.
 struct PassthroughRequest {
   private let root: JSONNode
   private let bytes: [UInt8]
   let model: String?
   let isStreaming: Bool
 
-  /// - Throws: status 413 for too many bytes, else 400 with what is wrong.
+  /// - Throws: Status 413 if the body is too large, or 400 if it is invalid.
   init(parsing bytes: [UInt8], limits: RequestLimits) throws(APIError) {
     let body = try RequestBody(parsing: bytes, limits: limits)
     root = body.root
@@ -17,10 +17,10 @@ struct PassthroughRequest {
     isStreaming = try body.bool("stream") ?? false
   }
 
-  /// What it probably costs, without what will be generated.
+  /// The estimated size of the prompt.
   var estimatedTokens: Int { TokenEstimate.tokens(in: root) }
 
-  /// The body for the provider: the client's very bytes unless it calls the model otherwise.
+  /// Returns the client's bytes unchanged, unless the provider has another name for the model.
   func upstreamBody(model: String?) throws(APIError) -> [UInt8] {
     guard let model, model != self.model else { return bytes }
     var edits = JSONObjectEdits(root)

@@ -2,14 +2,13 @@ import LLMProtocols
 import NIOCore
 import ResumableStreams
 
-/// The buffer, and the client if it is there.
+/// Writes events to the stream buffer, and to the live feed while the client is connected.
 struct BufferSink: EventSink {
   let writer: StreamWriter
   let feed: LiveFeed
   private let maximumLag: Int
   private(set) var isUnsent = true
-  /// What each of the last events costs that came since the client left and that nobody is known to
-  /// have read; and all of them together.
+  /// The buffer cost of each event since the disconnect that no reader is known to have read.
   private var unread = CircularBuffer<Int>(initialCapacity: 0)
   private var unreadBytes = 0
 
@@ -30,14 +29,14 @@ struct BufferSink: EventSink {
         try await waitForResumingReader(LiveFeed.cost(payload.count))
       }
     }
-    // The next part is not read before a task that was cancelled meanwhile has seen it.
+    // Observe cancellation before reading more from the provider.
     try Task.checkCancellation()
   }
 
-  /// Waits while the buffer would soon give up what a client needs that comes back, or has come back
-  /// and lags behind. The provider is not read meanwhile. It ends with the generation.
+  /// Applies backpressure to the provider while the buffer is close to evicting events that a
+  /// resuming client still needs. Only a reader's progress or cancellation ends the wait.
   private mutating func waitForResumingReader(_ cost: Int) async throws {
-    // What the client lagged behind is needed until this event is read.
+    // The bytes that the client had not received are needed until this event is read.
     let cost = cost + feed.takeUndeliveredBytes()
     unread.append(cost)
     unreadBytes += cost

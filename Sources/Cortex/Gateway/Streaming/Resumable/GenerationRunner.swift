@@ -1,7 +1,7 @@
 import Core
 import NIOCore
 
-/// The tasks of generations, which may outlive the connections of their clients.
+/// Runs the task of each `Generation`, which can outlive its client's connection.
 final class GenerationRunner: Sendable {
   private struct Job: Sendable {
     let eventLoop: any EventLoop
@@ -14,12 +14,11 @@ final class GenerationRunner: Sendable {
 
   init(_ group: any EventLoopGroup) {
     executors = EventLoopTaskExecutors(group)
-    // Each is a request that the server has let in.
+    // Unbounded, because the server already limits the requests that add jobs.
     (jobs, continuation) = AsyncStream.makeStream()
   }
 
-  /// Runs what is begun. Returns when all have ended, after `finish()`, or after the cancellation
-  /// of this task and so of them.
+  /// Runs jobs until all have ended after `finish()`. Cancelling this task cancels them.
   func run() async {
     await withDiscardingTaskGroup { group in
       for await job in jobs {
@@ -28,10 +27,10 @@ final class GenerationRunner: Sendable {
     }
   }
 
-  /// Nothing new begins.
+  /// Stops accepting jobs.
   func finish() { continuation.finish() }
 
-  /// - Returns: false if the process is about to end.
+  /// Starts a job on an event loop. Returns `false` if the process is shutting down.
   func start(on eventLoop: any EventLoop, _ body: @escaping @Sendable () async -> Void) -> Bool {
     if case .enqueued = continuation.yield(Job(eventLoop: eventLoop, body: body)) {
       true

@@ -3,48 +3,45 @@ import LLMProtocols
 import ResumableStreams
 import Synchronization
 
-/// What a generation hands to the client that has asked for it, as long as that is there and keeps
-/// up; beside the buffer, which is for those who come back.
+/// Passes events from a generation directly to its original client, while that client is connected
+/// and keeps up. Other readers use the stream buffer.
 ///
-/// One task puts in, another takes out.
+/// There is one producer task and one consumer task.
 final class LiveFeed: Sendable {
-  /// Beyond it, a client reads on from the buffer.
+  /// A client with more bytes pending switches to the buffer.
   private static let maximumBytes = 128 << 10
 
   enum Part: Sendable {
-    /// Events as they are sent.
+    /// Encoded events, ready to send.
     case bytes([UInt8])
-    /// The client is too slow: what follows the event with this id is in the buffer.
+    /// The client is too slow and must read the events after this ID from the buffer.
     case behind(after: String)
-    /// The stream is over.
     case end
   }
 
   private enum End {
     case complete
-    /// Before any event: the error is still the status of the answer.
+    /// The generation failed before its first event.
     case failed(APIError)
   }
 
   private struct State {
     var bytes: [UInt8] = []
-    /// The event that the last bytes belong to.
+    /// The ID of the last event added to `bytes`.
     var lastID: String?
     var isBehind = false
-    /// What a client that is behind has not taken from the buffer.
+    /// The buffer cost of the events that a slow client has yet to replay.
     var lag = 0
-    /// Holds what comes next in the buffer until that client reads there.
+    /// Keeps the buffer from evicting events until the slow client starts reading there.
     var pin: (any ReaderPlace)?
     var end: End?
-    /// Nil while the client listens.
     var disconnectedAt: ContinuousClock.Instant?
     var isUnattended = false
     var consumer: CheckedContinuation<Void, Never>?
-    /// The generation, while it waits for the client.
     var producer: CheckedContinuation<Void, Never>?
 
-    /// Whether an event is the first one that a client has to read from the buffer: behind another one,
-    /// so that there is a place to read on from.
+    /// Whether the client must switch to the buffer at this event. The first event never overflows,
+    /// because replay needs an earlier ID to start after.
     func overflows(_ byteCount: Int) -> Bool {
       disconnectedAt == nil && !isBehind && lastID != nil && !bytes.isEmpty
         && bytes.count + byteCount > maximumBytes
@@ -54,11 +51,11 @@ final class LiveFeed: Sendable {
   private let state = Mutex(State())
   private let isAbandoned = Observed(false)
 
-  // MARK: The generation's side
+  // MARK: Producer
 
-  /// Comes before an event is in the buffer, which could give it up at once.
+  /// Call before appending an event to the buffer, which could evict it at once.
   ///
-  /// - Parameter place: asked, if the client has to read on there from this event on, for its place.
+  /// - Parameter makePin: Called if the client must switch to the buffer at this event.
   func willAppend(_ byteCount: Int, _ makePin: () -> (any ReaderPlace)?) {
     state.withLock { state in
       guard state.overflows(byteCount) else { return }
@@ -67,7 +64,7 @@ final class LiveFeed: Sendable {
     }
   }
 
-  /// Never waits.
+  /// Queues an event for the client, without waiting.
   func offer(_ id: String, _ payload: [UInt8]) {
     let consumer = state.withLock { state -> CheckedContinuation<Void, Never>? in
       guard state.disconnectedAt == nil else { return nil }
@@ -83,7 +80,7 @@ final class LiveFeed: Sendable {
     consumer?.resume()
   }
 
-  /// For a client that listens now; nobody else gets it.
+  /// Queues a comment if the client is connected and keeps up, and drops it otherwise.
   func offer(comment: [UInt8]) {
     let consumer = state.withLock { state -> CheckedContinuation<Void, Never>? in
       guard state.disconnectedAt == nil, !state.isBehind, state.bytes.count < Self.maximumBytes
@@ -96,18 +93,18 @@ final class LiveFeed: Sendable {
     consumer?.resume()
   }
 
-  /// At least what the buffer counts for an event.
+  /// An upper bound on the bytes that the buffer counts for an event.
   static func cost(_ byteCount: Int) -> Int { byteCount + 256 }
 
-  /// Waits while a client that listens lags behind by more than `limit` bytes: it would lose events
-  /// that the buffer gives up. One that takes nothing at all is disconnected by the server, in time.
+  /// Waits while a connected client lags by more than `limit` bytes, so that the buffer does not
+  /// evict its events. The server eventually disconnects a client that reads nothing.
   ///
-  /// - Parameter most: asked anew whenever the client has taken something, and only if it lags.
+  /// - Parameter limit: Evaluated only while the client lags, and again after each read.
   func waitForReader(_ limit: @autoclosure () -> Int) async {
     while let lag, lag > limit(), !Task.isCancelled { await waitForProgress(from: lag) }
   }
 
-  /// Nil for a client that keeps up or has left.
+  /// `nil` if the client keeps up or has disconnected.
   private var lag: Int? { state.withLock { $0.disconnectedAt == nil && $0.lag > 0 ? $0.lag : nil } }
 
   private func waitForProgress(from lag: Int) async {
@@ -127,7 +124,7 @@ final class LiveFeed: Sendable {
     }
   }
 
-  /// What a client that has left was not given any more, in bytes; zero from the second call on.
+  /// Returns the bytes that a disconnected client did not receive, and resets the count.
   func takeUndeliveredBytes() -> Int { state.withLock { exchange(&$0.lag, with: 0) } }
 
   func finish() { end(.complete) }
@@ -141,14 +138,14 @@ final class LiveFeed: Sendable {
     consumer?.resume()
   }
 
-  /// For how long nobody has been listening; nil: somebody is.
+  /// `nil` while the client is connected.
   var timeSinceDisconnect: Duration? { state.withLock { $0.disconnectedAt.map { .now - $0 } } }
 
-  // MARK: The client's side
+  // MARK: Consumer
 
-  /// What comes next, waiting for it.
+  /// Waits for the next part.
   ///
-  /// - Throws: `CancellationError`; `APIError` if the generation failed before any event.
+  /// - Throws: `CancellationError`, or `APIError` if the generation failed before its first event.
   func next() async throws -> Part {
     while true {
       if let part = try take() { return part }
@@ -186,21 +183,21 @@ final class LiveFeed: Sendable {
     return part
   }
 
-  /// The client has taken an event from the buffer.
+  /// Reports that the client has read an event from the buffer.
   func didReplay(byteCount: Int) {
     let producer = state.withLock { state in
       state.lag -= Self.cost(byteCount)
-      // Whoever reads there has a place of their own.
+      // The reader now holds its own position in the buffer.
       state.pin = nil
       return state.producer.take()
     }
     producer?.resume()
   }
 
-  /// The client listens no more.
+  /// Reports that the client has disconnected.
   ///
-  /// - Parameter mayGoOn: asked, if the generation is not over, whether it is to go on by itself.
-  /// - Returns: false: it ends now.
+  /// - Parameter mayContinue: Decides whether an unfinished generation continues unattended.
+  /// - Returns: `false` if the generation is abandoned.
   @discardableResult
   func disconnect(mayContinue: () -> Bool) -> Bool {
     let (continues, producer) = state.withLock { state in
@@ -218,9 +215,9 @@ final class LiveFeed: Sendable {
     return continues
   }
 
-  /// Returns when nobody wants the rest, or the task is cancelled.
+  /// Returns when the generation is abandoned or the task is cancelled.
   func waitUntilAbandoned() async { _ = try? await isAbandoned.first { $0 ? true : nil } }
 
-  /// Whether the generation went on without its client.
+  /// Whether the generation continued after its client disconnected.
   var wasUnattended: Bool { state.withLock { $0.isUnattended } }
 }

@@ -1,8 +1,8 @@
 import LLMProtocols
 
-/// An event of a stream that can be resumed: what is kept of it, and how it is sent.
+/// Encodes the events of a resumable stream, for the buffer and for the wire.
 enum ResumableEvent {
-  /// The event without its id, which the buffer gives it.
+  /// Encodes an event without an ID, which the buffer assigns.
   static func payload(_ event: ServerSentEvent) -> [UInt8] {
     var bytes: [UInt8] = []
     bytes.reserveCapacity(event.data.count + event.name.utf8.count + 32)
@@ -10,7 +10,7 @@ enum ResumableEvent {
     return bytes
   }
 
-  /// The id comes first, the rest as it was kept.
+  /// Appends an `id` line and a payload from the buffer.
   static func append(_ id: String, _ payload: some Collection<UInt8>, to output: inout [UInt8]) {
     output += "id: ".utf8
     output += id.utf8

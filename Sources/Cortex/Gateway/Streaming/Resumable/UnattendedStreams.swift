@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Counts the streams that go on without their clients: each costs tokens that perhaps nobody reads.
+/// Limits the streams that continue after their client disconnects. Their tokens may be wasted.
 final class UnattendedStreams: Sendable {
   struct Limits: Sendable {
     var total = 1024
@@ -17,7 +17,7 @@ final class UnattendedStreams: Sendable {
 
   init(_ limits: Limits) { self.limits = limits }
 
-  /// - Returns: whether there is room for one more of this user; then `end(_:)` has to follow.
+  /// Takes a slot if the limits allow it. Balance a successful call with `release(_:)`.
   func acquire(_ user: String) -> Bool {
     counts.withLock { counts in
       let count = counts.users[user, default: 0]

@@ -1,19 +1,19 @@
 import HeapModule
 import Synchronization
 
-/// Budgets in this process's memory: for one replica, and for tests.
+/// Keeps token budgets in memory, for a single replica.
 ///
-/// Users with nothing in the window leave by themselves; there are never more than the configuration
-/// allows, and new ones are then an error rather than old ones forgotten.
+/// Users with an empty window are evicted. At the user limit, new users get an error; existing
+/// budgets are never discarded.
 final class MemoryTokenBudgetStore: TokenBudgetStore {
   struct Configuration: Sendable {
-    /// With something in the window or in flight.
+    /// The limit on users who have usage in the window or requests in flight.
     var maximumUsers = 100_000
-    /// Requests of one user in flight.
+    /// The limit on requests in flight per user.
     var maximumHolds = 10_000
   }
 
-  /// After this the user of a request that failed may leave, though its hold would last longer.
+  /// How often to check a window that has holds.
   static let sweepInterval = Duration.seconds(60)
 
   private struct Key: Hashable, Sendable {
@@ -64,7 +64,7 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
   private let now: @Sendable () -> Duration
   private let state = Mutex(State())
 
-  /// - Parameter now: a clock that only moves forward; its zero is arbitrary.
+  /// - Parameter now: A monotonic clock with any origin.
   init(
     configuration: Configuration = Configuration(),
     now: @escaping @Sendable () -> Duration = monotonicTime
@@ -73,7 +73,6 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
     self.now = now
   }
 
-  /// Users that it keeps track of.
   var userCount: Int { state.withLock { $0.windows.count } }
 
   func admit(
@@ -114,7 +113,7 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
   ) throws(BudgetError) -> Result {
     let key = Key(reservation)
     return try state.withLock { state throws(BudgetError) in
-      // Under the lock: the clock of a window never runs backwards.
+      // Read the clock under the lock, so that a window never sees time go backward.
       let now = now().millisecondsRoundedDown
       state.evictIdleUsers(now: now)
       if state.windows[key] != nil {

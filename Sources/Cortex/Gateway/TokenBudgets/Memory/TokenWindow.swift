@@ -1,8 +1,8 @@
-/// One user's budget as a value: the rules without a store. Times are milliseconds of one clock.
+/// The sliding window of one user's budget. Times are milliseconds on one clock.
 ///
-/// The scripts for Redis (`BudgetScripts`) do the same, step by step.
+/// `BudgetScripts` implements the same steps in Lua.
 struct TokenWindow: Sendable {
-  /// A part of an interval, by its number since the clock's zero, and what was used in it.
+  /// The tokens used in one time slice, numbered from the clock's origin.
   struct Bucket: Sendable, Hashable {
     var number: Int64
     var tokens: Int
@@ -13,18 +13,18 @@ struct TokenWindow: Sendable {
     var charged = 0
     var end: Int64
 
-    /// What it still takes from the budget.
+    /// The tokens that are held and not yet charged.
     var outstanding: Int { max(0, tokens - charged) }
   }
 
   let windowMilliseconds: Int64
   let bucketMilliseconds: Int64
-  /// The oldest first; each once, none that has left the window or that is empty.
+  /// The nonempty buckets in the window, oldest first.
   private(set) var buckets: [Bucket] = []
   private(set) var used = 0
   private var holds: [RandomID: Hold] = [:]
   private(set) var held = 0
-  /// No hold ends earlier.
+  /// A lower bound on the expiry of all holds.
   private var earliestEnd = Int64.max
 
   init(_ limit: TokenLimit) {
@@ -34,12 +34,12 @@ struct TokenWindow: Sendable {
 
   var isEmpty: Bool { buckets.isEmpty && holds.isEmpty }
 
-  /// Before this nothing makes it empty but settling with less than was held.
+  /// The earliest time at which the window can become empty without a settlement.
   var occupiedUntil: Int64 {
     max(buckets.last.map { expiry($0.number) } ?? 0, holds.isEmpty ? 0 : earliestEnd)
   }
 
-  /// When a part has left the window.
+  /// The time at which a bucket leaves the window.
   func expiry(_ number: Int64) -> Int64 { (number + 1) * bucketMilliseconds + windowMilliseconds }
 
   enum Decision { case admitted(end: Int64), refused(TokenRefusal.Reason) }
@@ -59,7 +59,7 @@ struct TokenWindow: Sendable {
     return .admitted(end: end)
   }
 
-  /// - Returns: the reservation afterwards.
+  /// Returns the updated reservation.
   mutating func settle(
     _ reservation: TokenReservation, used: Int, keepFor: Int64?, now: Int64
   ) -> TokenReservation {
@@ -81,7 +81,7 @@ struct TokenWindow: Sendable {
         holds[reservation.id] = nil
       }
     } else {
-      // Was it settled for good before its end, then this is a repetition.
+      // A hold that is gone before its expiry was already settled, so this is a repetition.
       if now >= reservation.end { charge(max(0, used - reservation.charged), now: now) }
       next.charged = max(reservation.charged, used)
     }
@@ -99,7 +99,7 @@ struct TokenWindow: Sendable {
     }
   }
 
-  /// Lets go what has left the window, and holds that have ended.
+  /// Removes expired buckets and holds.
   mutating func removeExpired(now: Int64) {
     let expired = buckets.prefix { expiry($0.number) <= now }
     used -= expired.reduce(0) { $0 + $1.tokens }
@@ -113,9 +113,9 @@ struct TokenWindow: Sendable {
     }
   }
 
-  /// How it stands, after `removeExpired(now:)`.
+  /// Call `removeExpired(now:)` first.
   func status(_ limit: TokenLimit, now: Int64) -> BudgetStatus {
-    // What is held counts from now if it is used now.
+    // Assume that the held tokens are used now.
     let latest = held > 0 ? now / bucketMilliseconds : buckets.last?.number
     return BudgetStatus(
       limit: limit, used: used, held: held,
@@ -123,7 +123,7 @@ struct TokenWindow: Sendable {
       timeUntilReset: .milliseconds(latest.map { expiry($0) - now } ?? 0))
   }
 
-  /// The time until so many tokens have room, were nothing held; nil: they never have.
+  /// The time until `tokens` fit in the budget, ignoring holds; `nil` if they never will.
   func timeUntilAvailable(_ tokens: Int, _ limit: TokenLimit, now: Int64) -> Duration? {
     if tokens > limit.tokens { return nil }
     var left = used

@@ -1,22 +1,21 @@
-/// The store could not decide or count.
+/// A failure of the token budget store.
 struct BudgetError: Error, Sendable, CustomStringConvertible {
   enum Kind: Sendable, Hashable {
-    /// The store cannot be reached, or answers with an error.
+    /// The store is unreachable or replied with an error.
     case unavailable
-    /// No answer within the deadline.
     case timedOut
-    /// The calling task was cancelled: neither a failure nor an answer.
+    /// The calling task was cancelled, which says nothing about the store.
     case cancelled
-    /// The store in memory keeps track of as many users as it may.
+    /// The in-memory store has reached its user limit.
     case tooManyUsers
   }
 
   let kind: Kind
-  /// What was tried and what came of it; without the user.
+  /// Never contains the user's name.
   let message: String
-  /// The store may have done it, or do it yet.
+  /// Whether the store may have applied the operation, or may still apply it.
   let mayHaveRun: Bool
-  /// What to settle with: that of the failed settlement, or a new one if admitting failed.
+  /// The reservation to settle: the one passed in, or a new one if the admission failed.
   var reservation: TokenReservation
   let cause: (any Error)?
 
@@ -31,7 +30,7 @@ struct BudgetError: Error, Sendable, CustomStringConvertible {
     self.cause = cause
   }
 
-  /// Whether to settle once more cannot count twice.
+  /// Whether the settlement can be retried without counting twice.
   var isRepeatable: Bool {
     reservation.isHeld || reservation.mayBeHeldUntil != nil || !mayHaveRun
   }

@@ -1,10 +1,10 @@
-/// What became of a request for tokens.
+/// The store's decision on a request for tokens.
 enum TokenAdmission: Sendable, Hashable {
-  /// The request may go on, and is settled after it.
+  /// The request may proceed, and must be settled afterwards.
   case admitted(TokenReservation, BudgetStatus)
   case refused(TokenRefusal)
 
-  /// How the budget stands with this request held, if it was admitted.
+  /// The budget's status, including this request's hold if it was admitted.
   var status: BudgetStatus {
     switch self {
     case .admitted(_, let status): status
@@ -17,42 +17,41 @@ enum TokenAdmission: Sendable, Hashable {
   }
 }
 
-/// Why a request has to wait, and for how long.
+/// Why a request was refused, and when to retry.
 struct TokenRefusal: Sendable, Hashable {
   enum Reason: Sendable, Hashable {
-    /// What was used and what is held leave too little.
+    /// Usage and holds leave too few tokens.
     case exhausted
-    /// The estimate alone is above the limit: it would never be admitted.
+    /// The estimate alone exceeds the limit.
     case tooLarge
-    /// As many requests of this user are in flight as are kept track of.
+    /// The user has the maximum number of requests in flight.
     case tooManyInFlight
   }
 
   let reason: Reason
   let status: BudgetStatus
-  /// The time until which the same request is certainly refused, unless another gives back what it
-  /// has not used. Zero: it depends on requests in flight alone. Nil: waiting does not help.
+  /// The minimum wait before a retry can succeed. It is zero if only requests in flight are in the
+  /// way, and `nil` if waiting will not help.
   let retryAfter: Duration?
 }
 
-/// What came of settling.
+/// The result of a settlement.
 struct TokenSettlement: Sendable, Hashable {
   /// For the next settlement of the same request.
   let reservation: TokenReservation
   let status: BudgetStatus
 }
 
-/// How a user's budget stands at the moment.
+/// A snapshot of a user's budget.
 struct BudgetStatus: Sendable, Hashable {
   let limit: TokenLimit
-  /// Used in the window; more than the limit if requests used more than was held for them.
+  /// The tokens used in the window. This exceeds the limit if requests used more than they held.
   let used: Int
-  /// Held for requests under way.
+  /// The tokens held for requests in flight.
   let held: Int
-  /// Until there can be room for one token more: what is held may be given back at any time, so it
-  /// is not waited for. Nil: never, as the limit is 0.
+  /// The time until one more token fits, ignoring holds; `nil` if the limit is 0.
   let timeUntilAvailable: Duration?
-  /// Until the budget is whole again if nothing more is asked, and what is held is used now.
+  /// The time until the budget is full again, if the held tokens are used now and no others.
   let timeUntilReset: Duration
 
   var remaining: Int { max(0, limit.tokens - used - held) }

@@ -1,28 +1,24 @@
-/// How many tokens a user may use in how long: in any interval of that length, not only in those
-/// that begin with the hour.
+/// The number of tokens that a user may use in a sliding interval.
 ///
-/// What was used is counted in parts of the interval, so that a user costs the same however many
-/// requests there were. A part is forgotten when all of it has left the window: a token counts for
-/// `interval` at least and for `granularity` more at most. The error is always to the same
-/// side: never is more let through than the limit says.
+/// Usage is counted in buckets, so memory does not grow with the number of requests. A bucket
+/// expires when all of it has left the window. A token therefore counts for `interval` plus at most
+/// `granularity`: the rounding never admits more than the limit.
 struct TokenLimit: Sendable, Hashable {
-  /// The parts of an interval that are counted apart.
+  /// The number of buckets per interval.
   static let bucketCount = 60
 
   let tokens: Int
   let interval: Duration
 
   /// - Parameters:
-  ///   - tokens: from 0, which lets nothing through, to 10^15; what is beyond is taken for the
-  ///     nearest of them.
-  ///   - interval: from 1 ms to 366 days, in whole milliseconds; taken likewise.
+  ///   - tokens: Clamped to between 0, which admits nothing, and 10^15.
+  ///   - interval: Rounded up to milliseconds, and clamped to between 1 ms and 366 days.
   init(tokens: Int, interval: Duration) {
     self.tokens = min(max(tokens, 0), Tokens.maximum)
     self.interval = .milliseconds(interval.clampedMilliseconds)
   }
 
-  /// How much longer than `interval` a token may count: the length of a part, an interval's 60th
-  /// rounded up to a millisecond.
+  /// The length of one bucket.
   var granularity: Duration { .milliseconds(bucketMilliseconds) }
 
   var windowMilliseconds: Int64 { interval.millisecondsRoundedUp }
@@ -31,11 +27,10 @@ struct TokenLimit: Sendable, Hashable {
   }
 }
 
-/// Numbers of tokens that any store counts exactly.
+/// Bounds within which every store counts tokens exactly.
 enum Tokens {
-  /// A thousand of these stay below 2^63, and one below 2^53, beyond which scripts would round.
+  /// Below 2^53, where Lua's numbers start to round. A thousand times this still fits in `Int64`.
   static let maximum = 1_000_000_000_000_000
-  /// Of one request.
   static let maximumPerRequest = 1_000_000_000_000
 
   static func clamped(_ tokens: Int) -> Int { min(max(tokens, 0), maximumPerRequest) }

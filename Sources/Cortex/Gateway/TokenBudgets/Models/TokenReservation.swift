@@ -1,23 +1,22 @@
-/// What is held for one request, and how much of it was settled so far.
-///
-/// A value: settling returns the next one.
+/// The hold for one request, and how much of it has been charged. Settling returns an updated copy.
 struct TokenReservation: Sendable, Hashable {
   let id = RandomID()
   let user: SHA256Hash
   let limit: TokenLimit
-  /// How many tokens the request was estimated to use; at least 1.
+  /// The estimated usage; at least 1.
   let tokens: Int
-  /// What was counted as used so far.
+  /// The tokens charged so far.
   var charged = 0
-  /// By the store's clock, in milliseconds; 0: nothing is held, or nobody knows.
+  /// When the hold expires, in milliseconds on the store's clock; 0 if there is none or it is
+  /// unknown.
   var end: Int64 = 0
-  /// Names the holds among which the store has put it: where it has others, it lost these.
+  /// Identifies the Redis hash that contains the hold. A different value means that Redis lost it.
   var generation: Int64 = 0
-  /// By this process's clock: until then it is held, or may be, as the admission was not answered
-  /// and may arrive yet. Nil: nothing is held.
+  /// Until when, on the local clock, a hold exists or may still be created by an admission that got
+  /// no reply; `nil` if there is no hold.
   var mayBeHeldUntil: ContinuousClock.Instant?
 
-  /// Whether the store has said that something is held. If so, a settlement may be repeated.
+  /// Whether the store has confirmed the hold. If so, settling is idempotent.
   var isHeld: Bool { end > 0 }
 
   init(_ user: String, limit: TokenLimit, estimate: Int?) {
@@ -26,15 +25,15 @@ struct TokenReservation: Sendable, Hashable {
     tokens = max(1, Tokens.clamped(estimate ?? 1))
   }
 
-  /// The same, held for so long from now; nil: no longer.
+  /// Returns a copy that is held for `duration` from now, or no longer held if that is `nil`.
   func held(for duration: Duration?) -> TokenReservation {
     var next = self
     next.mayBeHeldUntil = duration.map { .now + .milliseconds($0.clampedMilliseconds) }
     return next
   }
 
-  /// For how many milliseconds the store has to know that it was settled: as long as an admission
-  /// without an answer may arrive, and a settlement be repeated. 0: it knows by the hold.
+  /// How long the store must remember the settlement, because an admission that got no reply may
+  /// still arrive and the settlement may be repeated. It is 0 if the hold itself is enough.
   var tombstoneMilliseconds: Int64 {
     guard !isHeld, let mayBeHeldUntil else { return 0 }
     return max(.seconds(60), ContinuousClock.now.duration(to: mayBeHeldUntil)).clampedMilliseconds

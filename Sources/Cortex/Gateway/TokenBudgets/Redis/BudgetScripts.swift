@@ -1,18 +1,17 @@
 import Redis
 
-/// What happens in Redis: each script is one atomic step, by the rules of `TokenWindow`, and costs
-/// the same however many requests there were. The time is always the server's.
+/// The Lua version of `TokenWindow`. Each script is atomic, uses the server's clock, and has a cost
+/// that does not grow with the number of past requests.
 ///
-/// ARGV of both begins with: interval in ms, length of a part in ms, limit, id.
-/// Both return `BudgetReply`: {verdict, used, held, ms until room for one token or -1, ms until
-/// reset, ms until room for the request or -1, charged, end of the hold, generation of the holds}.
+/// ARGV starts with the interval and bucket length in ms, the limit, and the reservation ID. Both
+/// scripts return: decision, used, held, ms until one token fits (or -1), ms until reset, ms until
+/// the request fits (or -1), charged, expiry of the hold, and generation of the holds.
 struct BudgetScripts: Sendable {
-  /// ARGV: tokens, for how many ms to hold, the most holds.
-  /// The verdict is 1, or 0: spent, -1: too large, -2: too many in flight.
+  /// Further ARGV: tokens, hold duration in ms, and the maximum number of holds. The decision is 1
+  /// (admitted), 0 (exhausted), -1 (too large) or -2 (too many in flight).
   let admit: RedisScript
-  /// ARGV: used, what the caller knows as charged and as the end of the hold, for how many ms
-  /// to keep the rest or -1, the generation that the caller knows, and, if the admission was not
-  /// answered, for how many ms to remember that it is settled, else 0. The verdict is 1.
+  /// Further ARGV: used, the reservation's `charged` and `end`, ms to keep the remainder (or -1),
+  /// and the reservation's `generation` and `tombstoneMilliseconds`. The decision is always 1.
   let settle: RedisScript
 
   static let atServerTime = BudgetScripts(
@@ -22,18 +21,19 @@ struct BudgetScripts: Sendable {
 
       """)
 
-  /// - Parameter clock: what says in Lua what `now` is, in ms.
+  /// - Parameter clock: Lua code that defines `now`, in ms.
   init(clock: String) {
     let prelude = clock + Self.prelude + Self.expiring + Self.helpers
     admit = RedisScript(name: "admit", source: prelude + Self.admitting)
     settle = RedisScript(name: "settle", source: prelude + Self.settling)
   }
 
-  /// - `text(number)`: Lua's own would round.
-  /// - `used`, `first`, `last`: the sum of the parts, and their numbers. They stand beside the parts,
-  ///   as most calls need no more of them than the `bucket` of now.
-  /// - `held`, `record`: what all holds take from the budget, and the hold of the request.
-  /// - `generation`: a number that the holds got with the first of them; nil: there are none.
+  /// Loads the state and defines:
+  /// - `text(number)`: Formats an integer without Lua's rounding.
+  /// - `used`, `first`, `last`: The sum and the range of the buckets. They are stored, so that most
+  ///   calls need to read only the current `bucket`.
+  /// - `held`, `record`: The total of all holds, and this request's hold.
+  /// - `generation`: A number chosen with the first hold; `nil` if there are no holds.
   private static let prelude = """
     local usage, holds, ends = KEYS[1], KEYS[2], KEYS[3]
     local interval, width = tonumber(ARGV[1]), tonumber(ARGV[2])
@@ -49,11 +49,11 @@ struct BudgetScripts: Sendable {
 
     """
 
-  /// - `charge(tokens)`: counts them as used now.
+  /// Removes expired buckets and holds, and defines `charge(tokens)`, which adds to the current
+  /// bucket.
   ///
-  /// What has left the window is let go, and so are holds that have ended. Parts that lie in the
-  /// future were written before the server's clock was set back: they count from now on, or they
-  /// would stay for as long as it was ahead.
+  /// Buckets in the future were written before the server's clock was set back. They are moved to
+  /// the present, so that they do not count for longer than the interval.
   private static let expiring = """
     local function charge(tokens)
       if tokens <= 0 then return end
@@ -65,7 +65,7 @@ struct BudgetScripts: Sendable {
         redis.call(
           'HSET', usage, text(current), text(bucket), 'used', text(used), 'first', text(first),
           'last', text(last))
-        -- Longer than what follows in this part will count.
+        -- Outlasts every token that this bucket can receive.
         redis.call('PEXPIRE', usage, text(interval + 2 * width))
       end
     end
@@ -102,7 +102,7 @@ struct BudgetScripts: Sendable {
           if tokens then released = released + math.max(0, tokens - charged) end
           if ended[index] == id then record = false end
         end
-        -- What a server without memory refuses comes last: it does not refuse it after another.
+        -- Delete first: once a script has written, Redis no longer rejects its commands for OOM.
         redis.call('ZREM', ends, unpack(ended))
         redis.call('HDEL', holds, unpack(ended))
         if released > 0 then held = redis.call('HINCRBY', holds, 'held', text(-released)) end
@@ -110,16 +110,17 @@ struct BudgetScripts: Sendable {
     until #ended < 1000
     local inFlight = redis.call('ZCARD', ends)
     if held ~= 0 and inFlight == 0 then
-      -- A part of it was evicted or deleted.
+      -- One of the keys was evicted or deleted.
       redis.call('DEL', holds)
       held, record, generation = 0, false, nil
     end
 
     """
 
-  /// - `hold(record, ttl)`: keeps the request's hold for so long, and `held`. The keys live as long
-  ///   at least, and a minute more at most; they always get their times together.
-  /// - `room(tokens)`: ms until so many have room, were nothing held; -1: never.
+  /// Defines:
+  /// - `hold(record, ttl)`: Stores the request's hold and `held`. Both keys get the same expiry, at
+  ///   most a minute after that of the longest hold.
+  /// - `waitFor(tokens)`: The ms until the tokens fit, ignoring holds; -1 means never.
   private static let helpers = """
     local function hold(record, ttl)
       redis.call('ZADD', ends, text(now + ttl), id)
@@ -129,7 +130,7 @@ struct BudgetScripts: Sendable {
         redis.call('PEXPIRE', holds, text(ttl + 60000))
       end
       if not generation then
-        -- As random as the id. A time would not do: clocks are set back.
+        -- Derived from the random ID. A timestamp could repeat if the clock is set back.
         generation = tonumber(string.sub(id, 1, 12), 16)
         redis.call('HSET', holds, 'generation', text(generation))
       end
@@ -158,7 +159,7 @@ struct BudgetScripts: Sendable {
 
   private static let admitting = """
     local tokens, ttl = tonumber(ARGV[5]), tonumber(ARGV[6])
-    -- It arrives after its settlement: the caller has long given up.
+    -- The admission arrived after its own settlement; the caller has already timed out.
     if record then return reply(1, 1, 0, 0) end
     if tokens > limit then return reply(-1, tokens, 0, 0) end
     if inFlight >= tonumber(ARGV[7]) then return reply(-2, tokens, 0, 0) end
@@ -174,7 +175,7 @@ struct BudgetScripts: Sendable {
     local tombstone = tonumber(ARGV[10])
     if not record and tombstone > 0 then record = '0 ' .. text(known) end
     if not record then
-      -- Its hold ended by itself, or the server lost it. Else this is a repetition.
+      -- Charge if the hold expired or the server lost it. Otherwise this is a repetition.
       if now >= expiresAt or generation ~= tonumber(ARGV[9]) then charge(amount - known) end
       return reply(1, 1, math.max(known, amount), 0)
     end
@@ -186,7 +187,7 @@ struct BudgetScripts: Sendable {
       expiresAt, held = now + ttl, held + math.max(0, tokens - sum)
       hold(tokens .. ' ' .. text(sum), ttl)
     elseif tombstone > 0 and (tokens == '0' or sum > 0) then
-      -- Stays without tokens: the admission may arrive yet, and this settlement once more.
+      -- Leave a tombstone: the admission may still arrive, and this settlement may be repeated.
       hold('0 ' .. text(sum), tombstone)
     else
       redis.call('ZREM', ends, id)

@@ -1,17 +1,16 @@
 import Core
 import Redis
 
-/// Budgets on one Redis server (6 or later), which all replicas share.
+/// Keeps token budgets on a Redis server (version 6 or later) that all replicas share.
 ///
-/// All keys have a time to live, the clock is the server's, and names of users are not in it. A
-/// server that evicts keys forgets what was used: give it `maxmemory-policy noeviction`.
+/// Every key has a TTL, times come from the server's clock, and user names are hashed. Evicting
+/// keys loses usage, so configure `maxmemory-policy noeviction`.
 final class RedisTokenBudgetStore: TokenBudgetStore {
   struct Configuration: Sendable {
-    /// Goes in front of every key in Redis.
     var keyPrefix = "cortex:"
-    /// How long a step may take.
+    /// The timeout of each script call.
     var timeout = Duration.milliseconds(500)
-    /// Requests of one user in flight.
+    /// The limit on requests in flight per user.
     var maximumHolds = 10_000
   }
 
@@ -87,25 +86,25 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
   }
 }
 
-/// The names under which one user's budget lives in Redis.
-///
-/// The user's digest stands in braces: in a cluster all keys of a user are on one node.
+/// The Redis keys of one user's budget. They share a hash tag, so a cluster keeps them on one node.
 struct BudgetKeys: Sendable {
-  /// In the order in which the scripts know them: what was used (hash: number of the part, tokens;
-  /// and their sum, `used`, and the `first` and `last` number), the holds (hash: id,
-  /// `tokens charged`; and `held`, all that they take from the budget, and the hash's `generation`),
-  /// and when they end (sorted set: Unix time in ms).
+  /// The scripts' KEYS:
+  /// - `used`: A hash of tokens by bucket number, with their sum `used` and the `first` and `last`
+  ///   bucket numbers.
+  /// - `holds`: A hash of `"tokens charged"` by reservation ID, with their outstanding total `held`
+  ///   and the hash's `generation`.
+  /// - `ends`: A sorted set of reservation IDs by expiry, in Unix milliseconds.
   let all: [String]
 
   init(prefix: String, user: SHA256Hash, limit: TokenLimit) {
-    // Parts of another length are not numbered alike.
+    // The interval is in the key, because bucket numbers depend on it.
     let start =
       "\(prefix)tokens:{\(user.text)}:\(limit.windowMilliseconds)/\(TokenLimit.bucketCount):"
     all = [start + "used", start + "holds", start + "ends"]
   }
 }
 
-/// What the scripts say; see `BudgetScripts`.
+/// The reply of `BudgetScripts`, which documents the nine numbers.
 private struct BudgetReply: Sendable {
   private let numbers: [Int64]
 
@@ -155,7 +154,7 @@ private struct BudgetReply: Sendable {
 }
 
 extension BudgetError {
-  /// With these Redis refuses a command, or a script at its first write: nothing ran.
+  /// Error codes with which Redis rejects a command, or a script's first write, before any change.
   private static let refusals: Set<Substring> = [
     "ASK", "BUSY", "CLUSTERDOWN", "LOADING", "MASTERDOWN", "MISCONF", "MOVED", "NOREPLICAS", "OOM",
     "READONLY", "TRYAGAIN",
@@ -177,7 +176,7 @@ extension BudgetError {
   private static func isRefusal(_ error: RedisError) -> Bool {
     guard case .server(let code) = error.kind else { return false }
     if refusals.contains(code[...]) { return true }
-    // Redis 6 wraps what a script met: `ERR Error running script (…): …: -OOM command not …`.
+    // Redis 6 wraps errors inside scripts: `ERR Error running script (…): …: -OOM command not …`.
     return error.message.split(separator: " ").contains {
       $0.first == "-" && refusals.contains($0.dropFirst())
     }

@@ -89,13 +89,13 @@ import Testing
       time.advance(by: .milliseconds(100))
     }
     #expect(
-      logs.all == ["warning: circuit breaker goes on without its store, each process by itself"])
+      logs.all == ["warning: The circuit breaker store is unavailable; using local state"])
     // One question in each second.
     #expect((5...7).contains(store.commands.current.count))
     store.fail(nil)
     time.advance(by: .seconds(1))
     for _ in 0..<50 { _ = await breaker.admit() }
-    #expect(logs.all.dropFirst() == ["info: circuit breaker is shared again"])
+    #expect(logs.all.dropFirst() == ["info: The circuit breaker store has recovered"])
     #expect(store.commands.current.count > 50)
   }
 

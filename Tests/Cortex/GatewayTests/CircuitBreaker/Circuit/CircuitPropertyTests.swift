@@ -5,7 +5,7 @@ import Testing
 
 @Suite struct CircuitPropertyTests {
   @Test(arguments: 1...UInt64(Soak.size(2, soaking: 8))) func doesWhatTheModelDoes(part: UInt64) {
-    var verdicts: [Circuit.Verdict: Int] = [:]
+    var decisions: [Circuit.Decision: Int] = [:]
     var states: [Circuit.State: Int] = [:]
     var openedBySlowness = 0
     for seed in part * 1000..<part * 1000 + 40 {
@@ -21,9 +21,9 @@ import Testing
           Issue.record("seed \(seed), step \(number), \(step): \(reply), not \(expected)")
           return
         }
-        verdicts[reply.verdict, default: 0] += 1
+        decisions[reply.decision, default: 0] += 1
         states[reply.state, default: 0] += 1
-        if case .report(_, .success) = step.command, reply.verdict == .accepted,
+        if case .report(_, .success) = step.command, reply.decision == .accepted,
           reply.state == .open
         {
           openedBySlowness += 1
@@ -31,8 +31,8 @@ import Testing
       }
     }
     // The schedules come everywhere.
-    for verdict in [.rejected, .accepted, .probe] as [Circuit.Verdict] {
-      #expect(verdicts[verdict, default: 0] > 100)
+    for decision in [.rejected, .accepted, .probe] as [Circuit.Decision] {
+      #expect(decisions[decision, default: 0] > 100)
     }
     for state in [.closed, .halfOpen, .open] as [Circuit.State] {
       #expect(states[state, default: 0] > 200)
@@ -58,7 +58,7 @@ import Testing
         // An earlier time than that of the renewal: the lease may end in its length from now on.
         if let known = probe, step.now < known.renewed { probe?.renewed = step.now }
         switch step.command {
-        case .admit where reply.verdict == .probe:
+        case .admit where reply.decision == .probe:
           if let probe {
             #expect(
               step.now >= probe.renewed + configuration.leaseMilliseconds,
@@ -66,14 +66,14 @@ import Testing
           }
           #expect(reply.state == .halfOpen)
           probe = (reply.epoch, step.now)
-        case .admit where reply.verdict == .accepted: #expect(reply.state == .closed)
-        case .renew(let epoch) where reply.verdict == .accepted:
+        case .admit where reply.decision == .accepted: #expect(reply.state == .closed)
+        case .renew(let epoch) where reply.decision == .accepted:
           #expect(epoch == probe?.epoch)
           probe?.renewed = step.now
         case .report(let epoch, let outcome) where epoch == probe?.epoch:
           if case .success = outcome { #expect(reply.state == .closed) }
           if case .failure = outcome { #expect(reply.state == .open) }
-          #expect(reply.verdict == .accepted)
+          #expect(reply.decision == .accepted)
           probe = nil
         default:
           // Nothing but the success of the one probe closes it.

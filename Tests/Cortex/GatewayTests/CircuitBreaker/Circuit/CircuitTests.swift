@@ -29,7 +29,7 @@ import Testing
     fail(times: 2)
     #expect(state == .closed)
     #expect(call(.failure).state == .open)
-    #expect(apply(.admit).verdict == .rejected)
+    #expect(apply(.admit).decision == .rejected)
   }
 
   @Test func failuresOutOfTheWindowDoNotCount() {
@@ -51,11 +51,11 @@ import Testing
     now += 59_999
     #expect(state == .open)
     let refusal = apply(.admit)
-    #expect(refusal.verdict == .rejected && refusal.wait == 1)
+    #expect(refusal.decision == .rejected && refusal.wait == 1)
     now += 1
     #expect(state == .halfOpen)
-    #expect(apply(.admit).verdict == .probe)
-    #expect(apply(.admit).verdict == .rejected)
+    #expect(apply(.admit).decision == .probe)
+    #expect(apply(.admit).decision == .rejected)
     #expect(state == .halfOpen)
   }
 
@@ -64,7 +64,7 @@ import Testing
     now += 60_000
     succeed(100)
     #expect(state == .closed)
-    #expect(apply(.admit).verdict == .accepted)
+    #expect(apply(.admit).decision == .accepted)
     // What was before is forgotten.
     fail(times: 2)
     #expect(state == .closed)
@@ -77,7 +77,7 @@ import Testing
     now += 59_999
     #expect(state == .open)
     now += 1
-    #expect(apply(.admit).verdict == .probe)
+    #expect(apply(.admit).decision == .probe)
   }
 
   @Test func anAbandonedProbeGivesItsPlaceBack() {
@@ -85,8 +85,8 @@ import Testing
     now += 60_000
     let probe = apply(.admit)
     #expect(apply(.report(epoch: probe.epoch, .abandoned)).state == .halfOpen)
-    #expect(apply(.report(epoch: probe.epoch, .failure)).verdict == .rejected)
-    #expect(apply(.admit).verdict == .probe)
+    #expect(apply(.report(epoch: probe.epoch, .failure)).decision == .rejected)
+    #expect(apply(.admit).decision == .probe)
   }
 
   @Test func aProbeThatIsSilentLosesItsPlace() {
@@ -94,13 +94,13 @@ import Testing
     now += 60_000
     let dead = apply(.admit)
     now += 29_999
-    #expect(apply(.admit).verdict == .rejected)
+    #expect(apply(.admit).decision == .rejected)
     now += 1
-    #expect(apply(.admit).verdict == .probe)
-    #expect(apply(.renew(epoch: dead.epoch)).verdict == .rejected)
+    #expect(apply(.admit).decision == .probe)
+    #expect(apply(.renew(epoch: dead.epoch)).decision == .rejected)
     let late = apply(
       .report(epoch: dead.epoch, .success(Self.kind, latency: .seconds(90))))
-    #expect(late.verdict == .rejected && late.state == .halfOpen)
+    #expect(late.decision == .rejected && late.state == .halfOpen)
   }
 
   @Test func aRenewedProbeKeepsItsPlace() {
@@ -109,8 +109,8 @@ import Testing
     let probe = apply(.admit)
     for _ in 0..<20 {
       now += 29_000
-      #expect(apply(.renew(epoch: probe.epoch)).verdict == .accepted)
-      #expect(apply(.admit).verdict == .rejected)
+      #expect(apply(.renew(epoch: probe.epoch)).decision == .accepted)
+      #expect(apply(.admit).decision == .rejected)
     }
     #expect(apply(.report(epoch: probe.epoch, .failure)).state == .open)
   }
@@ -158,11 +158,11 @@ import Testing
     now -= 500_000
     #expect(apply(.admit).wait == 60_000)
     now += 60_000
-    #expect(apply(.admit).verdict == .probe)
+    #expect(apply(.admit).decision == .probe)
     now -= 100_000
-    #expect(apply(.admit).verdict == .rejected)
+    #expect(apply(.admit).decision == .rejected)
     now += 60_000
-    #expect(apply(.admit).verdict == .probe)
+    #expect(apply(.admit).decision == .probe)
   }
 
   @Test func theStatesAreTheNumbersOfTheMetric() {

@@ -23,7 +23,8 @@ import Testing
       try await withDeadline(.seconds(60), "1000 calls are admitted") {
         for _ in 0..<1000 { _ = await breaker.admit() }
       }
-      #expect(logs.all.contains { $0.hasPrefix("warning: circuit breaker goes on without") })
+      #expect(
+        logs.all.contains { $0.hasPrefix("warning: The circuit breaker store is unavailable") })
       redis.server.resume()
       try await waitUntil("it is shared again") {
         await breaker.admit().ticket?.sharedEpoch != nil
@@ -38,7 +39,7 @@ import Testing
       try await waitUntil("it is shared again") {
         await breaker.admit().ticket?.sharedEpoch != nil
       }
-      #expect(logs.all.last == "info: circuit breaker is shared again")
+      #expect(logs.all.last == "info: The circuit breaker store has recovered")
     }
   }
 

@@ -123,7 +123,7 @@ import Testing
         RESPCommand("HSET", arguments: ([store.keys[0]] + junk).map { .string($0) }))
       let reply = try await store.apply(
         .report(epoch: 0, .failure), CircuitConfiguration(), timeout: .seconds(60))
-      #expect(reply.verdict == .accepted && reply.state == .closed)
+      #expect(reply.decision == .accepted && reply.state == .closed)
     }
   }
 }

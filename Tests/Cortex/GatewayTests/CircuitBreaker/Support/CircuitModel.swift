@@ -76,17 +76,17 @@ struct CircuitModel {
     forgetKinds(for: kind)
     let known = uses.filter { $0.kind == kind }.map(\.value).suffix(configuration.samplesPerKind)
     var value = min(latency.millisecondsRoundedDown, 3_600_000)
-    var verdict: Bool?
+    var decision: Bool?
     if known.count >= configuration.minimumSamples {
       let median = known.sorted()[(known.count - 1) / 2]
       let distances = known.map { abs($0 - median) }.sorted()
       let unit = max(1.4826 * Double(distances[(known.count - 1) / 2]), 0.1 * Double(median), 1)
       let limit = min(Double(median) + configuration.slowScore * unit, 3_600_000)
-      verdict = Double(value) > limit
+      decision = Double(value) > limit
       value = min(value, Int64(limit))
     }
     uses.append(Use(kind: kind, value: value))
-    return verdict
+    return decision
   }
 
   /// A kind that is new takes the place of the one whose last use is the longest ago.
@@ -109,7 +109,7 @@ struct CircuitModel {
     total = []
   }
 
-  private func reply(_ verdict: Circuit.Verdict, _ now: Int64) -> Circuit.Reply {
+  private func reply(_ decision: Circuit.Decision, _ now: Int64) -> Circuit.Reply {
     var state = Circuit.State.closed
     var wait: Int64 = 0
     if let openedAt {
@@ -117,6 +117,6 @@ struct CircuitModel {
       wait =
         state == .open ? openedAt + openMilliseconds - now : max((probe?.until ?? now) - now, 0)
     }
-    return Circuit.Reply(verdict: verdict, epoch: epoch, state: state, wait: wait)
+    return Circuit.Reply(decision: decision, epoch: epoch, state: state, wait: wait)
   }
 }

@@ -61,7 +61,7 @@ struct CircuitSchedule {
   }
 
   mutating func observe(_ reply: Circuit.Reply, to step: Step) {
-    if step.command == .admit, reply.verdict != .rejected { epochs.append(reply.epoch) }
+    if step.command == .admit, reply.decision != .rejected { epochs.append(reply.epoch) }
     if epochs.count > 12 { epochs.removeFirst() }
   }
 
