@@ -98,5 +98,5 @@ class Silence(Case):
         self.go_on()
         # The breaker's script has two keys. With a responsive Redis it runs twice for each call.
         self.assertLess(len([words for words in self.scripts() if words[1] == '"2"']), 8)
-        eventually(lambda: self.ask(CHAT, FLEX) and "breaker is shared again" in self.limited.text,
+        eventually(lambda: self.ask(CHAT, FLEX) and "breaker store has recovered" in self.limited.text,
                    "the breaker is shared again")

@@ -117,7 +117,7 @@ class Upstreams(Case):
             provider.answer(shapes.error(401, "Incorrect API key provided: sk-of-…"))
         error = self.refused(self.wire(gateway).post(CHAT, ASK), 502, code="upstream_error")
         self.assertNotIn("sk-of", error["message"])
-        self.assertIn("refuses the key", gateway.text)
+        self.assertIn("rejected the gateway's API key", gateway.text)
 
     def test_models_go_where_they_are_served(self):
         gateway = self.behind(

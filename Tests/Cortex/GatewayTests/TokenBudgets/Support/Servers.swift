@@ -94,7 +94,7 @@ extension RedisClient {
 
   /// The names of all keys that begin so.
   func keys(_ prefix: String) async throws -> [String] {
-    try await send("KEYS", "\(prefix)*").array?.compactMap(\.string).sorted() ?? []
+    try await command("KEYS", "\(prefix)*").array?.compactMap(\.string).sorted() ?? []
   }
 }
 
