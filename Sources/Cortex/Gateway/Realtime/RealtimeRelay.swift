@@ -2,87 +2,88 @@ import LLMProtocols
 import NIOCore
 import WebSocket
 
-/// A realtime session: a client's connection and the provider's that belongs to it.
+/// Relays WebSocket frames between a client and a provider.
 ///
-/// Frames go on as they come, in the pieces in which they arrive; nothing is read at a side while the
-/// other takes no more. All of it happens on one event loop.
+/// Frames are forwarded in the pieces in which they arrive. For backpressure, one side is not read
+/// while the other is not writable. The relay is confined to one event loop.
 final class RealtimeRelay: WebSocketRelay {
-  struct Times {
-    /// Who is silent for so long is asked for a sign of life, and has as long to give it.
-    var silence = TimeAmount.seconds(30)
-    /// How long a side may take nothing of what there is for it.
+  struct Timeouts {
+    /// A peer that is silent for this long gets a ping, and has the same time to respond.
+    var idle = TimeAmount.seconds(30)
+    /// How long writes to a peer may stay blocked.
     var stall = TimeAmount.seconds(60)
-    /// From a side's goodbye to the end of both connections.
-    var goodbye = TimeAmount.seconds(5)
-    /// For a client to take what is on its way to it.
-    var lastWords = TimeAmount.seconds(2)
+    /// From the first close frame until both connections are closed.
+    var closeHandshake = TimeAmount.seconds(5)
+    /// For the client to read pending frames before its connection is closed.
+    var drain = TimeAmount.seconds(2)
   }
 
-  /// The most bytes of one message: clients may send 15 MiB of audio at once.
+  /// Clients may send 15 MiB of audio in one message.
   static let maximumMessageBytes = 64 << 20
 
-  let eventLoop: any EventLoop
-  let times: Times
-  var fromClient: RealtimeInbound
-  var fromProvider: RealtimeInbound
-  private(set) var client: RelayChannel?
-  private(set) var provider: RelayChannel?
+  private let eventLoop: any EventLoop
+  private let timeouts: Timeouts
+  private var clientPeer: RealtimePeer
+  private var providerPeer: RealtimePeer
+  private var client: RelayChannel?
+  private var provider: RelayChannel?
   private(set) var meter = RealtimeMeter()
-  /// Why it ended, if not because the sides have said so.
+  /// Why the session ended abnormally, for the access log.
   private(set) var failure: String?
-  private(set) var isClosing = false
-  /// One of the sides has said goodbye.
-  private(set) var isEnding = false
-  var timer: Scheduled<Void>?
+  private var isClosing = false
+  /// Whether either peer has sent a close frame.
+  private var isHandshakingClose = false
+  private var timer: Scheduled<Void>?
   private var done: EventLoopPromise<Void>?
-  /// Something was spent; ends with the client's connection.
-  let spending: AsyncStream<Void>
-  private let spent: AsyncStream<Void>.Continuation
+  /// Yields when there is unsettled usage, and finishes when the client's connection closes.
+  let usageUpdates: AsyncStream<Void>
+  private let usageContinuation: AsyncStream<Void>.Continuation
 
-  init(on eventLoop: any EventLoop, times: Times = Times()) {
+  init(on eventLoop: any EventLoop, timeouts: Timeouts = Timeouts()) {
     self.eventLoop = eventLoop
-    self.times = times
-    func inbound(_ sender: WebSocketSide) -> RealtimeInbound {
-      RealtimeInbound(
+    self.timeouts = timeouts
+    func peer(_ sender: WebSocketSide) -> RealtimePeer {
+      RealtimePeer(
         scanner: WebSocketFrameScanner(
           sentBy: sender, maximumMessageBytes: Self.maximumMessageBytes),
-        lastRead: eventLoop.now)
+        idleTimeout: timeouts.idle, lastRead: eventLoop.now)
     }
-    (fromClient, fromProvider) = (inbound(.client), inbound(.server))
-    (spending, spent) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    (clientPeer, providerPeer) = (peer(.client), peer(.server))
+    (usageUpdates, usageContinuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
-  /// The handlers of the two channels. Neither reads before ``start()``.
-  func handlers() -> (client: RelayChannel, provider: RelayChannel) {
+  /// Returns the handlers for the two channels. Neither reads before `start()`.
+  func makeHandlers() -> (client: RelayChannel, provider: RelayChannel) {
     let client = RelayChannel(.client, of: self)
     let provider = RelayChannel(.server, of: self)
     (self.client, self.provider) = (client, provider)
     return (client, provider)
   }
 
-  /// It never starts.
+  /// Breaks the reference cycle with the handlers of a relay that will not start.
   func abandon() { (client, provider) = (nil, nil) }
 
-  /// What was spent since the last call.
-  func takeUnsettled() -> TokenUsage? { meter.takeUnsettled() }
+  /// Returns the usage since the last call.
+  func takeUnsettledUsage() -> TokenUsage? { meter.takeUnsettledUsage() }
 
-  /// Both sides are gone: what a response has generated that was not finished is counted, too.
-  ///
-  /// - Returns: whether there was anything.
-  func endMeter() -> Bool { meter.end() }
+  /// Returns the usage of the whole session, including an estimate for an unfinished response.
+  func finishMetering() -> UsageMeter.Reading? {
+    let isEstimate = meter.finish()
+    return meter.usage.map { UsageMeter.Reading(usage: $0, isEstimate: isEstimate) }
+  }
 
-  /// - Returns: what is fulfilled when the client's connection is over, and the provider's ends.
+  /// Starts relaying. The future succeeds when the client's connection has closed.
   func start() -> EventLoopFuture<Void> {
     let done = eventLoop.makePromise(of: Void.self)
     self.done = done
-    watch()
+    scheduleLivenessCheck()
     client?.begin()
     provider?.begin()
     return done.futureResult
   }
 
   func mayRead(_ side: WebSocketSide) -> Bool {
-    // What comes then is dropped; the end of a connection shows only to who reads.
+    // Keep reading and discarding, because only a read detects the end of a connection.
     if isClosing { return true }
     return switch side {
     case .client: provider?.isWritable == true
@@ -91,7 +92,7 @@ final class RealtimeRelay: WebSocketRelay {
   }
 
   func writabilityChanged() {
-    noteBlocked()
+    updateBlocked()
     client?.readOn()
     provider?.readOn()
   }
@@ -107,28 +108,66 @@ final class RealtimeRelay: WebSocketRelay {
     guard !isClosing else { return }
     do throws(WebSocketFault) {
       switch side {
-      case .client: provider?.write(try fromClient.take(bytes, at: eventLoop.now) { _ in })
+      case .client: provider?.write(try clientPeer.scan(bytes, at: eventLoop.now) { _ in })
       case .server:
-        client?.write(try fromProvider.take(bytes, at: eventLoop.now) { meter.take($0) })
-        if meter.hasUnsettled { spent.yield() }
+        client?.write(try providerPeer.scan(bytes, at: eventLoop.now) { meter.observe($0) })
+        if meter.hasUnsettledUsage { usageContinuation.yield() }
       }
     } catch {
       switch side {
       case .client: close(error.closeCode, error.description)
       case .server:
-        failure = "the provider broke the protocol"
-        close(1011, "The provider broke the protocol: \(error.description).")
+        failure = "the provider violated the protocol"
+        close(1011, "The provider violated the protocol: \(error.description).")
       }
       return
     }
-    if fromClient.isOver || fromProvider.isOver { expectEnd() }
+    if clientPeer.hasClosed || providerPeer.hasClosed { awaitCloseHandshake() }
   }
 
-  // MARK: The end
+  private func scheduleLivenessCheck() {
+    let step = min(timeouts.idle, timeouts.stall)
+    timer = client?.after(.nanoseconds(step.nanoseconds / 2)) { [self] in
+      checkLiveness()
+      if !isClosing, !isHandshakingClose { scheduleLivenessCheck() }
+    }
+  }
 
-  /// Tells the client why it may not go on, as providers do, and ends the session.
-  func refuse(_ error: ErrorObject, eventID: String) {
-    if !isClosing, fromProvider.scanner.isBetweenMessages, !fromProvider.isOver {
+  private func updateBlocked() {
+    clientPeer.setBlocked(client?.isWritable == false, at: eventLoop.now)
+    providerPeer.setBlocked(provider?.isWritable == false, at: eventLoop.now)
+  }
+
+  private func checkLiveness() {
+    guard !isClosing else { return }
+    let now = eventLoop.now
+    if let since = clientPeer.blockedSince, since + timeouts.stall <= now {
+      return fail(.client, "does not read")
+    }
+    if let since = providerPeer.blockedSince, since + timeouts.stall <= now {
+      return fail(.server, "does not read")
+    }
+    if clientPeer.isDead(isReading: mayRead(.client), at: now) {
+      return fail(.client, "does not respond to pings")
+    }
+    if providerPeer.isDead(isReading: mayRead(.server), at: now) {
+      return fail(.server, "does not respond to pings")
+    }
+    // The pong is forwarded to the other peer, which ignores unsolicited pongs.
+    if providerPeer.canInsertFrame, clientPeer.needsPing(at: now) {
+      client?.write(.webSocketPing(sentBy: .server))
+    }
+    if clientPeer.canInsertFrame, providerPeer.needsPing(at: now) {
+      provider?.write(.webSocketPing(sentBy: .client))
+    }
+    flush()
+  }
+
+  // MARK: Closing
+
+  /// Sends the client an error event, as a provider would, and ends the session.
+  func close(with error: ErrorObject, eventID: String) {
+    if !isClosing, providerPeer.scanner.isBetweenMessages, !providerPeer.hasClosed {
       let event = RealtimeEvent.encodeError(error, eventID: eventID)
       var frame = ByteBuffer()
       WebSocketFrameHead(opcode: .text, length: event.count).write(to: &frame)
@@ -138,13 +177,13 @@ final class RealtimeRelay: WebSocketRelay {
     close(1008, error.message)
   }
 
-  /// Says goodbye to both sides, and closes their connections.
+  /// Sends close frames to both peers and closes their connections.
   func close(_ code: UInt16, _ reason: String) {
     guard !isClosing else { return }
-    if fromProvider.isOpenForMore {
+    if providerPeer.canInsertFrame {
       client?.write(.webSocketClose(code, reason, sentBy: .server))
     }
-    if fromClient.isOpenForMore {
+    if clientPeer.canInsertFrame {
       provider?.write(.webSocketClose(1001, "", sentBy: .client))
       provider?.flush()
     }
@@ -154,17 +193,17 @@ final class RealtimeRelay: WebSocketRelay {
   private func end() {
     isClosing = true
     provider?.close()
-    client?.closeWhenSent(within: times.lastWords)
+    client?.closeWhenSent(within: timeouts.drain)
     provider?.readOn()
     client?.readOn()
   }
 
-  /// Who ends a session closes its connection, too; this does not wait for long.
-  private func expectEnd() {
-    guard !isEnding else { return }
-    isEnding = true
+  /// Gives the peers a short time to finish the close handshake themselves.
+  private func awaitCloseHandshake() {
+    guard !isHandshakingClose else { return }
+    isHandshakingClose = true
     timer?.cancel()
-    timer = client?.after(times.goodbye) { [self] in
+    timer = client?.after(timeouts.closeHandshake) { [self] in
       if !isClosing { end() }
     }
   }
@@ -172,22 +211,22 @@ final class RealtimeRelay: WebSocketRelay {
   func ended(_ side: WebSocketSide) {
     switch side {
     case .client:
-      // Who left without a word does so at the provider.
+      // If the client sent no close frame, the provider gets none either.
       if !isClosing { end() }
       timer?.cancel()
-      spent.finish()
+      usageContinuation.finish()
       done?.succeed()
       done = nil
     case .server:
       guard !isClosing else { return }
-      if fromProvider.isOver || fromClient.isOver { return end() }
+      if providerPeer.hasClosed || clientPeer.hasClosed { return end() }
       failure = "the provider ended the connection"
       close(1011, "The provider ended the connection.")
     }
   }
 
-  /// A side does not do what it has to.
-  func giveUp(_ side: WebSocketSide, _ reason: String) {
+  /// Ends the session because a peer timed out.
+  private func fail(_ side: WebSocketSide, _ reason: String) {
     switch side {
     case .client:
       failure = "the client \(reason)"

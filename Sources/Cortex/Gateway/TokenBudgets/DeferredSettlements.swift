@@ -1,59 +1,58 @@
-package import Logging
+import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Settles in the background, for callers who cannot wait for it: their client has left and their
-/// task is cancelled, or the store is away just now.
+/// Settles reservations in the background, when the request's task is cancelled or the store is
+/// unavailable.
 ///
-/// What holds tokens, or may come to hold them when a store that stood still goes on, is tried until
-/// the hold would end by itself; the rest for a while. What cannot be settled in time is logged and
-/// counted as ``lost``; of many in a row the first is a warning.
-package final class DeferredSettlements: Service {
+/// A reservation that holds tokens, or may do so once a stalled store resumes, is retried until its
+/// hold expires. Any other is retried for `retryTimeout`. Dropped settlements are counted, and the
+/// first of a series is logged as a warning.
+final class DeferredSettlements: Service {
   private struct Item: Sendable {
     let reservation: TokenReservation
     let used: Int
   }
 
   private let store: any TokenBudgetStore
-  private let patience: Duration
-  private let pause: Duration
+  private let retryTimeout: Duration
+  private let retryDelay: Duration
   private let concurrency = 64
   private let logger: Logger
   private let items: AsyncStream<Item>
   private let continuation: AsyncStream<Item>.Continuation
-  private let lostItems = Atomic(0)
-  private let isLosing = Atomic(false)
+  private let dropped = Atomic(0)
+  private let isDropping = Atomic(false)
 
   /// - Parameters:
-  ///   - capacity: how many may wait.
-  ///   - patience: for how long each is tried, with `pause` between two attempts, before it is given
-  ///     up or, if it may hold tokens, waits behind the others for its next turn.
-  package init(
-    store: any TokenBudgetStore, capacity: Int = 10_000, patience: Duration = .seconds(10),
-    pause: Duration = .milliseconds(200), logger: Logger
+  ///   - capacity: The maximum length of the queue.
+  ///   - retryTimeout: How long to retry a settlement. After that it is dropped, or moved to the
+  ///     back of the queue if it may hold tokens.
+  ///   - retryDelay: The delay between two attempts.
+  init(
+    store: any TokenBudgetStore, capacity: Int = 10_000, retryTimeout: Duration = .seconds(10),
+    retryDelay: Duration = .milliseconds(200), logger: Logger
   ) {
     self.store = store
-    self.patience = patience
-    self.pause = pause
+    self.retryTimeout = retryTimeout
+    self.retryDelay = retryDelay
     self.logger = logger
     (items, continuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingOldest(capacity))
   }
 
-  /// Settlements that were given up.
-  package var lost: Int { lostItems.load(ordering: .relaxed) }
+  var droppedCount: Int { dropped.load(ordering: .relaxed) }
 
-  /// Settles for good; never waits.
-  package func settle(_ reservation: TokenReservation, used: Int) {
+  /// Queues a final settlement, without waiting.
+  func settle(_ reservation: TokenReservation, used: Int) {
     switch continuation.yield(Item(reservation: reservation, used: used)) {
     case .enqueued: break
-    default: giveUp("there are too many, or the process ends")
+    default: drop("the queue is full or the process is stopping")
     }
   }
 
-  /// Settles until it is cancelled; at a graceful shutdown until nothing is left. So in a group of
-  /// services, which end in reverse order, it stands behind the store's clients and in front of
-  /// those who serve requests.
-  package func run() async throws {
+  /// Runs until cancelled, or until the queue is empty after a graceful shutdown. It must stop
+  /// after the server and before the store's clients.
+  func run() async throws {
     await withGracefulShutdownHandler {
       await withTaskGroup(of: Void.self) { group in
         var running = 0
@@ -72,26 +71,28 @@ package final class DeferredSettlements: Service {
   }
 
   private func settle(_ item: Item) async {
-    let deadline = ContinuousClock.now + patience
+    let deadline = ContinuousClock.now + retryTimeout
     while true {
       do throws(BudgetError) {
         try await store.settle(item.reservation, used: item.used)
-        return isLosing.store(false, ordering: .relaxed)
+        return isDropping.store(false, ordering: .relaxed)
       } catch {
-        if error.kind == .cancelled { return giveUp("the process ends") }
+        if error.kind == .cancelled { return drop("the process is stopping") }
         let now = ContinuousClock.now
         let end = max(deadline, item.reservation.mayBeHeldUntil ?? deadline)
-        guard error.isRepeatable, now < end else { return giveUp(error.message) }
-        guard (try? await Task.sleep(for: pause)) != nil else { return giveUp("the process ends") }
+        guard error.isRepeatable, now < end else { return drop(error.message) }
+        guard (try? await Task.sleep(for: retryDelay)) != nil else {
+          return drop("the process is stopping")
+        }
         if now >= deadline { return settle(item.reservation, used: item.used) }
       }
     }
   }
 
-  private func giveUp(_ reason: String) {
-    lostItems.wrappingAdd(1, ordering: .relaxed)
+  private func drop(_ reason: String) {
+    dropped.wrappingAdd(1, ordering: .relaxed)
     logger.log(
-      level: isLosing.exchange(true, ordering: .relaxed) ? .debug : .warning,
-      "Tokens were used and not counted", metadata: ["reason": "\(reason)"])
+      level: isDropping.exchange(true, ordering: .relaxed) ? .debug : .warning,
+      "Token usage could not be recorded", metadata: ["reason": "\(reason)"])
   }
 }

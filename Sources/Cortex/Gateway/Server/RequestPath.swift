@@ -1,0 +1,46 @@
+import Core
+
+/// The route that a request target selects.
+enum RequestPath: Equatable {
+  /// The normalized path after `/v1/`, and the query string without its `?`.
+  case api(Substring, query: Substring?)
+  case health
+  case readiness
+  case unknown
+
+  init(_ target: String) {
+    let path = target.prefix { $0 != "?" && $0 != "#" }
+    var query: Substring?
+    if path.endIndex < target.endIndex, target[path.endIndex] == "?" {
+      query = target[target.index(after: path.endIndex)...].prefix { $0 != "#" }
+    }
+    switch path {
+    case "/healthz": self = .health
+    case "/readyz": self = .readiness
+    case _ where path.hasPrefix("/v1/"):
+      self = Self.normalized(path.dropFirst(4)).map { .api($0, query: query) } ?? .unknown
+    default: self = .unknown
+    }
+  }
+
+  /// Returns the canonical form of a path, or `nil` if a provider could read it as a different path
+  /// or as a traversal out of its base path.
+  private static func normalized(_ path: Substring) -> Substring? {
+    var parts: [Substring] = []
+    for part in path.split(separator: "/", omittingEmptySubsequences: false) {
+      guard let decoded = PercentEncoding.decodeText(part.utf8), !decoded.contains("\\"),
+        // Only model names may contain an escaped slash. Elsewhere it could select another path.
+        !decoded.contains("/") || parts.first == "models",
+        decoded.split(separator: "/", omittingEmptySubsequences: false)
+          .allSatisfy({ !["", ".", ".."].contains($0) })
+      else { return nil }
+      // Remove needless escapes, so that they cannot be used to bypass a limit.
+      parts.append(part.contains("%") ? Substring(PercentEncoding.encode(decoded)) : part)
+    }
+    // Azure and legacy clients put the model in these paths, where it would go unchecked.
+    if let first = parts.first?.lowercased(), ["deployments", "engines"].contains(first) {
+      return nil
+    }
+    return Substring(parts.joined(separator: "/"))
+  }
+}

@@ -1,0 +1,72 @@
+import LLMProtocols
+import NIOHTTP1
+import WebSocket
+
+/// Selects the handler for an authenticated request under `/v1/`.
+struct Router: Sendable {
+  private let budget: BudgetMiddleware
+  private let chat: ChatHandler
+  private let responses: ResponsesHandler
+  private let messages: MessagesHandler
+  private let agent: AgentHandler
+  private let realtime: RealtimeHandler
+  private let passthrough: PassthroughHandler
+  private let models: ModelsHandler
+  private let resume: ResumeHandler
+
+  init(
+    _ configuration: GatewayConfiguration, providers: ProviderPool, limiter: TokenLimiter,
+    breaker: CircuitBreaker, streamer: EventStreamer, agents: AgentFactory, metrics: GatewayMetrics
+  ) {
+    let (model, allowsUncounted) = (configuration.model, configuration.allowsUncounted)
+    let client = CompletionClient(
+      providers: providers, breaker: breaker, fallbackTier: configuration.fallbackTier)
+    let responder = ProviderResponder(
+      reader: BufferedResponseReader(totalBytes: configuration.maximumBodyBytesInFlight),
+      streamer: streamer)
+    budget = BudgetMiddleware(limiter: limiter)
+    chat = ChatHandler(client: client, responder: responder, defaultModel: model)
+    responses = ResponsesHandler(
+      client: client, responder: responder, defaultModel: model, allowsUncounted: allowsUncounted)
+    messages = MessagesHandler(providers: providers, responder: responder)
+    agent = AgentHandler(agents: agents, client: client, streamer: streamer, defaultModel: model)
+    realtime = RealtimeHandler(providers: providers, metrics: metrics)
+    passthrough = PassthroughHandler(
+      providers: providers, responder: responder, allowsUncounted: allowsUncounted)
+    models = ModelsHandler(providers: providers)
+    resume = ResumeHandler(streamer: streamer)
+  }
+
+  func respond(to context: RequestContext) async throws -> Response {
+    if let response = try await resume.respond(to: context) { return response }
+    let call = context.call
+    let wantsAgent = try AgentHandler.isRequested(context)
+    switch (call.endpoint, call.method) {
+    case (.chat, .POST) where wantsAgent: return try await run(agent, context)
+    case (.chat, .POST): return try await run(chat, context)
+    case (.responses, .POST): return try await run(responses, context)
+    case (.messages, .POST) where call.path == "messages": return try await run(messages, context)
+    case (.messages, .POST): return try await messages.countTokens(context)
+    case (.chat, _), (.responses, _), (.messages, _):
+      throw APIError.methodNotAllowed("/v1/\(call.path) takes POST, not \(call.method.rawValue).")
+    case (.models, .GET) where context.usesAnthropicFormat:
+      return try await models.respond(to: context)
+    case (.realtime, _) where WebSocketOffer.isAsked(context.headers):
+      return try await run(realtime, context)
+    default: return try await run(passthrough, context)
+    }
+  }
+
+  private func run(_ handler: some APIHandler, _ context: RequestContext) async throws -> Response {
+    let output = try await budget.handle(context, next: handler)
+    context.body.release()
+    return try await handler.makeResponse(from: output, context: context)
+  }
+}
+
+extension APIError {
+  static func methodNotAllowed(_ message: String) -> Self {
+    Self(
+      status: 405, ErrorObject(message, type: "invalid_request_error", code: "method_not_allowed"))
+  }
+}

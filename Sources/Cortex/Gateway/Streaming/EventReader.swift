@@ -1,0 +1,59 @@
+import HTTPClient
+import JSON
+import LLMProtocols
+import NIOCore
+
+/// Reads the server-sent events of a provider's response.
+struct EventReader: Sendable {
+  let response: HTTPUpstreamResponse
+  private var parser = ServerSentEventParser(
+    limits: .init(lineBytes: 16 << 20, eventBytes: 16 << 20))
+
+  init(_ response: HTTPUpstreamResponse) { self.response = response }
+
+  /// Returns the events that the next chunk completes, without comments and heartbeats, or `nil` at
+  /// the end of the body.
+  ///
+  /// - Throws: `APIError` if the stream is truncated, stalled or malformed, or `CancellationError`.
+  mutating func next() async throws -> [ServerSentEvent]? {
+    do {
+      guard let bytes = try await response.next() else { return nil }
+      return try parser.parse(bytes.readableBytesView).compactMap { element in
+        if case .event(let event) = element, !event.isHeartbeat { event } else { nil }
+      }
+    } catch let error as HTTPUpstreamError {
+      switch error.kind {
+      case .cancelled: throw CancellationError()
+      case .timedOut: throw APIError(.stalledStream)
+      case .shutDown: throw APIError.stopping
+      default: throw APIError(.truncatedStream)
+      }
+    } catch {
+      throw APIError(.malformedStream)
+    }
+  }
+}
+
+extension ServerSentEvent {
+  private static let heartbeatNames: Set<String> = [
+    "ping", "keepalive", "keep-alive", "keep_alive", "heartbeat",
+  ]
+  /// Longer data is not examined, so that ordinary events are parsed only once.
+  private static let maximumHeartbeatBytes = 96
+
+  /// Whether the event only keeps the provider's connection open.
+  ///
+  /// Providers and proxies send empty data, `event: ping`, `data: ping` or
+  /// `data: {"type":"ping"}`. OpenAI's SDKs would take each of them for a part of the response.
+  fileprivate var isHeartbeat: Bool {
+    if !name.isEmpty, name != "message" { return Self.heartbeatNames.contains(name) }
+    guard data.count <= Self.maximumHeartbeatBytes else { return false }
+    // Some proxies wrap a comment in a data field.
+    let text = String(decoding: data.filter { $0 > UInt8(ascii: " ") }, as: UTF8.self)
+    if text.isEmpty || text == "{}" || text.hasPrefix(":") { return true }
+    guard let root = try? JSONDocument(parsing: data).root else {
+      return Self.heartbeatNames.contains(text.lowercased())
+    }
+    return Self.heartbeatNames.contains(root.member("type")?.string ?? "")
+  }
+}

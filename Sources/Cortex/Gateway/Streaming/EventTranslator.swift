@@ -1,0 +1,229 @@
+import LLMProtocols
+
+/// Converts a provider's events into the client's, and counts their tokens.
+protocol EventTranslator: Sendable {
+  /// Whether the stream's final event has been produced.
+  var isFinished: Bool { get }
+
+  /// The error event from the provider that was passed on to the client, if any.
+  var failure: ErrorObject? { get }
+
+  /// Appends any number of client events for one provider event.
+  ///
+  /// - Returns: `false` if the event is malformed.
+  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool
+
+  /// Handles the end of the provider's body.
+  ///
+  /// - Returns: Whether the response is complete. If not, the caller calls `fail(_:into:)`.
+  mutating func finish(into output: inout [ServerSentEvent]) -> Bool
+
+  /// Appends the error event that ends the stream, unless it has already ended.
+  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent])
+
+  /// The usage so far, as the provider reported it or else estimated.
+  func usage(promptTokens: Int) -> UsageMeter.Reading
+}
+
+/// Forwards chat completion chunks, restoring the model name and hiding unrequested usage.
+struct ChatEventTranslator: EventTranslator {
+  private var rewriter: ChunkRewriter
+  private var meter = UsageMeter()
+  private var unfinishedChoices: Set<Int> = []
+  private var hasChoices = false
+  private(set) var isFinished = false
+  private(set) var failure: ErrorObject?
+
+  init(hidesUsage: Bool, model: String?) {
+    rewriter = ChunkRewriter(hidesUsage: hidesUsage, model: model)
+  }
+
+  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
+    guard !isFinished else { return true }
+    guard let payload = try? ChatStreamPayload(parsing: event.data) else { return false }
+    switch payload {
+    case .chunk(let chunk):
+      meter.observe(chunk)
+      trackChoices(chunk.choices)
+      if let data = rewriter.rewrite(chunk, data: event.data) {
+        output.append(ServerSentEvent(name: event.name, data: data))
+      }
+    case .error(let error):
+      // At most `[DONE]` can follow.
+      (isFinished, failure) = (true, error)
+      output.append(ServerSentEvent(name: event.name, data: event.data))
+    case .done:
+      isFinished = true
+      output.append(ServerSentEvent(data: event.data))
+    }
+    return true
+  }
+
+  /// Some servers omit `[DONE]`, so the response is also complete once every choice has finished.
+  mutating func finish(into output: inout [ServerSentEvent]) -> Bool {
+    if isFinished { return true }
+    guard hasChoices, unfinishedChoices.isEmpty else { return false }
+    isFinished = true
+    output.append(ServerSentEvent(data: Array("[DONE]".utf8)))
+    return true
+  }
+
+  private mutating func trackChoices(_ choices: [ChatCompletionChunk.Choice]) {
+    for choice in choices {
+      hasChoices = true
+      if choice.finishReason != nil {
+        unfinishedChoices.remove(choice.index)
+      } else if unfinishedChoices.count < ChatCompletionChunk.maximumChoices {
+        unfinishedChoices.insert(choice.index)
+      }
+    }
+  }
+
+  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
+    guard !isFinished else { return }
+    isFinished = true
+    output.append(ServerSentEvent(data: error.encoded))
+  }
+
+  func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
+}
+
+/// Forwards the events of `/v1/responses` unchanged.
+struct ResponsesEventTranslator: EventTranslator {
+  private(set) var failure: ErrorObject?
+  private var meter = UsageMeter()
+  private var lastNumber = -1
+  private(set) var isFinished = false
+
+  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
+    guard !isFinished else { return true }
+    // Some servers end these streams like chat completions.
+    if event.data.starts(with: "[DONE]".utf8) {
+      isFinished = true
+    } else {
+      guard let parsed = try? ResponsesEvent(parsing: event.data) else { return false }
+      meter.observe(parsed)
+      lastNumber = parsed.sequenceNumber ?? lastNumber + 1
+      if parsed.isLast { isFinished = true }
+      failure = failure ?? parsed.error
+    }
+    output.append(ServerSentEvent(name: event.name, data: event.data))
+    return true
+  }
+
+  mutating func finish(into output: inout [ServerSentEvent]) -> Bool { isFinished }
+
+  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
+    guard !isFinished else { return }
+    isFinished = true
+    output.append(
+      ServerSentEvent(
+        name: "error",
+        data: ResponsesEvent.encodeError(error, sequenceNumber: lastNumber + 1)))
+  }
+
+  func usage(promptTokens: Int) -> UsageMeter.Reading { meter.reading(promptTokens: promptTokens) }
+}
+
+/// Forwards the events of any other endpoint unchanged, looking only for usage.
+struct PassthroughEventTranslator: EventTranslator {
+  let failure: ErrorObject? = nil
+  /// The estimated output as soon as any event has arrived.
+  private let minimumOutputTokens: Int
+  private var reportedUsage: TokenUsage?
+  private var eventCount = 0
+  private(set) var isFinished = false
+
+  init(for endpoint: Endpoint) {
+    minimumOutputTokens = endpoint == .images ? MediaEstimate.imageTokens : 1
+  }
+
+  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
+    if let found = TokenUsage.find(in: event.data) { reportedUsage = found }
+    eventCount += 1
+    output.append(ServerSentEvent(name: event.name, data: event.data))
+    return true
+  }
+
+  /// These streams have no known final event.
+  mutating func finish(into output: inout [ServerSentEvent]) -> Bool { true }
+
+  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
+    isFinished = true
+    output.append(ServerSentEvent(name: "error", data: error.encoded))
+  }
+
+  func usage(promptTokens: Int) -> UsageMeter.Reading {
+    if let reportedUsage { return UsageMeter.Reading(usage: reportedUsage, isEstimate: false) }
+    // One token per event, except that the first partial image already costs most of an image.
+    let output = eventCount == 0 ? 0 : max(eventCount, minimumOutputTokens)
+    return UsageMeter.Reading(
+      usage: TokenUsage(input: promptTokens, output: output), isEstimate: true)
+  }
+}
+
+extension ErrorObject {
+  /// The provider sent something that is not a valid event.
+  static let malformedStream = ErrorObject(
+    "The provider sent a malformed event.", type: "server_error",
+    code: "upstream_error")
+
+  /// The body ended before the final event.
+  static let truncatedStream = ErrorObject(
+    "The provider's response was truncated.", type: "server_error", code: "upstream_error")
+
+  /// The provider sent an error event.
+  static let reported = ErrorObject(
+    "The provider reported an error.", type: "server_error", code: "upstream_error")
+
+  /// The provider sent an error event that blames the request.
+  static let refused = ErrorObject(
+    "The provider refused the request.", type: "invalid_request_error")
+
+  /// The idle timeout expired.
+  static let stalledStream = ErrorObject(
+    "The provider's response stalled.", type: "server_error",
+    code: "upstream_timeout")
+}
+
+/// Translates chat completion chunks into the events of Anthropic's Messages API.
+struct MessagesEventTranslator: EventTranslator {
+  private var translator: MessagesStreamTranslator
+
+  init(_ expectations: MessagesResponse.Expectations) {
+    translator = MessagesStreamTranslator(for: expectations)
+  }
+
+  private(set) var failure: ErrorObject?
+
+  var isFinished: Bool { translator.hasEnded }
+
+  mutating func translate(_ event: ServerSentEvent, into output: inout [ServerSentEvent]) -> Bool {
+    guard let payload = try? ChatStreamPayload(parsing: event.data) else { return false }
+    if case .error(let error) = payload, !isFinished { failure = error }
+    add(translator.translate(payload), to: &output)
+    return true
+  }
+
+  mutating func finish(into output: inout [ServerSentEvent]) -> Bool {
+    // Before the first event, the failure can still become the HTTP status.
+    guard translator.hasStarted else { return false }
+    add(translator.finish(), to: &output)
+    return failure == nil
+  }
+
+  mutating func fail(_ error: ErrorObject, into output: inout [ServerSentEvent]) {
+    add(translator.fail(APIError(status: 502, error)), to: &output)
+  }
+
+  func usage(promptTokens: Int) -> UsageMeter.Reading {
+    translator.meter.reading(promptTokens: promptTokens)
+  }
+
+  private mutating func add(_ events: [MessagesStreamEvent], to output: inout [ServerSentEvent]) {
+    for event in events {
+      if event.kind == .error { failure = failure ?? .reported }
+      output.append(ServerSentEvent(name: event.kind.rawValue, data: event.data))
+    }
+  }
+}

@@ -1,0 +1,39 @@
+/// A failure of the token budget store.
+struct BudgetError: Error, Sendable, CustomStringConvertible {
+  enum Kind: Sendable, Hashable {
+    /// The store is unreachable or replied with an error.
+    case unavailable
+    case timedOut
+    /// The calling task was cancelled, which says nothing about the store.
+    case cancelled
+    /// The in-memory store has reached its user limit.
+    case tooManyUsers
+  }
+
+  let kind: Kind
+  /// Never contains the user's name.
+  let message: String
+  /// Whether the store may have applied the operation, or may still apply it.
+  let mayHaveRun: Bool
+  /// The reservation to settle: the one passed in, or a new one if the admission failed.
+  var reservation: TokenReservation
+  let cause: (any Error)?
+
+  init(
+    _ kind: Kind, _ message: String, mayHaveRun: Bool = false, reservation: TokenReservation,
+    cause: (any Error)? = nil
+  ) {
+    self.kind = kind
+    self.message = message
+    self.mayHaveRun = mayHaveRun
+    self.reservation = reservation
+    self.cause = cause
+  }
+
+  /// Whether the settlement can be retried without counting twice.
+  var isRepeatable: Bool {
+    reservation.isHeld || reservation.mayBeHeldUntil != nil || !mayHaveRun
+  }
+
+  var description: String { message }
+}
