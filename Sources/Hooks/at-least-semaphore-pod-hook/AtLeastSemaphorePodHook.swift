@@ -7,10 +7,11 @@ struct Program {
   static func main() async { await CommandLineProgram.main(AtLeastSemaphorePodHook.self) }
 }
 
+/// The root command and the defaults that its subcommands share.
 struct AtLeastSemaphorePodHook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "at-least-semaphore-pod-hook",
-    abstract: "Lets N Pods per key run at the same time, and no fewer because of a crash.",
+    abstract: "Lets N Pods per key run at the same time. Crashes do not leak permits.",
     version: CommandLineProgram.version,
     subcommands: [Webhook.self, Sidecar.self, Status.self, Release.self, Resize.self])
 

@@ -3,19 +3,20 @@ import Coordination
 import PodHook
 import ServiceKit
 
+/// The `release` command, which returns a permit to the queue manually.
 struct Release: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Puts a Pod's permit back into the queue by hand.",
+    abstract: "Releases a Pod's permit manually.",
     discussion: """
-      Either --value or --pod has to be there.
-      The Pod notices at its next heartbeat, and takes another permit or stops; until then one \
-      Pod more can run.
+      Either --value or --pod is required.
+      The Pod notices at its next heartbeat, and acquires another permit or stops. Until then, one \
+      extra Pod can run.
       """)
 
   @Argument(help: "The semaphore: <namespace>/<key>.")
   var key: String
 
-  @Option(help: "The permit: the second argument of the Pod's sidecar.")
+  @Option(help: "The permit's token, which is the second argument of the Pod's sidecar.")
   var value: String?
 
   @Option(help: "The Pod, as `status` shows it.")
@@ -34,10 +35,10 @@ struct Release: AsyncParsableCommand {
   func run() async throws {
     var reader = OptionReader()
     let semaphoreKey = NamespacedKey.read(key, &reader)
-    let inspecting = Inspecting(store, queue, logging, &reader)
+    let runner = InspectionRunner(store, queue, logging, &reader)
     try reader.finish()
     guard let semaphoreKey else { return }
-    let releases = try await inspecting.run { [value, pod] inspection in
+    let releases = try await runner.run { [value, pod] inspection in
       if let value { return [try await inspection.release(semaphoreKey, token: Token(value))] }
       return try await inspection.release(semaphoreKey, pod: pod ?? "")
     }
@@ -47,8 +48,8 @@ struct Release: AsyncParsableCommand {
       print("released the permit of \(permit.holder.map { "Pod \($0.displayName)" } ?? "no name")")
     }
     if count == 0 {
-      let wanted = pod.map { "a permit of Pod \($0)" } ?? "that permit"
-      throw FatalError("not released: \(wanted) is not in flight for \(semaphoreKey)")
+      let target = pod.map { "a permit of Pod \($0)" } ?? "that permit"
+      throw FatalError("not released: \(target) is not in flight for \(semaphoreKey)")
     }
   }
 }

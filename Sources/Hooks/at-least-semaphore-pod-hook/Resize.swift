@@ -3,12 +3,13 @@ import Coordination
 import PodHook
 import ServiceKit
 
+/// The `resize` command, which changes the number of permits.
 struct Resize: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     abstract: "Changes the number of permits of a semaphore.",
     discussion: """
-      A lower number takes effect as holders leave; nobody is stopped. The next Pod that asks for \
-      a permit sets the number that its annotation states.
+      A lower number takes effect as holders finish; no Pod is stopped. The next Pod that requests \
+      a permit resets the number to the value of its annotation.
       """)
 
   @Argument(help: "The semaphore: <namespace>/<key>.")
@@ -24,17 +25,17 @@ struct Resize: AsyncParsableCommand {
   func run() async throws {
     var reader = OptionReader()
     let semaphoreKey = NamespacedKey.read(key, &reader)
-    let number = Int(length).flatMap { PermitClaims.lengthRange.contains($0) ? $0 : nil }
+    let number = Int(length).flatMap { PermitClaimProvider.lengthRange.contains($0) ? $0 : nil }
     if number == nil {
       reader.rejectArgument(
         "LENGTH", value: length,
-        allowed: "a whole number from \(PermitClaims.lengthRange.lowerBound) to "
-          + "\(PermitClaims.lengthRange.upperBound)")
+        allowed: "a whole number from \(PermitClaimProvider.lengthRange.lowerBound) to "
+          + "\(PermitClaimProvider.lengthRange.upperBound)")
     }
-    let inspecting = Inspecting(store, queue, logging, &reader)
+    let runner = InspectionRunner(store, queue, logging, &reader)
     try reader.finish()
     guard let semaphoreKey, let number else { return }
-    let counts = try await inspecting.run { try await $0.resize(semaphoreKey, to: number) }
+    let counts = try await runner.run { try await $0.resize(semaphoreKey, to: number) }
     let permits = "\(number) \(number == 1 ? "permit" : "permits")"
     print("\(semaphoreKey): \(permits), \(counts.inFlight) in flight, \(counts.queue) free")
   }

@@ -4,16 +4,17 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
+/// The `sidecar` command, which the webhook injects into each annotated Pod.
 struct Sidecar: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Keeps the permit of the Pod that it runs in.",
-    subcommands: [Keep.self, SidecarCheck.self], defaultSubcommand: Keep.self,
-    // `sidecar --help` is about the default: arguments are Keep's, help among them.
+    abstract: "Holds the permit of the Pod that it runs in.",
+    subcommands: [Keep.self, SidecarCheckCommand.self], defaultSubcommand: Keep.self,
+    // Lets `sidecar --help` reach the default subcommand.
     helpNames: [])
 
   struct Keep: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "keep", abstract: "Takes the permit over and keeps it.",
+      commandName: "keep", abstract: "Takes over the permit and sends heartbeats.",
       usage: """
         at-least-semaphore-pod-hook sidecar <queue-name> <queue-value> [<options>]
         at-least-semaphore-pod-hook sidecar check --probe-address <probe-address> --path <path>
@@ -27,7 +28,7 @@ struct Sidecar: AsyncParsableCommand {
     @Argument(help: "The semaphore: <namespace>/<key>.")
     var queueName: String
 
-    @Argument(help: "The permit that the webhook took for this Pod.")
+    @Argument(help: "The token of the permit that the webhook acquired for this Pod.")
     var queueValue: String
 
     @OptionGroup var permit: PermitOptions
@@ -40,23 +41,23 @@ struct Sidecar: AsyncParsableCommand {
     func run() async throws {
       var reader = OptionReader()
       let (configuration, address) = sidecar.resolve(
-        &reader, claim: .init(key: ("QUEUE_NAME", queueName), token: ("QUEUE_VALUE", queueValue)),
+        &reader, key: ("QUEUE_NAME", queueName), token: ("QUEUE_VALUE", queueValue),
         defaultPort: AtLeastSemaphorePodHook.probePort, environment: ProcessEnvironment.current,
         now: WallClock.now.seconds)
       let stores = StorePair(locks: store, queue: queue, &reader)
-      let terms = permit.resolve(&reader, queue: stores.queue)
+      let settings = permit.resolve(&reader, queue: stores.queue)
       _ = hook.resolve(&reader)
       let level = logging.resolve(&reader)
       try reader.finish()
 
       let telemetry = Telemetry(
         bootstrap: level, label: "sidecar", component: "at-least-semaphore-pod-sidecar")
-      // A heartbeat now and then and a probe a second: one thread is plenty.
+      // One thread is enough for occasional heartbeats and one probe per second.
       let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
       let (locks, permits) = stores.make(
         clientName: "at-least-semaphore-pod-sidecar", eventLoopGroup: group,
         logger: telemetry.logger)
-      // Only who lost its permit takes another.
+      // The lock store is needed only to acquire a new permit, so it connects on demand.
       let onDemand = OnDemandLockStore(locks)
       let semaphore = Semaphore(
         store: permits, locks: onDemand, name: AtLeastSemaphorePodHook.name, time: SystemTime())
@@ -65,8 +66,8 @@ struct Sidecar: AsyncParsableCommand {
         registry: telemetry.registry, eventLoopGroup: group, logger: telemetry.logger
       ) { effects in
         PermitSidecar(
-          configuration: configuration, terms: terms, semaphore: semaphore,
-          wallClock: { WallClock.now.seconds }, effects: effects, logger: telemetry.logger)
+          configuration: configuration, settings: settings, semaphore: semaphore,
+          effects: effects, logger: telemetry.logger)
       }
       try await process.run()
     }

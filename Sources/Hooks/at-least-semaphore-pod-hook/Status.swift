@@ -3,12 +3,14 @@ import Coordination
 import PodHook
 import ServiceKit
 
+/// The `status` command, which prints the holders and waiters of semaphores.
 struct Status: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows a semaphore and who has its permits, or all semaphores.")
+    abstract: "Shows the permit holders of one semaphore or of all semaphores.")
 
   @Argument(
-    help: "The semaphore: <namespace>/<key>, or a pattern: '<namespace>/*'. Without it: all.")
+    help: "The semaphore as <namespace>/<key>, or a pattern such as '<namespace>/*' (default: all)."
+  )
   var key: String?
 
   @OptionGroup var printing: StatusOptions
@@ -19,11 +21,11 @@ struct Status: AsyncParsableCommand {
   func run() async throws {
     var reader = OptionReader()
     let printer = printing.resolve(&reader)
-    let wanted = WantedKeys.read(key, &reader)
-    let inspecting = Inspecting(store, queue, logging, &reader)
+    let selector = KeySelector.read(key, &reader)
+    let runner = InspectionRunner(store, queue, logging, &reader)
     try reader.finish()
-    try await inspecting.run { inspection in
-      try await printer.run { try await inspection.status(wanted) }
+    try await runner.run { inspection in
+      try await printer.run { try await inspection.status(selector) }
     }
   }
 }

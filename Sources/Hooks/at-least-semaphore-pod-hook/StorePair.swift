@@ -5,7 +5,8 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
-/// The two stores of this hook: permits, and the locks around their queues.
+/// The configuration of this hook's two stores: the permits, and the locks that protect the permit
+/// queues.
 struct StorePair {
   let locks: StoreConfiguration
   let queue: QueueConfiguration
@@ -15,14 +16,14 @@ struct StorePair {
     self.queue = queue.resolve(&reader, store: self.locks)
   }
 
-  var sidecarAccess: SidecarAccess { locks.sidecarAccess + queue.sidecarAccess }
+  var sidecarAccess: SidecarStoreAccess { locks.sidecarAccess + queue.sidecarAccess }
 
   func warn(_ logger: Logger) {
     locks.warn(logger)
     queue.warn(logger)
   }
 
-  /// - Parameter isReclaiming: whether permits are taken from holders that count as dead.
+  /// - Parameter isReclaiming: Whether the store reclaims permits whose heartbeat is stale.
   func make(
     clientName: String, isReclaiming: Bool = true, eventLoopGroup: any EventLoopGroup,
     logger: Logger
@@ -36,8 +37,8 @@ struct StorePair {
   }
 }
 
-/// The stores of a command that asks something and ends.
-struct Inspecting {
+/// Creates and runs the stores for a one-shot command such as `status`.
+struct InspectionRunner {
   private let stores: StorePair
   private let level: Logger.Level
 
@@ -49,11 +50,12 @@ struct Inspecting {
     level = logging.resolve(&reader)
   }
 
-  /// Runs `body` while the stores run. Call it once the options are known to be right.
+  /// Runs the stores for the duration of `body`. Call it only after the options have been
+  /// validated.
   func run<Value: Sendable>(
     _ body: @escaping @Sendable (SemaphoreInspection) async throws -> Value
   ) async throws -> Value {
-    // What goes wrong is said once, by the command itself.
+    // Logging is suppressed, because the command prints its own errors.
     let telemetry = Telemetry(bootstrap: max(level, .critical), label: "command")
     let (locks, permits) = stores.make(
       clientName: AtLeastSemaphorePodHook.name, isReclaiming: false,
@@ -62,6 +64,6 @@ struct Inspecting {
     let inspection = SemaphoreInspection(
       semaphore: Semaphore(
         store: permits, locks: onDemand, name: AtLeastSemaphorePodHook.name, time: SystemTime()))
-    return try await withRunning([permits, onDemand]) { try await body(inspection) }
+    return try await withRunningStores([permits, onDemand]) { try await body(inspection) }
   }
 }

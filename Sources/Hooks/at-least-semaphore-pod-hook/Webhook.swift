@@ -6,9 +6,10 @@ import OTLP
 import PodHook
 import ServiceKit
 
+/// The `webhook` command, which serves the mutating admission webhook for semaphores.
 struct Webhook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Admits annotated Pods while permits are free, and puts the sidecar into them.")
+    abstract: "Admits annotated Pods while permits are free and injects the sidecar.")
 
   @OptionGroup var webhook: WebhookOptions
   @OptionGroup(title: "Sidecar") var injection: InjectionOptions
@@ -37,28 +38,20 @@ struct Webhook: AsyncParsableCommand {
       bootstrap: level, label: "webhook", component: "at-least-semaphore-pod-hook", traces: traces)
     stores.warn(telemetry.logger)
     template.warn(telemetry.logger)
-    let time = SystemTime()
     let (locks, permits) = stores.make(
       clientName: "at-least-semaphore-pod-webhook",
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: telemetry.logger)
-    let gauges = SemaphoreGauges(store: permits, time: time, logger: telemetry.logger)
-    let claims = PermitClaims(
+    let gauges = SemaphoreGauges(store: permits, logger: telemetry.logger)
+    let claims = PermitClaimProvider(
       semaphore: Semaphore(
-        store: permits, locks: locks, name: AtLeastSemaphorePodHook.name, time: time),
+        store: permits, locks: locks, name: AtLeastSemaphorePodHook.name, time: SystemTime()),
       locks: locks, claimTime: configuration.claimTime, heartbeatInterval: heartbeatInterval,
       gauges: gauges)
-    let clusterParts = ClusterParts(
-      clusterConfiguration, identity: identity, template: template, claims: claims,
-      claimTime: min(configuration.claimTime, permits.staleAfter), locks: locks, permits: permits,
-      instance: ProcessEnvironment.current["HOSTNAME"] ?? "", time: time, telemetry: telemetry)
-    let admission = PodAdmission(
-      identity: identity, template: template, claims: clusterParts.claims,
-      fence: clusterParts.fence, wallClock: { WallClock.now.seconds })
-    await clusterParts.prepare()
-    let process = try WebhookProcess(
-      configuration: configuration, admission: admission,
-      viewed: .semaphores(permits, locks: locks, history: gauges.history),
-      companions: [gauges] + clusterParts.services, time: time,
+    let process = try await WebhookProcess(
+      configuration: configuration, cluster: clusterConfiguration, identity: identity,
+      template: template, claims: claims,
+      claimTime: min(configuration.claimTime, permits.staleAfter),
+      store: .semaphores(permits, locks: locks, history: gauges.history), services: [gauges],
       telemetry: telemetry)
     try await process.run()
   }

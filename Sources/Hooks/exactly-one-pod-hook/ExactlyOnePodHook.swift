@@ -7,6 +7,7 @@ struct Program {
   static func main() async { await CommandLineProgram.main(ExactlyOnePodHook.self) }
 }
 
+/// The root command and the defaults that its subcommands share.
 struct ExactlyOnePodHook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "exactly-one-pod-hook",

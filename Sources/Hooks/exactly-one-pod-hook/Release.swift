@@ -5,21 +5,22 @@ import ServiceKit
 
 import func Glibc.fflush
 
+/// The `release` command, which releases a lock manually.
 struct Release: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows who holds a lock, and releases it by hand.",
+    abstract: "Shows the holder of a lock and releases the lock manually.",
     discussion: """
-      Either --value or --force has to be there.
-      The Pod that holds it notices at its next renewal and gives up; until then two Pods can run.
+      Either --value or --force is required.
+      The holder notices at its next renewal and stops. Until then, two Pods can run.
       """)
 
   @Argument(help: "The lock: <namespace>/<key>.")
   var key: String
 
-  @Option(help: "The token that must hold it.")
+  @Option(help: "Release the lock only if it has this token.")
   var value: String?
 
-  @Flag(help: "Release it whoever holds it.")
+  @Flag(help: "Release the lock regardless of its holder.")
   var force = false
 
   @OptionGroup(title: "Store") var store: StoreOptions
@@ -38,12 +39,12 @@ struct Release: AsyncParsableCommand {
   func run() async throws {
     var reader = OptionReader()
     let lockKey = NamespacedKey.read(key, &reader)
-    let makeStore = store.reading(&reader, logging)
+    let makeStore = store.commandStoreFactory(&reader, logging)
     try reader.finish()
     guard let lockKey else { return }
     let token = value.map { Token($0) }
     let locks = makeStore()
-    let result = try await withRunning([locks]) {
+    let result = try await withRunningStores([locks]) {
       let inspection = LockInspection(store: locks)
       let report = try await inspection.report(lockKey)
       print(LockReport.table([report], now: WallClock.now.seconds), terminator: "")
@@ -53,7 +54,7 @@ struct Release: AsyncParsableCommand {
     switch result {
     case .released: print("released")
     case .free: print("was free already")
-    case .others:
+    case .tokenMismatch:
       throw FatalError("not released: another token holds \(lockKey)")
     case .taken(let record):
       let pod = record.holder.map { "Pod \($0.displayName)" } ?? "another"

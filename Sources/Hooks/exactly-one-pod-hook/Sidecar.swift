@@ -4,17 +4,18 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
+/// The `sidecar` command, which the webhook injects into each annotated Pod.
 struct Sidecar: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Keeps the lock of the Pod that it runs in.",
-    subcommands: [Keep.self, SidecarCheck.self],
+    abstract: "Holds the lock of the Pod that it runs in.",
+    subcommands: [Keep.self, SidecarCheckCommand.self],
     defaultSubcommand: Keep.self,
-    // `sidecar --help` is about the default: arguments are Keep's, help among them.
+    // Lets `sidecar --help` reach the default subcommand.
     helpNames: [])
 
   struct Keep: AsyncParsableCommand {
     static let configuration = CommandConfiguration(
-      commandName: "keep", abstract: "Takes the lock over and keeps it.",
+      commandName: "keep", abstract: "Takes over the lock and renews it.",
       usage: """
         exactly-one-pod-hook sidecar <unlock-key> <unlock-value> [<options>]
         exactly-one-pod-hook sidecar check --probe-address <probe-address> --path <path>
@@ -28,7 +29,7 @@ struct Sidecar: AsyncParsableCommand {
     @Argument(help: "The lock: <namespace>/<key>.")
     var unlockKey: String
 
-    @Argument(help: "The token of the claim.")
+    @Argument(help: "The token of the lock that the webhook acquired for this Pod.")
     var unlockValue: String
 
     @OptionGroup var lease: LeaseOptions
@@ -41,10 +42,10 @@ struct Sidecar: AsyncParsableCommand {
       var reader = OptionReader()
       let (configuration, address) = sidecar.resolve(
         &reader,
-        claim: .init(key: ("UNLOCK_KEY", unlockKey), token: ("UNLOCK_VALUE", unlockValue)),
+        key: ("UNLOCK_KEY", unlockKey), token: ("UNLOCK_VALUE", unlockValue),
         defaultPort: ExactlyOnePodHook.probePort, environment: ProcessEnvironment.current,
         now: WallClock.now.seconds)
-      let terms = lease.resolve(&reader)
+      let timing = lease.resolve(&reader)
       let storeConfiguration = store.resolve(&reader)
       _ = hook.resolve(&reader)
       let level = logging.resolve(&reader)
@@ -52,7 +53,7 @@ struct Sidecar: AsyncParsableCommand {
 
       let telemetry = Telemetry(
         bootstrap: level, label: "sidecar", component: "exactly-one-pod-sidecar")
-      // One connection per store member and a probe a second: one thread is plenty.
+      // One thread is enough for one connection per server and one probe per second.
       let group = MultiThreadedEventLoopGroup(numberOfThreads: 1)
       let locks = storeConfiguration.makeStore(
         clientName: "exactly-one-pod-sidecar", eventLoopGroup: group,
@@ -62,8 +63,8 @@ struct Sidecar: AsyncParsableCommand {
         registry: telemetry.registry, eventLoopGroup: group, logger: telemetry.logger
       ) { effects in
         LockSidecar(
-          configuration: configuration, terms: terms, store: locks,
-          wallClock: { WallClock.now.seconds }, effects: effects, logger: telemetry.logger)
+          configuration: configuration, timing: timing, store: locks,
+          effects: effects, logger: telemetry.logger)
       }
       try await process.run()
     }

@@ -5,13 +5,14 @@ import NIOPosix
 import PodHook
 import ServiceKit
 
+/// The `status` command, which prints the holders and waiters of locks.
 struct Status: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows who holds a lock, or all locks that are held.")
+    abstract: "Shows the holder of one lock or of all held locks.")
 
   @Argument(
     help:
-      "The lock: <namespace>/<key>, or a pattern: '<namespace>/*'. Without it: all that are held.")
+      "The lock as <namespace>/<key>, or a pattern such as '<namespace>/*' (default: all).")
   var key: String?
 
   @OptionGroup var printing: StatusOptions
@@ -21,25 +22,26 @@ struct Status: AsyncParsableCommand {
   func run() async throws {
     var reader = OptionReader()
     let printer = printing.resolve(&reader)
-    let wanted = WantedKeys.read(key, &reader)
-    let makeStore = store.reading(&reader, logging)
+    let selector = KeySelector.read(key, &reader)
+    let makeStore = store.commandStoreFactory(&reader, logging)
     try reader.finish()
     let locks = makeStore()
-    try await withRunning([locks]) {
-      try await printer.run { try await LockInspection(store: locks).status(wanted) }
+    try await withRunningStores([locks]) {
+      try await printer.run { try await LockInspection(store: locks).status(selector) }
     }
   }
 }
 
 extension StoreOptions {
-  /// Reads the options now; makes the store once they are known to be right.
-  func reading(
+  /// Reads the options and returns a closure that creates the store for a one-shot command. Call
+  /// the closure only after the options have been validated.
+  func commandStoreFactory(
     _ reader: inout OptionReader, _ logging: LoggingOptions
   ) -> () -> any LockStore {
     let configuration = resolve(&reader)
     let level = logging.resolve(&reader)
     return {
-      // What goes wrong is said once, by the command itself.
+      // Logging is suppressed, because the command prints its own errors.
       let telemetry = Telemetry(bootstrap: max(level, .critical), label: "command")
       return configuration.makeStore(
         clientName: "exactly-one-pod-hook",

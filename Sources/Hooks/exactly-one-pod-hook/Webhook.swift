@@ -5,9 +5,10 @@ import OTLP
 import PodHook
 import ServiceKit
 
+/// The `webhook` command, which serves the mutating admission webhook for locks.
 struct Webhook: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Admits annotated Pods one by one, and puts the sidecar into them.")
+    abstract: "Admits one annotated Pod per key and injects the sidecar.")
 
   @OptionGroup var webhook: WebhookOptions
   @OptionGroup(title: "Sidecar") var injection: InjectionOptions
@@ -37,24 +38,16 @@ struct Webhook: AsyncParsableCommand {
       bootstrap: level, label: "webhook", component: "exactly-one-pod-hook", traces: traces)
     storeConfiguration.warn(telemetry.logger)
     template.warn(telemetry.logger)
-    let time = SystemTime()
     let lockStore = storeConfiguration.makeStore(
       clientName: "exactly-one-pod-webhook", eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-      time: time, logger: telemetry.logger)
-    let claims = LockClaims(
-      store: lockStore, claimTime: template.isGated ? configuration.claimTime : nil,
-      releaseDelay: releaseDelay, wallClock: { WallClock.now.seconds })
-    let clusterParts = ClusterParts(
-      clusterConfiguration, identity: identity, template: template, claims: claims,
-      claimTime: configuration.claimTime, locks: lockStore,
-      instance: ProcessEnvironment.current["HOSTNAME"] ?? "", time: time, telemetry: telemetry)
-    let admission = PodAdmission(
-      identity: identity, template: template, claims: clusterParts.claims,
-      fence: clusterParts.fence, wallClock: { WallClock.now.seconds })
-    await clusterParts.prepare()
-    let process = try WebhookProcess(
-      configuration: configuration, admission: admission, viewed: .locks(lockStore),
-      companions: clusterParts.services, time: time, telemetry: telemetry)
+      logger: telemetry.logger)
+    let claims = LockClaimProvider(
+      store: lockStore, claimTime: template.usesNativeSidecar ? configuration.claimTime : nil,
+      releaseDelay: releaseDelay)
+    let process = try await WebhookProcess(
+      configuration: configuration, cluster: clusterConfiguration, identity: identity,
+      template: template, claims: claims, claimTime: configuration.claimTime,
+      store: .locks(lockStore), telemetry: telemetry)
     try await process.run()
   }
 }

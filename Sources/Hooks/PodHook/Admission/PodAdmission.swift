@@ -1,51 +1,45 @@
-package import Coordination
+import Coordination
 import Core
 import JSON
-package import Kubernetes
+import Kubernetes
 
-/// Decides whether a Pod may be created, and what goes into it: the rules of the webhook, without
+/// Decides whether a Pod may be created and how to patch it. This is the webhook's logic without
 /// HTTP.
-package struct PodAdmission: Sendable {
-  package struct Verdict: Sendable {
-    package let response: AdmissionResponse
-    package let outcome: AdmissionOutcome
-    /// The key that was asked for; nil for a Pod that is not guarded.
-    package let key: NamespacedKey?
-    /// The Pod's name as far as it has one.
-    package let pod: String
-    /// A claim that was taken for this Pod, to be given back if the answer cannot be delivered.
-    package let claim: Token?
+struct PodAdmission: Sendable {
+  /// The response for the API server, with details for logs and metrics.
+  struct Verdict: Sendable {
+    let response: AdmissionResponse
+    let outcome: AdmissionOutcome
+    /// The requested key; `nil` if the Pod is not guarded or its annotations are invalid.
+    let key: NamespacedKey?
+    /// The Pod's name, or its `generateName` prefix.
+    let pod: String
+    /// The claim acquired for this Pod. Release it if the response cannot be delivered.
+    let claim: Token?
   }
 
   let identity: HookIdentity
-  private let template: SidecarTemplate
-  private let fence: ServerFence?
-  package let claims: any Claims
-  /// Seconds since 1970, for people.
-  let wallClock: @Sendable () -> Int
+  let template: SidecarTemplate
+  let claims: any ClaimProvider
+  /// Overrides the fence of the template.
+  var fenceDetector: FenceDetector?
+  /// Tracks each granted claim, in case its Pod is never created.
+  var claimCollector: OrphanedClaimCollector?
+  /// Returns Unix time in seconds.
+  var wallClock: @Sendable () -> Int = { WallClock.now.seconds }
 
-  /// - Parameter fence: goes before that of the template.
-  package init(
-    identity: HookIdentity, template: SidecarTemplate, claims: any Claims,
-    fence: ServerFence? = nil, wallClock: @escaping @Sendable () -> Int
-  ) {
-    self.identity = identity
-    self.template = template
-    self.claims = claims
-    self.fence = fence
-    self.wallClock = wallClock
-  }
-
-  /// How the sidecar looks that is injected now.
+  /// The template with the currently detected fence.
   var currentTemplate: SidecarTemplate {
-    guard let fence else { return template }
+    guard let fenceDetector else { return template }
     var template = template
-    template.fence = fence.current
+    template.fence = fenceDetector.current
     return template
   }
 
-  /// - Parameter deadline: when the answer must be there, on the store's clock.
-  package func review(_ request: AdmissionRequest, deadline: Duration) async -> Verdict {
+  /// Reviews a request. Errors become refusals, so the webhook fails closed.
+  ///
+  /// - Parameter deadline: The deadline for store operations, on the store's clock.
+  func review(_ request: AdmissionRequest, deadline: Duration) async -> Verdict {
     var pod = ""
     var key: NamespacedKey?
     do {
@@ -63,26 +57,26 @@ package struct PodAdmission: Sendable {
       guard !request.namespace.isEmpty else {
         return refuse(.ambiguous, .denied("the request names no namespace"), nil, pod)
       }
-      let decision = ClaimDecision(
+      let decision = GuardedPodAdmission(
         admission: self, request: request, pod: guarded, annotations: annotations,
         key: NamespacedKey(namespace: request.namespace, key: annotations.key), deadline: deadline)
       return try await decision.decide()
-    } catch let fault as PodAnnotations.Fault {
-      return refuse(fault.outcome, .denied(fault.message), key, pod)
-    } catch let fault as any ClaimFault {
-      return refuse(fault.outcome, .failed(fault.description), key, pod)
+    } catch let error as PodAnnotations.ValidationError {
+      return refuse(error.outcome, .denied(error.message), key, pod)
+    } catch let error as any ClaimError {
+      return refuse(error.outcome, .failed(error.description), key, pod)
     } catch {
       return refuse(.ambiguous, .denied("the Pod cannot be read: \(error)"), key, pod)
     }
   }
 
-  /// The Pod, if this request is the creation of one that asks for the hook.
+  /// The Pod, if the request creates one that opts in to this hook.
   private func guardedPod(_ request: AdmissionRequest) throws -> GuardedPod? {
     guard request.operation == "CREATE", request.kind.kind == "Pod", request.kind.group.isEmpty,
       let object = request.object,
       let annotations = try object.field("metadata", "annotations"),
       try annotations.field(identity.guardAnnotation)?.string == "true",
-      // The API server's image of a static Pod: the kubelet runs it whatever we say.
+      // Skip mirror Pods: the kubelet runs a static Pod regardless of admission.
       try annotations.field("kubernetes.io/config.mirror") == nil
     else { return nil }
     return try GuardedPod(PodManifest(object), annotations: annotations)
@@ -95,9 +89,9 @@ package struct PodAdmission: Sendable {
   }
 }
 
-/// A Pod that asks for the hook.
+/// A Pod that opts in to the hook with its annotation.
 struct GuardedPod {
-  /// More than a kind and a name may have, which the API server checks only after admission.
+  /// Longer than any valid `Kind/name`. The API server validates names only after admission.
   private static let maximumNameBytes = 320
 
   let manifest: PodManifest
@@ -116,15 +110,4 @@ struct GuardedPod {
   }
 
   var displayName: String { isGeneratedName ? name + "…" : name }
-}
-
-extension PodAnnotations.Fault {
-  fileprivate var outcome: AdmissionOutcome {
-    switch self {
-    case .key: .invalidKey
-    case .length: .invalidLength
-    case .expiration: .invalidExpiration
-    case .policy: .invalidPolicy
-    }
-  }
 }

@@ -1,17 +1,27 @@
 import JSON
 
-/// What a Pod's annotations ask for.
+/// The parsed and validated hook annotations of a Pod.
 package struct PodAnnotations: Sendable, Hashable {
+  /// What to do with a Pod when the lock is held or no permit is free.
   enum Policy: String, CaseIterable, Sendable {
-    /// Refuse the Pod while there is nothing for it.
+    /// Refuse the Pod.
     case deny
-    /// Admit it; its containers start when the lock or a permit is won.
+    /// Admit the Pod. Its containers start once the sidecar acquires the lock or a permit.
     case wait
   }
 
-  /// Why the annotations of a guarded Pod cannot be followed.
-  enum Fault: Error, Hashable {
+  /// The annotation that is missing or invalid.
+  enum ValidationError: Error, Hashable {
     case key, length, expiration, policy
+
+    var outcome: AdmissionOutcome {
+      switch self {
+      case .key: .invalidKey
+      case .length: .invalidLength
+      case .expiration: .invalidExpiration
+      case .policy: .invalidPolicy
+      }
+    }
 
     var message: String {
       switch self {
@@ -23,43 +33,42 @@ package struct PodAnnotations: Sendable, Hashable {
     }
   }
 
-  /// Bytes.
-  static let longestKey = 4096
+  static let maximumKeyBytes = 4096
 
-  /// What one hook takes for an answer.
+  /// The annotation values that a hook accepts.
   package struct Rules: Sendable {
-    /// Seconds.
+    /// In seconds.
     let expiration: ClosedRange<Int>
-    /// Permits; nil: the hook has no such annotation.
+    /// The number of permits; `nil` if the hook has no `length` annotation.
     let length: ClosedRange<Int>?
   }
 
   let key: String
-  /// Permits; 1 for a hook without that annotation.
+  /// The number of permits; 1 if the hook has no `length` annotation.
   let length: Int
-  /// Seconds.
+  /// In seconds.
   let expiration: Int
   let policy: Policy
 
-  /// - Throws: ``Fault``, or `JSONError` if an annotation is there twice.
+  /// - Throws: ``ValidationError``, or `JSONError` if an annotation is there twice.
   init(reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules) throws {
     guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
-      // It becomes an argument of a process.
-      key.utf8.count <= Self.longestKey, !key.utf8.contains(0)
-    else { throw Fault.key }
+      // The key becomes a process argument.
+      key.utf8.count <= Self.maximumKeyBytes, !key.utf8.contains(0)
+    else { throw ValidationError.key }
     var length = 1
     if let range = rules.length {
       let text = try annotations.field(identity.lengthAnnotation)?.string
-      guard let number = Self.number(text, in: range) else { throw Fault.length }
+      guard let number = Self.number(text, in: range) else { throw ValidationError.length }
       length = number
     }
     let expiration = try annotations.field(identity.expirationAnnotation)?.string
     guard let seconds = Self.number(expiration, in: rules.expiration) else {
-      throw Fault.expiration
+      throw ValidationError.expiration
     }
     let policy = try annotations.field(identity.policyAnnotation)
     guard let chosen = policy.map({ Policy(rawValue: $0.string ?? "") }) ?? .deny else {
-      throw Fault.policy
+      throw ValidationError.policy
     }
     self.key = key
     self.length = length
@@ -67,7 +76,7 @@ package struct PodAnnotations: Sendable, Hashable {
     self.policy = chosen
   }
 
-  /// A whole number in range, in plain digits: no sign, no space.
+  /// Parses an integer in `range` that consists only of ASCII digits.
   private static func number(_ text: String?, in range: ClosedRange<Int>) -> Int? {
     guard let text, text.utf8.allSatisfy({ (UInt8(ascii: "0")...UInt8(ascii: "9")).contains($0) }),
       let number = Int(text), range.contains(number)

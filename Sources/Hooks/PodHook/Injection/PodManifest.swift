@@ -1,7 +1,8 @@
 import JSON
 
-/// The parts of a Pod that injection looks at, read in place from the API server's JSON.
+/// The fields of a Pod that injection needs, read in place from the API server's JSON.
 struct PodManifest {
+  /// A container and its position in the Pod spec.
   struct Container {
     enum List: String {
       case containers
@@ -44,7 +45,7 @@ struct PodManifest {
     try spec?.field(list.rawValue)?.isArray ?? false
   }
 
-  /// The name, or its start if the API server will generate the rest.
+  /// The Pod's `name`, or its `generateName` prefix if it has no name yet.
   func name() throws(JSONError) -> (text: String, isGenerated: Bool) {
     if let name = try metadata?.field("name")?.string, !name.isEmpty { return (name, false) }
     return (try metadata?.field("generateName")?.string ?? "", true)
@@ -60,10 +61,10 @@ struct PodManifest {
     return nil
   }
 
-  /// Whether Istio's proxy is or will be in this Pod, as far as the Pod itself tells.
+  /// Whether the Pod has or will get Istio's proxy. Namespace labels are not visible here.
   func isInIstioMesh() throws(JSONError) -> Bool {
-    for place in [labels, annotations] {
-      switch try place?.field("sidecar.istio.io/inject")?.string {
+    for map in [labels, annotations] {
+      switch try map?.field("sidecar.istio.io/inject")?.string {
       case "true": return true
       case "false": return false
       default: break
@@ -74,8 +75,9 @@ struct PodManifest {
     return containers.contains { $0.name == "istio-proxy" }
   }
 
-  /// The numeric ports that a container declares, probes or, as a sidecar of this family, serves.
-  /// - Parameter probes: which probes count; nil: all.
+  /// The numeric ports that a container declares, probes, or serves as a hook's sidecar.
+  ///
+  /// - Parameter probes: The probes to include; `nil` includes all of them.
   static func ports(
     of container: JSONNode, probes: [String]? = nil
   ) throws(JSONError) -> Set<Int> {

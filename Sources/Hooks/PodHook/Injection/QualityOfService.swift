@@ -1,13 +1,14 @@
 import JSON
 
-/// Whether Kubernetes would put a Pod into the Guaranteed class
-/// (https://kubernetes.io/docs/concepts/workloads/pods/pod-qos/).
+/// Determines whether a Pod has the Guaranteed QoS class.
+///
+/// See https://kubernetes.io/docs/concepts/workloads/pods/pod-qos/.
 enum QualityOfService {
-  /// - Parameter containers: those of the Pod that count.
+  /// - Parameter containers: The Pod's containers, excluding the hook's own sidecar.
   static func isGuaranteed(
     _ pod: PodManifest, _ containers: [PodManifest.Container]
   ) throws(JSONError) -> Bool {
-    // Requests and limits of the Pod as a whole decide where they are given.
+    // Pod-level resources take precedence.
     if let resources = try pod.spec?.field("resources") {
       let hasLimits = try resources.field("limits") != nil
       let hasRequests = try resources.field("requests") != nil
@@ -21,7 +22,7 @@ enum QualityOfService {
     return true
   }
 
-  /// Limits for CPU and memory, and requests that are equal or left to default to them.
+  /// Whether CPU and memory have limits, with requests that are equal or omitted.
   private static func isGuaranteed(_ resources: JSONNode) throws(JSONError) -> Bool {
     for resource in ["cpu", "memory"] {
       guard let limit = try resources.field("limits", resource) else { return false }
@@ -32,8 +33,8 @@ enum QualityOfService {
     return true
   }
 
-  /// Quantities may be written as numbers. Equal amounts in different notations (`1` and `1000m`)
-  /// are normalised by the API server before admission.
+  /// A quantity can be a JSON string or number. Comparing the text is enough, because the API
+  /// server normalizes notations such as `1000m` before admission.
   private static func text(_ quantity: JSONNode) -> String? {
     quantity.string ?? quantity.number
   }

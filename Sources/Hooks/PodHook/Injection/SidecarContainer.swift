@@ -1,22 +1,24 @@
 import Coordination
 import JSON
 
-/// The container that goes into one Pod.
+/// Writes the JSON of the sidecar container for one Pod.
 struct SidecarContainer {
   let identity: HookIdentity
   let template: SidecarTemplate
   let key: NamespacedKey
   let token: Token
-  /// The token's public id.
+  /// The token's public ID.
   let lockID: String
-  /// What the sidecar must be told of the Pod's annotations.
-  let terms: [String]
-  /// Nil for a Pod on the host's network: there nothing listens on TCP.
+  /// The arguments derived from the Pod's annotations.
+  let extraArguments: [String]
+  /// The probe port; `nil` for a `hostNetwork` Pod, whose sidecar listens on a Unix socket.
   let port: Int?
+  /// Whether the Pod has the Guaranteed QoS class.
   let isGuaranteed: Bool
+  /// The Pod's termination grace period in seconds.
   let gracePeriod: Int
 
-  /// All addresses of the Pod, IPv6 too: the kubelet uses the Pod's first one.
+  /// Listens on all addresses, including IPv6, because the kubelet probes the Pod's primary IP.
   var probeAddress: String { port.map { ":\($0)" } ?? "unix:@\(socketName)" }
   private var socketName: String { "\(identity.containerName)-\(lockID)" }
 
@@ -31,7 +33,7 @@ struct SidecarContainer {
       container.key("env")
       container.raw(Self.environment)
       container.object("resources") { writeResources(to: &$0) }
-      if template.isGated {
+      if template.usesNativeSidecar {
         container.field("restartPolicy", "Always")
         if template.fence == .restartAll {
           container.key("restartPolicyRules")
@@ -58,7 +60,7 @@ struct SidecarContainer {
     }
   }
 
-  /// The liveness probe that takes an application container down when the lock is lost.
+  /// Writes the liveness probe that stops an application container when the lock is lost.
   func writeFenceProbe(to writer: inout JSONWriter) {
     writer.object { probe in
       writeProbe("/held", to: &probe)
@@ -70,23 +72,23 @@ struct SidecarContainer {
   }
 
   private var arguments: [String] {
-    var list = ["sidecar", key.description, token.text] + terms
+    var list = ["sidecar", key.description, token.text] + extraArguments
     list += [
-      "--fence", template.isGated ? template.fence.rawValue : Fence.none.rawValue,
+      "--fence", template.usesNativeSidecar ? template.fence.rawValue : Fence.none.rawValue,
       "--termination-grace-period-seconds", String(gracePeriod),
       "--probe-address", probeAddress,
     ]
-    if !template.isGated { list.append("--ungated") }
+    if !template.usesNativeSidecar { list.append("--ungated") }
     if let variant = identity.variant { list += ["--variant", variant] }
     list += template.storeArguments
     if template.secret != nil { list += template.secretArguments }
     return list
   }
 
-  /// The kubelet replaces `$(NAME)` in arguments, and `$$` by `$`: a key must arrive as written.
+  /// Escapes `$` as `$$`, so that the kubelet does not expand `$(NAME)` in a key.
   private static func literal(_ argument: String) -> String {
     guard argument.utf8.contains(UInt8(ascii: "$")) else { return argument }
-    // By scalars: a dollar that belongs to a larger character is one to the kubelet too.
+    // Iterate over scalars: the kubelet also sees a `$` that is part of a grapheme cluster.
     var text = ""
     for scalar in argument.unicodeScalars {
       text.unicodeScalars.append(scalar)
@@ -95,7 +97,7 @@ struct SidecarContainer {
     return text
   }
 
-  /// In a Guaranteed Pod limits equal requests for both resources, so that it stays one.
+  /// In a Guaranteed Pod, requests equal limits, so that the sidecar preserves the QoS class.
   private func writeResources(to resources: inout JSONWriter) {
     let cpuLimit = template.cpuLimit ?? (isGuaranteed ? template.cpuRequest : nil)
     resources.object("requests") { requests in
@@ -126,4 +128,55 @@ struct SidecarContainer {
       }
     }
   }
+
+  // MARK: - Fields that are the same in every Pod
+
+  /// The Pod's identity, from the downward API.
+  private static let environment: [UInt8] = {
+    let fields = [
+      ("POD_UID", "metadata.uid"), ("POD_NAME", "metadata.name"),
+      ("POD_NAMESPACE", "metadata.namespace"), ("NODE_NAME", "spec.nodeName"),
+    ]
+    var list = JSONWriter()
+    list.beginArray()
+    for (name, path) in fields {
+      list.object { variable in
+        variable.field("name", name)
+        variable.object("valueFrom") { $0.object("fieldRef") { $0.field("fieldPath", path) } }
+      }
+    }
+    list.endArray()
+    return list.bytes
+  }()
+
+  /// The rule that implements the `restart-all` fence.
+  private static let restartPolicyRules: [UInt8] = {
+    var rules = JSONWriter()
+    rules.beginArray()
+    rules.object { rule in
+      rule.field("action", "RestartAllContainers")
+      rule.object("exitCodes") { codes in
+        codes.field("operator", "In")
+        codes.array("values") { $0.integer(Fence.exitCode) }
+      }
+    }
+    rules.endArray()
+    return rules.bytes
+  }()
+
+  /// Complies with the "restricted" Pod Security Standard.
+  private static let securityContext: [UInt8] = {
+    var writer = JSONWriter()
+    writer.object { security in
+      security.field("allowPrivilegeEscalation", false)
+      security.object("capabilities") { $0.array("drop") { $0.string("ALL") } }
+      security.field("privileged", false)
+      security.field("readOnlyRootFilesystem", true)
+      security.field("runAsGroup", 65532)
+      security.field("runAsNonRoot", true)
+      security.field("runAsUser", 65532)
+      security.object("seccompProfile") { $0.field("type", "RuntimeDefault") }
+    }
+    return writer.bytes
+  }()
 }

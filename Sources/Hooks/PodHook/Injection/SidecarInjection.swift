@@ -2,33 +2,34 @@ import Coordination
 import JSON
 import Kubernetes
 
-/// Puts the sidecar into a Pod: computes the smallest patch from the Pod as it was sent.
+/// Computes the minimal JSON Patch that injects the sidecar into a Pod.
 struct SidecarInjection {
   let identity: HookIdentity
   let template: SidecarTemplate
   let pod: PodManifest
 
-  /// What the injected container is to hold.
+  /// The lock or permit that the sidecar will hold.
   struct Grant {
     let key: NamespacedKey
     let token: Token
-    /// What the sidecar must be told beside them.
+    /// Additional sidecar arguments.
     let arguments: [String]
-    /// Nil when there is none, or nothing was granted at admission.
+    /// `nil` for a permit, and for a Pod that is admitted to wait.
     let fencingToken: UInt64?
   }
 
   struct Result {
     var patch = JSONPatch()
-    /// What the user should know, without being refused.
+    /// Admission warnings for the user.
     var warnings: [String] = []
   }
 
-  /// Sidecars of ours that are in the Pod already.
+  /// This hook's sidecars that the Pod already contains.
   var existing: [PodManifest.Container] {
     pod.containers.filter { $0.name == identity.containerName }
   }
 
+  /// All other containers.
   var others: [PodManifest.Container] {
     pod.containers.filter { $0.name != identity.containerName }
   }
@@ -39,19 +40,18 @@ struct SidecarInjection {
     let port = pod.isHostNetwork ? nil : try freePort(beside: others)
     let sidecar = SidecarContainer(
       identity: identity, template: template, key: grant.key, token: grant.token,
-      lockID: grant.token.publicID, terms: grant.arguments, port: port,
+      lockID: grant.token.publicID, extraArguments: grant.arguments, port: port,
       isGuaranteed: try QualityOfService.isGuaranteed(pod, others),
       gracePeriod: try gracePeriod())
     try writeMetadata(grant, sidecar, to: &result.patch)
-    // The fence first: its paths are valid only while no container has moved.
+    // Patch the probes first, because inserting the sidecar can shift container indexes.
     try writeFence(sidecar, others, to: &result)
     try place(sidecar, in: &result.patch)
     if let secret = template.secret { try writeVolume(secret, to: &result.patch) }
     return result
   }
 
-  /// What Istio's proxy must leave alone, merged into what the Pod already says. Also done when
-  /// Istio has come into the Pod after us.
+  /// Adds the probe port and the store's ports to Istio's excluded ports, keeping existing entries.
   func writeIstioAnnotations(probePort: Int?, to patch: inout JSONPatch) throws(JSONError) {
     guard try pod.isInIstioMesh() else { return }
     let lists = [
@@ -71,10 +71,10 @@ struct SidecarInjection {
     }
   }
 
-  /// Within what the sidecar takes; the API server judges after us.
+  /// The grace period, clamped to what the sidecar accepts. The API server validates it later.
   private func gracePeriod() throws(JSONError) -> Int {
     let seconds = try pod.spec?.field("terminationGracePeriodSeconds")?.integer ?? 30
-    return min(max(seconds, 0), SidecarOptions.longestGracePeriod)
+    return min(max(seconds, 0), SidecarOptions.maximumGracePeriod)
   }
 
   private func writeMetadata(
@@ -96,10 +96,11 @@ struct SidecarInjection {
     }
   }
 
-  /// A single stale sidecar in the right list is replaced where it is; anything else of ours is
-  /// removed, and the new one put in its place.
+  /// Inserts the sidecar. A single existing sidecar in the right list is replaced in place.
+  /// Otherwise, existing sidecars are removed first.
   private func place(_ sidecar: SidecarContainer, in patch: inout JSONPatch) throws(JSONError) {
-    let list: PodManifest.Container.List = template.isGated ? .initContainers : .containers
+    let list: PodManifest.Container.List =
+      template.usesNativeSidecar ? .initContainers : .containers
     let stale = existing
     if stale.count == 1, let old = stale.first, old.list == list {
       patch.replace(JSONPointer("spec", list.rawValue, String(old.index))) {
@@ -118,8 +119,8 @@ struct SidecarInjection {
       }
       return
     }
-    // An ordinary container has no place in line.
-    let position = template.isGated && template.position == .first ? "0" : "-"
+    // Order matters only for init containers.
+    let position = template.usesNativeSidecar && template.position == .first ? "0" : "-"
     patch.add(JSONPointer("spec", list.rawValue, position)) { sidecar.write(to: &$0) }
   }
 
@@ -133,7 +134,7 @@ struct SidecarInjection {
     }
     for (index, volume) in (volumes?.elements ?? []).enumerated()
     where try volume.field("name")?.string == identity.secretVolumeName {
-      // Came with a copied manifest, perhaps from when the Secret had another name.
+      // The volume came with a copied manifest and may name an outdated Secret.
       if try volume.field("secret", "secretName")?.string != secret {
         patch.replace(JSONPointer("spec", "volumes", String(index)), write)
       }
@@ -150,7 +151,7 @@ struct SidecarInjection {
     }
   }
 
-  /// The probe port, or the next lower one that no other container uses.
+  /// The configured probe port, or the next lower port that no other container uses.
   private func freePort(beside others: [PodManifest.Container]) throws(JSONError) -> Int {
     var used: Set<Int> = []
     let ids = try Self.lockIDs(servedBy: others)
@@ -163,6 +164,67 @@ struct SidecarInjection {
     var port = template.probePort
     while used.contains(port), port > 1 { port -= 1 }
     return port
+  }
+
+  // MARK: - Liveness fence
+
+  private static let fencePath = "/held/"
+
+  /// Adds a liveness probe to each application container if the fence is `liveness`. Always removes
+  /// or replaces the probes that an earlier injection added.
+  private func writeFence(
+    _ sidecar: SidecarContainer, _ others: [PodManifest.Container], to result: inout Result
+  ) throws(JSONError) {
+    let usesLivenessFence = template.usesNativeSidecar && template.fence == .liveness
+    if usesLivenessFence, sidecar.port == nil {
+      result.warnings.append(
+        "fence liveness needs a port: the containers of this hostNetwork Pod are not stopped "
+          + "when the lock is lost")
+    }
+    let ids = try Self.lockIDs(servedBy: others)
+    for container in others where container.list == .containers {
+      let pointer = JSONPointer(
+        "spec", container.list.rawValue, String(container.index), "livenessProbe")
+      let isStale = try Self.hasStaleFence(container, others: ids)
+      if usesLivenessFence, sidecar.port != nil {
+        let hasOwn = try container.node.field("livenessProbe").map { !$0.isNull } ?? false
+        if isStale || !hasOwn {
+          result.patch.add(pointer) { sidecar.writeFenceProbe(to: &$0) }
+        } else {
+          result.warnings.append(
+            "container \(container.name) keeps its own livenessProbe: it is not stopped when the "
+              + "lock is lost")
+        }
+      } else if isStale {
+        result.patch.remove(pointer)
+      }
+    }
+  }
+
+  /// Whether a container's liveness probe targets a lock that no sidecar in this Pod holds.
+  private static func hasStaleFence(
+    _ container: PodManifest.Container, others ids: Set<String>
+  ) throws(JSONError) -> Bool {
+    guard let path = try container.node.field("livenessProbe", "httpGet", "path")?.string,
+      path.hasPrefix(fencePath)
+    else { return false }
+    let id = path.dropFirst(fencePath.count)
+    let isID = id.utf8.count == 16 && id.utf8.allSatisfy { "0123456789abcdef".utf8.contains($0) }
+    return isID && !ids.contains(String(id))
+  }
+
+  /// The public IDs of the tokens that other hooks' sidecars hold.
+  private static func lockIDs(
+    servedBy containers: [PodManifest.Container]
+  ) throws(JSONError) -> Set<String> {
+    var ids: Set<String> = []
+    for container in containers {
+      let arguments = try container.node.field("args")?.elements.compactMap(\.string) ?? []
+      if arguments.count > 2, arguments[0] == "sidecar" {
+        ids.insert(Token(arguments[2]).publicID)
+      }
+    }
+    return ids
   }
 }
 

@@ -1,70 +1,49 @@
 package import Logging
 
-/// How the injected container looks, apart from the Pod that it goes into.
+/// The settings of the injected sidecar that are the same for every Pod.
 package struct SidecarTemplate: Sendable {
-  package enum Position: String, CaseIterable, Sendable {
-    /// In front of the init containers that are there: they wait for the lock as well.
+  /// Where the sidecar goes among the init containers.
+  enum Position: String, CaseIterable, Sendable {
+    /// Before the existing init containers, which then also wait for the lock.
     case first
-    /// Behind them: they run before the lock is held.
+    /// After the existing init containers, which then run without the lock.
     case last
   }
 
-  package var image: String
-  /// `Always`, `IfNotPresent`, `Never`, or nil for the cluster's default.
-  package var imagePullPolicy: String?
-  /// Whether the container is an init container with `restartPolicy: Always` (a native sidecar):
-  /// then nothing else starts before it has proved the lock. Otherwise it is an ordinary container,
-  /// with neither gate nor fence.
-  package var isGated: Bool
-  package var position: Position
-  package var fence: Fence
-  /// Whether the API server's version may choose another one.
-  package var isFenceAutomatic = false
-  package var probePort: Int
-  package var cpuRequest: String
-  package var cpuLimit: String?
-  package var memoryRequest: String
-  package var memoryLimit: String
-  /// A Secret in the Pod's namespace with the store's credentials.
-  package var secret: String?
-  /// Whether the store asks for credentials or certificates, which only a Secret can bring.
-  package var needsSecret = false
-  /// What the sidecar needs to reach the store: options of its command line, no secrets.
-  package var storeArguments: [String]
-  /// What it needs in addition to find the Secret.
-  package var secretArguments: [String] = []
-  /// The ports of the store's members, which go around Istio's proxy.
-  package var storePorts: [Int]
+  var image: String
+  /// `Always`, `IfNotPresent` or `Never`; `nil` uses the cluster's default.
+  var imagePullPolicy: String?
+  /// Whether to inject a native sidecar: an init container with `restartPolicy: Always`. Later
+  /// containers then start only after it holds the lock. An ordinary container can neither delay
+  /// nor stop the application.
+  package var usesNativeSidecar = true
+  var position = Position.first
+  var fence = Fence.restartAll
+  /// Whether the fence is chosen from the API server's version.
+  var isFenceAutomatic = false
+  var probePort: Int
+  var cpuRequest = "10m"
+  var cpuLimit: String?
+  var memoryRequest = "32Mi"
+  var memoryLimit = "32Mi"
+  /// The name of a Secret in the Pod's namespace that contains the store's credentials.
+  var secret: String?
+  /// Whether the store requires credentials or certificates, and therefore a Secret.
+  var needsSecret = false
+  /// The arguments that tell the sidecar how to reach the store. They contain no secrets.
+  var storeArguments: [String] = []
+  /// The arguments to add when the Secret is mounted.
+  var secretArguments: [String] = []
+  /// The store's ports, which bypass Istio's proxy.
+  var storePorts: [Int] = []
 
-  package init(
-    image: String, imagePullPolicy: String? = nil, isGated: Bool = true,
-    position: Position = .first, fence: Fence = .restartAll, probePort: Int,
-    cpuRequest: String = "10m", cpuLimit: String? = nil, memoryRequest: String = "32Mi",
-    memoryLimit: String = "32Mi", secret: String? = nil, storeArguments: [String] = [],
-    storePorts: [Int] = []
-  ) {
-    self.image = image
-    self.imagePullPolicy = imagePullPolicy
-    self.isGated = isGated
-    self.position = position
-    self.fence = fence
-    self.probePort = probePort
-    self.cpuRequest = cpuRequest
-    self.cpuLimit = cpuLimit
-    self.memoryRequest = memoryRequest
-    self.memoryLimit = memoryLimit
-    self.secret = secret
-    self.storeArguments = storeArguments
-    self.storePorts = storePorts
-  }
-
-  /// Says at start what the injected sidecars will not do.
+  /// Logs warnings about settings that break or weaken the injected sidecars.
   package func warn(_ logger: Logger) {
     if needsSecret, secret == nil {
       logger.warning(
         "the store needs credentials or certificates that no sidecar gets: set --sidecar-secret")
     }
-    if !isGated {
+    if !usesNativeSidecar {
       logger.warning(
         "sidecars are ordinary containers: no gate, no fence, applications run without their lock")
     } else if fence == .none {

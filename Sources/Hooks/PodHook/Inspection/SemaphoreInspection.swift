@@ -1,14 +1,14 @@
 package import Coordination
 import ServiceKit
 
-/// What people ask of semaphores and do to them from the command line.
+/// Implements the `status`, `release` and `resize` commands for semaphores.
 package struct SemaphoreInspection: Sendable {
   private let semaphore: Semaphore
   private let time: any MonotonicTime
 
-  /// For a whole command.
-  private static let timeLimit = Duration.seconds(10)
-  /// How long the lock around a queue may outlive a command that crashed.
+  /// The timeout for a whole operation.
+  private static let timeout = Duration.seconds(10)
+  /// The TTL of the lock that protects the permit queue, in case the command crashes.
   private static let lockTime = Duration.seconds(10)
 
   package init(semaphore: Semaphore, time: any MonotonicTime = SystemTime()) {
@@ -18,10 +18,10 @@ package struct SemaphoreInspection: Sendable {
 
   private var store: any SemaphoreStore { semaphore.store }
 
-  /// One semaphore, or those that there are.
-  package func status(_ wanted: WantedKeys) async throws -> StatusAnswer<SemaphoreReport> {
-    let deadline = time.now + Self.timeLimit
-    return try await .read(wanted, of: store, deadline: deadline) { () throws(StoreError) in
+  /// Reads the selected semaphores.
+  package func status(_ selector: KeySelector) async throws -> StatusResult<SemaphoreReport> {
+    let deadline = time.now + Self.timeout
+    return try await .read(selector, of: store, deadline: deadline) { () throws(StoreError) in
       try await store.keys(deadline: deadline)
     } report: { key throws(StoreError) in
       try await report(key, deadline)
@@ -34,18 +34,19 @@ package struct SemaphoreInspection: Sendable {
     let permits = try await store.permits(key, deadline: deadline)
     return SemaphoreReport(
       key: key, counts: try await store.counts(key, deadline: deadline), permits: permits,
-      line: try await store.line(key, deadline: deadline))
+      waiters: try await store.line(key, deadline: deadline))
   }
 
+  /// The result of a manual release.
   package enum Release: Sendable {
     case released(Permit)
     /// There is no such permit in flight.
     case unknown
   }
 
-  /// Puts a permit back into the queue.
+  /// Returns a permit to the queue.
   package func release(_ key: NamespacedKey, token: Token) async throws -> Release {
-    let deadline = time.now + Self.timeLimit
+    let deadline = time.now + Self.timeout
     for _ in 0..<Self.attempts {
       guard let permit = try await store.permit(key, token: token, deadline: deadline) else {
         return .unknown
@@ -53,16 +54,16 @@ package struct SemaphoreInspection: Sendable {
       let isReleased = try await store.release(
         key, token: token, podUID: permit.holder?.podUID, deadline: deadline)
       if isReleased { return .released(permit) }
-      // A sidecar has bound the claim to its Pod just now: the same holder.
+      // The same holder's sidecar has just taken over the claim. Retry with its UID.
     }
     throw FatalError("not released: \(key) changes all the time, try again")
   }
 
   private static let attempts = 3
 
-  /// Puts the permits of a Pod back into the queue.
+  /// Returns all permits of the named Pod to the queue.
   package func release(_ key: NamespacedKey, pod: String) async throws -> [Release] {
-    let permits = try await store.permits(key, deadline: time.now + Self.timeLimit)
+    let permits = try await store.permits(key, deadline: time.now + Self.timeout)
     var releases: [Release] = []
     for permit in permits where permit.holder?.displayName == pod {
       releases.append(try await release(key, token: permit.token))
@@ -70,9 +71,9 @@ package struct SemaphoreInspection: Sendable {
     return releases
   }
 
-  /// Changes the number of permits until the next Pod states another.
+  /// Sets the number of permits. The next admitted Pod overwrites it with its annotation.
   package func resize(_ key: NamespacedKey, to length: Int) async throws -> SemaphoreCounts {
     try await semaphore.resize(
-      key, to: length, lockTime: Self.lockTime, deadline: time.now + Self.timeLimit)
+      key, to: length, lockTime: Self.lockTime, deadline: time.now + Self.timeout)
   }
 }

@@ -1,57 +1,57 @@
 package import Coordination
 import ServiceKit
 
-/// Prints what `status` finds: once, or again whenever it has changed.
+/// Prints the output of `status`, either once or on every change (`--watch`).
 package struct StatusPrinter: Sendable {
   private let format: OutputFormat
   private let isWatching: Bool
   private let output: TerminalOutput
   private let time: any MonotonicTime
-  private let secondsSince1970: @Sendable () -> Int
+  private let wallClock: @Sendable () -> Int
 
-  /// Between two questions to the store.
+  /// The polling interval of `--watch`.
   private static let interval = Duration.seconds(2)
 
   package init(
     format: OutputFormat, isWatching: Bool, output: TerminalOutput = .standard(),
     time: any MonotonicTime = SystemTime(),
-    secondsSince1970: @escaping @Sendable () -> Int = { WallClock.now.seconds }
+    wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
   ) {
     self.format = format
     self.isWatching = isWatching
     self.output = output
     self.time = time
-    self.secondsSince1970 = secondsSince1970
+    self.wallClock = wallClock
   }
 
-  /// - Parameter ask: asks the store. Only the first answer has to come: a store that is away later on
-  ///   is asked again.
+  /// - Parameter fetch: Reads from the store. When watching, only the first call must succeed;
+  ///   later store errors are retried.
   package func run<Report: StatusReport>(
-    _ ask: @escaping @Sendable () async throws -> StatusAnswer<Report>
+    _ fetch: @escaping @Sendable () async throws -> StatusResult<Report>
   ) async throws {
     guard isWatching else {
-      let answer = try await ask()
-      _ = try print(answer.reports)
-      warnings(answer).forEach(output.warn)
+      let result = try await fetch()
+      _ = try print(result.reports)
+      warnings(result).forEach(output.warn)
       return
     }
-    try await untilInterrupted { try await watch(ask) }
+    try await untilInterrupted { try await watch(fetch) }
   }
 
-  /// - Returns: false if nobody reads it any more.
+  /// - Returns: `false` if standard output is closed.
   private func print<Report: StatusReport>(_ reports: [Report]) throws -> Bool {
-    let isTaken = output.write(try text(reports))
-    if reports.isEmpty, format.isTable { output.warn(Report.nothing) }
-    return isTaken
+    let isWritten = output.write(try text(reports))
+    if reports.isEmpty, format.isTable { output.warn(Report.emptyMessage) }
+    return isWritten
   }
 
   private func text<Report: StatusReport>(_ reports: [Report]) throws -> String {
-    try format.text(reports, now: secondsSince1970(), isColoured: output.isColoured)
+    try format.text(reports, now: wallClock(), isColored: output.isColored)
   }
 
-  private func warnings<Report: StatusReport>(_ answer: StatusAnswer<Report>) -> [String] {
-    var warnings = answer.faults.map { "warning: " + TextTable.printable("\($0)") }
-    let hidden = format == .name ? answer.reports.count { !$0.hasPlainKey } : 0
+  private func warnings<Report: StatusReport>(_ result: StatusResult<Report>) -> [String] {
+    var warnings = result.errors.map { "warning: " + TextTable.printable("\($0)") }
+    let hidden = format == .name ? result.reports.count { !$0.hasPlainKey } : 0
     if hidden > 0 {
       warnings.append("warning: \(hidden) with line breaks or the like in the key: see -o json")
     }
@@ -59,44 +59,44 @@ package struct StatusPrinter: Sendable {
   }
 
   package func watch<Report: StatusReport>(
-    _ ask: @Sendable () async throws -> StatusAnswer<Report>
+    _ fetch: @Sendable () async throws -> StatusResult<Report>
   ) async throws {
     let isInPlace = output.isTerminal && format.isTable
-    var screen = ReplacedText()
-    var answer = try await ask()
+    var screen = InPlaceRenderer()
+    var result = try await fetch()
     var shown: [Report.State]?
-    var said: [String] = []
+    var printedWarnings: [String] = []
     var outage: String?
     while true {
-      let warnings = warnings(answer) + (outage.map { [$0] } ?? [])
+      let warnings = warnings(result) + (outage.map { [$0] } ?? [])
       if isInPlace {
-        // Ages go on, too.
-        let notes = (answer.reports.isEmpty ? [Report.nothing] : []) + warnings
-        let text = try text(answer.reports) + notes.map { $0 + "\n" }.joined()
+        // Redraw even without changes, because ages advance.
+        let notes = (result.reports.isEmpty ? [Report.emptyMessage] : []) + warnings
+        let text = try text(result.reports) + notes.map { $0 + "\n" }.joined()
         guard output.write(screen.next(text, height: output.height())) else { return }
       } else {
-        let states = answer.reports.map(\.state)
+        let states = result.reports.map(\.state)
         if states != shown {
           if shown != nil, let separator { _ = output.write(separator) }
-          guard try print(answer.reports) else { return }
+          guard try print(result.reports) else { return }
         }
         shown = states
-        for warning in warnings where !said.contains(warning) { output.warn(warning) }
-        said = warnings
+        for warning in warnings where !printedWarnings.contains(warning) { output.warn(warning) }
+        printedWarnings = warnings
       }
       try await time.sleep(for: Self.interval)
       do {
-        answer = try await ask()
+        result = try await fetch()
         outage = nil
-      } catch let fault as any ClaimFault {
-        // Its words change from one question to the next, the outage does not.
+      } catch let error as any ClaimError {
+        // Keep the first message, so that one outage is reported only once.
         outage =
-          outage ?? "warning: \(TextTable.printable("\(fault)")); asking again until it answers"
+          outage ?? "warning: \(TextTable.printable("\(error)")); asking again until it answers"
       }
     }
   }
 
-  /// Between two answers.
+  /// The text between two consecutive outputs.
   private var separator: String? {
     switch format {
     case .table, .wide, .name: "\n"

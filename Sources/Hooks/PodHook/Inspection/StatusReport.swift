@@ -1,27 +1,37 @@
 package import Coordination
-import JSON
+package import JSON
 
-/// What `status` shows of one key.
+/// The state of one lock or semaphore, as `status` prints it.
 package protocol StatusReport: Sendable {
-  /// What changes only when something happens: neither ages nor the time that is left.
+  /// The part of a report that `--watch` compares. It excludes ages and remaining times.
   associatedtype State: Hashable
 
   var key: NamespacedKey { get }
   var state: State { get }
 
-  /// Said to people when there is nothing to show.
-  static var nothing: String { get }
-  /// - Parameter now: seconds since 1970.
+  /// The message for an empty table.
+  static var emptyMessage: String { get }
+  /// Formats reports as text tables. `now` is Unix time in seconds.
   static func table(_ reports: [Self], now: Int, _ style: TextTable.Style) -> String
-  static func json(_ reports: [Self], now: Int) -> String
+  /// Writes the fields of this report's JSON object.
+  func write(to object: inout JSONWriter, now: Int)
 }
 
 extension StatusReport {
-  /// Whether the key is one line of text.
+  /// A JSON array with one object per report.
+  static func json(_ reports: [Self], now: Int) -> String {
+    var writer = JSONWriter()
+    writer.beginArray()
+    for report in reports { writer.object { report.write(to: &$0, now: now) } }
+    writer.endArray()
+    return writer.string + "\n"
+  }
+
+  /// Whether the key is free of control characters.
   var hasPlainKey: Bool { TextTable.printable(key.description) == key.description }
 }
 
-/// How `status` prints what it found: the names are those of `kubectl get`.
+/// The formats of `status --output`, named as in `kubectl get`.
 package enum OutputFormat: String, CaseIterable, Sendable {
   case table
   case wide
@@ -29,25 +39,24 @@ package enum OutputFormat: String, CaseIterable, Sendable {
   case yaml
   case name
 
-  /// Whether it is for people, who are told when there is nothing.
   var isTable: Bool { self == .table || self == .wide }
 
-  /// - Parameter now: seconds since 1970.
+  /// Formats the reports. `now` is Unix time in seconds.
   func text<Report: StatusReport>(
-    _ reports: [Report], now: Int, isColoured: Bool = false
+    _ reports: [Report], now: Int, isColored: Bool = false
   ) throws -> String {
     switch self {
     case .table, .wide:
       return Report.table(
-        reports, now: now, TextTable.Style(isWide: self == .wide, isColoured: isColoured))
+        reports, now: now, TextTable.Style(isWide: self == .wide, isColored: isColored))
     case .json:
-      // JSON allows the C1 controls as they are, and terminals obey them.
+      // Escape C1 control characters, which JSON allows but terminals interpret.
       return Report.json(reports, now: now).unicodeScalars.lazy.map {
         (0x7f...0x9f).contains($0.value) ? "\\u00\(String($0.value, radix: 16))" : String($0)
       }.joined()
     case .yaml: return try JSONValue(parsing: Report.json(reports, now: now)).yaml
     case .name:
-      // Others read these line by line, and release what stands there.
+      // Scripts pass each line to `release`, so omit keys that could forge a line.
       return reports.filter(\.hasPlainKey).map { $0.key.description + "\n" }.joined()
     }
   }

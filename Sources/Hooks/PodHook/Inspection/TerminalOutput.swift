@@ -1,28 +1,18 @@
 import Glibc
 import ServiceKit
 
-/// Standard output and standard error of a command that may print more than once.
+/// Standard output and standard error of a command, with the terminal's capabilities.
 package struct TerminalOutput: Sendable {
-  /// Whether standard output is a terminal, where a later text takes the place of the one before.
-  package var isTerminal: Bool
-  /// Whether people want colours there (https://no-color.org).
-  package var isColoured: Bool
-  /// How many lines the terminal shows.
-  package var height: @Sendable () -> Int
-  /// False if nobody reads it any more.
-  package var write: @Sendable (String) -> Bool
-  package var warn: @Sendable (String) -> Void
-
-  package init(
-    isTerminal: Bool, isColoured: Bool, height: @escaping @Sendable () -> Int,
-    write: @escaping @Sendable (String) -> Bool, warn: @escaping @Sendable (String) -> Void
-  ) {
-    self.isTerminal = isTerminal
-    self.isColoured = isColoured
-    self.height = height
-    self.write = write
-    self.warn = warn
-  }
+  /// Whether standard output is a terminal that can be redrawn.
+  var isTerminal: Bool
+  /// Whether to use color. See https://no-color.org.
+  var isColored: Bool
+  /// Returns the terminal's height in lines.
+  var height: @Sendable () -> Int
+  /// Writes to standard output. Returns `false` if it is closed.
+  var write: @Sendable (String) -> Bool
+  /// Writes a line to standard error.
+  var warn: @Sendable (String) -> Void
 
   package static func standard(
     environment: [String: String] = ProcessEnvironment.current
@@ -30,7 +20,7 @@ package struct TerminalOutput: Sendable {
     let isTerminal = isatty(STDOUT_FILENO) == 1 && environment["TERM"] != "dumb"
     return TerminalOutput(
       isTerminal: isTerminal,
-      isColoured: isTerminal && environment["NO_COLOR", default: ""].isEmpty,
+      isColored: isTerminal && environment["NO_COLOR", default: ""].isEmpty,
       height: {
         var size = winsize()
         let isKnown = ioctl(STDOUT_FILENO, UInt(TIOCGWINSZ), &size) == 0 && size.ws_row > 0
@@ -41,18 +31,19 @@ package struct TerminalOutput: Sendable {
   }
 }
 
-/// A text on a terminal whose next version takes its place.
-struct ReplacedText {
+/// Redraws a block of text in place with ANSI escape sequences.
+struct InPlaceRenderer {
   private var lines = 0
 
-  /// What has to be written so that `text` stands where the last one stood. What does not fit is cut,
-  /// at the right and below: lines that have scrolled away cannot be written again.
+  /// Returns the output that replaces the previous text with `text`.
+  ///
+  /// The text is clipped to the screen, because lines that have scrolled away cannot be redrawn.
   mutating func next(_ text: String, height: Int) -> String {
     var shown = text.split(separator: "\n", omittingEmptySubsequences: false).dropLast()
     if shown.count >= height { shown = shown.prefix(max(height - 2, 1)) + ["…"] }
     let back = lines > 0 ? "\u{1B}[\(lines)F" : ""
     lines = shown.count
-    // Long lines must not take two: off with the wrapping, and on again.
+    // Disable line wrapping while drawing, so that each line takes one row.
     return back + "\u{1B}[J\u{1B}[?7l" + shown.map { $0 + "\n" }.joined() + "\u{1B}[?7h"
   }
 }

@@ -1,55 +1,55 @@
 import Core
 
-/// What of all keys somebody wants to see: `?key=`, `?filter=`, `?limit=`.
-package struct ViewQuery: Sendable, Hashable {
-  /// Exactly this key, `<namespace>/<key>`.
-  package var key: String?
-  /// Part of the key.
-  package var filter: String?
-  package var limit = defaultLimit
+/// The query parameters of the operator view: `key`, `filter` and `limit`.
+struct ViewQuery: Sendable, Hashable {
+  /// Selects exactly this `<namespace>/<key>`.
+  var key: String?
+  /// Selects keys that contain this text, ignoring case.
+  var filter: String?
+  var limit = defaultLimit
 
-  package static let defaultLimit = 100
-  package static let largestLimit = 1000
+  static let defaultLimit = 100
+  static let maximumLimit = 1000
 
-  package init() {}
+  init() {}
 
-  /// What is wrong with a query, and what is allowed.
-  package struct Fault: Error, Hashable {
-    package let message: String
+  /// An invalid query. The message says what is allowed.
+  struct ParseError: Error, Hashable {
+    let message: String
   }
 
-  /// - Parameter query: what follows `?`.
-  package init(parsing query: String?) throws(Fault) {
+  /// - Parameter query: The form-encoded query string, without the `?`.
+  init(parsing query: String?) throws(ParseError) {
     for field in (query ?? "").utf8.split(separator: UInt8(ascii: "&")) {
       let parts = field.split(
         separator: UInt8(ascii: "="), maxSplits: 1, omittingEmptySubsequences: false)
       guard let name = PercentEncoding.decodeText(parts[0], plusIsSpace: true),
         let value = PercentEncoding.decodeText(Array(parts.dropFirst().joined()), plusIsSpace: true)
-      else { throw Fault(message: "the query is not percent-encoded UTF-8") }
-      // A form sends its fields also when they are empty.
+      else { throw ParseError(message: "the query is not percent-encoded UTF-8") }
+      // Browsers also submit empty form fields.
       if value.isEmpty { continue }
       switch name {
       case "key": key = value
       case "filter": filter = value
       case "limit":
-        guard let number = Int(value), (1...Self.largestLimit).contains(number) else {
-          throw Fault(message: "limit must be a whole number from 1 to \(Self.largestLimit)")
+        guard let number = Int(value), (1...Self.maximumLimit).contains(number) else {
+          throw ParseError(message: "limit must be a whole number from 1 to \(Self.maximumLimit)")
         }
         limit = number
       default:
-        throw Fault(message: "there is no such parameter; allowed are key, filter and limit")
+        throw ParseError(message: "there is no such parameter; allowed are key, filter and limit")
       }
     }
   }
 
-  /// Whether the query lets a key through, whatever the limit.
-  package func matches(_ text: String) -> Bool {
-    // Byte by byte, as stores compare.
+  /// Whether a key matches, ignoring `limit`.
+  func matches(_ text: String) -> Bool {
+    // Compare bytes as the stores do, without Unicode normalization.
     if let key, !text.utf8.elementsEqual(key.utf8) { return false }
     guard let filter else { return true }
     return text.lowercased().contains(filter.lowercased())
   }
 
-  /// The address of the page that shows this.
+  /// The relative URL of the page for one key.
   static func address(ofKey key: String) -> String { "?key=" + PercentEncoding.encode(key) }
 }

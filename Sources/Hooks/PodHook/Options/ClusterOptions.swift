@@ -2,45 +2,47 @@ package import ArgumentParser
 import Kubernetes
 package import ServiceKit
 
-/// The options of `webhook` that have to do with the cluster's API server.
+/// The `webhook` options for access to the Kubernetes API server.
 package struct ClusterOptions: ParsableArguments {
   @Option(
     help: """
-      How to reach the API server: a kubeconfig file (default: as the Pod's service account).
+      The kubeconfig file for the API server (default: the Pod's service account).
       """, completion: .file())
   package var kubeconfig: String?
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Free what Pods hold as soon as they have provably stopped (default: no).")
+    help: "Release the lock or permit of a Pod as soon as it has provably stopped (default: no).")
   package var enableReaper: Bool?
 
   package init() {}
 
-  /// Guarded Pods depend on the webhook, so it does without an API server that it cannot ask.
+  /// Resolves the options. Missing API access is an error only for an explicit `--kubeconfig`,
+  /// because guarded Pods cannot be created while the webhook is down.
   ///
-  /// - Parameter environment: says where the API server is, inside a cluster.
+  /// - Parameter environment: Provides the API server's address inside a cluster.
   package func resolve(
     _ reader: inout OptionReader, environment: [String: String]
   ) -> ClusterConfiguration {
-    let isReaping = reader.bool("enable-reaper", flag: enableReaper, default: false)
-    var configuration = ClusterConfiguration(isReaping: isReaping)
+    let isReaperEnabled = reader.bool("enable-reaper", flag: enableReaper, default: false)
+    var configuration = ClusterConfiguration(isReaperEnabled: isReaperEnabled)
     guard let path = reader.string("kubeconfig", flag: kubeconfig) else {
       configuration.access = .inCluster(
         environment: environment, readFile: ClusterConfiguration.readFile)
-      if isReaping, configuration.access == nil {
-        configuration.fault = "this process has neither a service account's token nor --kubeconfig"
+      if isReaperEnabled, configuration.access == nil {
+        configuration.accessError =
+          "this process has neither a service account's token nor --kubeconfig"
       }
       return configuration
     }
     do throws(KubernetesError) {
-      // As with kubectl, only the variable names several.
+      // As with kubectl, only the KUBECONFIG variable can list several files.
       let paths = kubeconfig == nil ? path.split(separator: ":").map(String.init) : [path]
       configuration.access = try KubernetesAccess(
         kubeconfigs: paths, readFile: ClusterConfiguration.readFile)
     } catch {
-      configuration.fault = error.message
-      // The variable is there for other programs, too.
+      configuration.accessError = error.message
+      // KUBECONFIG may have been set for other programs, so reject only the flag.
       if kubeconfig != nil {
         reader.reject("kubeconfig", value: path, allowed: "a file that can be used (\(error))")
       }
@@ -49,17 +51,15 @@ package struct ClusterOptions: ParsableArguments {
   }
 }
 
-/// How the API server is reached, and what for.
+/// How the webhook reaches the API server, and which features use it.
 package struct ClusterConfiguration: Sendable {
-  /// Nil: it is not.
+  /// `nil` if the webhook runs without the API server.
   var access: KubernetesAccess?
-  /// Why not, if somebody wanted it.
-  var fault: String?
-  let isReaping: Bool
-  /// Whether Pods are deleted that run while another holds their lock.
-  package var deletesUsurped = false
-
-  init(isReaping: Bool) { self.isReaping = isReaping }
+  /// Why `access` is `nil` although it was requested.
+  var accessError: String?
+  let isReaperEnabled: Bool
+  /// Whether to delete Pods that keep running while another Pod holds their lock.
+  var deletesUsurped = false
 
   private struct Unreadable: Error, CustomStringConvertible {
     let description: String
@@ -74,11 +74,12 @@ package struct ClusterConfiguration: Sendable {
   }
 }
 
-/// Whether Pods are deleted: for hooks of which only one may run.
+/// The option that deletes usurped Pods: those that keep running while another Pod holds their
+/// lock.
 package struct UsurpationOptions: ParsableArguments {
   @Flag(
     inversion: .prefixedNo,
-    help: "Delete a Pod that runs while another holds its lock (default: no).")
+    help: "Delete a Pod that keeps running while another Pod holds its lock (default: no).")
   package var reaperDeletesUsurped: Bool?
 
   package init() {}
@@ -86,7 +87,7 @@ package struct UsurpationOptions: ParsableArguments {
   package func resolve(_ reader: inout OptionReader, _ cluster: inout ClusterConfiguration) {
     cluster.deletesUsurped = reader.bool(
       "reaper-deletes-usurped", flag: reaperDeletesUsurped, default: false)
-    if cluster.deletesUsurped, !cluster.isReaping {
+    if cluster.deletesUsurped, !cluster.isReaperEnabled {
       reader.reject("reaper-deletes-usurped", value: "true", allowed: "true with --enable-reaper")
     }
   }

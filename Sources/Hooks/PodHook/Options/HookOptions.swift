@@ -1,9 +1,9 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The variant of a hook: the environment variable `VARIANT`, or what the webhook passes on.
+/// The `--variant` option, which the webhook also passes to its sidecars.
 package struct HookOptions: ParsableArguments {
-  @Option(help: "Tells several installations of the hook in one cluster apart (default: none).")
+  @Option(help: "Distinguishes several installations of the hook in one cluster (default: none).")
   package var variant: String?
 
   package init() {}

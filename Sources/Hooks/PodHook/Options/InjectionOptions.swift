@@ -1,10 +1,10 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The options of `webhook` that say how the injected sidecar looks.
+/// The `webhook` options that configure the injected sidecar.
 package struct InjectionOptions: ParsableArguments {
   @Option(
-    help: "auto, restart-all, liveness or none (default: auto).",
+    help: "How to stop a Pod after a loss: auto, restart-all, liveness or none (default: auto).",
     completion: .choices(of: FenceChoice.self))
   package var fence: String?
 
@@ -13,12 +13,12 @@ package struct InjectionOptions: ParsableArguments {
 
   @Option(
     help: "Always, IfNotPresent or Never (default: the cluster's).",
-    completion: .list(["Always", "IfNotPresent", "Never"]))
+    completion: .list(InjectionOptions.pullPolicies))
   package var sidecarImagePullPolicy: String?
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Inject a native sidecar, behind which everything waits (default: yes).")
+    help: "Inject a native sidecar, which delays the other containers (default: yes).")
   package var enableSidecarContainers: Bool?
 
   @Option(
@@ -26,19 +26,19 @@ package struct InjectionOptions: ParsableArguments {
     completion: .choices(of: SidecarTemplate.Position.self))
   package var sidecarPosition: String?
 
-  @Option(help: "The sidecar's port for probes; the next lower one if it is used.")
+  @Option(help: "The sidecar's probe port. If the Pod uses it, the next lower free port is chosen.")
   package var sidecarProbePort: String?
 
-  @Option(help: "(default: 10m)")
+  @Option(help: "The sidecar's CPU request (default: 10m).")
   package var sidecarCPURequest: String?
 
-  @Option(help: "(default: none)")
+  @Option(help: "The sidecar's CPU limit (default: none).")
   package var sidecarCPULimit: String?
 
-  @Option(help: "(default: 32Mi)")
+  @Option(help: "The sidecar's memory request (default: 32Mi).")
   package var sidecarMemoryRequest: String?
 
-  @Option(help: "(default: 32Mi)")
+  @Option(help: "The sidecar's memory limit (default: 32Mi).")
   package var sidecarMemoryLimit: String?
 
   @Option(help: "A Secret in the Pod's namespace with the store's credentials.")
@@ -52,7 +52,7 @@ package struct InjectionOptions: ParsableArguments {
     case liveness
     case none
 
-    /// Without a look at the API server's version, the fence that protects.
+    /// `auto` uses the strongest fence until the API server's version is known.
     var fence: Fence {
       switch self {
       case .auto, .restartAll: .restartAll
@@ -62,18 +62,14 @@ package struct InjectionOptions: ParsableArguments {
     }
   }
 
-  private enum PullPolicy: String, CaseIterable {
-    case always = "Always"
-    case ifNotPresent = "IfNotPresent"
-    case never = "Never"
-  }
+  private static let pullPolicies = ["Always", "IfNotPresent", "Never"]
 
   /// - Parameters:
-  ///   - image: the default image.
-  ///   - probePort: the default port.
-  ///   - access: how the sidecars reach the stores.
+  ///   - image: The default image.
+  ///   - probePort: The default probe port.
+  ///   - access: How the sidecars reach the stores.
   package func resolve(
-    _ reader: inout OptionReader, image: String, probePort: Int, access: SidecarAccess
+    _ reader: inout OptionReader, image: String, probePort: Int, access: SidecarStoreAccess
   ) -> SidecarTemplate {
     var template = SidecarTemplate(
       image: reader.value(
@@ -84,8 +80,11 @@ package struct InjectionOptions: ParsableArguments {
     let choice = reader.choice("fence", flag: fence, default: FenceChoice.auto)
     template.fence = choice.fence
     template.isFenceAutomatic = choice == .auto
-    template.imagePullPolicy = pullPolicy(&reader)
-    template.isGated = reader.bool(
+    template.imagePullPolicy = reader.value(
+      "sidecar-image-pull-policy", flag: sidecarImagePullPolicy,
+      allowed: Self.pullPolicies.joined(separator: ", ")
+    ) { Self.pullPolicies.contains($0) ? $0 : nil }
+    template.usesNativeSidecar = reader.bool(
       "enable-sidecar-containers", flag: enableSidecarContainers, default: true)
     template.position = reader.choice("sidecar-position", flag: sidecarPosition, default: .first)
     template.cpuRequest =
@@ -95,19 +94,16 @@ package struct InjectionOptions: ParsableArguments {
       quantity("sidecar-memory-request", sidecarMemoryRequest, &reader) ?? template.memoryRequest
     template.memoryLimit =
       quantity("sidecar-memory-limit", sidecarMemoryLimit, &reader) ?? template.memoryLimit
-    if let request = Self.amount(template.memoryRequest),
-      let limit = Self.amount(template.memoryLimit), request > limit
-    {
+    for (resource, request, limit) in [
+      ("memory", template.memoryRequest, template.memoryLimit),
+      ("cpu", template.cpuRequest, template.cpuLimit),
+    ] {
+      guard let limit, let requested = Self.amount(request), let allowed = Self.amount(limit),
+        requested > allowed
+      else { continue }
       reader.reject(
-        "sidecar-memory-request", value: template.memoryRequest,
-        allowed: "at most --sidecar-memory-limit, \(template.memoryLimit)")
-    }
-    if let cpuLimit = template.cpuLimit, let request = Self.amount(template.cpuRequest),
-      let limit = Self.amount(cpuLimit), request > limit
-    {
-      reader.reject(
-        "sidecar-cpu-request", value: template.cpuRequest,
-        allowed: "at most --sidecar-cpu-limit, \(cpuLimit)")
+        "sidecar-\(resource)-request", value: request,
+        allowed: "at most --sidecar-\(resource)-limit, \(limit)")
     }
     template.secret = reader.value(
       "sidecar-secret", flag: sidecarSecret, allowed: "the name of a Secret"
@@ -119,7 +115,7 @@ package struct InjectionOptions: ParsableArguments {
     return template
   }
 
-  /// The number behind a quantity that was read.
+  /// The numeric value of a validated quantity.
   private static func amount(_ quantity: String) -> Double? {
     let factors = [
       "": 1, "m": 1e-3, "k": 1e3, "M": 1e6, "G": 1e9, "Ki": 1024, "Mi": 1_048_576,
@@ -131,14 +127,7 @@ package struct InjectionOptions: ParsableArguments {
     return value * factor
   }
 
-  private func pullPolicy(_ reader: inout OptionReader) -> String? {
-    reader.value(
-      "sidecar-image-pull-policy", flag: sidecarImagePullPolicy,
-      allowed: PullPolicy.allCases.map(\.rawValue).joined(separator: ", ")
-    ) { PullPolicy(rawValue: $0)?.rawValue }
-  }
-
-  /// A resource quantity as Kubernetes writes them: digits, perhaps a fraction, perhaps a suffix.
+  /// Reads a Kubernetes resource quantity: a decimal number with an optional suffix.
   private func quantity(
     _ name: String, _ flag: String?, _ reader: inout OptionReader
   ) -> String? {
@@ -147,7 +136,7 @@ package struct InjectionOptions: ParsableArguments {
     }
   }
 
-  /// A DNS subdomain (RFC 1123), as Kubernetes wants for names.
+  /// Whether `text` is a valid Kubernetes object name (an RFC 1123 DNS subdomain).
   private static func isName(_ text: String) -> Bool {
     text.utf8.count <= 253
       && text.split(separator: ".", omittingEmptySubsequences: false).allSatisfy {

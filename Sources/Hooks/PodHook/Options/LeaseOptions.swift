@@ -1,43 +1,43 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// What the webhook tells the sidecar of a lock.
+/// The lease options of the lock sidecar. The webhook sets them from the Pod's annotations.
 package struct LeaseOptions: ParsableArguments {
-  @Option(help: "From the last sign of life until the lock frees itself (default: 60).")
+  @Option(help: "Seconds from the last renewal until the lock expires (default: 60).")
   package var expirationSeconds: String?
 
-  @Option(help: "How long before that to give up (default: 3, a third of the expiration at most).")
+  @Option(help: "Give up this long before expiry (default: 3, at most a third of the expiration).")
   package var fenceMarginSeconds: String?
 
   @OptionGroup package var release: ReleaseOptions
 
   package init() {}
 
-  /// The most that is left of a lease for a margin.
-  private static let largestMarginShare = 3
+  /// The fence margin is at most a third of the lease.
+  private static let marginDivisor = 3
 
-  package func resolve(_ reader: inout OptionReader) -> LeaseTerms {
+  package func resolve(_ reader: inout OptionReader) -> LeaseTiming {
     let expiration = reader.integer(
       "expiration-seconds", flag: expirationSeconds, default: 60,
-      in: LockClaims.expirationRange)
+      in: LockClaimProvider.expirationRange)
     let margin = reader.integer(
       "fence-margin-seconds", flag: fenceMarginSeconds,
-      default: min(3, expiration / Self.largestMarginShare), in: 0...31_536_000)
-    return LeaseTerms(
+      default: min(3, expiration / Self.marginDivisor), in: 0...31_536_000)
+    return LeaseTiming(
       expiration: .seconds(expiration),
-      fenceMargin: .seconds(min(margin, expiration / Self.largestMarginShare)),
+      fenceMargin: .seconds(min(margin, expiration / Self.marginDivisor)),
       releaseDelay: release.resolve(&reader))
   }
 }
 
-/// How a lock is given up, as the webhook is told and as it tells its sidecars.
+/// The release delay option, which the webhook passes on to its sidecars.
 package struct ReleaseOptions: ParsableArguments {
-  @Option(help: "Leave the lock that many seconds to live when it is released (default: 0).")
+  @Option(help: "Keep the lock for this many seconds after its release (default: 0).")
   package var releaseDelaySeconds: String?
 
   package init() {}
 
-  /// Zero: the lock is deleted at once.
+  /// Returns the delay. Zero deletes the lock at once.
   package func resolve(_ reader: inout OptionReader) -> Duration {
     .seconds(
       reader.integer(

@@ -1,13 +1,13 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// What the webhook tells the sidecar of a permit.
+/// The options of the permit sidecar. The webhook sets them from the Pod's annotations.
 package struct PermitOptions: ParsableArguments {
   @Option(help: "The number of permits of the semaphore (default: 1).")
   package var length: String?
 
   @Option(
-    help: "How long the lock around the queue may be held by a crashed process (default: 60).")
+    help: "The TTL of the lock that protects the permit queue, in seconds (default: 60).")
   package var lockSeconds: String?
 
   @OptionGroup package var heartbeats: HeartbeatOptions
@@ -16,13 +16,13 @@ package struct PermitOptions: ParsableArguments {
 
   package func resolve(
     _ reader: inout OptionReader, queue: QueueConfiguration
-  ) -> PermitTerms {
-    PermitTerms(
+  ) -> PermitSettings {
+    PermitSettings(
       length: reader.integer(
-        "length", flag: length, default: 1, in: PermitClaims.lengthRange),
+        "length", flag: length, default: 1, in: PermitClaimProvider.lengthRange),
       lockTime: .seconds(
         reader.integer(
-          "lock-seconds", flag: lockSeconds, default: 60, in: PermitClaims.expirationRange)),
+          "lock-seconds", flag: lockSeconds, default: 60, in: PermitClaimProvider.expirationRange)),
       heartbeatInterval: heartbeats.resolve(&reader, queue: queue))
   }
 }

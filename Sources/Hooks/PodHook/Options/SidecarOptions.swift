@@ -2,58 +2,51 @@ package import ArgumentParser
 import Coordination
 package import ServiceKit
 
-/// What the webhook tells every sidecar that it injects.
+/// The options that the lock sidecar and the permit sidecar share.
 package struct SidecarOptions: ParsableArguments {
   @Option(
     help: "restart-all, liveness or none (default: restart-all).",
     completion: .choices(of: Fence.self))
   package var fence: String?
 
-  @Option(help: "From SIGTERM until the kubelet kills (default: 10).")
+  @Option(help: "Seconds from SIGTERM until the kubelet sends SIGKILL (default: 10).")
   package var terminationGracePeriodSeconds: String?
 
-  @Option(help: "Where probes are answered: host:port or unix:@name (default: the hook's port).")
+  @Option(help: "Where to serve probes: host:port or unix:@name (default: the hook's port).")
   package var probeAddress: String?
 
   @Option(
-    help: "A directory of the Pod, for a note to the next sidecar (default: /dev/shm).",
+    help: "A Pod directory for state that survives sidecar restarts (default: /dev/shm).",
     completion: .directory)
   package var sharedDirectory: String?
 
-  @Flag(help: "The application does not wait for this sidecar: it is an ordinary container.")
+  @Flag(help: "Run as an ordinary container, which the application does not wait for.")
   package var ungated = false
 
   package init() {}
 
-  /// What `--termination-grace-period-seconds` takes.
-  static let longestGracePeriod = 31_536_000
+  /// The maximum of `--termination-grace-period-seconds`.
+  static let maximumGracePeriod = 31_536_000
 
-  /// The two arguments in front of the options.
-  package struct Claim {
-    let key: (name: String, value: String)
-    let token: (name: String, value: String)
-
-    /// - Parameters: each with the name that the argument has in messages.
-    package init(key: (name: String, value: String), token: (name: String, value: String)) {
-      self.key = key
-      self.token = token
-    }
-  }
-
+  /// Resolves the configuration and the probe address. Errors are recorded in `reader`.
+  ///
   /// - Parameters:
-  ///   - environment: `POD_UID`, `POD_NAME` and `NODE_NAME` from the downward API.
-  ///   - now: seconds since 1970.
+  ///   - keyArgument: The first positional argument, with its name for error messages.
+  ///   - token: The second positional argument, likewise.
+  ///   - environment: Provides `POD_UID`, `POD_NAME` and `NODE_NAME` from the downward API.
+  ///   - now: Unix time in seconds.
   package func resolve(
-    _ reader: inout OptionReader, claim: Claim, defaultPort: Int,
+    _ reader: inout OptionReader, key keyArgument: (name: String, value: String),
+    token: (name: String, value: String), defaultPort: Int,
     environment: [String: String], now: Int
   ) -> (SidecarConfiguration, ListenAddress) {
-    let key = NamespacedKey(parsing: claim.key.value)
+    let key = NamespacedKey(parsing: keyArgument.value)
     if key == nil {
       reader.rejectArgument(
-        claim.key.name, value: claim.key.value, allowed: "<namespace>/<key>")
+        keyArgument.name, value: keyArgument.value, allowed: "<namespace>/<key>")
     }
-    if claim.token.value.isEmpty || claim.token.value.contains(where: \.isWhitespace) {
-      reader.rejectArgument(claim.token.name, value: nil, allowed: "a token without white space")
+    if token.value.isEmpty || token.value.contains(where: \.isWhitespace) {
+      reader.rejectArgument(token.name, value: nil, allowed: "a token without white space")
     }
     let podUID = environment["POD_UID"] ?? ""
     if podUID.isEmpty || podUID.contains(where: \.isWhitespace) {
@@ -61,13 +54,13 @@ package struct SidecarOptions: ParsableArguments {
         "POD_UID", value: nil, allowed: "the UID of the Pod, without white space")
     }
     var configuration = SidecarConfiguration(
-      key: key ?? NamespacedKey(namespace: "", key: ""), token: Token(claim.token.value),
+      key: key ?? NamespacedKey(namespace: "", key: ""), token: Token(token.value),
       fence: reader.choice("fence", flag: fence, default: Fence.restartAll),
-      isGated: !ungated,
+      usesNativeSidecar: !ungated,
       gracePeriod: .seconds(
         reader.integer(
           "termination-grace-period-seconds", flag: terminationGracePeriodSeconds, default: 10,
-          in: 0...Self.longestGracePeriod)),
+          in: 0...Self.maximumGracePeriod)),
       holder: Holder(
         pod: environment["POD_NAME"] ?? "", podUID: podUID, node: environment["NODE_NAME"],
         since: now))

@@ -1,7 +1,7 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// The options of `webhook`, apart from the store's and the sidecar's.
+/// The `webhook` options for its listeners, TLS and shutdown.
 package struct WebhookOptions: ParsableArguments {
   @Option(help: "The address to serve admission on (default: 0.0.0.0).")
   package var host: String?
@@ -26,26 +26,26 @@ package struct WebhookOptions: ParsableArguments {
 
   @Option(
     help: """
-      Who sees what is held, read-only, beside /healthz: local (kubectl port-forward), all or off \
+      Who may see the operator view on the probe port: local (kubectl port-forward), all or off \
       (default: local).
       """)
   package var operatorView: String?
 
   @Flag(
     name: .customLong("enable-http2"), inversion: .prefixedNo,
-    help: "Also speak HTTP/2 (default: no).")
+    help: "Also serve HTTP/2 (default: no).")
   package var enableHTTP2: Bool?
 
   @Option(
     name: .customLong("client-ca-file"),
-    help: "Ask the API server for a certificate that one of these authorities signed.",
+    help: "Require a client certificate signed by a CA in this PEM file.",
     completion: .file())
   package var clientCAFile: String?
 
-  @Option(help: "Seconds that a claim waits for its sidecar (default: 120).")
+  @Option(help: "Seconds that a sidecar has to take over its lock or permit (default: 120).")
   package var claimSeconds: String?
 
-  @Option(help: "How long to serve on after SIGTERM, so that no caller is surprised (default: 3s).")
+  @Option(help: "How long to keep serving after SIGTERM while traffic drains (default: 3s).")
   package var lameduck: String?
 
   package init() {}
@@ -73,7 +73,7 @@ package struct WebhookOptions: ParsableArguments {
   }
 }
 
-/// How the webhook serves.
+/// The resolved `WebhookOptions`.
 package struct WebhookConfiguration: Sendable {
   var host: String
   var port: Int
@@ -84,6 +84,8 @@ package struct WebhookConfiguration: Sendable {
   var viewAccess: ViewAccess
   var isHTTP2Enabled: Bool
   var clientCAFile: String?
+  /// How long a claim lasts if no sidecar takes it over.
   package var claimTime: Duration
+  /// How long to keep serving after SIGTERM.
   var lameDuck: Duration
 }

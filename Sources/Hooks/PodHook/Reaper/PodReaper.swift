@@ -6,39 +6,24 @@ import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Frees what Pods hold as soon as it is proven that they have stopped, in the one replica of the
-/// webhook that is elected.
+/// Watches Pods and releases their locks or permits as soon as they have provably stopped. Only the
+/// elected replica does this.
 ///
-/// Sidecars give back what they hold by themselves. This is for those that could not: killed, or never
-/// started. What is not proven (a forced deletion, a lost node, the garbage collection of Pods) waits
-/// until the lease ends.
-final class PodReaper: Service {
+/// Sidecars normally release on their own. The reaper covers those that were killed or never
+/// started. A forced deletion, a lost node or Pod garbage collection does not prove that a Pod has
+/// stopped, so those leases are left to expire.
+struct PodReaper: Service {
   let client: KubernetesClient
   let identity: HookIdentity
-  let holdings: any Holdings
-  /// Deletes those that run while another holds their lock; nil: nobody is deleted.
+  let releaser: any ResourceReleaser
+  /// The store to check for Pods that run while another Pod holds their lock. `nil` disables their
+  /// deletion.
   let usurpedLocks: (any LockStore)?
-  let leadership: Leadership
+  let election: LeaderElection
   let events: PodEvents
   let metrics: ReaperMetrics
   let time: any MonotonicTime
   let logger: Logger
-
-  init(
-    client: KubernetesClient, identity: HookIdentity, holdings: any Holdings,
-    usurpedLocks: (any LockStore)?, leadership: Leadership, events: PodEvents,
-    metrics: ReaperMetrics, time: any MonotonicTime, logger: Logger
-  ) {
-    self.client = client
-    self.identity = identity
-    self.holdings = holdings
-    self.usurpedLocks = usurpedLocks
-    self.leadership = leadership
-    self.events = events
-    self.metrics = metrics
-    self.time = time
-    self.logger = logger
-  }
 
   private static let tick = Duration.seconds(1)
 
@@ -47,7 +32,7 @@ final class PodReaper: Service {
     try? await cancelWhenGracefulShutdown {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await self.events.run() }
-        group.addTask { try await self.leadership.run { try await self.lead() } }
+        group.addTask { try await self.election.run { try await self.lead() } }
         defer { group.cancelAll() }
         try await group.next()
       }
@@ -60,10 +45,10 @@ final class PodReaper: Service {
       metrics.leading.record(0)
       metrics.pods.record(0)
     }
-    let term = ReaperTerm(self)
+    let term = LeaderTerm(self)
     try await withThrowingTaskGroup(of: Void.self) { group in
       group.addTask { try await term.watch() }
-      group.addTask { try await term.stopped.run() }
+      group.addTask { try await term.releaseQueue.run() }
       group.addTask {
         while true {
           try await self.time.sleep(for: Self.tick)
@@ -75,33 +60,55 @@ final class PodReaper: Service {
       try await group.next()
     }
   }
+
+  /// Publishes a Kubernetes Event for the Pod.
+  fileprivate func report(_ kind: PodTracker.EventKind, _ pod: ManagedPod) {
+    let noun = releaser.resource.rawValue
+    let name = noun.prefix(1).uppercased() + noun.dropFirst()
+    let (reason, action, note) =
+      switch kind {
+      case .acquired:
+        (name + "Acquired", "Start", "The Pod has the \(noun) of \(pod.key): its containers start.")
+      case .released:
+        (name + "Released", "Release", "The \(noun) of \(pod.key) is not this Pod's any more.")
+      case .lost:
+        (
+          name + "Lost", "Restart",
+          "The \(noun) of \(pod.key) was lost: the containers are stopped."
+        )
+      case .waiting:
+        (
+          "WaitingFor" + name, "Wait",
+          "The containers start when the Pod has a \(noun) of \(pod.key)."
+        )
+      }
+    events.report(
+      PodEvent(
+        pod.reference, reason: reason, action: action,
+        severity: kind == .lost ? .warning : .normal, note: note))
+  }
 }
 
-/// What a replica knows while it leads.
-private final class ReaperTerm: Sendable {
-  let stopped: StoppedPods
+/// The reaper's state for one term as the leader.
+private final class LeaderTerm: Sendable {
+  let releaseQueue: ReleaseQueue
   private let reaper: PodReaper
-  private let reports: PodReports
-  private let ledger: Mutex<PodLedger>
+  private let tracker: Mutex<PodTracker>
 
   init(_ reaper: PodReaper) {
     self.reaper = reaper
-    let reports = PodReports(noun: reaper.holdings.noun)
-    self.reports = reports
-    ledger = Mutex(PodLedger(reaper.identity))
-    let (client, logger) = (reaper.client, reaper.logger)
-    let (metrics, events) = (reaper.metrics, reaper.events)
-    stopped = StoppedPods(
-      reaper.holdings, isGone: { try await !client.hasPod($0.reference) }, time: reaper.time,
-      logger: logger
+    tracker = Mutex(PodTracker(reaper.identity))
+    releaseQueue = ReleaseQueue(
+      reaper.releaser, isGone: { try await !reaper.client.hasPod($0.reference) }, time: reaper.time,
+      logger: reaper.logger
     ) { pod, wasHolding in
-      // Most have given it back themselves, or had it taken by a leader before this one.
+      // Usually the sidecar or a previous leader has already released it.
       guard wasHolding else { return }
-      metrics.released(.init(pod.stage))
-      logger.notice(
+      reaper.metrics.released(.init(pod.stage))
+      reaper.logger.notice(
         "freed what a stopped Pod held",
         metadata: ["key": "\(pod.key)", "pod": "\(pod.reference.name)"])
-      events.report(reports.event(pod, .released))
+      reaper.report(.released, pod)
     }
   }
 
@@ -113,15 +120,15 @@ private final class ReaperTerm: Sendable {
       onFailure: { [metrics = reaper.metrics] in metrics.watchFailures.increment() })
     try await watch.run { change in
       do throws(JSONError) {
-        let (steps, count) = try self.ledger.withLock { ledger throws(JSONError) in
-          (try ledger.take(change, now: time.now), ledger.count)
+        let (actions, count) = try self.tracker.withLock { tracker throws(JSONError) in
+          (try tracker.apply(change, now: time.now), tracker.count)
         }
         self.reaper.metrics.pods.record(count)
-        for step in steps {
-          switch step {
-          case .release(let pod): self.stopped.add(pod)
-          case .report(let pod, let occurrence):
-            self.reaper.events.report(self.reports.event(pod, occurrence))
+        for action in actions {
+          switch action {
+          case .release(let pod): self.releaseQueue.add(pod)
+          case .report(let pod, let kind):
+            self.reaper.report(kind, pod)
           }
         }
       } catch {
@@ -132,38 +139,39 @@ private final class ReaperTerm: Sendable {
 
   func reportWaiting() {
     let now = reaper.time.now
-    for pod in ledger.withLock({ $0.waiting(now: now) }) {
-      reaper.events.report(reports.event(pod, .waiting))
+    for pod in tracker.withLock({ $0.waiting(now: now) }) {
+      reaper.report(.waiting, pod)
     }
   }
 
   func deleteUsurped(by locks: any LockStore) async throws {
     let time = reaper.time
-    let deletion = UsurpedPodDeletion(
+    let deleter = UsurpedPodDeleter(
       client: reaper.client, identity: reaper.identity, locks: locks, time: time)
-    var usurped = UsurpedPods()
+    var usurped = UsurpedPodDetector()
     while true {
-      try await time.sleep(for: UsurpedPods.interval)
-      let rivals = ledger.withLock { $0.rivals() }
-      let found = await usurped.find(rivals, now: time.now) { await deletion.owner(of: $0) }
-      for pod in found where await !delete(pod, deletion) { usurped.doubt(pod, now: time.now) }
+      try await time.sleep(for: UsurpedPodDetector.interval)
+      let contenders = tracker.withLock { $0.contenders() }
+      let found = await usurped.find(contenders, now: time.now) { await deleter.owner(of: $0) }
+      for pod in found where await !delete(pod, deleter) { usurped.recheck(pod, now: time.now) }
     }
   }
 
-  /// - Returns: false if it is to be looked at again.
-  private func delete(_ pod: ManagedPod, _ deletion: UsurpedPodDeletion) async -> Bool {
-    let place: Logger.Metadata = ["key": "\(pod.key)", "pod": "\(pod.reference.name)"]
+  /// - Returns: `false` if the Pod should be checked again.
+  private func delete(_ pod: ManagedPod, _ deleter: UsurpedPodDeleter) async -> Bool {
+    let metadata: Logger.Metadata = ["key": "\(pod.key)", "pod": "\(pod.reference.name)"]
     do throws(KubernetesError) {
-      guard try await deletion.delete(pod) else { return false }
+      guard try await deleter.delete(pod) else { return false }
       reaper.metrics.usurped.increment()
-      reaper.events.report(reports.event(pod, .lost))
-      reaper.logger.warning("deleted a Pod that ran while another held its lock", metadata: place)
+      reaper.report(.lost, pod)
+      reaper.logger.warning(
+        "deleted a Pod that ran while another held its lock", metadata: metadata)
       return true
     } catch {
       reaper.logger.error(
         "a Pod runs while another holds its lock, and cannot be deleted",
-        metadata: place.merging(["reason": "\(error)"]) { $1 })
-      // Without the right to delete Pods it stays so: once is enough to say that.
+        metadata: metadata.merging(["reason": "\(error)"]) { $1 })
+      // A missing RBAC permission will not change on retry, so log it only once.
       return error.kind == .forbidden
     }
   }

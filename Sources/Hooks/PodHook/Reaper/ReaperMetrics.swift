@@ -1,23 +1,23 @@
 import Metrics
 
-/// What the reaper counts.
+/// The reaper's Prometheus metrics.
 struct ReaperMetrics: Sendable {
-  /// Why something was free before its lease ended.
+  /// Why a lock or permit was released before it expired. The raw value is the `cause` label.
   enum Cause: String, CaseIterable, Sendable {
-    /// The kubelet has ended the Pod.
+    /// The kubelet terminated the Pod.
     case stopped
-    /// The Pod was bound to no node.
+    /// The Pod was deleted before it was scheduled.
     case unbound
-    /// Its kubelet did not take the Pod.
+    /// The kubelet rejected the Pod.
     case refused
-    /// There never was a Pod.
+    /// The Pod was never created.
     case unclaimed
 
     init(_ stage: ManagedPod.Stage) {
       switch stage {
       case .stopped: self = .stopped
-      case .turnedAway: self = .refused
-      case .unbound, .closed, .open: self = .unbound
+      case .rejected: self = .refused
+      case .unscheduled, .starting, .started: self = .unbound
       }
     }
   }
@@ -33,12 +33,12 @@ struct ReaperMetrics: Sendable {
 
   func released(_ cause: Cause) { released[cause]?.increment() }
 
-  static let helps = [
-    "reaper_leading": "1 while this replica looks after the Pods of the cluster.",
-    "reaper_pods": "Pods with the sidecar that this replica looks after.",
-    "reaper_watch_failures_total": "Lists and watches of Pods that the API server did not answer.",
+  static let helpTexts = [
+    "reaper_leading": "1 while this replica is the reaper's leader.",
+    "reaper_pods": "Pods with the sidecar that this replica tracks.",
+    "reaper_watch_failures_total": "Failed Pod list and watch requests.",
     "reaper_usurped_pods_total":
-      "Pods that were deleted because they ran while another held their lock.",
-    "reaper_released_total": "Locks and permits that were free before their lease ended, by cause.",
+      "Pods deleted because they kept running while another Pod held their lock.",
+    "reaper_released_total": "Locks and permits that the reaper released before expiry, by cause.",
   ]
 }

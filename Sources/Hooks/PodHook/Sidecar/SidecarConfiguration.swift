@@ -1,42 +1,32 @@
 package import Coordination
 
-/// What one sidecar was told by the webhook and by the Pod that it runs in.
+/// A sidecar's configuration, from the arguments that the webhook wrote and from the downward API.
 package struct SidecarConfiguration: Sendable {
   package var key: NamespacedKey
-  /// The claim that the webhook took, or one that was never taken (`policy: wait`).
-  package var token: Token
-  package var fence: Fence
-  /// Whether the application waits for the sidecar to open the gate.
-  package var isGated: Bool
-  /// From SIGTERM until the kubelet kills.
-  package var gracePeriod: Duration
-  /// What all containers of the Pod share, what survives their restarts, and what ends with the
-  /// Pod.
-  package var sharedDirectory = "/dev/shm"
-  /// The Pod, with its UID.
-  package var holder: Holder
-
-  package init(
-    key: NamespacedKey, token: Token, fence: Fence, isGated: Bool, gracePeriod: Duration,
-    holder: Holder
-  ) {
-    self.key = key
-    self.token = token
-    self.fence = fence
-    self.isGated = isGated
-    self.gracePeriod = gracePeriod
-    self.holder = holder
-  }
+  /// The token of the webhook's claim. For a Pod that was admitted to wait, the store does not know
+  /// this token.
+  var token: Token
+  var fence: Fence
+  /// Whether the sidecar is a native sidecar, whose startup probe holds back the application.
+  var usesNativeSidecar: Bool
+  /// The time from SIGTERM until the kubelet sends SIGKILL.
+  var gracePeriod: Duration
+  /// A directory that survives container restarts and is deleted with the Pod.
+  var sharedDirectory = "/dev/shm"
+  /// This Pod, including its UID.
+  var holder: Holder
 
   var podUID: String { holder.podUID ?? "" }
 
-  /// Whether the end of the sidecar's process stops the application.
-  var isFencing: Bool { fence == .restartAll && isGated }
+  /// Whether exiting with `Fence.exitCode` makes the kubelet restart the application.
+  var exitRestartsPod: Bool { fence == .restartAll && usesNativeSidecar }
 
-  /// How long after the shutdown signal to keep what is held. Without a gate the application is
-  /// told at the same moment, and ends meanwhile.
-  var lateness: Duration { isGated ? .zero : max(gracePeriod - .seconds(1), .zero) }
+  /// How long to keep the lock or permit after SIGTERM. An ordinary container receives SIGTERM
+  /// together with the application, which needs this time to stop.
+  var shutdownDelay: Duration {
+    usesNativeSidecar ? .zero : max(gracePeriod - .seconds(1), .zero)
+  }
 
-  /// How long giving back may take.
-  var releaseTime: Duration { isGated ? gracePeriod : .seconds(1) }
+  /// How long to keep retrying the release.
+  var releaseTimeout: Duration { usesNativeSidecar ? gracePeriod : .seconds(1) }
 }

@@ -1,26 +1,24 @@
-/// What a sidecar does to its surroundings, apart from the store.
+/// A sidecar's side effects on its process and Pod. Tests replace them.
 package struct SidecarEffects: Sendable {
-  /// Called when there is nothing left to do but to renew.
-  var whenStarted: @Sendable () -> Void = {}
-  /// Ends the process at once, without an orderly shutdown.
+  /// Called when startup is complete and only renewals remain.
+  var didStart: @Sendable () -> Void = {}
+  /// Exits the process immediately, without a graceful shutdown.
   var exit: @Sendable (Int32) -> Void = { _ in }
-  /// Says why this process may end soon, or, with an empty text, that there is no reason any more:
-  /// what `kubectl describe pod` shows of a container that has ended.
-  var explain: @Sendable (String) -> Void = { _ in }
-  /// What outlives the sidecar's process but not its Pod; nil: nothing does.
-  var mark: (any OpenedMark)?
-
-  package init() {}
+  /// Sets the message that `kubectl describe pod` shows if the container terminates.
+  var setTerminationMessage: @Sendable (String) -> Void = { _ in }
+  /// `nil` unless the sidecar is a native sidecar.
+  var marker: (any StartMarker)?
 }
 
-/// A note in the Pod that its application was let in, for a sidecar that starts anew while the store
-/// cannot be reached.
-protocol OpenedMark: Sendable {
-  /// When the last sidecar gave the lock up, or would have, on its `MonotonicTime`; nil: no
-  /// application was let in.
+/// A record in the Pod that the application was allowed to start.
+///
+/// A restarted sidecar can read it even while the store is unavailable.
+protocol StartMarker: Sendable {
+  /// When the previous sidecar gave up the lock or would have, on its `MonotonicTime`; `nil` if no
+  /// application was allowed to start.
   func read() -> Duration?
-  /// A note that cannot be written is not worth an error: a store of locks has the record too. The
-  /// next sidecar of a permit then waits for one as if the application did not run.
+  /// Failures are ignored. A lock store keeps the same record, and a restarted permit sidecar then
+  /// waits for a permit as if the application were not running.
   func write(giveUpAt: Duration)
   func erase()
 }

@@ -5,15 +5,15 @@ package import NIOCore
 package import ServiceKit
 import ServiceLifecycle
 
-/// The sidecar, assembled: the stores, the probe server, and what keeps the lock or permit.
+/// Assembles and runs the `sidecar` command: the stores, the probe server and the ``PodSidecar``.
 package struct SidecarProcess: Sendable {
   private let runner: ServiceRunner
 
   /// Binds the probe address.
   ///
   /// - Parameters:
-  ///   - stores: what the sidecar asks, run as long as the sidecar does.
-  ///   - makeSidecar: makes it, with these effects on the process and its Pod.
+  ///   - stores: The stores that must run while the sidecar does.
+  ///   - makeSidecar: Creates the sidecar with the real side effects.
   package init(
     configuration: SidecarConfiguration, probeAddress: ListenAddress,
     stores: [any CoordinationStore], registry: PrometheusRegistry,
@@ -21,11 +21,11 @@ package struct SidecarProcess: Sendable {
     makeSidecar: (SidecarEffects) -> any PodSidecar
   ) throws(FatalError) {
     var effects = SidecarEffects()
-    effects.whenStarted = ResidentCode.release
+    effects.didStart = ResidentCode.release
     effects.exit = { _exit($0) }
-    effects.explain = TerminationMessage.write
-    if configuration.isGated {
-      effects.mark = SharedMemoryMark(
+    effects.setTerminationMessage = { Self.writeTerminationMessage($0) }
+    if configuration.usesNativeSidecar {
+      effects.marker = SharedMemoryMarker(
         directory: configuration.sharedDirectory,
         name: "hippocampus-\(configuration.podUID)-\(configuration.token.publicID)", time: time)
     }
@@ -34,41 +34,50 @@ package struct SidecarProcess: Sendable {
     let probes = try MonitorServer(
       name: "probes", address: probeAddress, option: "probe-address",
       eventLoopGroup: eventLoopGroup, logger: logger, respond: routes.respond)
-    // Stopped in reverse: what is held is given back while the stores and the probes still answer.
+    // Services stop in reverse order, so the stores and probes still work during the release.
     runner = ServiceRunner(
       stores.map {
-        .init(VitalPart(StoreService($0), name: "store", of: sidecar), name: "store")
+        .init(
+          CriticalService(service: StoreService(store: $0), name: "store", sidecar: sidecar),
+          name: "store")
       } + [
-        .init(VitalPart(probes, name: "probes", of: sidecar), name: "probes"),
+        .init(CriticalService(service: probes, name: "probes", sidecar: sidecar), name: "probes"),
         .init(sidecar, name: "sidecar", whenFinished: .stop),
       ], grace: configuration.gracePeriod + .seconds(2), logger: logger)
   }
 
-  /// - Throws: `ExitWithCode(42)` when the lock is lost and that is to stop the Pod.
+  /// Runs until SIGTERM or until the fence exits the process.
   package func run() async throws { try await runner.run() }
+
+  /// Replaces the container's termination message. Does nothing outside Kubernetes.
+  ///
+  /// See https://kubernetes.io/docs/tasks/debug/debug-application/determine-reason-pod-failure/.
+  private static func writeTerminationMessage(_ text: String) {
+    let file = open("/dev/termination-log", O_WRONLY | O_TRUNC | O_CLOEXEC | O_NOFOLLOW)
+    guard file >= 0 else { return }
+    defer { close(file) }
+    // The text is short enough for a single write.
+    _ = Glibc.write(file, text, text.utf8.count)
+  }
 }
 
-/// A part without which the sidecar cannot keep its promise. Its end is not taken for the end of the
-/// Pod, which would give the lock back under a running application.
-private struct VitalPart: Service {
-  private let service: any Service
-  private let name: String
-  private let sidecar: any PodSidecar
+/// Aborts the sidecar if the wrapped service stops unexpectedly.
+///
+/// Otherwise its failure would start a graceful shutdown, which would release the lock while the
+/// application is still running.
+private struct CriticalService: Service {
+  let service: any Service
+  let name: String
+  let sidecar: any PodSidecar
 
   private struct Ended: Error {}
-
-  init(_ service: any Service, name: String, of sidecar: any PodSidecar) {
-    self.service = service
-    self.name = name
-    self.sidecar = sidecar
-  }
 
   func run() async throws {
     do {
       try await service.run()
       if !Task.isShuttingDownGracefully, !Task.isCancelled { throw Ended() }
     } catch {
-      if !Task.isShuttingDownGracefully, !Task.isCancelled { sidecar.abandon(name, error) }
+      if !Task.isShuttingDownGracefully, !Task.isCancelled { sidecar.abort(name, error) }
       throw error
     }
   }

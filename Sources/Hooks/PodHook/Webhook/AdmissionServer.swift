@@ -10,14 +10,15 @@ import ServiceKit
 import ServiceLifecycle
 import TLS
 
-/// Serves a ``WebhookEndpoint`` over TLS: HTTP/1.1 and, if asked for, HTTP/2.
+/// Serves a `WebhookEndpoint` over TLS, with HTTP/1.1 and optionally HTTP/2.
 struct AdmissionServer: Service {
   private let server: any Service
+  private let address: ListenAddress
   private let isListening = Observed(false)
 
-  /// Further connections wait until others end. API servers use a handful.
+  /// Further connections wait until others close. An API server uses only a few.
   private static let connectionLimit = 1024
-  /// Between two requests on one connection; the API server keeps its connections for long.
+  /// Long, because the API server reuses its connections.
   private static let idleTimeout = TimeAmount.seconds(120)
 
   init(
@@ -29,16 +30,16 @@ struct AdmissionServer: Service {
       clientCAFile: configuration.clientCAFile,
       applicationProtocols: isHTTP2Enabled ? ["h2", "http/1.1"] : ["http/1.1"])
     var quiet = logger
-    // A connection that a client drops is no news.
+    // Do not log dropped connections.
     quiet.logLevel = max(logger.logLevel, .warning)
     do {
       let http1 = HTTP1Channel.Configuration(idleTimeout: Self.idleTimeout)
       let respond: HTTPChannelHandler.Responder = { request, writer, _ in
-        let answer = await endpoint.answer(to: request)
+        let reply = await endpoint.respond(to: request)
         do {
-          try await writer.write(response: answer.response.head, body: answer.response.body)
+          try await writer.write(response: reply.response.head, body: reply.response.body)
         } catch {
-          endpoint.takeBack(answer)
+          endpoint.releaseClaim(of: reply)
           throw error
         }
       }
@@ -64,7 +65,7 @@ struct AdmissionServer: Service {
     _ isListening: Observed<Bool>, _ logger: Logger
   ) -> any Service {
     let group = MultiThreadedEventLoopGroup.singleton
-    return AffineChannel(channel, executors: EventLoopTaskExecutors(group)).server(
+    return EventLoopPinnedChannel(channel, executors: EventLoopTaskExecutors(group)).server(
       configuration: ServerConfiguration(
         address: .hostname(configuration.host, port: configuration.port),
         availableConnectionsDelegate: MaximumAvailableConnections(connectionLimit)),
@@ -75,9 +76,7 @@ struct AdmissionServer: Service {
       }, eventLoopGroup: group, logger: logger)
   }
 
-  private let address: ListenAddress
-
-  /// The port is bound only once the server runs, and the probes may be answered before that.
+  /// Healthy once the port is bound, which can be later than the first probe.
   var healthCheck: HealthCheck {
     HealthCheck("admission") { isListening.current ? .healthy : .unhealthy("not listening yet") }
   }

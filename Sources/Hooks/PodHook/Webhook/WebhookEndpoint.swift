@@ -1,33 +1,39 @@
 import Coordination
+import Core
 import CoreMetrics
 import HTTPTypes
 import HummingbirdCore
 import Kubernetes
 import Logging
+import Metrics
 import NIOCore
 import OTLP
+import ServiceContextModule
 import ServiceKit
+import Tracing
 
-/// `POST /mutate`: reads an AdmissionReview, asks for a verdict, writes the answer in time.
+/// Handles `POST /mutate`: parses an AdmissionReview, gets a verdict from `PodAdmission`, and
+/// responds before the API server's timeout.
 struct WebhookEndpoint: Sendable {
   static let path = "/mutate"
-  /// The largest body that is read: a Pod has at most some MiB in etcd.
+  /// The maximum body size in bytes. etcd limits a Pod to a few MiB.
   static let bodyLimit = 8 << 20
-  /// For the bodies of all requests together; reading one takes about four times its size.
+  /// The limit on all concurrent bodies in bytes, which keeps large requests from exhausting
+  /// memory. Parsing needs about four times a body's size.
   static let bodyBudget = 24 << 20
-  /// What the API server waits when it does not say.
+  /// The API server's timeout if the request does not specify one.
   static let defaultTimeout = Duration.seconds(10)
 
-  let admission: PodAdmission
-  let time: any MonotonicTime
-  let metrics: WebhookMetrics
-  let logger: Logger
-  let tracer: OTLPTracer
-  /// For the operator's view; nil: there is none.
+  private let admission: PodAdmission
+  private let time: any MonotonicTime
+  private let metrics = WebhookMetrics()
+  private let logger: Logger
+  private let tracer: OTLPTracer
+  /// `nil` if the operator view is off.
   private let events: RecentEvents?
-  private let budget = BodyBudget(bytes: bodyBudget)
-  /// Whether spans go anywhere.
-  let isTracing: Bool
+  private let budget = ByteBudget(limit: bodyBudget)
+  /// Whether spans are exported.
+  private let isTracing: Bool
 
   init(
     admission: PodAdmission, time: any MonotonicTime, telemetry: Telemetry,
@@ -36,39 +42,39 @@ struct WebhookEndpoint: Sendable {
     self.admission = admission
     self.time = time
     self.events = events
-    metrics = WebhookMetrics()
     logger = telemetry.logger
     tracer = telemetry.tracer
     isTracing = telemetry.exporter != nil
   }
 
-  /// An answer to something that is no admission request.
-  private struct Fault: Error {
+  /// An HTTP error for a request that cannot be reviewed.
+  private struct HTTPError: Error {
     let status: HTTPResponse.Status
     let message: String
   }
 
-  /// A response, and what to do if it does not reach the caller.
-  struct Answer: Sendable {
+  /// A response, with the claim to release if it cannot be delivered.
+  struct Reply: Sendable {
     let response: Response
     fileprivate let claim: (key: NamespacedKey, token: Token)?
   }
 
-  /// Nobody got the answer, so nobody will start the Pod.
-  func takeBack(_ answer: Answer) {
-    guard let claim = answer.claim else { return }
-    admission.claims.giveBack(claim.key, token: claim.token)
+  /// Releases the claim of an undelivered reply, whose Pod will never start.
+  func releaseClaim(of reply: Reply) {
+    guard let claim = reply.claim else { return }
+    admission.claims.releaseInBackground(claim.key, token: claim.token)
   }
 
-  func answer(to request: Request) async -> Answer {
+  func respond(to request: Request) async -> Reply {
     let start = time.now
-    do throws(Fault) {
+    do throws(HTTPError) {
       let deadline = start + Self.timeLimit(query: request.uri.query)
       let length = try bodyLength(request)
-      guard budget.reserve(length) else {
-        throw Fault(status: .serviceUnavailable, message: "too many large requests at once")
+      let reservation = budget.makeReservation()
+      guard reservation.add(length) else {
+        throw HTTPError(status: .serviceUnavailable, message: "too many large requests at once")
       }
-      defer { budget.giveBack(length) }
+      defer { reservation.resize(to: 0) }
       let review = try await read(request, deadline: deadline)
       let verdict = await decide(request, review, deadline: deadline)
       metrics.record(verdict.outcome, time.now - start)
@@ -76,34 +82,33 @@ struct WebhookEndpoint: Sendable {
       let response = Self.response(
         .ok, "application/json", ByteBuffer(bytes: verdict.response.encoded(uid: review.uid)))
       guard let key = verdict.key, let token = verdict.claim else {
-        return Answer(response: response, claim: nil)
+        return Reply(response: response, claim: nil)
       }
-      return Answer(response: response, claim: (key, token))
+      return Reply(response: response, claim: (key, token))
     } catch {
       metrics.malformed.increment()
       logger.notice(
         "request refused",
         metadata: ["status": "\(error.status.code)", "reason": "\(error.message)"])
       let text = ByteBuffer(string: error.message + "\n")
-      return Answer(response: Self.response(error.status, "text/plain", text), claim: nil)
+      return Reply(response: Self.response(error.status, "text/plain", text), claim: nil)
     }
   }
 
-  /// Looks at the head of a request.
-  /// - Returns: the most bytes that its body may have.
-  private func bodyLength(_ request: Request) throws(Fault) -> Int {
+  /// Validates the request head and returns the maximum size of its body.
+  private func bodyLength(_ request: Request) throws(HTTPError) -> Int {
     guard request.uri.path == Self.path else {
-      throw Fault(status: .notFound, message: "only \(Self.path) is served here")
+      throw HTTPError(status: .notFound, message: "only \(Self.path) is served here")
     }
     guard request.method == .post else {
-      throw Fault(status: .methodNotAllowed, message: "only POST is allowed")
+      throw HTTPError(status: .methodNotAllowed, message: "only POST is allowed")
     }
     let type = request.headers[.contentType] ?? ""
     guard
       type == "application/json"
         || type.prefix(while: { $0 != ";" }).lowercased() == "application/json"
     else {
-      throw Fault(status: .badRequest, message: "content type must be application/json")
+      throw HTTPError(status: .badRequest, message: "content type must be application/json")
     }
     guard let length = request.headers[.contentLength].flatMap({ Int($0) }) else {
       return Self.bodyLimit
@@ -112,12 +117,12 @@ struct WebhookEndpoint: Sendable {
     return max(length, 0)
   }
 
-  private static let tooLarge = Fault(
+  private static let tooLarge = HTTPError(
     status: .contentTooLarge, message: "the body is larger than \(bodyLimit) bytes")
 
   private func read(
     _ request: Request, deadline: Duration
-  ) async throws(Fault) -> AdmissionRequest {
+  ) async throws(HTTPError) -> AdmissionRequest {
     var body = ByteBuffer()
     do {
       for try await chunk in request.body {
@@ -125,17 +130,18 @@ struct WebhookEndpoint: Sendable {
           throw Self.tooLarge
         }
         guard time.now < deadline else {
-          throw Fault(status: .requestTimeout, message: "the body did not arrive in time")
+          throw HTTPError(status: .requestTimeout, message: "the body did not arrive in time")
         }
         if body.readableBytes == 0 { body = chunk } else { body.writeImmutableBuffer(chunk) }
       }
     } catch {
-      throw error as? Fault ?? Fault(status: .badRequest, message: "the body did not arrive")
+      throw error as? HTTPError
+        ?? HTTPError(status: .badRequest, message: "the body did not arrive")
     }
     do throws(AdmissionReviewError) {
       return try AdmissionRequest(parsing: Array(body.readableBytesView))
     } catch {
-      throw Fault(status: .badRequest, message: error.description)
+      throw HTTPError(status: .badRequest, message: error.description)
     }
   }
 
@@ -145,10 +151,11 @@ struct WebhookEndpoint: Sendable {
     timeout - min(timeout / 10, .milliseconds(500))
   }
 
-  /// What the API server waits (`?timeout=10s`), less a tenth for the way back.
+  /// The API server's timeout (`?timeout=10s`), minus 10 % (at most 500 ms) to deliver the
+  /// response.
   static func timeLimit(query: String?) -> Duration {
     var timeout = defaultTimeout
-    // What API servers send when nothing else is configured.
+    // Fast path for the default.
     if query == "timeout=10s" { return defaultTimeLimit }
     for parameter in (query ?? "").split(separator: "&") where parameter.hasPrefix("timeout=") {
       if let stated = Duration(text: String(parameter.dropFirst("timeout=".count))),
@@ -167,5 +174,91 @@ struct WebhookEndpoint: Sendable {
       status: status,
       headers: [.contentType: type, .contentLength: String(body.readableBytes)],
       body: ResponseBody(byteBuffer: body))
+  }
+
+  // MARK: - Tracing and logging
+
+  /// Reviews the request in the caller's trace context, and in a span if tracing is enabled.
+  private func decide(
+    _ request: Request, _ review: AdmissionRequest, deadline: Duration
+  ) async -> PodAdmission.Verdict {
+    guard isTracing || request.headers.contains(where: { $0.name.canonicalName == "traceparent" })
+    else {
+      return await decide(review, deadline: deadline)
+    }
+    var context = ServiceContext.topLevel
+    tracer.extract(request.headers, into: &context, using: HTTPFieldsExtractor())
+    guard isTracing else {
+      return await ServiceContext.withValue(context) {
+        await decide(review, deadline: deadline)
+      }
+    }
+    return await tracer.withSpan("admission", context: context, ofKind: .server) { span in
+      let verdict = await decide(review, deadline: deadline)
+      span.attributes["admission.outcome"] = verdict.outcome.rawValue
+      span.attributes["k8s.namespace.name"] = review.namespace
+      if verdict.outcome == .storeUnavailable { span.setStatus(.init(code: .error)) }
+      return verdict
+    }
+  }
+
+  private func decide(
+    _ review: AdmissionRequest, deadline: Duration
+  ) async -> PodAdmission.Verdict {
+    let verdict = await admission.review(review, deadline: deadline)
+    log(verdict, review)
+    return verdict
+  }
+
+  private func log(_ verdict: PodAdmission.Verdict, _ review: AdmissionRequest) {
+    let level: Logger.Level =
+      switch verdict.outcome {
+      case .notGuarded: .debug
+      case .storeUnavailable: .error
+      default: .info
+      }
+    guard level >= logger.logLevel else { return }
+    var metadata: Logger.Metadata = [
+      "outcome": "\(verdict.outcome.rawValue)", "namespace": "\(review.namespace)",
+      "pod": "\(verdict.pod)", "uid": "\(review.uid)",
+    ]
+    if let key = verdict.key { metadata["key"] = "\(key)" }
+    if let refusal = verdict.response.refusal { metadata["reason"] = "\(refusal.message)" }
+    logger.log(
+      level: level, verdict.outcome.isAllowed ? "pod admitted" : "pod refused",
+      metadata: metadata)
+  }
+}
+
+/// Extracts the trace context from request headers.
+private struct HTTPFieldsExtractor: Extractor {
+  func extract(key: String, from fields: HTTPFields) -> String? {
+    HTTPField.Name(key).flatMap { fields[$0] }
+  }
+}
+
+/// The admission metrics. They are created up front, so that a request only updates them.
+private struct WebhookMetrics: Sendable {
+  let malformed = Counter(label: "admission_malformed_requests_total")
+  private let admissions: [AdmissionOutcome: Counter]
+  private let duration: [AdmissionOutcome: Timer]
+
+  init() {
+    var admissions: [AdmissionOutcome: Counter] = [:]
+    var duration: [AdmissionOutcome: Timer] = [:]
+    for outcome in AdmissionOutcome.allCases {
+      let dimensions = [("outcome", outcome.rawValue)]
+      admissions[outcome] = Counter(
+        label: "admissions_total",
+        dimensions: dimensions + [("allowed", outcome.isAllowed ? "true" : "false")])
+      duration[outcome] = Timer(label: "admission_duration_seconds", dimensions: dimensions)
+    }
+    self.admissions = admissions
+    self.duration = duration
+  }
+
+  func record(_ outcome: AdmissionOutcome, _ time: Duration) {
+    admissions[outcome]?.increment()
+    duration[outcome]?.record(duration: time)
   }
 }

@@ -1,33 +1,45 @@
-package import Coordination
+import Coordination
 import Logging
 import OTLP
-package import ServiceKit
+import ServiceKit
 package import ServiceLifecycle
 import TLS
 
-/// The webhook, assembled: admission over TLS, metrics, probes, and the store behind them.
+/// Assembles and runs the `webhook` command: the admission server, metrics, probes, the operator
+/// view, the reaper and the stores.
 package struct WebhookProcess: Sendable {
   private let parts: [ServiceRunner.Part]
   private let readiness: Readiness
   private let lameDuck: Duration
   private let logger: Logger
 
-  /// Binds the ports and loads the certificates: what cannot work is said here.
+  /// Reads the API server's version, loads the certificates, and binds the metrics and probe ports.
   ///
   /// - Parameters:
-  ///   - viewed: what operators see at the probes' port, if the configuration lets them.
-  ///   - companions: what runs beside, and ends with, the stores.
+  ///   - claimTime: How long a claim lasts if no sidecar takes it over.
+  ///   - services: Additional services that run while the stores do.
+  /// - Throws: `FatalError` if a port or the certificates cannot be used.
   package init(
-    configuration: WebhookConfiguration, admission: PodAdmission, viewed: ViewedStore,
-    companions: [any Service] = [], time: any MonotonicTime, telemetry: Telemetry
-  ) throws(FatalError) {
-    let logger = telemetry.logger
-    let stores = admission.claims.stores
+    configuration: WebhookConfiguration, cluster: ClusterConfiguration, identity: HookIdentity,
+    template: SidecarTemplate, claims: any ClaimProvider, claimTime: Duration, store: HookStore,
+    services: [any Service] = [], telemetry: Telemetry
+  ) async throws {
+    let (time, logger) = (SystemTime(), telemetry.logger)
+    let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
+    let cluster = ClusterServices(
+      cluster, identity: identity, template: template, claims: claims, claimTime: claimTime,
+      store: store, replica: replica, time: time, logger: logger)
+    // The first admission already needs the right fence.
+    await cluster.fenceDetector?.refresh()
+    let admission = PodAdmission(
+      identity: identity, template: template, claims: claims, fenceDetector: cluster.fenceDetector,
+      claimCollector: cluster.claimCollector)
+
+    let stores = claims.stores
     let certificates = try ServingCertificates(
       directory: configuration.certificateDirectory, metrics: telemetry.registry, logger: logger)
     let readiness = Readiness(
-      checks: [certificates.healthCheck]
-        + stores.map { Self.storeCheck($0, time).healthCheck })
+      checks: [certificates.healthCheck] + stores.map { Self.storeCheck($0, time).healthCheck })
     var metricsRoutes = MonitorRoutes()
     metricsRoutes.addMetrics(telemetry.registry, readiness: readiness)
     let metricsTLS =
@@ -40,7 +52,7 @@ package struct WebhookProcess: Sendable {
     probeRoutes.addReadiness(readiness)
     let view =
       configuration.viewAccess == .off
-      ? nil : viewed.view(ViewNames(admission.identity), time: time)
+      ? nil : makeOperatorView(of: store, identity: identity, replica: replica, time: time)
     view?.addRoutes(to: &probeRoutes, for: configuration.viewAccess)
     let probes = try MonitorServer(
       name: "probes", address: configuration.probeAddress, option: "health-probe-bind-address",
@@ -52,9 +64,10 @@ package struct WebhookProcess: Sendable {
       logger: logger)
     readiness.require(server.healthCheck)
     let exporter = telemetry.exporter.map { [ServiceRunner.Part($0)] } ?? []
+    let background = services + cluster.services
     parts =
-      exporter + stores.map { .init(StoreService($0), name: "store") }
-      + companions.map { .init($0) } + (view.map { [.init($0, name: "view")] } ?? [])
+      exporter + stores.map { .init(StoreService(store: $0), name: "store") }
+      + background.map { .init($0) } + (view.map { [.init($0, name: "view")] } ?? [])
       + [
         .init(
           StoreMonitor(stores: stores, time: time, logger: logger), name: "store monitor",
@@ -68,7 +81,7 @@ package struct WebhookProcess: Sendable {
     self.logger = logger
   }
 
-  /// Runs until SIGTERM or until a part fails.
+  /// Runs until SIGTERM or until a service fails.
   package func run() async throws {
     try await ServiceRunner(parts, readiness: readiness, lameDuck: lameDuck, logger: logger).run()
   }

@@ -80,7 +80,7 @@ import Testing
 
   @Test func anUngatedSidecarGetsTheWholeExpirationAtOnce() async throws {
     var template = Admitting.template
-    template.isGated = false
+    template.usesNativeSidecar = false
     let admitting = Admitting(template)
     _ = try await admitting.admit(Pods.pod(expiration: "300"))
     #expect(try await admitting.store.owner(Admitting.key)?.timeLeft == .seconds(300))

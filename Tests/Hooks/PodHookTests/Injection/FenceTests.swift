@@ -6,11 +6,11 @@ import Testing
 
 @Suite struct FenceTests {
   private func admitting(
-    _ fence: Fence, isGated: Bool = true, variant: String? = nil
+    _ fence: Fence, usesNativeSidecar: Bool = true, variant: String? = nil
   ) -> Admitting {
     var template = Admitting.template
     template.fence = fence
-    template.isGated = isGated
+    template.usesNativeSidecar = usesNativeSidecar
     return Admitting(template, variant: variant)
   }
 
@@ -23,14 +23,15 @@ import Testing
   }
 
   @Test(arguments: Fence.allCases, [true, false])
-  func onlyAGateMakesAFence(fence: Fence, isGated: Bool) async throws {
-    let admitted = try await admitting(fence, isGated: isGated).admit(Pods.pod())
+  func onlyAGateMakesAFence(fence: Fence, usesNativeSidecar: Bool) async throws {
+    let admitted = try await admitting(fence, usesNativeSidecar: usesNativeSidecar).admit(
+      Pods.pod())
     let sidecar = admitted.sidecar
-    #expect(sidecar.argument("--fence") == (isGated ? fence.rawValue : "none"))
-    #expect((sidecar["restartPolicyRules"] != nil) == (isGated && fence == .restartAll))
+    #expect(sidecar.argument("--fence") == (usesNativeSidecar ? fence.rawValue : "none"))
+    #expect((sidecar["restartPolicyRules"] != nil) == (usesNativeSidecar && fence == .restartAll))
     #expect(sidecar["livenessProbe"] == nil && sidecar["readinessProbe"] == nil)
     let app = admitted.pod.container("app")
-    #expect((app?["livenessProbe"] != nil) == (isGated && fence == .liveness))
+    #expect((app?["livenessProbe"] != nil) == (usesNativeSidecar && fence == .liveness))
     #expect(app?["restartPolicyRules"] == nil)
   }
 

@@ -169,7 +169,7 @@ import Testing
 
   @Test(arguments: orders)
   func ungatedAllAreOrdinaryContainers(_ order: [Int]) async throws {
-    let (_, pod, _) = try await admit(order) { $0.isGated = false }
+    let (_, pod, _) = try await admit(order) { $0.usesNativeSidecar = false }
     let names = pod.names(of: "containers")
     #expect(names.count == 6 && Set(names).count == 6 && names.prefix(2) == ["app", "log"])
     #expect(pod.names(of: "initContainers") == ["migrate"])

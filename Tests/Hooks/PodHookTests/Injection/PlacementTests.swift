@@ -41,7 +41,7 @@ import Testing
 
   /// An ordinary container has neither gate nor fence.
   @Test func ungatedItIsAnOrdinaryContainer() async throws {
-    let admitted = try await admit(Self.inits) { $0.isGated = false }
+    let admitted = try await admit(Self.inits) { $0.usesNativeSidecar = false }
     #expect(admitted.pod.names(of: "initContainers") == ["a", "b"])
     #expect(admitted.pod.names(of: "containers") == ["app", "exactly-one-pod-sidecar"])
     let sidecar = admitted.sidecar
@@ -52,7 +52,7 @@ import Testing
   }
 
   @Test func aCopyOfAnUngatedPodBecomesAGatedOne() async throws {
-    let ungated = try await admit { $0.isGated = false }
+    let ungated = try await admit { $0.usesNativeSidecar = false }
     let gated = try await Admitting().admit(ungated.pod)
     #expect(gated.pod.names(of: "containers") == ["app"])
     #expect(gated.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])

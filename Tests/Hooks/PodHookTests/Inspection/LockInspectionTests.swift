@@ -100,7 +100,7 @@ import Testing
 
   @Test func runsTheStoreWhileItIsAsked() async throws {
     _ = try await hold("a")
-    let count = try await withRunning([store]) { [inspection] in
+    let count = try await withRunningStores([store]) { [inspection] in
       try await inspection.status(.all).reports.count
     }
     #expect(count == 1)
@@ -110,7 +110,7 @@ import Testing
     store.fail(.inspect)
     let key = key
     let error = await #expect(throws: FatalError.self) {
-      _ = try await withRunning([store]) { [inspection] in
+      _ = try await withRunningStores([store]) { [inspection] in
         try await inspection.status(.one(key))
       }
     }

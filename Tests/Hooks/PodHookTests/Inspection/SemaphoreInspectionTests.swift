@@ -140,7 +140,7 @@ import Testing
     for operation in [ScriptedQueue.Operation.keys, .permits, .settle] {
       queue.fail(operation)
       let error = await #expect(throws: FatalError.self) {
-        try await withRunning([queue, locks]) { [inspection, key] in
+        try await withRunningStores([queue, locks]) { [inspection, key] in
           if operation == .settle {
             _ = try await inspection.resize(key, to: 1)
           } else {
@@ -157,7 +157,7 @@ import Testing
     let holder = Holder(pod: "one-0", podUID: "u", since: 0)
     _ = try await locks.memory.acquire(key, as: holder, ttl: .seconds(60), deadline: .zero)
     let error = await #expect(throws: FatalError.self) {
-      try await withRunning([queue, locks]) { [inspection, key] in
+      try await withRunningStores([queue, locks]) { [inspection, key] in
         _ = try await inspection.resize(key, to: 1)
       }
     }

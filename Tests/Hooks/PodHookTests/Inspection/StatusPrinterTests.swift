@@ -20,7 +20,7 @@ import Testing
 
     func change(_ body: (inout State) -> Void) { state.withLock { body(&$0) } }
 
-    @Sendable func answer() throws -> StatusAnswer<LockReport> {
+    @Sendable func answer() throws -> StatusResult<LockReport> {
       try state.withLock { state in
         if state.isAway { throw StoreError(.noQuorum, key: nil, quorum: 1, members: 1) }
         let reports = state.held.map {
@@ -32,13 +32,13 @@ import Testing
                 timeLeft: .seconds(9)),
               fencingToken: 1, isOpened: false))
         }
-        return StatusAnswer(reports)
+        return StatusResult(reports)
       }
     }
 
     func output(isTerminal: Bool) -> TerminalOutput {
       TerminalOutput(
-        isTerminal: isTerminal, isColoured: false, height: { 10 },
+        isTerminal: isTerminal, isColored: false, height: { 10 },
         write: { text in
           self.state.withLock { state in
             state.written.append(text)

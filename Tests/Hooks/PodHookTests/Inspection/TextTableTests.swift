@@ -23,7 +23,7 @@ import Testing
 
   @Test func coloursAreOutsideOfTheColumns() {
     let rows = [["KEY", "POD"], ["a/b", "p (starting)"], ["a/c", "(free)"]]
-    let text = TextTable.text(rows, .init(isColoured: true))
+    let text = TextTable.text(rows, .init(isColored: true))
     #expect(text.contains("a/b   p \u{1B}[33m(starting)\u{1B}[0m\n"))
     let plain = text.replacing(#/\x1B\[\d+m/#, with: "")
     #expect(plain == TextTable.text(rows))

@@ -113,5 +113,5 @@ import Testing
     (0, "0 s"), (59, "59 s"), (75, "1 min 15 s"), (600, "10 min"), (3600, "1 h"),
     (7503, "2 h 5 min"), (90_000, "1 d 1 h"), (-3, "0 s"),
   ])
-  func times(seconds: Int, text: String) { #expect(Wording.time(seconds) == text) }
+  func times(seconds: Int, text: String) { #expect(HumanFormat.time(seconds) == text) }
 }

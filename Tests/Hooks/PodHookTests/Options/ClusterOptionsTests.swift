@@ -24,7 +24,7 @@ import Testing
     let (configuration, faults) = try read([])
     #expect(faults == [])
     #expect(configuration.access == nil && configuration.fault == nil)
-    #expect(!configuration.isReaping && !configuration.deletesUsurped)
+    #expect(!configuration.isReaperEnabled && !configuration.deletesUsurped)
   }
 
   @Test func withoutAnAPIServerTheWebhookDoesWithoutTheReaper() throws {

@@ -49,7 +49,7 @@ struct SidecarCommand: ParsableArguments {
 
   struct Read {
     let configuration: SidecarConfiguration
-    let terms: LeaseTerms
+    let terms: LeaseTiming
     let address: ListenAddress
     let store: StoreConfiguration
     let faults: [OptionFault]

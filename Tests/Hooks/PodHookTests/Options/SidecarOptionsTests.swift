@@ -15,7 +15,7 @@ import Testing
     #expect(configuration.key == NamespacedKey(namespace: "demo", key: "a/b"))
     #expect(configuration.token == Token("token"))
     #expect(read.terms.expiration == .seconds(60) && read.terms.fenceMargin == .seconds(3))
-    #expect(configuration.fence == .restartAll && configuration.isGated)
+    #expect(configuration.fence == .restartAll && configuration.usesNativeSidecar)
     #expect(configuration.gracePeriod == .seconds(10) && read.terms.releaseDelay == .zero)
     #expect(
       configuration.holder == Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 5))
@@ -83,10 +83,10 @@ import Testing
     ("k", false, .none, false), ("-x", true, .none, true),
   ])
   func readsWhatTheWebhookWrites(
-    key: String, isGated: Bool, fence: Fence, isHostNetwork: Bool
+    key: String, usesNativeSidecar: Bool, fence: Fence, isHostNetwork: Bool
   ) async throws {
     var template = Admitting.template
-    template.isGated = isGated
+    template.usesNativeSidecar = usesNativeSidecar
     template.fence = fence
     template.storeArguments = ["--lock-mode", "redlock", "--redis-addresses", "a:1,b:2"]
     let pod = Pods.pod(
@@ -104,7 +104,8 @@ import Testing
     #expect(read.faults == [])
     let configuration = read.configuration
     #expect(configuration.key == NamespacedKey(namespace: "demo", key: key))
-    #expect(configuration.token == admitted.token && configuration.isGated == isGated)
+    #expect(
+      configuration.token == admitted.token && configuration.usesNativeSidecar == usesNativeSidecar)
     #expect(read.terms.expiration == .seconds(90) && read.terms.fenceMargin == .seconds(5))
     #expect(configuration.fence == fence && configuration.gracePeriod == .seconds(77))
     #expect(read.terms.releaseDelay == .seconds(2))

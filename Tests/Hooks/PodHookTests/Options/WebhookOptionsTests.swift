@@ -71,7 +71,8 @@ import Testing
     #expect(read.webhook.claimTime == .seconds(120))
     let template = read.template
     #expect(template.image == "default:1" && template.imagePullPolicy == nil)
-    #expect(template.isGated && template.position == .first && template.fence == .restartAll)
+    #expect(
+      template.usesNativeSidecar && template.position == .first && template.fence == .restartAll)
     #expect(template.probePort == 65531 && template.secret == nil)
     #expect(template.cpuRequest == "10m" && template.cpuLimit == nil)
     #expect(template.memoryRequest == "32Mi" && template.memoryLimit == "32Mi")
@@ -92,7 +93,7 @@ import Testing
       ])
     #expect(read.faults == [])
     #expect(read.webhook.port == 1 && read.webhook.certificateDirectory == "/c")
-    #expect(!read.template.isGated && read.template.cpuRequest == "1")
+    #expect(!read.template.usesNativeSidecar && read.template.cpuRequest == "1")
     #expect(read.template.position == .last && read.template.fence == .none)
     #expect(read.webhook.isHTTP2Enabled && read.webhook.claimTime == .seconds(30))
     #expect(read.webhook.clientCAFile == "/ca" && read.webhook.host == "0.0.0.0")

@@ -20,7 +20,7 @@ struct ClusterTests {
       try await cluster.report("finished", "Succeeded", ["terminated": ["exitCode": 0]])
       var deleted: [Bool] = []
       // The second time it is on its way out already.
-      for pod in seen + seen { deleted.append(try await cluster.deletion.delete(pod)) }
+      for pod in seen + seen { deleted.append(try await cluster.deleter.delete(pod)) }
       #expect(deleted == [false, true, false, false, false, false])
       let ending = try await cluster.client.pod(seen[1].reference)
       #expect(ending?.isBeingDeleted == true)

@@ -45,19 +45,20 @@ struct StoppingTests {
   }
 
   @Test("A kubelet that turns a Pod away gives a reason, and knows of no container that ran")
-  func turnedAway() throws {
+  func rejected() throws {
     let refused = try WatchedPods.refused()
-    #expect(refused.wasTurnedAway && !refused.hasStopped)
+    #expect(refused.wasRejectedByKubelet && !refused.hasStopped)
     let waiting = try WatchedPods.pod(
       phase: "Failed", reason: "NodeAffinity", sidecar: .unstarted, application: .unstarted)
-    #expect(waiting.wasTurnedAway && !waiting.hasStopped)
+    #expect(waiting.wasRejectedByKubelet && !waiting.hasStopped)
     let others = [
       try WatchedPods.pod(phase: "Failed", sidecar: nil, application: nil),
       try WatchedPods.pod(reason: "NodeLost", sidecar: nil, application: nil),
       try WatchedPods.pod(phase: "Failed", reason: "Evicted", sidecar: .terminated(0)),
     ]
-    for pod in others { #expect(!pod.wasTurnedAway) }
+    for pod in others { #expect(!pod.wasRejectedByKubelet) }
     // Without a gate the application may run before any sidecar.
-    #expect(try WatchedPods.managed(try WatchedPods.refused(isGated: false)).stage == .closed)
+    #expect(
+      try WatchedPods.managed(try WatchedPods.refused(usesNativeSidecar: false)).stage == .closed)
   }
 }

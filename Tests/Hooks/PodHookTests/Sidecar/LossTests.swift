@@ -68,8 +68,8 @@ import Testing
 
   /// Without a fence by exit code the sidecar says no, and waits for its turn again.
   @Test(arguments: [(Fence.liveness, true), (.none, true), (.restartAll, false)])
-  func otherwiseItWaitsAgain(fence: Fence, isGated: Bool) async throws {
-    let keeping = try await Keeping.claimed(fence: fence, isGated: isGated)
+  func otherwiseItWaitsAgain(fence: Fence, usesNativeSidecar: Bool) async throws {
+    let keeping = try await Keeping.claimed(fence: fence, usesNativeSidecar: usesNativeSidecar)
     let ending = try await keeping.run { group async throws in
       await keeping.time.settle()
       #expect(keeping.isHeld)
@@ -85,7 +85,7 @@ import Testing
       #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 3)
       await group.triggerGracefulShutdown()
       // The application ends at the same time: keep the lock for it.
-      if !isGated {
+      if !usesNativeSidecar {
         await keeping.time.settle(2)
         keeping.time.advance(by: .seconds(9))
       }

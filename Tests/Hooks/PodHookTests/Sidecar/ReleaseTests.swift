@@ -101,7 +101,7 @@ import Testing
   /// Told to stop together with the application, the sidecar keeps the lock while that ends.
   @Test func ungatedTheLockIsKeptUntilTheGracePeriodEnds() async throws {
     let keeping = try await Keeping.claimed(
-      expiration: .seconds(6), margin: .seconds(2), isGated: false, grace: .seconds(10))
+      expiration: .seconds(6), margin: .seconds(2), usesNativeSidecar: false, grace: .seconds(10))
     let ending = try await keeping.run { group async throws in
       await keeping.time.settle()
       #expect(keeping.isHeld && !keeping.sidecar.view.isOpen)

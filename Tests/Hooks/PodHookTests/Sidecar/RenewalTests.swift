@@ -62,8 +62,8 @@ import Testing
 }
 
 @Suite struct LeaseTermsTests {
-  private func schedule(_ expiration: Duration, _ margin: Duration = .zero) -> LeaseTerms {
-    LeaseTerms(expiration: expiration, fenceMargin: margin)
+  private func schedule(_ expiration: Duration, _ margin: Duration = .zero) -> LeaseTiming {
+    LeaseTiming(expiration: expiration, fenceMargin: margin)
   }
 
   @Test(arguments: [
@@ -92,7 +92,7 @@ import Testing
   }
 }
 
-@Suite struct LockViewTests {
+@Suite struct SidecarStatusTests {
   private let lease = LockLease(
     token: Token("t"), fencingToken: 7, validUntil: .seconds(100))
 

@@ -30,8 +30,9 @@ struct Admitting {
   ) {
     self.identity = identity
     store = other?.store ?? ScriptedStore(time: time)
-    let claims = LockClaims(
-      store: store, claimTime: template.isGated ? .seconds(120) : nil, releaseDelay: releaseDelay,
+    let claims = LockClaimProvider(
+      store: store, claimTime: template.usesNativeSidecar ? .seconds(120) : nil,
+      releaseDelay: releaseDelay,
       wallClock: { Self.today })
     hook = PodAdmission(
       identity: identity, template: template, claims: claims, wallClock: { Self.today })

@@ -14,7 +14,7 @@ struct Keeping {
   let time: ManualTime
   let store: ScriptedStore
   let logs = LogCapture()
-  let mark: MemoryMark
+  let mark: MemoryMarker
   /// With what the process would have ended at once.
   let exits = MemoryExits()
   let configuration: SidecarConfiguration
@@ -25,24 +25,25 @@ struct Keeping {
   ///   - other: whose store and clock to share.
   init(
     token: Token? = nil, expiration: Duration = .seconds(60),
-    margin: Duration = .seconds(5), fence: Fence = .restartAll, isGated: Bool = true,
+    margin: Duration = .seconds(5), fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
     grace: Duration = .seconds(10), releaseDelay: Duration = .zero, uid: String = Self.uid,
     beside other: Keeping? = nil, time: ManualTime = ManualTime(), store: ScriptedStore? = nil
   ) {
     self.time = other?.time ?? time
     self.store = other?.store ?? store ?? ScriptedStore(time: self.time)
     configuration = SidecarConfiguration(
-      key: Self.key, token: token ?? Token("never-taken"), fence: fence, isGated: isGated,
+      key: Self.key, token: token ?? Token("never-taken"), fence: fence,
+      usesNativeSidecar: usesNativeSidecar,
       gracePeriod: grace,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Self.today))
     let capture = logs
-    mark = other.flatMap { $0.configuration.podUID == uid ? $0.mark : nil } ?? MemoryMark()
+    mark = other.flatMap { $0.configuration.podUID == uid ? $0.mark : nil } ?? MemoryMarker()
     var effects = SidecarEffects()
     effects.mark = mark
     effects.exit = { [exits] in exits.note($0) }
     sidecar = LockSidecar(
       configuration: configuration,
-      terms: LeaseTerms(
+      terms: LeaseTiming(
         expiration: expiration, fenceMargin: margin, releaseDelay: releaseDelay),
       store: self.store, time: self.time,
       wallClock: { Self.today }, effects: effects,
@@ -52,7 +53,7 @@ struct Keeping {
   /// A sidecar whose claim the webhook has just taken.
   static func claimed(
     expiration: Duration = .seconds(60), margin: Duration = .seconds(5),
-    fence: Fence = .restartAll, isGated: Bool = true, grace: Duration = .seconds(10),
+    fence: Fence = .restartAll, usesNativeSidecar: Bool = true, grace: Duration = .seconds(10),
     releaseDelay: Duration = .zero
   ) async throws -> Keeping {
     let time = ManualTime()
@@ -62,7 +63,8 @@ struct Keeping {
       key, as: holder, ttl: .seconds(120), deadline: .zero)
     guard case .granted(let lease) = result else { throw Admitting.Occupied() }
     return Keeping(
-      token: lease.token, expiration: expiration, margin: margin, fence: fence, isGated: isGated,
+      token: lease.token, expiration: expiration, margin: margin, fence: fence,
+      usesNativeSidecar: usesNativeSidecar,
       grace: grace, releaseDelay: releaseDelay, time: time, store: store)
   }
 

@@ -3,7 +3,7 @@ import Synchronization
 @testable import PodHook
 
 /// The Pod's note, kept here.
-final class MemoryMark: OpenedMark {
+final class MemoryMarker: StartMarker {
   private let giveUpAt = Mutex<Duration?>(nil)
 
   func read() -> Duration? { giveUpAt.withLock { $0 } }

@@ -30,7 +30,7 @@ struct PermitAdmitting {
     queue = ScriptedQueue(staleAfter: staleAfter, time: time)
     gauges = SemaphoreGauges(
       store: queue, time: time, logger: Logger(label: "gauges") { _ in SwiftLogNoOpLogHandler() })
-    let claims = PermitClaims(
+    let claims = PermitClaimProvider(
       semaphore: Semaphore(store: queue, locks: self.locks, name: "at-least", time: time),
       locks: self.locks, claimTime: claimTime, heartbeatInterval: heartbeatInterval,
       gauges: gauges)

@@ -16,7 +16,7 @@ struct PermitKeeping: CustomTestStringConvertible {
   let queue: ScriptedQueue
   let locks: ScriptedStore
   let logs = LogCapture()
-  let mark: MemoryMark
+  let mark: MemoryMarker
   /// With what the process would have ended at once.
   let exits = MemoryExits()
   let registry = PrometheusRegistry()
@@ -27,7 +27,8 @@ struct PermitKeeping: CustomTestStringConvertible {
   ///   - token: the claim; nil: one that nobody ever took.
   ///   - other: whose stores and clock to share, and whose Pod if the UID is the same.
   init(
-    token: Token? = nil, length: Int = 2, fence: Fence = .restartAll, isGated: Bool = true,
+    token: Token? = nil, length: Int = 2, fence: Fence = .restartAll,
+    usesNativeSidecar: Bool = true,
     grace: Duration = .seconds(10), uid: String = Self.uid, beside other: PermitKeeping? = nil,
     time: ManualTime = ManualTime(), queue: ScriptedQueue? = nil
   ) {
@@ -35,13 +36,14 @@ struct PermitKeeping: CustomTestStringConvertible {
     self.queue = other?.queue ?? queue ?? ScriptedQueue(time: self.time)
     locks = other?.locks ?? ScriptedStore(time: self.time)
     configuration = SidecarConfiguration(
-      key: Self.key, token: token ?? Token("never-taken"), fence: fence, isGated: isGated,
+      key: Self.key, token: token ?? Token("never-taken"), fence: fence,
+      usesNativeSidecar: usesNativeSidecar,
       gracePeriod: grace,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Keeping.today))
     let capture = logs
-    mark = other.flatMap { $0.configuration.podUID == uid ? $0.mark : nil } ?? MemoryMark()
+    mark = other.flatMap { $0.configuration.podUID == uid ? $0.mark : nil } ?? MemoryMarker()
     var effects = SidecarEffects()
-    effects.mark = isGated ? mark : nil
+    effects.mark = usesNativeSidecar ? mark : nil
     effects.exit = { [exits] in exits.note($0) }
     let (configuration, queue, locks) = (configuration, self.queue, locks)
     let clock = self.time
@@ -49,7 +51,7 @@ struct PermitKeeping: CustomTestStringConvertible {
     sidecar = withMetricsFactory(registry) {
       PermitSidecar(
         configuration: configuration,
-        terms: PermitTerms(
+        terms: PermitSettings(
           length: length, lockTime: .seconds(10), heartbeatInterval: .seconds(30)),
         semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: clock),
         time: clock, wallClock: { Keeping.today }, effects: settled,
@@ -59,7 +61,7 @@ struct PermitKeeping: CustomTestStringConvertible {
 
   /// A sidecar whose claim the webhook has just taken.
   static func claimed(
-    length: Int = 2, fence: Fence = .restartAll, isGated: Bool = true,
+    length: Int = 2, fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
     grace: Duration = .seconds(10)
   ) async throws -> PermitKeeping {
     let time = ManualTime()
@@ -70,7 +72,8 @@ struct PermitKeeping: CustomTestStringConvertible {
       key, length: length, ahead: nil, as: holder, lifetime: .seconds(120), deadline: .zero)
     let token: Token = try #require(permit)
     return PermitKeeping(
-      token: token, length: length, fence: fence, isGated: isGated, grace: grace, time: time,
+      token: token, length: length, fence: fence, usesNativeSidecar: usesNativeSidecar,
+      grace: grace, time: time,
       queue: queue)
   }
 

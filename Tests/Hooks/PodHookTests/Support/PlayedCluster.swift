@@ -30,8 +30,8 @@ struct PlayedCluster {
   }
 
   /// Deletes Pods that run without their lock.
-  var deletion: UsurpedPodDeletion {
-    UsurpedPodDeletion(client: client, identity: WatchedPods.identity, locks: locks, time: time)
+  var deleter: UsurpedPodDeleter {
+    UsurpedPodDeleter(client: client, identity: WatchedPods.identity, locks: locks, time: time)
   }
 
   // MARK: Users

@@ -42,7 +42,8 @@ enum WatchedPods {
     _ name: String = "app-0", claim: Token = Token("t"), node: String? = "node-1",
     phase: String = "Running", reason: String? = nil, readiness: String? = nil,
     sidecar: Report? = .running(started: true),
-    application: Report? = .running(started: true), restarts: Int = 0, isGated: Bool = true
+    application: Report? = .running(started: true), restarts: Int = 0,
+    usesNativeSidecar: Bool = true
   ) throws -> KubernetesPod {
     var metadata: JSONValue = ["namespace": "demo"]
     metadata["name"] = .string(name)
@@ -67,7 +68,7 @@ enum WatchedPods {
     if let application { status["containerStatuses"] = [application.status("app")] }
     var pod: JSONValue = ["metadata": metadata, "status": status]
     pod["spec"] = node.map { ["nodeName": .string($0)] } ?? [:]
-    pod["spec"]?[isGated ? "initContainers" : "containers"] = [
+    pod["spec"]?[usesNativeSidecar ? "initContainers" : "containers"] = [
       ["name": .string(identity.containerName)]
     ]
     return try KubernetesPod(JSONDocument(parsing: pod.encoded).root)
@@ -82,11 +83,11 @@ enum WatchedPods {
 
   /// As a kubelet reports one that it does not take.
   static func refused(
-    _ name: String = "app-0", claim: Token = Token("t"), isGated: Bool = true
+    _ name: String = "app-0", claim: Token = Token("t"), usesNativeSidecar: Bool = true
   ) throws -> KubernetesPod {
     try pod(
       name, claim: claim, phase: "Failed", reason: "OutOfcpu", sidecar: nil, application: nil,
-      isGated: isGated)
+      usesNativeSidecar: usesNativeSidecar)
   }
 
   /// Gone before a node had it.

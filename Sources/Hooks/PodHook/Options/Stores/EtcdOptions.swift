@@ -1,14 +1,15 @@
 package import ArgumentParser
 import EtcdClient
+import Logging
 import ServiceKit
 
-/// How to reach etcd.
+/// The options for connecting to etcd.
 package struct EtcdOptions: ParsableArguments {
   @Option(
-    help: "Members of one etcd cluster, host:port or URLs, by commas (default: 127.0.0.1:2379).")
+    help: "Comma-separated etcd members, as host:port or URLs (default: 127.0.0.1:2379).")
   package var etcdAddresses: String?
 
-  @Option(help: "How long one etcd member may take before the next is asked (default: 500ms).")
+  @Option(help: "The timeout for one etcd member before failover to the next (default: 500ms).")
   package var etcdTimeout: String?
 
   @Option(
@@ -17,7 +18,7 @@ package struct EtcdOptions: ParsableArguments {
   package var etcdCredentialsDirectory: String?
 
   @Option(
-    help: "PEM file with the authorities that sign the etcd members' certificates.",
+    help: "PEM file with the CA certificates that verify the etcd members.",
     completion: .file())
   package var etcdCAFile: String?
 
@@ -28,7 +29,7 @@ package struct EtcdOptions: ParsableArguments {
   package var etcdKeyFile: String?
 
   @Option(
-    help: "A file with the etcd password; or the variable ETCD_PASSWORD.", completion: .file())
+    help: "A file with the etcd password. Alternatively, set ETCD_PASSWORD.", completion: .file())
   package var etcdPasswordFile: String?
 
   package init() {}
@@ -51,9 +52,9 @@ package struct EtcdOptions: ParsableArguments {
         allowed: "members of one cluster, all with https:// or none")
     }
     settings.timeout = reader.duration(
-      "etcd-timeout", flag: etcdTimeout, default: EtcdSettings.usualTimeout,
+      "etcd-timeout", flag: etcdTimeout, default: EtcdSettings.defaultTimeout,
       in: .milliseconds(1)...(.seconds(30)))
-    settings.access = StoreAccess(
+    settings.access = StoreCredentials(
       "etcd",
       .init(
         authorityFile: etcdCAFile, certificateFile: etcdCertificateFile, keyFile: etcdKeyFile,
@@ -63,5 +64,50 @@ package struct EtcdOptions: ParsableArguments {
         "etcd-password", value: nil, allowed: "a password together with a user (ETCD_USERNAME)")
     }
     return settings
+  }
+}
+
+/// The resolved addresses, timeout and credentials for etcd.
+struct EtcdSettings: Sendable {
+  static let defaultTimeout = Duration.milliseconds(500)
+
+  var addresses = [EtcdAddress(host: "127.0.0.1")]
+  var timeout = defaultTimeout
+  var access = StoreCredentials()
+
+  var configuration: EtcdConfiguration {
+    var etcd = EtcdConfiguration(addresses: addresses)
+    etcd.attemptTimeout = timeout
+    if let username = access.username, let password = access.password {
+      etcd.credentials = EtcdCredentials(username: username.reveal, password: password.reveal)
+    }
+    if usesTLS {
+      etcd.tls = EtcdTLS(
+        authorityFile: access.authorityFile, certificateFile: access.certificateFile,
+        keyFile: access.keyFile)
+    }
+    return etcd
+  }
+
+  var sidecarAccess: SidecarStoreAccess {
+    var access = SidecarStoreAccess(
+      arguments: ["--etcd-addresses", text],
+      secretArguments: ["--etcd-credentials-directory", SidecarTemplate.secretPath],
+      needsSecret: access.needsSecret(usesTLS: usesTLS),
+      ports: Set(addresses.map(\.port)))
+    if timeout != Self.defaultTimeout { access.arguments += ["--etcd-timeout", timeout.text] }
+    return access
+  }
+
+  private var usesTLS: Bool { addresses.contains(where: \.usesTLS) }
+
+  func warn(_ logger: Logger) {
+    access.warn(
+      hosts: addresses.map(\.host), usesTLS: usesTLS, addresses: text, tlsScheme: "https", logger)
+  }
+
+  /// The addresses in the format of `--etcd-addresses`.
+  var text: String {
+    addresses.map { $0.usesTLS ? "https://\($0)" : "\($0)" }.joined(separator: ",")
   }
 }

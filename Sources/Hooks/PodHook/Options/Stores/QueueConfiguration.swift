@@ -4,7 +4,7 @@ package import Logging
 package import NIOCore
 import Redis
 
-/// Where the permits live, and how to reach that.
+/// The resolved configuration of the store that holds a semaphore's permit queue.
 package struct QueueConfiguration: Sendable {
   package enum Mode: String, CaseIterable, Sendable {
     case redis
@@ -14,13 +14,15 @@ package struct QueueConfiguration: Sendable {
 
   package let mode: Mode
   let address: RedisAddress
+  /// How long a permit lasts without a heartbeat.
   package let staleAfter: Duration
   let store: StoreConfiguration
 
-  /// The store. Its `run()` must run before it can answer.
+  /// Creates the store. It serves requests only while its `run()` is running.
   ///
-  /// - Parameter isReclaiming: false for a command, which may have been given another threshold than
-  ///   the sidecars that live by it. On etcd each holder's own counts anyway.
+  /// - Parameter isReclaiming: Whether the Redis store reclaims stale permits. Pass `false` for
+  ///   one-shot commands, whose stale threshold may differ from the sidecars'. etcd always uses
+  ///   each holder's own threshold.
   package func makeStore(
     clientName: String, isReclaiming: Bool = true, eventLoopGroup: any EventLoopGroup,
     time: any MonotonicTime = SystemTime(), logger: Logger
@@ -52,22 +54,22 @@ package struct QueueConfiguration: Sendable {
     }
   }
 
-  /// For a sidecar that finds the same permits.
-  package var sidecarAccess: SidecarAccess {
+  /// The settings that a sidecar needs to reach the same store.
+  package var sidecarAccess: SidecarStoreAccess {
     var access =
       switch mode {
       case .redis: store.redis.sidecarAccess("--queue-redis-address", [address])
-      // The same cluster as that of the locks, which says where it is.
-      case .etcd: store.mode == .etcd ? SidecarAccess() : store.etcd.sidecarAccess
-      case .memory: SidecarAccess()
+      // If the locks are in etcd too, their arguments already name the cluster.
+      case .etcd: store.mode == .etcd ? SidecarStoreAccess() : store.etcd.sidecarAccess
+      case .memory: SidecarStoreAccess()
       }
     access.arguments = ["--queue-mode", mode.rawValue] + access.arguments
-    // With locks in Redis, those of the locks say it.
+    // If the locks are in Redis too, their arguments already include the timeout.
     if mode == .redis, store.mode != .redlock { access.arguments += store.redis.timeoutArguments }
     return access
   }
 
-  /// Says at start what will not work later, and was not said of the locks.
+  /// Logs warnings about settings that will not work, except those that the lock store reports.
   package func warn(_ logger: Logger) {
     switch mode {
     case .redis: store.redis.warn(of: [address], logger)

@@ -2,10 +2,10 @@ package import ArgumentParser
 import Redis
 package import ServiceKit
 
-/// Where the permits live: the options that every command of the semaphore hook has.
+/// The options for the permit store, shared by all commands of the semaphore hook.
 package struct QueueOptions: ParsableArguments {
   @Option(
-    help: "redis, etcd, or memory: this process only, for tests (default: redis).",
+    help: "The permit store: redis, etcd, or memory for tests (default: redis).",
     completion: .choices(of: QueueConfiguration.Mode.self))
   package var queueMode: String?
 
@@ -13,12 +13,13 @@ package struct QueueOptions: ParsableArguments {
     help: "The Redis server of the queues, host:port or a rediss:// URL (default: 127.0.0.1:6379).")
   package var queueRedisAddress: String?
 
-  @Option(help: "After how long without a heartbeat a holder counts as dead (default: 120).")
+  @Option(help: "Seconds without a heartbeat until a permit is reclaimed (default: 120).")
   package var staleThresholdSeconds: String?
 
   package init() {}
 
-  /// - Parameter store: the options of the locks, whose credentials and prefix count here too.
+  /// - Parameter store: The lock store's configuration, whose credentials and key prefix also
+  ///   apply.
   package func resolve(
     _ reader: inout OptionReader, store: StoreConfiguration
   ) -> QueueConfiguration {
@@ -36,14 +37,14 @@ package struct QueueOptions: ParsableArguments {
   }
 }
 
-/// How often holders say that they live.
+/// The heartbeat interval option, which the webhook passes on to its sidecars.
 package struct HeartbeatOptions: ParsableArguments {
-  @Option(help: "Between two heartbeats of a sidecar (default: 30).")
+  @Option(help: "Seconds between a sidecar's heartbeats (default: 30).")
   package var heartbeatIntervalSeconds: String?
 
   package init() {}
 
-  /// - Parameter queue: whose threshold has to leave room for a heartbeat that gets lost.
+  /// Returns the interval. The stale threshold of `queue` must allow for one lost heartbeat.
   package func resolve(
     _ reader: inout OptionReader, queue: QueueConfiguration
   ) -> Duration {

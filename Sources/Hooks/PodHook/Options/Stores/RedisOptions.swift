@@ -1,13 +1,16 @@
 package import ArgumentParser
+import Logging
+import NIOCore
 import Redis
 import ServiceKit
 
-/// How to reach Redis.
+/// The options for connecting to Redis.
 package struct RedisOptions: ParsableArguments {
-  @Option(help: "Redis servers, host:port or rediss:// URLs, by commas (default: 127.0.0.1:6379).")
+  @Option(
+    help: "Comma-separated servers, as host:port or rediss:// URLs (default: 127.0.0.1:6379).")
   package var redisAddresses: String?
 
-  @Option(help: "How long one Redis server may take for one command (default: 500ms).")
+  @Option(help: "The timeout for one command on one Redis server (default: 500ms).")
   package var redisTimeout: String?
 
   @Option(
@@ -16,7 +19,7 @@ package struct RedisOptions: ParsableArguments {
   package var redisCredentialsDirectory: String?
 
   @Option(
-    help: "PEM file with the authorities that sign the Redis servers' certificates.",
+    help: "PEM file with the CA certificates that verify the Redis servers.",
     completion: .file())
   package var redisCAFile: String?
 
@@ -27,7 +30,7 @@ package struct RedisOptions: ParsableArguments {
   package var redisKeyFile: String?
 
   @Option(
-    help: "A file with the Redis password; or the variable REDIS_PASSWORD.", completion: .file())
+    help: "A file with the Redis password. Alternatively, set REDIS_PASSWORD.", completion: .file())
   package var redisPasswordFile: String?
 
   package init() {}
@@ -37,9 +40,9 @@ package struct RedisOptions: ParsableArguments {
     settings.addresses = reader.redisAddresses(
       "redis-addresses", flag: redisAddresses, default: [RedisAddress(host: "127.0.0.1")])
     settings.timeout = reader.duration(
-      "redis-timeout", flag: redisTimeout, default: RedisSettings.usualTimeout,
+      "redis-timeout", flag: redisTimeout, default: RedisSettings.defaultTimeout,
       in: .milliseconds(1)...(.seconds(30)))
-    settings.access = StoreAccess(
+    settings.access = StoreCredentials(
       "redis",
       .init(
         authorityFile: redisCAFile, certificateFile: redisCertificateFile, keyFile: redisKeyFile,
@@ -49,7 +52,7 @@ package struct RedisOptions: ParsableArguments {
 }
 
 extension OptionReader {
-  /// Reads servers without credentials, which arguments are no place for.
+  /// Reads a list of Redis addresses, and rejects any that contain credentials.
   mutating func redisAddresses(
     _ name: String, flag: String?, default fallback: [RedisAddress]
   ) -> [RedisAddress] {
@@ -57,18 +60,80 @@ extension OptionReader {
     do throws(RedisError) {
       let list = try RedisAddress.list(parsing: text)
       guard list.contains(where: { $0.credentials != nil }) else { return list }
-      // Arguments, and the manifests that sidecars get theirs from, can be read by many.
+      // Process arguments and Pod manifests are widely readable.
       reject(
         name, value: nil,
         allowed: "addresses without credentials: put these into REDIS_USERNAME and REDIS_PASSWORD "
           + "or into --redis-credentials-directory")
     } catch {
       reject(
-        // A URL that was cut off may end in a password.
+        // Do not echo a URL, which may contain a password even if it is truncated.
         name, value: text.contains("@") || text.contains("://") ? nil : text,
         allowed: "different servers as host:port or redis(s)://host:port, separated by commas ("
           + error.message + ")")
     }
     return fallback
+  }
+}
+
+/// The resolved addresses, timeout and credentials for Redis.
+struct RedisSettings: Sendable {
+  static let defaultTimeout = Duration.milliseconds(500)
+
+  var addresses: [RedisAddress] = []
+  var timeout = defaultTimeout
+  var access = StoreCredentials()
+
+  func client(
+    of address: RedisAddress, name: String, on eventLoop: any EventLoop, logger: Logger
+  ) -> RedisClient {
+    RedisClient(
+      configuration: configuration(address, clientName: name), eventLoopGroup: eventLoop,
+      logger: logger)
+  }
+
+  private func configuration(_ address: RedisAddress, clientName: String) -> RedisConfiguration {
+    var redis = RedisConfiguration(address: address)
+    redis.clientName = clientName
+    redis.credentials = access.password.map {
+      RedisCredentials(username: access.username?.reveal, password: $0.reveal)
+    }
+    if address.usesTLS {
+      var tls = RedisTLS()
+      tls.authorityFile = access.authorityFile
+      tls.certificateFile = access.certificateFile
+      tls.keyFile = access.keyFile
+      redis.tls = tls
+    }
+    return redis
+  }
+
+  /// The settings that a sidecar needs to reach `addresses`, which are passed with the flag
+  /// `option`.
+  func sidecarAccess(_ option: String, _ addresses: [RedisAddress]) -> SidecarStoreAccess {
+    SidecarStoreAccess(
+      arguments: [option, Self.text(addresses)],
+      secretArguments: ["--redis-credentials-directory", SidecarTemplate.secretPath],
+      needsSecret: access.needsSecret(usesTLS: addresses.contains(where: \.usesTLS)),
+      ports: Set(addresses.map(\.port)))
+  }
+
+  func warn(of addresses: [RedisAddress], _ logger: Logger) {
+    access.warn(
+      hosts: addresses.map(\.host), usesTLS: addresses.contains(where: \.usesTLS),
+      addresses: Self.text(addresses), tlsScheme: "rediss", logger)
+  }
+
+  var timeoutArguments: [String] {
+    timeout == Self.defaultTimeout ? [] : ["--redis-timeout", timeout.text]
+  }
+
+  /// The addresses in the format of `--redis-addresses`.
+  static func text(_ addresses: [RedisAddress]) -> String {
+    addresses.map { address in
+      let url = address.usesTLS ? "rediss://\(address)" : "\(address)"
+      guard address.database != 0 else { return url }
+      return "\(address.usesTLS ? "" : "redis://")\(url)/\(address.database)"
+    }.joined(separator: ",")
   }
 }

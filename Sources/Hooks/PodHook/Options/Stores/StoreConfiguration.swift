@@ -5,7 +5,7 @@ package import NIOCore
 import Redis
 import ServiceKit
 
-/// Where the locks live, and how to reach that.
+/// The resolved configuration of the lock store.
 package struct StoreConfiguration: Sendable {
   package enum Mode: String, CaseIterable, Sendable {
     case redlock
@@ -18,7 +18,7 @@ package struct StoreConfiguration: Sendable {
   let redis: RedisSettings
   let etcd: EtcdSettings
 
-  /// The store. Its `run()` must run before it can answer.
+  /// Creates the store. It serves requests only while its `run()` is running.
   package func makeStore(
     clientName: String, eventLoopGroup: any EventLoopGroup, time: any MonotonicTime = SystemTime(),
     logger: Logger
@@ -48,13 +48,13 @@ package struct StoreConfiguration: Sendable {
     }
   }
 
-  /// For a sidecar that finds the same locks.
-  package var sidecarAccess: SidecarAccess {
+  /// The settings that a sidecar needs to reach the same store.
+  package var sidecarAccess: SidecarStoreAccess {
     var access =
       switch mode {
       case .redlock: redis.sidecarAccess("--redis-addresses", redis.addresses)
       case .etcd: etcd.sidecarAccess
-      case .memory: SidecarAccess()
+      case .memory: SidecarStoreAccess()
       }
     access.arguments = ["--lock-mode", mode.rawValue] + access.arguments
     if !keyPrefix.isEmpty { access.arguments.append("--key-prefix=\(keyPrefix)") }
@@ -62,7 +62,7 @@ package struct StoreConfiguration: Sendable {
     return access
   }
 
-  /// Says at start what will not work later.
+  /// Logs warnings about settings that will not work.
   package func warn(_ logger: Logger) {
     switch mode {
     case .redlock: redis.warn(of: redis.addresses, logger)

@@ -1,15 +1,15 @@
 package import ArgumentParser
 package import ServiceKit
 
-/// Where the locks live: the options that every command of a hook has.
+/// The options for the lock store, shared by all commands of both hooks.
 package struct StoreOptions: ParsableArguments {
   @Option(
     help: """
-      redlock: Redis servers; etcd; memory: this process only, for tests (default: redlock).
+      The lock store: redlock for Redis, etcd, or memory for tests (default: redlock).
       """, completion: .choices(of: StoreConfiguration.Mode.self))
   package var lockMode: String?
 
-  @Option(help: "Goes in front of every key in the store (default: none).")
+  @Option(help: "A prefix for every key in the store (default: none).")
   package var keyPrefix: String?
 
   @OptionGroup package var redis: RedisOptions
@@ -17,7 +17,7 @@ package struct StoreOptions: ParsableArguments {
 
   package init() {}
 
-  /// Notes every fault in `reader`; the result counts only if there was none.
+  /// Errors are recorded in `reader`. The result is valid only if there are none.
   package func resolve(_ reader: inout OptionReader) -> StoreConfiguration {
     StoreConfiguration(
       mode: reader.choice("lock-mode", flag: lockMode, default: .redlock),

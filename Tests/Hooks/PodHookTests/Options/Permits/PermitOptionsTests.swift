@@ -30,10 +30,10 @@ import Testing
     #expect(read.configuration.token == Token("token"))
     #expect(
       read.terms
-        == PermitTerms(
+        == PermitSettings(
           length: 1, lockTime: .seconds(60), heartbeatInterval: .seconds(30)))
     #expect(read.queue.staleAfter == .seconds(120))
-    #expect(read.configuration.fence == .restartAll && read.configuration.isGated)
+    #expect(read.configuration.fence == .restartAll && read.configuration.usesNativeSidecar)
     #expect(read.configuration.gracePeriod == .seconds(10))
     #expect(
       read.configuration.holder

@@ -14,13 +14,13 @@ import Testing
     ("k", false, .none, false), ("-x", true, .none, true),
   ])
   func readsWhatTheWebhookWrites(
-    key: String, isGated: Bool, fence: Fence, isHostNetwork: Bool
+    key: String, usesNativeSidecar: Bool, fence: Fence, isHostNetwork: Bool
   ) async throws {
     let webhook = try PermitWebhookCommand.read([
       "--redis-addresses", "a:1,b:2,c:3", "--queue-redis-address", "q:4", "--variant", "blue",
       "--heartbeat-interval-seconds", "7", "--stale-threshold-seconds", "50",
       "--fence", fence.rawValue,
-      isGated ? "--enable-sidecar-containers" : "--no-enable-sidecar-containers",
+      usesNativeSidecar ? "--enable-sidecar-containers" : "--no-enable-sidecar-containers",
     ])
     #expect(webhook.faults == [])
     let admitting = PermitAdmitting(
@@ -39,11 +39,12 @@ import Testing
     #expect(read.faults == [])
     let configuration = read.configuration
     #expect(configuration.key == NamespacedKey(namespace: "demo", key: key))
-    #expect(configuration.token == admitted.token && configuration.isGated == isGated)
+    #expect(
+      configuration.token == admitted.token && configuration.usesNativeSidecar == usesNativeSidecar)
     #expect(configuration.fence == fence && configuration.gracePeriod == .seconds(77))
     #expect(
       read.terms
-        == PermitTerms(
+        == PermitSettings(
           length: 12, lockTime: .seconds(90), heartbeatInterval: .seconds(7)))
     #expect(read.queue.staleAfter == .seconds(50) && read.queue.address.port == 4)
     #expect(read.store.redis.addresses.map(\.port) == [1, 2, 3])

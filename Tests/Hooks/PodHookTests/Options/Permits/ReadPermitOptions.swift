@@ -50,7 +50,7 @@ struct PermitSidecarCommand: ParsableArguments {
 
   struct Read {
     let configuration: SidecarConfiguration
-    let terms: PermitTerms
+    let terms: PermitSettings
     let address: ListenAddress
     let queue: QueueConfiguration
     let store: StoreConfiguration

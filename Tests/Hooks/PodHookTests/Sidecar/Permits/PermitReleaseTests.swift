@@ -79,7 +79,7 @@ import Testing
 
   /// Told to stop together with the application, the sidecar keeps the permit while that ends.
   @Test func ungatedThePermitIsKeptUntilTheGracePeriodEnds() async throws {
-    let keeping = try await PermitKeeping.claimed(isGated: false, grace: .seconds(100))
+    let keeping = try await PermitKeeping.claimed(usesNativeSidecar: false, grace: .seconds(100))
     let ending = try await keeping.run { group async throws in
       await keeping.time.settle()
       #expect(keeping.isHeld && !keeping.sidecar.view.isOpen)

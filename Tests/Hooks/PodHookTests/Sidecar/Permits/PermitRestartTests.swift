@@ -160,10 +160,10 @@ import Testing
   }
 
   @Test func anUngatedSidecarTakesTheApplicationForRunning() async throws {
-    let before = PermitKeeping(length: 1, isGated: false)
+    let before = PermitKeeping(length: 1, usesNativeSidecar: false)
     await before.crash()
     let token = try #require(try await before.own().first?.token)
-    let keeping = PermitKeeping(length: 1, isGated: false, beside: before)
+    let keeping = PermitKeeping(length: 1, usesNativeSidecar: false, beside: before)
     _ = try await keeping.run { group async throws in
       await keeping.time.settle()
       #expect(keeping.isHeld && !keeping.sidecar.view.isOpen)

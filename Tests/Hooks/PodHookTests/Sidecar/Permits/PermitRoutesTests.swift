@@ -120,8 +120,9 @@ import Testing
   }
 
   @Test(arguments: [(Fence.liveness, true), (.restartAll, false)])
-  func aPermitThatIsLostIsNotHeld(fence: Fence, isGated: Bool) async throws {
-    let keeping = try await PermitKeeping.claimed(length: 1, fence: fence, isGated: isGated)
+  func aPermitThatIsLostIsNotHeld(fence: Fence, usesNativeSidecar: Bool) async throws {
+    let keeping = try await PermitKeeping.claimed(
+      length: 1, fence: fence, usesNativeSidecar: usesNativeSidecar)
     let id = keeping.configuration.token.publicID
     await withTaskGroup(of: Void.self) { group in
       group.addTask { try? await keeping.sidecar.run() }

@@ -95,8 +95,9 @@ import Testing
 
   /// Without a fence by exit code the sidecar says no, and tries on.
   @Test(arguments: [(Fence.liveness, true), (.none, true), (.restartAll, false)])
-  func otherwiseItSaysNoUntilAPermitIsFree(fence: Fence, isGated: Bool) async throws {
-    let keeping = try await PermitKeeping.claimed(length: 1, fence: fence, isGated: isGated)
+  func otherwiseItSaysNoUntilAPermitIsFree(fence: Fence, usesNativeSidecar: Bool) async throws {
+    let keeping = try await PermitKeeping.claimed(
+      length: 1, fence: fence, usesNativeSidecar: usesNativeSidecar)
     let ending = try await keeping.run { group async throws in
       let others = try await keeping.lapse(length: 1, isTaken: true)
       #expect(keeping.isHeld)
@@ -112,10 +113,10 @@ import Testing
       #expect((3...8).contains(seconds))
       keeping.queue.vacate(others[0], of: 1)
       await keeping.time.step()
-      #expect(keeping.isHeld && keeping.sidecar.view.isOpen == isGated)
+      #expect(keeping.isHeld && keeping.sidecar.view.isOpen == usesNativeSidecar)
       #expect(try await keeping.own().count == 1)
       await group.triggerGracefulShutdown()
-      if !isGated {
+      if !usesNativeSidecar {
         await keeping.time.settle(2)
         keeping.time.advance(by: .seconds(9))
       }

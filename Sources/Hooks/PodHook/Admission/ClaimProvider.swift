@@ -1,0 +1,64 @@
+package import Coordination
+
+/// Acquires locks or semaphore permits for Pods during admission.
+///
+/// A Pod has no UID at admission, so the webhook acquires a *claim*: a lock or permit that the
+/// Pod's sidecar later takes over and binds to the UID. A claim that is never taken over expires.
+///
+/// Deadlines are on the stores' `MonotonicTime`. Methods throw a ``ClaimError`` if the store cannot
+/// decide.
+package protocol ClaimProvider: Sendable {
+  /// The stores that must be running and healthy.
+  var stores: [any CoordinationStore] { get }
+  var annotationRules: PodAnnotations.Rules { get }
+
+  /// Acquires a claim for `holder`.
+  func acquire(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
+  ) async throws -> ClaimResult
+
+  /// Returns what `acquire` would return now, without changing the store.
+  func dryRunAcquire(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
+  ) async throws -> ClaimResult
+
+  /// The holder of a claim that no sidecar has taken over; `nil` if there is no such claim.
+  func pendingHolder(
+    _ key: NamespacedKey, token: Token, deadline: Duration
+  ) async throws -> Holder?
+
+  /// Releases a claim without waiting for the store.
+  func releaseInBackground(_ key: NamespacedKey, token: Token)
+
+  /// The sidecar's arguments, other than the key and token, for these annotations.
+  ///
+  /// - Parameter otherContainers: The number of containers in the Pod, excluding the sidecar.
+  func sidecarArguments(_ annotations: PodAnnotations, otherContainers: Int) -> SidecarArguments
+}
+
+/// The result of trying to acquire a claim.
+package enum ClaimResult: Sendable {
+  /// Permits have no fencing token.
+  case granted(Token, fencingToken: UInt64?)
+  /// The lock is held or no permit is free. The string is the message for the user.
+  case refused(AdmissionOutcome, String)
+
+  /// The token in responses to dry runs. It is never stored.
+  static let placeholder = Token(String(repeating: "0", count: 32))
+}
+
+/// The part of a sidecar's command line that depends on the Pod's annotations.
+package struct SidecarArguments: Sendable {
+  var arguments: [String]
+  /// Admission warnings for the user.
+  var warnings: [String] = []
+}
+
+/// An error that prevents an admission decision.
+package protocol ClaimError: Error, CustomStringConvertible {
+  var outcome: AdmissionOutcome { get }
+}
+
+extension StoreError: ClaimError {
+  package var outcome: AdmissionOutcome { .storeUnavailable }
+}

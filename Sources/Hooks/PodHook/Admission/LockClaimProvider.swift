@@ -1,0 +1,94 @@
+package import Coordination
+
+/// Acquires locks for `exactly-one-pod-hook`, so that at most one Pod per key runs.
+package struct LockClaimProvider: ClaimProvider {
+  private let store: any LockStore
+  /// How long a claim lasts if no sidecar takes it over. `nil` uses the Pod's `expiration`, for
+  /// sidecars that start together with the application.
+  private let claimTime: Duration?
+  /// How long a lock stays held after its sidecar releases it.
+  private let releaseDelay: Duration
+  /// Returns Unix time in seconds.
+  private let wallClock: @Sendable () -> Int
+
+  package static let expirationRange = 1...31_536_000
+  /// Below this many seconds, a busy node or a slow store can make a healthy Pod lose its lock.
+  private static let minimumSafeExpiration = 10
+
+  package init(
+    store: any LockStore, claimTime: Duration?, releaseDelay: Duration = .zero,
+    wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
+  ) {
+    self.store = store
+    self.claimTime = claimTime
+    self.releaseDelay = releaseDelay
+    self.wallClock = wallClock
+  }
+
+  package var stores: [any CoordinationStore] { [store] }
+  package var annotationRules: PodAnnotations.Rules {
+    .init(expiration: Self.expirationRange, length: nil)
+  }
+
+  package func acquire(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
+  ) async throws -> ClaimResult {
+    let ttl = claimTime ?? .seconds(annotations.expiration)
+    switch try await store.acquire(key, as: holder, ttl: ttl, deadline: deadline) {
+    case .granted(let lease): return .granted(lease.token, fencingToken: lease.fencingToken)
+    case .taken(let owner): return taken(owner, holder)
+    }
+  }
+
+  package func dryRunAcquire(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
+  ) async throws -> ClaimResult {
+    let snapshot = try await store.inspect(key, podUID: nil, deadline: deadline)
+    let owner = snapshot.owner ?? snapshot.line.first.map { .waiting($0, place: nil) }
+    if let owner { return taken(owner, holder) }
+    return .granted(ClaimResult.placeholder, fencingToken: snapshot.fencingToken + 1)
+  }
+
+  private func taken(_ owner: LockOwnership, _ holder: Holder) -> ClaimResult {
+    .refused(.taken, RefusalMessage.lockTaken(owner, podOwner: holder.owner, now: wallClock()))
+  }
+
+  package func pendingHolder(
+    _ key: NamespacedKey, token: Token, deadline: Duration
+  ) async throws -> Holder? {
+    let owner = try await store.inspect(key, podUID: nil, deadline: deadline).owner
+    guard let record = owner?.record, record.token == token, record.holder?.podUID == nil
+    else { return nil }
+    return record.holder
+  }
+
+  package func releaseInBackground(_ key: NamespacedKey, token: Token) {
+    store.giveBack(key, token: token, podUID: nil)
+  }
+
+  package func sidecarArguments(
+    _ annotations: PodAnnotations, otherContainers: Int
+  ) -> SidecarArguments {
+    let expiration = annotations.expiration
+    // Each container needs time to stop, but the margin may use at most a third of the lease.
+    let desiredMargin = 3 + 2 * otherContainers
+    let margin = min(desiredMargin, max(expiration / 3, 0))
+    var terms = SidecarArguments(arguments: [
+      "--expiration-seconds", String(expiration), "--fence-margin-seconds", String(margin),
+    ])
+    if releaseDelay > .zero {
+      terms.arguments += ["--release-delay-seconds", String(releaseDelay.components.seconds)]
+    }
+    if expiration < Self.minimumSafeExpiration {
+      terms.warnings.append(
+        "expiration \(expiration) is below \(Self.minimumSafeExpiration): "
+          + "a slow node or store can cost a healthy Pod its lock")
+    }
+    if margin < desiredMargin {
+      terms.warnings.append(
+        "expiration \(expiration) is short for \(otherContainers + 1) containers: the lock is "
+          + "given up only \(margin) s before it could run out")
+    }
+    return terms
+  }
+}

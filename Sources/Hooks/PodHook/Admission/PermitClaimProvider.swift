@@ -1,0 +1,91 @@
+package import Coordination
+
+/// Acquires permits for `at-least-semaphore-pod-hook`, so that N Pods per key can run at once.
+package struct PermitClaimProvider: ClaimProvider {
+  private let semaphore: Semaphore
+  private let locks: any LockStore
+  /// How long a claim lasts if no sidecar takes it over.
+  private let claimTime: Duration
+  private let heartbeatInterval: Duration
+  private let gauges: SemaphoreGauges
+
+  package static let expirationRange = 1...3600
+  package static let lengthRange = 1...100_000
+
+  /// - Parameters:
+  ///   - locks: The lock store that `semaphore` uses.
+  ///   - gauges: Notified of each semaphore for which a permit is requested.
+  package init(
+    semaphore: Semaphore, locks: any LockStore, claimTime: Duration, heartbeatInterval: Duration,
+    gauges: SemaphoreGauges
+  ) {
+    self.semaphore = semaphore
+    self.locks = locks
+    self.claimTime = claimTime
+    self.heartbeatInterval = heartbeatInterval
+    self.gauges = gauges
+  }
+
+  package var stores: [any CoordinationStore] { [locks, semaphore.store] }
+  package var annotationRules: PodAnnotations.Rules {
+    .init(expiration: Self.expirationRange, length: Self.lengthRange)
+  }
+
+  package func acquire(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
+  ) async throws -> ClaimResult {
+    gauges.track(key)
+    let result = try await semaphore.take(
+      key, length: annotations.length, lockTime: .seconds(annotations.expiration), as: holder,
+      lifetime: min(claimTime, semaphore.store.staleAfter), deadline: deadline)
+    switch result {
+    case .granted(let token): return .granted(token, fencingToken: nil)
+    case .exhausted(let counts): return exhausted(counts, annotations.length)
+    }
+  }
+
+  package func dryRunAcquire(
+    _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
+  ) async throws -> ClaimResult {
+    let counts = try await semaphore.store.counts(key, deadline: deadline)
+    if counts.inFlight - counts.stale + counts.waiting >= annotations.length {
+      return exhausted(counts, annotations.length)
+    }
+    return .granted(ClaimResult.placeholder, fencingToken: nil)
+  }
+
+  private func exhausted(_ counts: SemaphoreCounts, _ length: Int) -> ClaimResult {
+    .refused(.exhausted, RefusalMessage.noPermit(counts, length: counts.length ?? length))
+  }
+
+  package func pendingHolder(
+    _ key: NamespacedKey, token: Token, deadline: Duration
+  ) async throws -> Holder? {
+    let permit = try await semaphore.store.permit(key, token: token, deadline: deadline)
+    guard let holder = permit?.holder, holder.podUID == nil else { return nil }
+    return holder
+  }
+
+  package func releaseInBackground(_ key: NamespacedKey, token: Token) {
+    semaphore.store.giveBack(key, token: token, podUID: nil)
+  }
+
+  package func sidecarArguments(
+    _ annotations: PodAnnotations, otherContainers: Int
+  ) -> SidecarArguments {
+    SidecarArguments(arguments: [
+      "--length", String(annotations.length), "--lock-seconds", String(annotations.expiration),
+      "--heartbeat-interval-seconds", String(heartbeatInterval.components.seconds),
+      "--stale-threshold-seconds", String(semaphore.store.staleAfter.components.seconds),
+    ])
+  }
+}
+
+extension SemaphoreError: ClaimError {
+  package var outcome: AdmissionOutcome {
+    switch self {
+    case .foreignLock: .misconfigured
+    default: .storeUnavailable
+    }
+  }
+}

@@ -1,0 +1,65 @@
+import Coordination
+import Kubernetes
+import Logging
+import ServiceLifecycle
+import Synchronization
+
+/// Implements `--fence auto`: periodically picks the strongest fence that the API server supports.
+final class FenceDetector: Service {
+  /// The first Kubernetes version that accepts `RestartAllContainers`.
+  static let firstVersion = KubernetesVersion(major: 1, minor: 36)
+  private static let interval = Duration.seconds(3600)
+  private static let retryInterval = Duration.seconds(10)
+
+  private let version: @Sendable () async throws -> KubernetesVersion
+  private let time: any MonotonicTime
+  private let logger: Logger
+  /// `nil` until the version has been read.
+  private let known = Mutex<Fence?>(nil)
+
+  init(
+    time: any MonotonicTime, logger: Logger,
+    version: @escaping @Sendable () async throws -> KubernetesVersion
+  ) {
+    self.version = version
+    self.time = time
+    self.logger = logger
+  }
+
+  /// The detected fence. Defaults to the strongest one while the version is unknown.
+  var current: Fence { known.withLock { $0 } ?? .restartAll }
+
+  /// Reads the API server's version and returns whether that succeeded.
+  @discardableResult
+  func refresh() async -> Bool {
+    do {
+      let version = try await version()
+      let fence = version < Self.firstVersion ? Fence.liveness : .restartAll
+      let last = known.withLock { known in
+        defer { known = fence }
+        return known
+      }
+      if last != fence {
+        logger.notice(
+          "fence chosen by the API server's version",
+          metadata: ["version": "\(version)", "fence": "\(fence.rawValue)"])
+      }
+      return true
+    } catch {
+      logger.warning(
+        "the API server's version is not known",
+        metadata: ["fence": "\(current.rawValue)", "reason": "\(error)"])
+      return false
+    }
+  }
+
+  func run() async throws {
+    try? await cancelWhenGracefulShutdown {
+      var isKnown = self.known.withLock { $0 } != nil
+      while true {
+        try await self.time.sleep(for: isKnown ? Self.interval : Self.retryInterval)
+        isKnown = await self.refresh()
+      }
+    }
+  }
+}

@@ -1,0 +1,53 @@
+import Coordination
+import JSON
+
+/// Formats holders and waiters for `status`.
+///
+/// `now` is always Unix time in seconds. Ages rely on the clock of the process that acquired the
+/// lock or permit, so they are only informational.
+enum HolderFormat {
+  /// The additional columns of `--output wide`.
+  static let wideHeader = ["OWNER", "POD UID"]
+
+  static func wideCells(_ holder: Holder?) -> [String] {
+    [holder?.owner ?? "-", holder?.podUID ?? "-"]
+  }
+
+  /// The cells for the Pod's name, node and age.
+  static func cells(_ holder: Holder?, now: Int) -> [String] {
+    guard let holder else { return ["(no name)", "-", "-"] }
+    return [
+      holder.displayName + (holder.podUID == nil ? " (starting)" : ""), holder.node ?? "-",
+      Duration.seconds(now - holder.since).age,
+    ]
+  }
+
+  /// A table of the waiting Pods, or an empty string if there are none.
+  static func waitersTable(
+    _ queues: [(key: NamespacedKey, waiters: [Holder])], now: Int, _ style: TextTable.Style
+  ) -> String {
+    let rows = queues.flatMap { key, waiters in
+      waiters.enumerated().map { index, waiter in
+        [key.description, String(index + 1)] + cells(waiter, now: now)
+      }
+    }
+    if rows.isEmpty { return "" }
+    return "\n" + TextTable.text([["KEY", "PLACE", "WAITING POD", "NODE", "SINCE"]] + rows, style)
+  }
+
+  /// Writes the `waiting` array, in queue order.
+  static func writeWaiters(_ waiters: [Holder], to object: inout JSONWriter, now: Int) {
+    object.array("waiting") { list in
+      for waiter in waiters { list.object { write(waiter, to: &$0, now: now) } }
+    }
+  }
+
+  static func write(_ holder: Holder, to object: inout JSONWriter, now: Int) {
+    object.field(holder.isGeneratedName ? "generateName" : "pod", holder.pod)
+    if let podUID = holder.podUID { object.field("uid", podUID) }
+    if let node = holder.node { object.field("node", node) }
+    if let owner = holder.owner { object.field("owner", owner) }
+    object.field("since", WallClock.timestamp(seconds: holder.since))
+    object.field("ageSeconds", max(now - holder.since, 0))
+  }
+}

@@ -1,0 +1,61 @@
+package import Coordination
+package import ServiceKit
+
+/// Selects the keys that `status` shows.
+package enum KeySelector: Sendable {
+  case all
+  /// One key, which is shown even if the store does not have it.
+  case one(NamespacedKey)
+  /// The keys that match a glob pattern, in which `*` matches any text.
+  case pattern(String)
+
+  /// Parses the key argument of `status`. Errors are recorded in `reader`.
+  package static func read(_ text: String?, _ reader: inout OptionReader) -> KeySelector {
+    guard let text else { return .all }
+    if text.utf8.contains(UInt8(ascii: "*")) { return .pattern(text) }
+    if let key = NamespacedKey(parsing: text) { return .one(key) }
+    reader.rejectArgument(
+      "KEY", value: text, allowed: "<namespace>/<key>, or a pattern such as '<namespace>/*'")
+    return .all
+  }
+
+  package func contains(_ key: NamespacedKey) -> Bool {
+    switch self {
+    case .all: true
+    case .one(let selected): key == selected
+    case .pattern(let pattern): Self.matches(Array(key.description.utf8), Array(pattern.utf8))
+    }
+  }
+
+  /// Backtracks only to the last `*`, so that no pattern takes exponential time.
+  private static func matches(_ text: [UInt8], _ pattern: [UInt8]) -> Bool {
+    var (textIndex, patternIndex) = (0, 0)
+    var star: (patternIndex: Int, textIndex: Int)?
+    while textIndex < text.count {
+      if patternIndex < pattern.count, pattern[patternIndex] == UInt8(ascii: "*") {
+        star = (patternIndex, textIndex)
+        patternIndex += 1
+      } else if patternIndex < pattern.count, pattern[patternIndex] == text[textIndex] {
+        patternIndex += 1
+        textIndex += 1
+      } else if let last = star {
+        star = (last.patternIndex, last.textIndex + 1)
+        patternIndex = last.patternIndex + 1
+        textIndex = last.textIndex + 1
+      } else {
+        return false
+      }
+    }
+    return pattern[patternIndex...].allSatisfy { $0 == UInt8(ascii: "*") }
+  }
+}
+
+extension NamespacedKey {
+  /// Parses a command's `<namespace>/<key>` argument. Errors are recorded in `reader`.
+  package static func read(_ text: String?, _ reader: inout OptionReader) -> NamespacedKey? {
+    guard let text else { return nil }
+    let key = NamespacedKey(parsing: text)
+    if key == nil { reader.rejectArgument("KEY", value: text, allowed: "<namespace>/<key>") }
+    return key
+  }
+}

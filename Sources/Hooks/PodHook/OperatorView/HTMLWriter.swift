@@ -1,0 +1,76 @@
+/// Builds HTML. Markup must be a `StaticString`; all run-time text is escaped, which prevents XSS.
+struct HTMLWriter {
+  private(set) var bytes: [UInt8] = []
+
+  /// The default limit for text, in Unicode scalars. An annotation can be as large as 256 KiB.
+  static let textLimit = 200
+
+  init(reserving capacity: Int = 0) { bytes.reserveCapacity(capacity) }
+
+  mutating func markup(_ markup: StaticString) {
+    markup.withUTF8Buffer { bytes.append(contentsOf: $0) }
+  }
+
+  /// Writes escaped text for element content or a quoted attribute, truncated to `limit`.
+  mutating func text(_ text: String, limit: Int = textLimit) {
+    let end = text.unicodeScalars.index(
+      text.startIndex, offsetBy: limit, limitedBy: text.endIndex)
+    escape(text.unicodeScalars[..<(end ?? text.endIndex)])
+    if let end, end < text.endIndex { escape("…".unicodeScalars[...]) }
+  }
+
+  private mutating func escape(_ text: Substring.UnicodeScalarView) {
+    for scalar in text {
+      switch scalar {
+      case "&": markup("&amp;")
+      case "<": markup("&lt;")
+      case ">": markup("&gt;")
+      case "\"": markup("&quot;")
+      case "'": markup("&#39;")
+      // HTML does not allow these control characters, even as references.
+      case "\0"..."\u{8}", "\u{B}"..."\u{1F}", "\u{7F}"..."\u{9F}": markup("\u{FFFD}")
+      default: bytes.append(contentsOf: UTF8.encode(scalar) ?? UTF8.encodedReplacementCharacter)
+      }
+    }
+  }
+
+  mutating func number(_ value: some BinaryInteger) { bytes.append(contentsOf: "\(value)".utf8) }
+
+  /// Writes an element whose content `body` writes. Attributes with a `nil` value are omitted.
+  mutating func element(
+    _ name: StaticString, _ attributes: KeyValuePairs<StaticString, String?> = [:],
+    _ body: (inout HTMLWriter) -> Void
+  ) {
+    open(name, attributes)
+    body(&self)
+    markup("</")
+    markup(name)
+    markup(">")
+  }
+
+  mutating func element(
+    _ name: StaticString, _ attributes: KeyValuePairs<StaticString, String?>,
+    _ content: String
+  ) {
+    element(name, attributes) { $0.text(content) }
+  }
+
+  mutating func element(_ name: StaticString, _ content: String) { element(name, [:], content) }
+
+  /// Writes only a start tag.
+  mutating func open(
+    _ name: StaticString, _ attributes: KeyValuePairs<StaticString, String?> = [:]
+  ) {
+    markup("<")
+    markup(name)
+    for case (let attribute, let value?) in attributes {
+      markup(" ")
+      markup(attribute)
+      markup("=\"")
+      // Never truncate attributes, which may be links.
+      text(value, limit: .max)
+      markup("\"")
+    }
+    markup(">")
+  }
+}

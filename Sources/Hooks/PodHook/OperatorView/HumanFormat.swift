@@ -1,0 +1,32 @@
+/// Formats durations and counts for the operator page.
+enum HumanFormat {
+  /// Formats a duration with at most two units, such as `2 h 5 min`.
+  static func time(_ seconds: Int) -> String {
+    let seconds = max(seconds, 0)
+    switch seconds {
+    case ..<60: return "\(seconds) s"
+    case ..<600: return join(seconds / 60, "min", seconds % 60, "s")
+    case ..<3600: return "\(seconds / 60) min"
+    case ..<86_400: return join(seconds / 3600, "h", seconds / 60 % 60, "min")
+    default: return join(seconds / 86_400, "d", seconds / 3600 % 24, "h")
+    }
+  }
+
+  private static func join(_ first: Int, _ unit: String, _ second: Int, _ other: String) -> String {
+    second == 0 ? "\(first) \(unit)" : "\(first) \(unit) \(second) \(other)"
+  }
+
+  /// Formats a number with thousands separators.
+  static func count(_ number: Int) -> String {
+    var text = ""
+    for (index, digit) in String(number).reversed().enumerated() {
+      if index > 0, index % 3 == 0, digit != "-" { text.append(",") }
+      text.append(digit)
+    }
+    return String(text.reversed())
+  }
+
+  static func count(_ number: Int, _ one: String, _ many: String) -> String {
+    "\(count(number)) \(number == 1 ? one : many)"
+  }
+}

@@ -1,0 +1,54 @@
+import Coordination
+
+/// The data about one lock or semaphore that the operator view shows.
+protocol KeyReport: StatusReport {
+  /// The waiting Pods, in queue order. A long queue is truncated.
+  var waiters: [Holder] { get }
+  var waitingCount: Int { get }
+  var holderCount: Int { get }
+  /// The known holders, each with the time until its lease expires unless it is renewed.
+  ///
+  /// - Parameter permitLifetime: How long a permit lasts after a heartbeat.
+  func leases(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)]
+  var fencingToken: UInt64? { get }
+  func usage(_ history: PermitHistory?, at now: Duration) -> OperatorPage.Usage?
+}
+
+extension LockReport: KeyReport {
+  var waitingCount: Int { waiters.count }
+  var holderCount: Int { snapshot.owner == nil ? 0 : 1 }
+
+  func leases(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)] {
+    snapshot.owner.map { [($0.record.holder, $0.timeLeft)] } ?? []
+  }
+
+  func usage(_ history: PermitHistory?, at now: Duration) -> OperatorPage.Usage? { nil }
+}
+
+extension SemaphoreReport: KeyReport {
+  var holderCount: Int { counts.inFlight }
+  var fencingToken: UInt64? { nil }
+
+  func leases(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)] {
+    permits.map { ($0.holder, permitLifetime - $0.silence) }
+  }
+
+  func usage(_ history: PermitHistory?, at now: Duration) -> OperatorPage.Usage? {
+    OperatorPage.Usage(
+      inUse: counts.inFlight, length: counts.length,
+      history: history?.values(of: key, at: now) ?? [])
+  }
+}
+
+extension KeyReport {
+  /// When the oldest holder acquired, as Unix time in seconds.
+  var since: Int { leases(permitLifetime: .zero).compactMap(\.holder?.since).min() ?? .max }
+
+  /// The display order: keys with waiters first, then by oldest holder, then by name.
+  static func isBefore(_ left: Self, _ right: Self) -> Bool {
+    let (isFirst, isSecond) = (left.waitingCount > 0, right.waitingCount > 0)
+    if isFirst != isSecond { return isFirst }
+    let (one, other) = (left.since, right.since)
+    return one == other ? left.key.description < right.key.description : one < other
+  }
+}

@@ -1,0 +1,48 @@
+import Coordination
+import Core
+import Kubernetes
+import Synchronization
+
+/// A bounded list of the admissions and releases that this replica saw, for the operator view.
+final class RecentEvents: Sendable {
+  private let events = Mutex<[OperatorPage.Event]>([])
+
+  static let capacity = 50
+  /// The maximum bytes kept per field, because annotations can be large.
+  private static let textLimit = 400
+
+  /// Newest first.
+  var all: [OperatorPage.Event] { events.withLock { $0 } }
+
+  /// Adds an event. A repeat for the same Pod and key increments the existing entry's count.
+  func add(_ event: OperatorPage.Event) {
+    var event = event
+    event.pod = String(event.pod.prefix(bytes: Self.textLimit))
+    event.key = String(event.key.prefix(bytes: Self.textLimit))
+    event.reason = event.reason.map { String($0.prefix(bytes: Self.textLimit)) }
+    events.withLock { events in
+      // Controllers retry refused Pods constantly.
+      let same = events.firstIndex {
+        $0.kind == event.kind && $0.pod == event.pod && $0.key == event.key
+      }
+      if let same { event.count += events.remove(at: same).count }
+      events.insert(event, at: 0)
+      if events.count > Self.capacity { events.removeLast() }
+    }
+  }
+
+  /// Adds an event for an admission. `time` is Unix time in seconds.
+  func add(_ verdict: PodAdmission.Verdict, at time: Int) {
+    let kind: OperatorPage.Event.Kind
+    switch verdict.outcome {
+    case .notGuarded, .dryRun: return
+    case .granted, .reinvoked: kind = .admitted
+    case .waiting: kind = .waiting
+    default: kind = .refused
+    }
+    add(
+      OperatorPage.Event(
+        kind: kind, time: time, pod: verdict.pod, key: verdict.key?.description ?? "",
+        reason: verdict.response.refusal?.message))
+  }
+}

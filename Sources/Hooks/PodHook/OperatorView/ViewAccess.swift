@@ -1,0 +1,26 @@
+import Core
+import NIOHTTP1
+import ServiceKit
+
+/// Which clients may access the operator view (`--operator-view`).
+enum ViewAccess: String, CaseIterable, Sendable {
+  /// Connections from inside the Pod, which includes `kubectl port-forward`.
+  case local
+  /// Any client that can reach the port.
+  case all
+  case off
+
+  /// Why the request is forbidden, or `nil` if it is allowed.
+  func refusal(of request: MonitorRequest) -> String? {
+    guard self == .local else { return nil }
+    guard request.isLocal else {
+      return "only kubectl port-forward may see this: --operator-view all allows it to everybody"
+    }
+    // Check the Host header to prevent DNS rebinding attacks.
+    let host = request.headers.first(name: "host").flatMap { HostAndPort.split($0[...])?.host }
+    guard let host, ListenAddress.tcp(host: host, port: 0).isLoopback else {
+      return "open this as http://localhost with the port that is forwarded"
+    }
+    return nil
+  }
+}

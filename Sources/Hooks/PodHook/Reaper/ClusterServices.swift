@@ -1,0 +1,76 @@
+import Coordination
+import Kubernetes
+import Logging
+import NIOPosix
+import ServiceLifecycle
+
+/// The webhook's optional services that use the Kubernetes API.
+struct ClusterServices: Sendable {
+  /// `nil` unless the fence is `auto`.
+  private(set) var fenceDetector: FenceDetector?
+  /// `nil` unless the reaper is enabled and sidecars are native.
+  private(set) var claimCollector: OrphanedClaimCollector?
+  /// Everything that must run. Empty without access to the API server.
+  private(set) var services: [any Service] = []
+
+  /// - Parameters:
+  ///   - claimTime: How long a claim lasts if no sidecar takes it over.
+  ///   - replica: The name of this webhook Pod.
+  init(
+    _ configuration: ClusterConfiguration, identity: HookIdentity, template: SidecarTemplate,
+    claims: any ClaimProvider, claimTime: Duration, store: HookStore, replica: String,
+    time: any MonotonicTime, logger: Logger
+  ) {
+    guard let access = configuration.access else {
+      if let reason = configuration.accessError {
+        logger.warning(
+          "no access to the API server: fence detection and the reaper are disabled",
+          metadata: ["reason": "\(reason)"])
+      }
+      return
+    }
+    let client = KubernetesClient(
+      access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+      readFile: ClusterConfiguration.readFile)
+    if template.isFenceAutomatic {
+      let detector = FenceDetector(time: time, logger: logger) { try await client.version() }
+      fenceDetector = detector
+      services.append(detector)
+    }
+    guard configuration.isReaperEnabled else { return }
+    let metrics = ReaperMetrics()
+    let releaser: any ResourceReleaser =
+      switch store {
+      case .locks(let locks): LockReleaser(store: locks)
+      case .semaphores(let permits, _, _): PermitReleaser(store: permits)
+      }
+    services.append(
+      PodReaper(
+        client: client, identity: identity, releaser: releaser,
+        usurpedLocks: configuration.deletesUsurped ? store.lockStore : nil,
+        election: LeaderElection(
+          store.lockStore, of: identity.name("reaper"), candidate: replica,
+          now: WallClock.now.seconds, time: time, logger: logger),
+        events: PodEvents(
+          client, as: EventReporter(controller: identity.name("webhook"), instance: replica),
+          time: .init(time), wallClock: { Self.eventTime() }, logger: logger),
+        metrics: metrics, time: time, logger: logger))
+    // With an ordinary sidecar, the application may be running before the claim is taken over.
+    guard template.usesNativeSidecar else { return }
+    let label = identity.lockIDLabel
+    let collector = OrphanedClaimCollector(
+      claims, lifetime: claimTime,
+      hasPod: { key, token in
+        try await client.hasPod(
+          PodSelection(namespace: key.namespace, label: "\(label)=\(token.publicID)"))
+      }, metrics: metrics, time: time, logger: logger)
+    claimCollector = collector
+    services.append(collector)
+  }
+
+  /// The current time as a Kubernetes `MicroTime`, which needs exactly six fractional digits.
+  private static func eventTime() -> String {
+    let (seconds, milliseconds) = WallClock.now
+    return WallClock.timestamp(seconds: seconds, milliseconds: milliseconds).dropLast() + "000Z"
+  }
+}

@@ -1,0 +1,90 @@
+import Coordination
+import Logging
+
+/// Elects one webhook replica by means of a lock in the shared store.
+///
+/// The election only avoids duplicate work. Two replicas can briefly both be the leader, so the
+/// leader's work must be idempotent.
+struct LeaderElection: Sendable {
+  private static let ttl = Duration.seconds(15)
+  /// How often the leader renews and the other candidates try to acquire.
+  private static let interval = Duration.seconds(3)
+  private static let storeTimeout = Duration.seconds(2)
+
+  private let store: any LockStore
+  private let key: NamespacedKey
+  private let holder: Holder
+  private let time: any MonotonicTime
+  private let logger: Logger
+
+  /// - Parameters:
+  ///   - name: The name of the election, which all candidates share.
+  ///   - candidate: This replica's display name.
+  ///   - now: Unix time in seconds.
+  init(
+    _ store: any LockStore, of name: String, candidate: String, now: Int, time: any MonotonicTime,
+    logger: Logger
+  ) {
+    self.store = store
+    // Namespaces cannot begin with an underscore, so this cannot collide with a Pod's lock.
+    key = NamespacedKey(namespace: "_reaper", key: name)
+    holder = Holder(pod: candidate, podUID: Token.random().text, since: now)
+    self.time = time
+    self.logger = logger
+  }
+
+  /// Runs `lead` whenever this replica is the leader, and cancels it when leadership is lost. Runs
+  /// until the task is cancelled.
+  func run(_ lead: @escaping @Sendable () async throws -> Void) async throws {
+    while true {
+      if let lease = await acquire() {
+        logger.notice("elected to look after Pods")
+        let token = lease.token
+        defer { store.giveBack(key, token: token, podUID: holder.podUID) }
+        await withTaskGroup(of: Void.self) { group in
+          group.addTask {
+            do {
+              try await lead()
+            } catch {
+              if !Task.isCancelled {
+                logger.warning("looking after Pods failed", metadata: ["reason": "\(error)"])
+              }
+            }
+          }
+          group.addTask { await renewUntilLost(lease) }
+          await group.next()
+          group.cancelAll()
+        }
+      }
+      try Task.checkCancellation()
+      try await time.sleep(for: Self.interval.jittered)
+    }
+  }
+
+  private func acquire() async -> LockLease? {
+    do throws(StoreError) {
+      let result = try await store.acquire(
+        key, as: holder, ttl: Self.ttl, deadline: time.now + Self.storeTimeout)
+      if case .granted(let lease) = result { return lease }
+    } catch {
+      logger.debug("no leader could be elected", metadata: ["reason": "\(error)"])
+    }
+    return nil
+  }
+
+  /// Returns when the lock is lost or could expire before the next renewal.
+  private func renewUntilLost(_ first: LockLease) async {
+    var lease = first
+    while (try? await time.sleep(for: Self.interval)) != nil {
+      do throws(StoreError) {
+        let result = try await store.extend(
+          key, .init(token: lease.token, fencingToken: lease.fencingToken), as: holder,
+          ttl: Self.ttl, deadline: min(time.now + Self.storeTimeout, lease.validUntil))
+        guard case .extended(let next) = result else { return }
+        lease = next
+      } catch {
+        if time.now + Self.interval >= lease.validUntil { return }
+      }
+    }
+  }
+}

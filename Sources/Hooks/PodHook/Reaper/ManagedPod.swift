@@ -1,0 +1,112 @@
+import Coordination
+import JSON
+import Kubernetes
+
+/// The few hundred bytes that the reaper keeps about a Pod with the sidecar.
+struct ManagedPod: Sendable, Hashable {
+  enum Stage: Sendable, Hashable {
+    /// Not bound to a node, so nothing can run.
+    case unscheduled
+    /// On a node, but the sidecar's startup probe is not known to have succeeded.
+    case starting
+    /// The sidecar's startup probe has succeeded, so the application may run.
+    case started
+    /// Rejected by the kubelet. It will never run, but only a claim that no sidecar has taken over
+    /// proves that it never did.
+    case rejected
+    /// All containers have stopped permanently.
+    case stopped
+  }
+
+  let reference: PodReference
+  let key: NamespacedKey
+  /// The public ID of the token that the webhook gave to the sidecar.
+  let claimID: String
+  let stage: Stage
+  /// Whether the application starts only after the sidecar holds the lock.
+  let usesNativeSidecar: Bool
+  /// Whether an application container is running.
+  let runsApplication: Bool
+  /// Increases when the sidecar exits because it lost its lock or permit.
+  let losses: Int
+
+  /// Returns `nil` if the Pod lacks the hook's key annotation or label.
+  init?(_ pod: KubernetesPod, of identity: HookIdentity) throws(JSONError) {
+    guard let key = try pod.annotation(identity.keyAnnotation), !key.isEmpty,
+      let claimID = try pod.label(identity.lockIDLabel)
+    else { return nil }
+    reference = pod.reference
+    self.key = NamespacedKey(namespace: pod.reference.namespace, key: key)
+    self.claimID = claimID
+    usesNativeSidecar = try pod.hasInitContainer(identity.containerName)
+    let sidecar = pod.containers.first { $0.name == identity.containerName }
+    stage =
+      if pod.hasStopped {
+        .stopped
+      } else if usesNativeSidecar, pod.wasRejectedByKubelet {
+        .rejected
+      } else if pod.node == nil {
+        .unscheduled
+      } else if let sidecar, sidecar.isInit, sidecar.isStarted {
+        // Only a native sidecar has the startup probe that makes `isStarted` meaningful.
+        .started
+      } else {
+        .starting
+      }
+    // Exclude the sidecar by name, because it may be an ordinary container.
+    runsApplication = pod.containers.contains {
+      !$0.isInit && !$0.isEphemeral && $0.name != identity.containerName && $0.state == .running
+    }
+    let code = Int(Fence.exitCode)
+    let hasLost = sidecar?.state == .terminated(exitCode: code)
+    losses = (sidecar?.lastExitCode == code ? sidecar?.restarts ?? 0 : 0) + (hasLost ? 1 : 0)
+  }
+
+  /// Whether the Pod must hold its lock now. Only native sidecars give that guarantee.
+  var needsLock: Bool { usesNativeSidecar && runsApplication }
+
+  /// Whether a lock or permit in the store belongs to this Pod.
+  func holds(_ token: Token, _ holder: Holder?) -> Bool {
+    guard let holder else { return false }
+    guard let podUID = holder.podUID else { return token.publicID == claimID }
+    // The record has a UID, so the sidecar has run. A stage that says otherwise is outdated.
+    return podUID == reference.uid && stage != .rejected && stage != .unscheduled
+  }
+}
+
+extension KubernetesPod {
+  /// Whether the kubelet has terminated the Pod and no container can run again.
+  ///
+  /// A terminal phase alone is no proof. The Pod garbage collector sets `Failed` for Pods on
+  /// unreachable nodes (`markFailedAndDeletePodWithCondition` in Kubernetes), where a container may
+  /// have restarted since the last status. However, it leaves the conditions unchanged, whereas the
+  /// kubelet updates them.
+  var hasStopped: Bool {
+    guard phase == .succeeded || phase == .failed, !hasNeverRun else { return false }
+    if let readinessReason, readinessReason != "PodCompleted", readinessReason != "PodFailed" {
+      return false
+    }
+    return containers.allSatisfy { container in
+      switch container.state {
+      case .terminated: true
+      case .running: false
+      case .waiting(let hasRun): !hasRun
+      }
+    }
+  }
+
+  /// Whether the kubelet rejected the Pod before any container ran, as for `OutOfcpu`,
+  /// `NodeAffinity` or `UnexpectedAdmissionError`.
+  ///
+  /// `Failed` is terminal, and such a Pod is not rescheduled
+  /// (https://kubernetes.io/docs/tasks/administer-cluster/topology-manager). Only the kubelet sets
+  /// a reason; the Pod garbage collector does not. However, a restarted kubelet reports the same
+  /// status for running Pods while it terminates them
+  /// (https://github.com/kubernetes/kubernetes/issues/123859). This therefore proves that nothing
+  /// runs only if the claim was never taken over, which `ManagedPod.holds(_:_:)` checks.
+  var wasRejectedByKubelet: Bool {
+    phase == .failed && node != nil && reason?.isEmpty == false && hasNeverRun
+  }
+
+  private var hasNeverRun: Bool { containers.allSatisfy { $0.state == .waiting(hasRun: false) } }
+}

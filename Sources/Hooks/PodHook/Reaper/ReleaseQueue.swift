@@ -1,0 +1,103 @@
+import Coordination
+import Kubernetes
+import Logging
+import Synchronization
+
+/// Releases the locks or permits of stopped Pods in batches per key, and retries while the store is
+/// unavailable.
+final class ReleaseQueue: Sendable {
+  private struct Batch {
+    var pods: [ManagedPod] = []
+    var since: Duration
+  }
+
+  /// The maximum number of pending keys. Further leases are left to expire.
+  private static let capacity = 10_000
+  /// How long to retry before leaving a lease to expire.
+  private static let retryTimeout = Duration.seconds(600)
+  /// How long to collect Pods that stop at about the same time.
+  private static let batchDelay = Duration.milliseconds(250)
+  private static let storeTimeout = Duration.seconds(3)
+  private static let retryInterval = Duration.seconds(1)
+
+  private let releaser: any ResourceReleaser
+  private let isGone: @Sendable (ManagedPod) async throws -> Bool
+  private let time: any MonotonicTime
+  private let logger: Logger
+  private let onDone: @Sendable (_ pod: ManagedPod, _ wasHolding: Bool) -> Void
+  private let pending = Mutex<[NamespacedKey: Batch]>([:])
+  private let wakeup = WakeupSignal()
+
+  /// - Parameters:
+  ///   - isGone: Confirms that an unscheduled Pod was deleted. The watch also reports a deletion
+  ///     when the Pod only loses its label.
+  ///   - onDone: Called for each processed Pod, with whether it still held a lock or permit.
+  init(
+    _ releaser: any ResourceReleaser, isGone: @escaping @Sendable (ManagedPod) async throws -> Bool,
+    time: any MonotonicTime, logger: Logger,
+    onDone: @escaping @Sendable (_ pod: ManagedPod, _ wasHolding: Bool) -> Void
+  ) {
+    self.releaser = releaser
+    self.isGone = isGone
+    self.time = time
+    self.logger = logger
+    self.onDone = onDone
+  }
+
+  func add(_ pod: ManagedPod) {
+    add([pod], of: pod.key, since: time.now)
+    wakeup.signal()
+  }
+
+  private func add(_ pods: [ManagedPod], of key: NamespacedKey, since: Duration) {
+    pending.withLock { pending in
+      guard pending[key] != nil || pending.count < Self.capacity else { return }
+      pending[key, default: Batch(since: since)].pods += pods
+    }
+  }
+
+  /// Runs until the task is cancelled. Pods that are still pending then are left to the next
+  /// leader.
+  func run() async throws {
+    while true {
+      try await wakeup.wait()
+      try await time.sleep(for: Self.batchDelay)
+      if await releaseAll() { continue }
+      try await time.sleep(for: Self.retryInterval)
+      wakeup.signal()
+    }
+  }
+
+  /// - Returns: `false` if a batch must be retried.
+  private func releaseAll() async -> Bool {
+    let batch = pending.withLock { pending in
+      defer { pending = [:] }
+      return pending
+    }
+    let isDone = Mutex(true)
+    await concurrentForEach(Array(batch)) { key, entry in
+      do {
+        var pods: [ManagedPod] = []
+        for pod in entry.pods {
+          if pod.stage != .unscheduled {
+            pods.append(pod)
+          } else if try await self.isGone(pod) {
+            pods.append(pod)
+          }
+        }
+        if pods.isEmpty { return }
+        let held = try await self.releaser.release(
+          key, heldBy: pods, deadline: self.time.now + Self.storeTimeout)
+        for pod in pods { self.onDone(pod, held.contains(pod)) }
+      } catch {
+        self.logger.warning(
+          "what a stopped Pod held could not be freed",
+          metadata: ["key": "\(key)", "reason": "\(error)"])
+        guard self.time.now - entry.since < Self.retryTimeout else { return }
+        self.add(entry.pods, of: key, since: entry.since)
+        isDone.withLock { $0 = false }
+      }
+    }
+    return isDone.withLock { $0 }
+  }
+}

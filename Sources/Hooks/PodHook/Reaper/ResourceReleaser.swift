@@ -1,0 +1,60 @@
+import Coordination
+import Kubernetes
+
+/// Releases the locks or permits of Pods that are known to have stopped.
+protocol ResourceReleaser: Sendable {
+  var resource: ResourceKind { get }
+
+  /// Releases what `pods` hold under `key`, and never what another Pod holds.
+  ///
+  /// - Returns: The Pods that still held a lock or permit.
+  func release(
+    _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
+  ) async throws(StoreError) -> [ManagedPod]
+}
+
+/// Releases the lock of a stopped Pod.
+struct LockReleaser: ResourceReleaser {
+  let store: any LockStore
+
+  var resource: ResourceKind { .lock }
+
+  func release(
+    _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
+  ) async throws(StoreError) -> [ManagedPod] {
+    let owner = try await store.inspect(key, podUID: nil, deadline: deadline).owner
+    guard let record = owner?.record,
+      let pod = pods.first(where: { $0.holds(record.token, record.holder) })
+    else { return [] }
+    // This does nothing if any Pod has taken over the claim since it was read.
+    let isReleased = try await store.release(
+      key, token: record.token, podUID: record.holder?.podUID, deadline: deadline)
+    return isReleased ? [pod] : []
+  }
+}
+
+/// Releases the permits of stopped Pods.
+struct PermitReleaser: ResourceReleaser {
+  let store: any SemaphoreStore
+
+  var resource: ResourceKind { .permit }
+
+  func release(
+    _ key: NamespacedKey, heldBy pods: [ManagedPod], deadline: Duration
+  ) async throws(StoreError) -> [ManagedPod] {
+    guard try await store.counts(key, deadline: deadline).inFlight > 0 else { return [] }
+    let byUID = Dictionary(pods.map { ($0.reference.uid, $0) }) { $1 }
+    let byClaim = Dictionary(pods.map { ($0.claimID, $0) }) { $1 }
+    var released: [ManagedPod] = []
+    for permit in try await store.permits(key, deadline: deadline) {
+      guard let holder = permit.holder,
+        let pod = holder.podUID.map({ byUID[$0] }) ?? byClaim[permit.token.publicID],
+        pod.holds(permit.token, holder)
+      else { continue }
+      let isReleased = try await store.release(
+        key, token: permit.token, podUID: holder.podUID, deadline: deadline)
+      if isReleased { released.append(pod) }
+    }
+    return released
+  }
+}

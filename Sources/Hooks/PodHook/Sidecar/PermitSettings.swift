@@ -1,0 +1,17 @@
+/// The semaphore parameters that the webhook passes to a `PermitSidecar`.
+package struct PermitSettings: Sendable, Hashable {
+  /// The number of permits according to this Pod's annotation.
+  var length: Int
+  /// The TTL of the lock that protects the permit queue, in case its holder crashes.
+  var lockTime: Duration
+  var heartbeatInterval: Duration
+
+  /// - Parameter jitter: From -1 to 1, for up to 10 % of the interval. It spreads the heartbeats of
+  ///   sidecars that started together.
+  func nextHeartbeat(after now: Duration, jitter: Double) -> Duration {
+    now + heartbeatInterval + heartbeatInterval * (jitter / 10)
+  }
+
+  /// When to retry a failed heartbeat.
+  func nextAttempt(after now: Duration) -> Duration { now + heartbeatInterval / 10 }
+}

@@ -1,0 +1,304 @@
+package import Coordination
+import CoreMetrics
+package import Logging
+package import ServiceKit
+
+/// Holds one Pod's semaphore permit: takes over the webhook's claim, sends heartbeats and releases
+/// the permit on shutdown.
+///
+/// Unlike ``LockSidecar``, it fails open. The application keeps running while the store is
+/// unavailable, and is stopped only if the store reports that the permit was reclaimed and that no
+/// other is free.
+///
+/// ```
+///           claim expired          acquired            reclaimed
+///  claiming ─────────────▶ waiting ────────▶ holding ─────────────▶ reacquiring
+///      │                                      ▲ │  ▲  a permit is free  │  │ none is free
+///      └─────────── claim taken over ─────────┘ │  └────────────────────┘  ▼
+///                                       SIGTERM ▼                restart-all: exit 42
+///                                            released
+/// ```
+package final class PermitSidecar: PodSidecar {
+  /// How often to poll while no permit is free.
+  private static let pollInterval = Duration.seconds(1)
+
+  private let runtime: SidecarRuntime
+  private let settings: PermitSettings
+  private let semaphore: Semaphore
+  private let metrics = PermitMetrics()
+  /// Returns Unix time in seconds.
+  private let wallClock: @Sendable () -> Int
+
+  var status: SidecarStatus { runtime.status }
+  private var store: any SemaphoreStore { semaphore.store }
+  private var configuration: SidecarConfiguration { runtime.configuration }
+  private var key: NamespacedKey { configuration.key }
+  private var marker: (any StartMarker)? { runtime.effects.marker }
+  private var time: any MonotonicTime { runtime.time }
+  private var logger: Logger { runtime.logger }
+
+  package init(
+    configuration: SidecarConfiguration, settings: PermitSettings, semaphore: Semaphore,
+    time: any MonotonicTime = SystemTime(),
+    wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds },
+    effects: SidecarEffects, logger: Logger
+  ) {
+    let (key, store) = (configuration.key, semaphore.store)
+    let waitQueue = SidecarRuntime.WaitQueue(
+      watch: { await store.watchLine(key, $0, onTurn: $1) },
+      leave: { try await store.leaveLine(key, $0, deadline: $1) })
+    runtime = SidecarRuntime(
+      .permit, configuration: configuration, waitQueue: waitQueue, time: time, effects: effects,
+      logger: logger)
+    self.settings = settings
+    self.semaphore = semaphore
+    self.wallClock = wallClock
+  }
+
+  package func run() async throws {
+    try await runtime.runUntilShutdown { try await self.hold() }
+    let token = status.lease(at: time.now) == nil ? nil : status.lastToken
+    await runtime.release { try await release(token, deadline: $0) }
+    // The kubelet stops a native sidecar after the application, so the next sidecar must wait for
+    // a permit even if the release failed.
+    if configuration.usesNativeSidecar, !Task.isCancelled { marker?.erase() }
+  }
+
+  package func routes(
+    registry: PrometheusRegistry, wallClock: @escaping @Sendable () -> (seconds: Int, ms: Int)
+  ) -> MonitorRoutes {
+    runtime.routes(registry: registry, wallClock: wallClock)
+  }
+
+  /// Exits without triggering the fence. The restarted sidecar resumes the permit.
+  package func abort(_ service: String, _ error: any Error) {
+    logger.critical("service stopped", metadata: ["part": "\(service)", "reason": "\(error)"])
+    runtime.effects.exit(1)
+  }
+
+  // MARK: - Holding
+
+  /// Acquires a permit and sends heartbeats, and starts over after a loss. Ends only by throwing.
+  private func hold() async throws {
+    // An ordinary sidecar container starts together with the application.
+    var isApplicationRunning = !configuration.usesNativeSidecar
+    if marker?.read() != nil {
+      // An earlier sidecar let the application start. Assume that its permit is still held.
+      isApplicationRunning = true
+      runtime.restarts.increment()
+      runtime.held.record(1)
+      status.hold(nil, .init())
+      status.openGate()
+    }
+    var holder = configuration.holder
+    holder.claimID = configuration.token.publicID
+    var resumed = try await resume(isApplicationRunning: isApplicationRunning, &holder)
+    while true {
+      let token =
+        if let resumed { resumed } else {
+          try await acquire(isApplicationRunning: isApplicationRunning, &holder)
+        }
+      resumed = nil
+      try Task.checkCancellation()
+      if configuration.usesNativeSidecar, !status.isGateOpen {
+        runtime.openGate(giveUpAt: time.now)
+      }
+      isApplicationRunning = true
+      runtime.effects.didStart()
+      let overLength = try await sendHeartbeatsUntilLost(token, holder)
+      metrics.lost.increment()
+      logger.warning(
+        "permit was reclaimed", metadata: ["overLengthSeconds": "\(overLength.inSeconds)"])
+    }
+  }
+
+  /// Takes over the webhook's claim, or the permit that an earlier sidecar of this Pod acquired.
+  ///
+  /// - Returns: `nil` if the Pod has neither.
+  private func resume(isApplicationRunning: Bool, _ holder: inout Holder) async throws -> Token? {
+    let claim = try await runtime.retrier.retry("permit could not be read") {
+      try await store.permit(key, token: configuration.token, deadline: $0)
+    }
+    if let recorded = claim?.holder {
+      holder.since = recorded.since
+      holder.owner = recorded.owner
+    }
+    if try await takeOver(configuration.token, holder) { return configuration.token }
+    guard isApplicationRunning else { return nil }
+    let permits = try await runtime.retrier.retry("permits could not be read") {
+      try await store.permits(key, deadline: $0)
+    }
+    if let own = permits.first(where: isOwn), try await takeOver(own.token, own.holder ?? holder) {
+      return own.token
+    }
+    metrics.lost.increment()
+    return nil
+  }
+
+  /// Whether this sidecar, or an earlier one of this Pod, acquired the permit.
+  private func isOwn(_ permit: Permit) -> Bool {
+    permit.holder?.podUID == configuration.podUID
+      && permit.holder?.claimID == configuration.token.publicID
+  }
+
+  /// Binds a permit to this Pod with a heartbeat. Returns `false` if the permit is lost.
+  private func takeOver(_ token: Token, _ holder: Holder) async throws -> Bool {
+    var sentAt = time.now
+    let result = try await runtime.retrier.retry("permit could not be taken over") { deadline in
+      sentAt = time.now
+      return try await store.heartbeat(key, token: token, as: holder, deadline: deadline)
+    }
+    guard result == .alive else { return false }
+    didAcquire(token, sentAt: sentAt, "permit taken over")
+    return true
+  }
+
+  private func didAcquire(_ token: Token, sentAt: Duration, _ message: Logger.Message) {
+    runtime.recordAcquisition()
+    status.hold(token, .init(validUntil: sentAt + store.staleAfter))
+    logger.notice(message)
+  }
+
+  /// - Returns: How long another Pod has had the reclaimed permit.
+  private func sendHeartbeatsUntilLost(_ token: Token, _ holder: Holder) async throws -> Duration {
+    var next = settings.nextHeartbeat(after: time.now, jitter: .random(in: -1...1))
+    while true {
+      try await time.sleep(until: next)
+      let now = time.now
+      do throws(StoreError) {
+        let result = try await store.heartbeat(
+          key, token: token, as: holder, deadline: now + StoreRetrier.attemptTimeout)
+        if case .lost(let overLength) = result { return overLength }
+        metrics.heartbeats.increment()
+        status.hold(token, .init(validUntil: now + store.staleAfter))
+        next = settings.nextHeartbeat(after: now, jitter: .random(in: -1...1))
+      } catch {
+        try Task.checkCancellation()
+        metrics.failedHeartbeats.increment()
+        logger.warning("heartbeat failed", metadata: ["reason": "\(error)"])
+        next = settings.nextAttempt(after: time.now)
+      }
+    }
+  }
+
+  /// Reports that the permit is lost and none is free. With the `restart-all` fence, exits.
+  private func handleLoss(_ counts: SemaphoreCounts) throws {
+    runtime.recordNotHeld()
+    logger.error(
+      "permit lost, and none is free",
+      metadata: ["inFlight": "\(counts.inFlight)", "length": "\(length(counts))"])
+    runtime.effects.setTerminationMessage("permit of \(key) lost, and none is free")
+    guard configuration.exitRestartsPod else { return }
+    marker?.erase()
+    try runtime.fence()
+  }
+
+  // MARK: - Acquiring
+
+  /// Acquires a new permit, and waits if none is free.
+  private func acquire(isApplicationRunning: Bool, _ holder: inout Holder) async throws -> Token {
+    holder.since = wallClock()
+    defer { holder.since = wallClock() }
+    if isApplicationRunning { return try await reacquire(holder) }
+    return try await runtime.waitInQueue { [holder] in try await poll(&$0, holder) }
+  }
+
+  /// Replaces the lost permit of a running application, or triggers the fence if none is free.
+  ///
+  /// Bypasses the wait queue, because the application is still using the capacity.
+  private func reacquire(_ holder: Holder) async throws -> Token {
+    var isLost = false
+    var countedUntil = time.now
+    while true {
+      let sentAt = time.now
+      if isLost { metrics.overLength.increment(by: (sentAt - countedUntil).inSeconds) }
+      countedUntil = sentAt
+      let counts = try await runtime.retrier.retry("semaphore could not be read") {
+        try await store.counts(key, deadline: $0)
+      }
+      let result = try await tryAcquire(counts, ahead: 0, holder, sentAt: sentAt)
+      if let token = result.token { return token }
+      if !isLost { try handleLoss(result.counts) }
+      isLost = true
+      try await time.sleep(for: Self.pollInterval.jittered)
+    }
+  }
+
+  private func poll(
+    _ waiter: inout Waiter, _ holder: Holder
+  ) async throws -> SidecarRuntime.PollResult<Token> {
+    let sentAt = time.now
+    let (position, counts) = try await runtime.retrier.retry("semaphore could not be read") {
+      try await store.joinLine(key, waiter, as: holder, deadline: $0)
+    }
+    waiter.arrival = position.arrival
+    // Limit the retries, because the position in the wait queue becomes outdated.
+    let result = try await tryAcquire(
+      counts, ahead: position.ahead, holder, sentAt: sentAt,
+      until: time.now + StoreRetrier.attemptTimeout)
+    if let token = result.token {
+      await runtime.leaveWaitQueue(deadline: time.now + StoreRetrier.attemptTimeout)
+      return .acquired(token)
+    }
+    let (inFlight, total) = (result.counts.inFlight, length(result.counts))
+    runtime.reportWaiting(
+      "of \(key): \(inFlight) of \(total) in flight", ahead: position.ahead,
+      metadata: ["inFlight": "\(inFlight)", "length": "\(total)"])
+    return .queued(retryAfter: Self.pollInterval, isNearFront: position.ahead <= 1)
+  }
+
+  /// Tries to acquire a permit, but only if `counts` shows that one may be free.
+  ///
+  /// Without that check, every waiter would contend for the lock on the permit queue and delay the
+  /// Pods that are running without a permit.
+  ///
+  /// - Parameter limit: When to stop retrying an unavailable store; `nil` retries forever.
+  private func tryAcquire(
+    _ counts: SemaphoreCounts, ahead: Int, _ holder: Holder, sentAt: Duration,
+    until limit: Duration? = nil
+  ) async throws -> (token: Token?, counts: SemaphoreCounts) {
+    let free = max(counts.queue, length(counts) - (counts.inFlight - counts.stale))
+    guard free > ahead else { return (nil, counts) }
+    let result = try await runtime.retrier.retry("permit could not be requested", until: limit) {
+      try await semaphore.take(
+        key, length: length(counts), lockTime: settings.lockTime, as: holder,
+        lifetime: store.staleAfter, ahead: ahead, deadline: $0)
+    }
+    switch result {
+    case .granted(let token):
+      didAcquire(token, sentAt: sentAt, "permit taken")
+      return (token, counts)
+    case .exhausted(let current): return (nil, current)
+    case nil: return (nil, counts)
+    }
+  }
+
+  /// The number of permits. The stored value wins, so that a Pod from an older template does not
+  /// undo a change by a newer Pod or by an operator.
+  private func length(_ counts: SemaphoreCounts) -> Int { counts.length ?? settings.length }
+
+  // MARK: - Releasing
+
+  /// - Parameter token: The held permit. If `nil`, releases the webhook's claim, or else the permit
+  ///   that an earlier sidecar of this Pod acquired.
+  private func release(_ token: Token?, deadline: Duration) async throws(StoreError) -> Bool {
+    let podUID = configuration.podUID
+    let isReleased = try await store.release(
+      key, token: token ?? configuration.token, podUID: podUID, deadline: deadline)
+    let mayHoldAnother = token == nil && (marker?.read() != nil || !configuration.usesNativeSidecar)
+    guard !isReleased, mayHoldAnother else { return isReleased }
+    let permits = try await store.permits(key, deadline: deadline)
+    guard let own = permits.first(where: isOwn) else { return false }
+    return try await store.release(key, token: own.token, podUID: podUID, deadline: deadline)
+  }
+}
+
+/// The metrics that only the permit sidecar has.
+private struct PermitMetrics: Sendable {
+  let heartbeats = Counter(label: "permit_heartbeats_total")
+  let failedHeartbeats = Counter(label: "permit_heartbeat_failures_total")
+  let lost = Counter(label: "permit_lost_total")
+  /// Seconds that the application ran without a permit after the sidecar learned of the loss. The
+  /// webhook's metric covers the time before that.
+  let overLength = FloatingPointCounter(label: "permit_over_length_seconds_total")
+}

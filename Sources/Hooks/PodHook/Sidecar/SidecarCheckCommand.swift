@@ -1,0 +1,28 @@
+package import ArgumentParser
+import ServiceKit
+
+/// The `sidecar check` command: the exec probe for Pods with `hostNetwork`.
+package struct SidecarCheckCommand: AsyncParsableCommand {
+  package static let configuration = CommandConfiguration(
+    commandName: "check",
+    abstract: "Requests a probe path of a running sidecar and exits with 0 on status 200.",
+    helpNames: [.short, .long])
+
+  @Option(help: "The sidecar's probe address: host:port or unix:@name.")
+  var probeAddress: String
+
+  @Option(help: "For example /startupz/<id>.")
+  var path: String
+
+  package init() {}
+
+  package func run() async throws {
+    var reader = OptionReader()
+    let address = reader.address(
+      "probe-address", flag: probeAddress, default: .tcp(host: "127.0.0.1", port: 0))
+    try reader.finish()
+    let (status, body) = try await ProbeClient(address: address, path: path).fetch()
+    print("\(status) \(body)")
+    if status != 200 { throw ExitWithCode(1) }
+  }
+}

@@ -1,0 +1,245 @@
+import Coordination
+import CoreMetrics
+import JSON
+import Logging
+import NIOHTTP1
+import ServiceKit
+import ServiceLifecycle
+
+/// The behavior that `LockSidecar` and `PermitSidecar` share: shutdown, probes, polling in the wait
+/// queue, release and fencing.
+struct SidecarRuntime: Sendable {
+  /// The store's operations on the wait queue of the sidecar's key.
+  struct WaitQueue: Sendable {
+    /// Calls `onTurn` whenever the waiter should poll again. Runs until cancelled.
+    let watch: @Sendable (Waiter, _ onTurn: @escaping @Sendable () -> Void) async -> Void
+    let leave: @Sendable (Waiter, _ deadline: Duration) async throws -> Void
+  }
+
+  /// The result of one attempt to acquire from the wait queue.
+  enum PollResult<Value> {
+    case acquired(Value)
+    case queued(retryAfter: Duration, isNearFront: Bool)
+  }
+
+  let configuration: SidecarConfiguration
+  let time: any MonotonicTime
+  let effects: SidecarEffects
+  let logger: Logger
+  let retrier: StoreRetrier
+  let status = SidecarStatus()
+  /// Counts sidecar restarts that found the application already running.
+  let restarts: Counter
+  /// 1 while the Pod holds its lock or permit, otherwise 0.
+  let held: Gauge
+
+  private let resource: ResourceKind
+  private let waitQueue: WaitQueue
+  private let acquisitions: Counter
+  private let releases: Counter
+
+  init(
+    _ resource: ResourceKind, configuration: SidecarConfiguration, waitQueue: WaitQueue,
+    time: any MonotonicTime, effects: SidecarEffects, logger: Logger
+  ) {
+    var logger = logger
+    logger[metadataKey: "key"] = "\(configuration.key)"
+    logger[metadataKey: "pod"] = "\(configuration.holder.pod)"
+    self.resource = resource
+    self.configuration = configuration
+    self.waitQueue = waitQueue
+    self.time = time
+    self.effects = effects
+    self.logger = logger
+    retrier = StoreRetrier(time: time, logger: logger)
+    restarts = Counter(label: "\(resource)_sidecar_crashes_total")
+    held = Gauge(label: "\(resource)_held")
+    acquisitions = Counter(label: "\(resource)_acquired_total")
+    releases = Counter(label: "\(resource)_released_total")
+  }
+
+  // MARK: - Holding
+
+  /// Runs `body` until it throws, or until the shutdown delay has passed after graceful shutdown.
+  func runUntilShutdown(_ body: @escaping @Sendable () async throws -> Void) async throws {
+    held.record(0)
+    do {
+      try await withThrowingTaskGroup(of: Void.self) { group in
+        group.addTask { try await body() }
+        group.addTask {
+          try await gracefulShutdown()
+          try await time.sleep(for: configuration.shutdownDelay)
+        }
+        defer { group.cancelAll() }
+        try await group.next()
+      }
+    } catch is CancellationError {}
+  }
+
+  /// Updates the metrics and clears the termination message that was set while waiting.
+  func recordAcquisition() {
+    acquisitions.increment()
+    held.record(1)
+    if status.waitReason != nil { effects.setTerminationMessage("") }
+  }
+
+  /// Makes the probes and the metrics report that nothing is held.
+  func recordNotHeld() {
+    status.clear()
+    held.record(0)
+  }
+
+  /// Lets the startup probe succeed, so that the kubelet starts the application.
+  func openGate(giveUpAt: Duration) {
+    // Written first, so that a restarted sidecar knows that the application may be running.
+    effects.marker?.write(giveUpAt: giveUpAt)
+    status.openGate()
+    logger.notice("gate opened")
+  }
+
+  /// Exits with the code that makes the kubelet restart every container of the Pod.
+  func fence() throws -> Never {
+    // A graceful shutdown would wait for open connections.
+    effects.exit(Fence.exitCode)
+    throw ExitWithCode(Fence.exitCode)
+  }
+
+  /// Leaves the wait queue and calls `attempt` until the store responds or the grace period ends.
+  ///
+  /// Do not call this from a cancelled task, which cannot reach the store.
+  ///
+  /// - Parameter attempt: Releases the lock or permit. Returns `false` if it was not held.
+  /// - Returns: Whether the store responded.
+  @discardableResult
+  func release(_ attempt: (_ deadline: Duration) async throws -> Bool) async -> Bool {
+    let wasHeld = status.lease(at: time.now) != nil
+    recordNotHeld()
+    let end = time.now + configuration.releaseTimeout
+    if status.waitReason != nil {
+      await leaveWaitQueue(deadline: min(time.now + StoreRetrier.attemptTimeout, end))
+    }
+    while time.now < end, !Task.isCancelled {
+      do {
+        if try await attempt(min(time.now + StoreRetrier.attemptTimeout, end)) {
+          releases.increment()
+          logger.notice("\(resource) released")
+        } else if wasHeld {
+          logger.notice("\(resource) was gone before it was released")
+        }
+        return true
+      } catch {
+        logger.warning("\(resource) could not be released", metadata: ["reason": "\(error)"])
+      }
+      guard (try? await time.sleep(for: .milliseconds(100))) != nil else { break }
+    }
+    return false
+  }
+
+  // MARK: - Wait queue
+
+  /// Calls `poll` until it acquires the lock or permit.
+  ///
+  /// Only waiters near the front subscribe to notifications, because each subscription needs a
+  /// connection. The others rely on polling.
+  func waitInQueue<Value: Sendable>(
+    _ poll: (inout Waiter) async throws -> PollResult<Value>
+  ) async throws -> Value {
+    var waiter = Waiter(id: configuration.token.publicID)
+    polling: while true {
+      switch try await poll(&waiter) {
+      case .acquired(let value): return value
+      case .queued(_, isNearFront: true): break polling
+      case .queued(let delay, _): try await time.sleep(for: delay.jittered)
+      }
+    }
+    let wakeup = WakeupSignal()
+    return try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      group.addTask { [waiter] in await waitQueue.watch(waiter) { wakeup.signal() } }
+      while true {
+        wakeup.reset()
+        switch try await poll(&waiter) {
+        case .acquired(let value): return value
+        case .queued(let delay, _): try await wakeup.wait(timeout: delay.jittered, time: time)
+        }
+      }
+    }
+  }
+
+  /// Publishes why the sidecar is waiting, to the startup probe and the termination message.
+  /// Logs only when the reason changes.
+  func reportWaiting(_ detail: String, ahead: Int, metadata: Logger.Metadata) {
+    let reason =
+      "\(waitingMessage) \(detail)" + (ahead > 0 ? ", \(ahead) ahead in the wait queue" : "")
+    guard status.setWaitReason(reason) else { return }
+    effects.setTerminationMessage(reason)
+    logger.notice("\(waitingMessage)", metadata: metadata.merging(["ahead": "\(ahead)"]) { $1 })
+  }
+
+  /// Removes this sidecar from the wait queue, so that the next waiter need not wait for the entry
+  /// to expire.
+  func leaveWaitQueue(deadline: Duration) async {
+    do {
+      try await waitQueue.leave(Waiter(id: configuration.token.publicID), deadline)
+    } catch {
+      logger.info("could not leave the wait queue", metadata: ["reason": "\(error)"])
+    }
+  }
+
+  private var waitingMessage: String {
+    resource == .lock ? "waiting for the lock" : "waiting for a permit"
+  }
+
+  // MARK: - Routes
+
+  /// The startup probe, the liveness probe, `/lock` and `/metrics`.
+  ///
+  /// Probe paths contain the token's public ID, so that the sidecar never responds to a probe that
+  /// was meant for another Pod at the same address.
+  func routes(
+    registry: PrometheusRegistry, wallClock: @escaping @Sendable () -> (seconds: Int, ms: Int)
+  ) -> MonitorRoutes {
+    let id = configuration.token.publicID
+    var routes = MonitorRoutes()
+    routes.add("/startupz/\(id)") { _ in
+      guard status.lease(at: time.now) != nil else {
+        return Self.unavailable(status.waitReason ?? waitingMessage)
+      }
+      return status.isGateOpen
+        ? .text("open") : Self.unavailable("the \(resource) is held, the gate opens soon")
+    }
+    routes.add("/held/\(id)") { _ in
+      status.lease(at: time.now) != nil
+        ? .text("held") : Self.unavailable("the \(resource) is not held")
+    }
+    routes.add("/lock") { _ in .json(statusJSON(wallClock: wallClock())) }
+    routes.addMetrics(registry, readiness: nil)
+    return routes
+  }
+
+  private static func unavailable(_ reason: String) -> MonitorResponse {
+    .text(reason, status: .serviceUnavailable)
+  }
+
+  /// The body of `GET /lock`.
+  private func statusJSON(wallClock: (seconds: Int, ms: Int)) -> [UInt8] {
+    let now = time.now
+    let lease = status.lease(at: now)
+    var writer = JSONWriter(reserving: 128)
+    writer.object { lock in
+      lock.field("key", configuration.key.description)
+      lock.field("held", lease != nil)
+      lock.key("fencingToken")
+      if let fencingToken = lease?.fencingToken { lock.integer(fencingToken) } else { lock.null() }
+      lock.key("expiresAt")
+      if let validUntil = lease?.validUntil {
+        let expiry =
+          wallClock.seconds * 1000 + wallClock.ms + Int((validUntil - now).inMilliseconds)
+        lock.string(WallClock.timestamp(seconds: expiry / 1000, milliseconds: expiry % 1000))
+      } else {
+        lock.null()
+      }
+    }
+    return writer.bytes
+  }
+}

@@ -1,0 +1,66 @@
+package import Logging
+import Metrics
+package import OTLP
+package import ServiceKit
+
+/// The logger, metrics registry and tracer of a hook process.
+package struct Telemetry: Sendable {
+  package let logger: Logger
+  package let registry: PrometheusRegistry
+  let tracer: OTLPTracer
+  /// `nil` unless an OTLP endpoint is configured.
+  let exporter: OTLPExporter?
+
+  /// Bootstraps process-wide logging and metrics. Call it once, before anything logs.
+  ///
+  /// - Parameters:
+  ///   - component: The program's name in its metrics.
+  ///   - traces: If `nil`, incoming trace IDs are logged but no spans are recorded.
+  package init(
+    bootstrap level: Logger.Level, label: String, component: String? = nil,
+    traces: OTLPConfiguration? = nil
+  ) {
+    JSONLogHandler.bootstrap(level: level, metadataProvider: .traceContext)
+    registry = PrometheusRegistry(component: component)
+    for (name, help) in Self.helpTexts.merging(ReaperMetrics.helpTexts, uniquingKeysWith: { $1 }) {
+      registry.describe(name, help: help)
+    }
+    MetricsSystem.bootstrap(registry)
+    let logger = Logger(label: label)
+    self.logger = logger
+    exporter = traces.map { OTLPExporter($0, logger: logger) }
+    tracer = OTLPTracer(exporter: exporter)
+  }
+
+  private static let helpTexts = [
+    "admissions_total": "Admission decisions, by outcome.",
+    "admission_duration_seconds": "Time from the request to the decision, by outcome.",
+    "admission_malformed_requests_total": "Requests that were not a valid AdmissionReview.",
+    "lock_store_errors_total": "Failed commands, by store server.",
+    "lock_store_duration_seconds": "Command latency, by store server.",
+    "lock_held": "1 while this Pod holds its lock.",
+    "lock_acquired_total": "Locks taken over or acquired.",
+    "lock_renewed_total": "Renewals that succeeded.",
+    "lock_renewal_failures_total": "Renewals that failed with a store error.",
+    "lock_released_total": "Locks released.",
+    "lock_lost_total": "Locks lost, by reason.",
+    "lock_sidecar_crashes_total": "Sidecar restarts while the application was running.",
+    "lock_lease_left_seconds": "Time left on the lease when it was renewed.",
+    "at_least_semaphore_queue": "Free permits of a semaphore.",
+    "at_least_semaphore_inflight": "Permits of a semaphore that Pods hold.",
+    "at_least_semaphore_length": "The most recently set number of permits.",
+    "at_least_semaphore_reclaimed_total": "Permits reclaimed after missed heartbeats.",
+    "at_least_semaphore_lost_total": "Holders that sent a heartbeat for a reclaimed permit.",
+    "at_least_semaphore_over_length_seconds_total":
+      "Time that a holder kept running after its permit was reclaimed and reissued.",
+    "permit_held": "1 while this Pod holds its permit.",
+    "permit_acquired_total": "Permits taken over or acquired.",
+    "permit_heartbeats_total": "Heartbeats that succeeded.",
+    "permit_heartbeat_failures_total": "Heartbeats that failed with a store error.",
+    "permit_lost_total": "Permits lost because they were reclaimed.",
+    "permit_over_length_seconds_total":
+      "Time that the application ran without a permit after the loss was detected.",
+    "permit_released_total": "Permits released.",
+    "permit_sidecar_crashes_total": "Sidecar restarts while the application was running.",
+  ]
+}

@@ -1,0 +1,97 @@
+import Coordination
+import Core
+import Kubernetes
+import Logging
+import ServiceLifecycle
+import Testing
+
+@testable import PodHook
+
+@Suite("Reaper: one replica", .timeLimit(.minutes(2)))
+struct LeaderElectionTests {
+  private let time = ManualTime()
+  private let store: ScriptedStore
+  private let leading = Observed<[String]>([])
+  private let logger = Logger(label: "test") { _ in SwiftLogNoOpLogHandler() }
+
+  init() { store = ScriptedStore(time: time) }
+
+  private func run(_ name: String) async throws {
+    let election = LeaderElection(
+      store, of: "hook", candidate: name, now: 0, time: time, logger: logger)
+    let (leading, time) = (leading, time)
+    try await election.run {
+      leading.update { $0.append(name) }
+      defer { leading.update { $0.removeAll { $0 == name } } }
+      try await time.sleep(for: .seconds(1_000_000))
+    }
+  }
+
+  @Test("When the one that leads goes, the next one takes over")
+  func successor() async throws {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      try await withThrowingTaskGroup(of: Void.self) { first in
+        first.addTask { try await self.run("a") }
+        _ = try await leading.first { $0 == ["a"] ? true : nil }
+        group.addTask { try? await self.run("b") }
+        // The leader's work and its renewals, and the one that waits.
+        await time.settle(3)
+        for _ in 0..<20 {
+          time.advance(by: .seconds(1))
+          await time.settle(3)
+        }
+        #expect(leading.current == ["a"])
+        first.cancelAll()
+      }
+      while leading.current != ["b"] {
+        await time.settle()
+        time.advance(by: .seconds(1))
+        await Task.yield()
+      }
+    }
+  }
+
+  @Test("Who cannot renew stops before another can begin")
+  func cutOff() async throws {
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      group.addTask { try? await self.run("a") }
+      _ = try await leading.first { $0 == ["a"] ? true : nil }
+      await time.settle(2)
+      let start = time.now
+      store.script.fail([.extend, .acquire])
+      for _ in 0..<3 {
+        time.advance(by: .seconds(3))
+        await time.settle(2)
+      }
+      #expect(leading.current == ["a"])
+      time.advance(by: .seconds(3))
+      _ = try await leading.first { $0.isEmpty ? true : nil }
+      // Its lock lives for 15 s.
+      #expect(time.now - start < .seconds(15))
+    }
+  }
+
+  @Test("The fence follows the API server's version, and protects while none is known")
+  func fences() async throws {
+    let versions = Observed<[Int?]>([nil, 35, 36, nil])
+    let fence = FenceDetector(time: time, logger: logger) {
+      let minor = versions.update { $0.removeFirst() }
+      guard let minor else { throw CancellationError() }
+      return KubernetesVersion(major: 1, minor: minor)
+    }
+    var seen = [fence.current]
+    for _ in 0..<4 {
+      await fence.refresh()
+      seen.append(fence.current)
+    }
+    #expect(seen == [.restartAll, .restartAll, .liveness, .restartAll, .restartAll])
+    let admission = PodAdmission(
+      identity: .exactlyOne(variant: nil),
+      template: SidecarTemplate(image: "hook:1", fence: .liveness, probePort: 1),
+      claims: LockClaimProvider(store: store, claimTime: nil, wallClock: { 0 }), fence: fence,
+      wallClock: { 0 })
+    #expect(admission.currentTemplate.fence == .restartAll)
+  }
+}

@@ -1,0 +1,105 @@
+import Coordination
+import Core
+import CoreMetrics
+import Logging
+import ServiceLifecycle
+import Testing
+
+@testable import PodHook
+
+@Suite("Reaper: claims without a Pod", .timeLimit(.minutes(2)))
+struct OrphanedClaimCollectorTests {
+  private let time = ManualTime()
+  private let store: ScriptedStore
+
+  init() { store = ScriptedStore(time: time) }
+
+  private struct NoAnswer: Error {}
+
+  /// Admits a Pod and lets a minute pass.
+  ///
+  /// - Parameters:
+  ///   - answers: what the API server says about the Pod, each time it is asked; nil: nothing.
+  ///   - body: is given the claim, and the number of questions so far.
+  private func admit(
+    _ answers: Bool?..., then body: (Token, Observed<Int>) async throws -> Void
+  ) async throws {
+    let questions = Observed(0)
+    let claims = LockClaimProvider(
+      store: store, claimTime: .seconds(120), wallClock: { Admitting.today })
+    let pods = OrphanedClaimCollector(
+      claims, lifetime: .seconds(120),
+      hasPod: { _, _ in
+        let number = questions.update { count in
+          count += 1
+          return count
+        }
+        guard let answer = answers[min(number, answers.count) - 1] else { throw NoAnswer() }
+        return answer
+      }, metrics: ReaperMetrics(), time: time,
+      logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
+    let hook = PodAdmission(
+      identity: .exactlyOne(variant: nil), template: Admitting.template,
+      claims: FollowedClaims(claims: claims, pods: pods), wallClock: { Admitting.today })
+    let verdict = await hook.review(
+      try Reviews.request(Reviews.creation(of: Pods.pod())), deadline: time.now + .seconds(9))
+    let token = try #require(verdict.claim)
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      group.addTask { try await pods.run() }
+      defer { group.cancelAll() }
+      await time.settle()
+      #expect(time.nextAlarm == time.now + .seconds(60))
+      try await body(token, questions)
+    }
+  }
+
+  @Test("A claim whose Pod never came is free after a minute")
+  func refused() async throws {
+    try await admit(false) { _, _ in
+      time.advance(by: .seconds(59))
+      let owner = try await store.owner(Admitting.key)
+      #expect(owner != nil)
+      time.advance(by: .seconds(1))
+      await store.script.called(.giveBack, times: 1)
+    }
+    #expect(try await store.owner(Admitting.key) == nil)
+  }
+
+  @Test("One that has a Pod waits for its sidecar")
+  func starting() async throws {
+    try await admit(true) { _, questions in
+      time.advance(by: .seconds(60))
+      _ = try await questions.first { $0 == 1 ? true : nil }
+      let owner = try await store.owner(Admitting.key)
+      #expect(owner != nil)
+    }
+  }
+
+  @Test("One that a sidecar has taken over is not asked about")
+  func takenOver() async throws {
+    try await admit(false) { token, questions in
+      _ = try await store.memory.extend(
+        Admitting.key, .init(token: token), as: Holder(pod: "app-0", podUID: "uid", since: 0),
+        ttl: .seconds(3600), deadline: time.now + .seconds(1))
+      time.advance(by: .seconds(60))
+      await store.script.called(.inspect, times: 1)
+      #expect(questions.current == 0)
+      let owner = try await store.owner(Admitting.key)
+      #expect(owner != nil)
+    }
+  }
+
+  @Test("Without an answer of the API server the claim stays, and is looked at again")
+  func away() async throws {
+    try await admit(nil, false) { _, questions in
+      time.advance(by: .seconds(60))
+      _ = try await questions.first { $0 == 1 ? true : nil }
+      await time.settle()
+      let owner = try await store.owner(Admitting.key)
+      #expect(owner != nil)
+      time.advance(by: .seconds(5))
+      await store.script.called(.giveBack, times: 1)
+      #expect(questions.current == 2)
+    }
+  }
+}

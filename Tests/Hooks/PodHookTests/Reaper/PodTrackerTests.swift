@@ -1,0 +1,142 @@
+import Coordination
+import Kubernetes
+import Testing
+
+@testable import PodHook
+
+@Suite("Reaper: what follows when a Pod changes")
+struct PodTrackerTests {
+  /// What a ledger says to these changes, which come at once.
+  private func follow(
+    _ tracker: inout PodTracker, _ changes: PodWatch.Change..., at now: Duration = .zero
+  ) throws -> [PodTracker.Step] {
+    try changes.flatMap { try tracker.take($0, now: now) }
+  }
+
+  private var tracker: PodTracker { PodTracker(WatchedPods.identity) }
+
+  @Test("What a Pod held is freed when the kubelet has ended it, once")
+  func stopped() throws {
+    var tracker = tracker
+    let (running, stopped) = (try WatchedPods.pod(), try WatchedPods.stopped())
+    let release = PodTracker.Step.release(try WatchedPods.managed(stopped))
+    #expect(try follow(&tracker, .present(running)) == [])
+    #expect(
+      try follow(&tracker, .present(stopped), .present(stopped), .deleted(stopped)) == [release])
+    #expect(tracker.count == 0)
+    // The end may be all that is seen of it.
+    #expect(try follow(&tracker, .deleted(stopped)) == [release])
+    #expect(try follow(&tracker, .listing, .present(stopped), .listed) == [release])
+  }
+
+  @Test("A Pod that goes before a node has it holds nothing back")
+  func unbound() throws {
+    var tracker = tracker
+    let pod = try WatchedPods.unbound()
+    let release = PodTracker.Step.release(try WatchedPods.managed(pod))
+    #expect(try follow(&tracker, .present(pod), .deleted(pod)) == [release])
+  }
+
+  @Test("One that its kubelet did not take holds nothing back either")
+  func refused() throws {
+    var tracker = tracker
+    let (refused, stopped) = (try WatchedPods.refused(), try WatchedPods.stopped())
+    #expect(
+      try follow(&tracker, .present(refused), .present(refused), .deleted(refused))
+        == [.release(try WatchedPods.managed(refused))])
+    // It ran, and is ended only now.
+    #expect(
+      try follow(&tracker, .present(refused), .present(stopped))
+        == [refused, stopped].map { .release(try WatchedPods.managed($0)) })
+  }
+
+  @Test("Forced deletions, lost nodes and the garbage collector free nothing")
+  func unproven() throws {
+    let lost = try WatchedPods.pod(phase: "Failed", readiness: "ContainersNotReady")
+    for last in [try WatchedPods.pod(), lost, try WatchedPods.pod(sidecar: nil, application: nil)] {
+      var tracker = tracker
+      let steps = try follow(
+        &tracker, .present(try WatchedPods.pod()), .present(last), .deleted(last))
+      #expect(steps == [])
+      #expect(tracker.count == 0)
+    }
+  }
+
+  @Test("Nor does a Pod whose end nobody saw")
+  func vanished() throws {
+    var tracker = tracker
+    let (kept, gone) = (try WatchedPods.pod("a"), try WatchedPods.unbound("b"))
+    #expect(try follow(&tracker, .present(kept), .present(gone)) == [])
+    #expect(try follow(&tracker, .listing, .present(kept), .listed) == [])
+    #expect(tracker.count == 1)
+  }
+
+  @Test("People are told of what happens, not of what had happened")
+  func occurrences() throws {
+    var tracker = tracker
+    let closed = try WatchedPods.pod(sidecar: .running(started: false), application: .unstarted)
+    let open = try WatchedPods.pod()
+    let fenced = try WatchedPods.pod(
+      sidecar: .running(started: false), application: .unstarted, restarts: 1)
+    #expect(try follow(&tracker, .present(closed)) == [])
+    #expect(
+      try follow(&tracker, .present(open), .present(open))
+        == [.report(try WatchedPods.managed(open), .acquired)])
+    #expect(
+      try follow(&tracker, .present(fenced), .present(fenced))
+        == [.report(try WatchedPods.managed(fenced), .lost)])
+    var other = self.tracker
+    #expect(try follow(&other, .listing, .present(open), .listed) == [])
+  }
+
+  @Test("A Pod that waits is named once")
+  func waiting() throws {
+    var tracker = tracker
+    let closed = try WatchedPods.pod(sidecar: .running(started: false), application: .unstarted)
+    let ungated = try WatchedPods.pod("b", usesNativeSidecar: false)
+    _ = try follow(&tracker, .present(closed), .present(ungated))
+    #expect(tracker.waiting(now: .seconds(4)) == [])
+    #expect(tracker.waiting(now: .seconds(5)) == [try WatchedPods.managed(closed)])
+    _ = try follow(&tracker, .present(closed), at: .seconds(6))
+    #expect(tracker.waiting(now: .seconds(20)) == [])
+  }
+
+  @Test("Only applications count that run beside another Pod behind its gate")
+  func contenders() throws {
+    var tracker = tracker
+    let standby = try WatchedPods.pod(
+      "b", sidecar: .running(started: false), application: .unstarted)
+    _ = try follow(&tracker, .present(try WatchedPods.pod("a")), .present(standby))
+    #expect(tracker.contenders().isEmpty)
+    _ = try follow(&tracker, .present(try WatchedPods.pod("b", application: .unstarted)))
+    let names = tracker.contenders().mapValues { $0.map(\.reference.name) }
+    #expect(names == [Admitting.key: ["a"]])
+    // Without a gate an application may run before its Pod has the lock.
+    _ = try follow(&tracker, .present(try WatchedPods.pod("a", usesNativeSidecar: false)))
+    #expect(tracker.contenders().isEmpty)
+  }
+
+  @Test("Who runs without its lock for long is found, once")
+  func usurped() async throws {
+    let pods = try ["a", "b"].map { try WatchedPods.managed(try WatchedPods.pod($0)) }
+    var usurped = UsurpedPodDetector()
+    var found: [[String]] = []
+    for second in [0, 5, 10, 15, 20, 40] {
+      let pods = await usurped.find([Admitting.key: pods], now: .seconds(second)) { _ in "uid-b" }
+      found.append(pods.map(\.reference.name))
+    }
+    #expect(found == [[], [], [], ["a"], [], []])
+    // Unless it could not be dealt with.
+    usurped.recheck(pods[0], now: .seconds(40))
+    let again = await usurped.find([Admitting.key: pods], now: .seconds(45)) { _ in "uid-b" }
+    #expect(again == [pods[0]])
+    // When the store does not say who holds the lock, time starts anew.
+    usurped = UsurpedPodDetector()
+    found = []
+    for (second, owner) in [(0, "uid-b"), (10, nil), (20, "uid-b"), (30, "uid-b"), (35, "uid-b")] {
+      let pods = await usurped.find([Admitting.key: pods], now: .seconds(second)) { _ in owner }
+      found.append(pods.map(\.reference.name))
+    }
+    #expect(found == [[], [], [], [], ["a"]])
+  }
+}

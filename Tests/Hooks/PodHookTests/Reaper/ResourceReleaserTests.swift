@@ -1,0 +1,93 @@
+import Coordination
+import Kubernetes
+import Testing
+
+@testable import PodHook
+
+@Suite("Reaper: freeing what stopped Pods held")
+struct ResourceReleaserTests {
+  private let time = ManualTime()
+  private let key = Admitting.key
+  private var deadline: Duration { time.now + .seconds(3) }
+
+  private func holder(_ name: String, isBound: Bool) -> Holder {
+    Holder(pod: name, podUID: isBound ? "uid-\(name)" : nil, since: 0)
+  }
+
+  @Test("A lock is freed for its Pod, bound or claimed, and for no other")
+  func locks() async throws {
+    for isBound in [true, false] {
+      let store = MemoryLockStore(time: time)
+      let result = try await store.acquire(
+        key, as: holder("a", isBound: isBound), ttl: .seconds(60), deadline: deadline)
+      guard case .granted(let lease) = result else { throw Ungranted() }
+      let mine = try WatchedPods.managed(try WatchedPods.stopped("a", claim: lease.token))
+      // A copy of the Pod has the same claim; one that is bound is nobody else's.
+      let copy = try WatchedPods.managed(try WatchedPods.stopped("b", claim: lease.token))
+      let other = try WatchedPods.managed(try WatchedPods.stopped("c"))
+      let releaser = LockReleaser(store: store)
+      let strangers = isBound ? [copy, other] : [other]
+      var released = try await releaser.release(key, heldBy: strangers, deadline: deadline)
+      #expect(released == [])
+      released = try await releaser.release(key, heldBy: [other, mine], deadline: deadline)
+      #expect(released == [mine])
+      released = try await releaser.release(key, heldBy: [mine], deadline: deadline)
+      #expect(released == [])
+    }
+  }
+
+  @Test("A Pod that was turned away frees its claim, not what its sidecar has taken over")
+  func rejected() async throws {
+    for isBound in [true, false] {
+      let holder = holder("a", isBound: isBound)
+      let locks = MemoryLockStore(time: time)
+      let result = try await locks.acquire(key, as: holder, ttl: .seconds(60), deadline: deadline)
+      guard case .granted(let lease) = result else { throw Ungranted() }
+      var pod = try WatchedPods.managed(try WatchedPods.refused("a", claim: lease.token))
+      var released = try await LockReleaser(store: locks)
+        .release(key, heldBy: [pod], deadline: deadline)
+      #expect(released == (isBound ? [] : [pod]))
+
+      let permits = MemorySemaphoreStore(time: time)
+      _ = try await permits.settle(key, length: 1, deadline: deadline)
+      let token = try await permits.pop(
+        key, length: 1, ahead: nil, as: holder, lifetime: .seconds(60), deadline: deadline)
+      pod = try WatchedPods.managed(
+        try WatchedPods.refused("a", claim: try #require(token)))
+      released = try await PermitReleaser(store: permits)
+        .release(key, heldBy: [pod], deadline: deadline)
+      #expect(released == (isBound ? [] : [pod]))
+    }
+  }
+
+  @Test("So does one that was last seen without a node: it may have got one since")
+  func unbound() throws {
+    let claim = Token("t")
+    let pod = try WatchedPods.managed(try WatchedPods.unbound("a", claim: claim))
+    #expect(pod.holds(claim, holder("a", isBound: false)))
+    #expect(!pod.holds(claim, holder("a", isBound: true)))
+  }
+
+  @Test("Permits of several Pods are freed at once, those of others stay")
+  func permits() async throws {
+    let store = MemorySemaphoreStore(time: time)
+    _ = try await store.settle(key, length: 4, deadline: deadline)
+    var tokens: [Token] = []
+    for (name, isBound) in [("a", true), ("b", false), ("c", true)] {
+      let token = try await store.pop(
+        key, length: 4, ahead: nil, as: holder(name, isBound: isBound), lifetime: .seconds(60),
+        deadline: deadline)
+      tokens.append(try #require(token))
+    }
+    let pods = try [("a", Token("x")), ("b", tokens[1])].map {
+      try WatchedPods.managed(try WatchedPods.stopped($0, claim: $1))
+    }
+    let released = try await PermitReleaser(store: store)
+      .release(key, heldBy: pods, deadline: deadline)
+    #expect(Set(released) == Set(pods))
+    let left = try await store.permits(key, deadline: deadline)
+    #expect(left.map(\.token) == [tokens[2]])
+  }
+
+  private struct Ungranted: Error {}
+}
