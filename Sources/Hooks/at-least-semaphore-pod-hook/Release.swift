@@ -28,7 +28,7 @@ struct Release: AsyncParsableCommand {
 
   func validate() throws {
     if (value == nil) == (pod == nil) {
-      throw ValidationError("exactly one of --value PERMIT and --pod NAME has to be there.")
+      throw ValidationError("exactly one of --value PERMIT and --pod NAME is required.")
     }
   }
 

@@ -29,10 +29,10 @@ struct Release: AsyncParsableCommand {
   func validate() throws {
     if value == nil, !force {
       throw ValidationError(
-        "--value TOKEN or --force is missing: release it if that token holds it, or whoever does.")
+        "--value TOKEN or --force is missing: give the holder's token, or release any holder.")
     }
     if value != nil, force {
-      throw ValidationError("--value and --force exclude each other: leave one of them out.")
+      throw ValidationError("--value and --force are mutually exclusive.")
     }
   }
 
@@ -53,7 +53,7 @@ struct Release: AsyncParsableCommand {
     }
     switch result {
     case .released: print("released")
-    case .free: print("was free already")
+    case .free: print("already free")
     case .tokenMismatch:
       throw FatalError("not released: another token holds \(lockKey)")
     case .taken(let record):

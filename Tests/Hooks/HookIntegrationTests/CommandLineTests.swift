@@ -60,7 +60,7 @@ import Testing
       arguments: ["release", "ns/key"], mentions: ["--value TOKEN or --force is missing"]),
     WrongOption(
       arguments: ["release", "ns/key", "--value", "x", "--force"],
-      mentions: ["--value and --force exclude each other"]),
+      mentions: ["--value and --force are mutually exclusive"]),
     WrongOption(
       arguments: ["sidecar", "ns/key", "token"], mentions: ["POD_UID"], environment: ["POD_UID": ""]
     ),
@@ -146,7 +146,7 @@ import Testing
     let address = "\(start)\(try FreePort.next())"
     let result = try await run(["sidecar", "check", "--probe-address", address, "--path", "/held"])
     expectPlainFailure(
-      result, mentions: ["no sidecar answers at \(address): nobody listens there"])
+      result, mentions: ["no response from the sidecar at \(address): nothing is listening"])
   }
 
   @Test func withoutRedisASidecarKeepsItsGateClosedAndKeepsTrying() async throws {

@@ -61,7 +61,7 @@ import Testing
     let right = try await run("release", "team-a/released", "--value", token)
     #expect(right.status == .exited(0) && right.lines.last == "released")
     let again = try await run("release", "team-a/released", "--value", token)
-    #expect(again.status == .exited(0) && again.lines.last == "was free already")
+    #expect(again.status == .exited(0) && again.lines.last == "already free")
 
     _ = try await kubelet.admit(guardedPod("second", key: "released"))
     let forced = try await run("release", "team-a/released", "--force")

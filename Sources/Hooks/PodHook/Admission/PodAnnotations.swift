@@ -50,7 +50,7 @@ package struct PodAnnotations: Sendable, Hashable {
   let expiration: Int
   let policy: Policy
 
-  /// - Throws: ``ValidationError``, or `JSONError` if an annotation is there twice.
+  /// - Throws: `ValidationError`, or `JSONError` if an annotation appears twice.
   init(reading annotations: JSONNode, of identity: HookIdentity, by rules: Rules) throws {
     guard let key = try annotations.field(identity.keyAnnotation)?.string, !key.isEmpty,
       // The key becomes a process argument.

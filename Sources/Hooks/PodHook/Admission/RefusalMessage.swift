@@ -9,7 +9,7 @@ enum RefusalMessage {
     var text = "lock already taken"
     if owner.isWaiting {
       let name = owner.record.holder.map { "Pod \($0.displayName)" } ?? "an unnamed Pod"
-      return text + ": it is free just now, and \(name) waits for it in front"
+      return text + ": it is free, but \(name) is first in the wait queue"
     }
     if let holder = owner.record.holder {
       text += " by Pod \(holder.displayName)"
@@ -18,11 +18,11 @@ enum RefusalMessage {
       text += " (\(max(now - holder.since, 0)) s ago)"
       if holder.podUID == nil { text += ", which is starting" }
     } else {
-      text += " by a holder that left no name"
+      text += " by an unnamed holder"
     }
     if let timeLeft = owner.timeLeft {
       let seconds = Int(timeLeft.components.seconds)
-      text += "; without a sign of life it frees itself in \(seconds) s"
+      text += "; without renewal it expires in \(seconds) s"
     }
     if let workload = sameWorkload(podOwner, owner.record.holder?.owner) {
       text +=
@@ -38,13 +38,13 @@ enum RefusalMessage {
       + (length == 1 ? "permit is in flight" : "permits are in flight")
     if counts.waiting > 0 { text += ", and \(counts.waiting) Pods wait for one" }
     guard let oldest = counts.oldest else { return text }
-    text += "; the holder longest without a sign of life is "
+    text += "; the holder with the oldest heartbeat is "
     if let holder = oldest.holder {
       text += "Pod \(holder.displayName)"
       if let node = holder.node { text += " on node \(node)" }
       if holder.podUID == nil { text += ", which is starting" }
     } else {
-      text += "one that left no name"
+      text += "unnamed"
     }
     return text + ", \(max(oldest.silence.components.seconds, 0)) s ago"
   }

@@ -45,7 +45,8 @@ package struct SidecarTemplate: Sendable {
     }
     if !usesNativeSidecar {
       logger.warning(
-        "sidecars are ordinary containers: no gate, no fence, applications run without their lock")
+        "sidecars are ordinary containers: they neither delay nor stop applications that have no lock"
+      )
     } else if fence == .none {
       logger.warning("there is no fence: nothing stops an application whose lock is lost")
     }

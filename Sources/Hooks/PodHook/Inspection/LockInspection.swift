@@ -62,7 +62,7 @@ package struct LockInspection: Sendable {
       // The same holder's sidecar has just taken over the claim. Retry with its UID.
       record = present
     }
-    throw FatalError("not released: \(report.key) changes all the time, try again")
+    throw FatalError("not released: \(report.key) keeps changing, try again")
   }
 
   private static let attempts = 3

@@ -56,7 +56,7 @@ package struct SemaphoreInspection: Sendable {
       if isReleased { return .released(permit) }
       // The same holder's sidecar has just taken over the claim. Retry with its UID.
     }
-    throw FatalError("not released: \(key) changes all the time, try again")
+    throw FatalError("not released: \(key) keeps changing, try again")
   }
 
   private static let attempts = 3

@@ -53,7 +53,7 @@ package struct StatusPrinter: Sendable {
     var warnings = result.errors.map { "warning: " + TextTable.printable("\($0)") }
     let hidden = format == .name ? result.reports.count { !$0.hasPlainKey } : 0
     if hidden > 0 {
-      warnings.append("warning: \(hidden) with line breaks or the like in the key: see -o json")
+      warnings.append("warning: \(hidden) with control characters in the key: see -o json")
     }
     return warnings
   }
@@ -91,7 +91,7 @@ package struct StatusPrinter: Sendable {
       } catch let error as any ClaimError {
         // Keep the first message, so that one outage is reported only once.
         outage =
-          outage ?? "warning: \(TextTable.printable("\(error)")); asking again until it answers"
+          outage ?? "warning: \(TextTable.printable("\(error)")); retrying"
       }
     }
   }

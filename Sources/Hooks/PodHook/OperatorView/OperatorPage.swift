@@ -176,7 +176,7 @@ struct OperatorPage: Sendable {
         for server in servers {
           html.element("li", ["class": server.error == nil ? "well" : "bad"]) { html in
             html.element("span", server.name)
-            html.element("span", ["class": "state"], server.error ?? "answers")
+            html.element("span", ["class": "state"], server.error ?? "healthy")
           }
         }
       }
@@ -239,9 +239,9 @@ struct OperatorPage: Sendable {
   private func keysSection(_ html: inout HTMLWriter) {
     // Screen readers announce changes here, so the constantly changing age is in the header
     // instead.
-    html.element("p", ["role": "status", "id": "fault", "class": "fault"]) { html in
+    html.element("p", ["role": "status", "id": "error", "class": "error"]) { html in
       if let error {
-        html.element("strong", contents == nil ? "No answer from the store." : "Old data.")
+        html.element("strong", contents == nil ? "The store is unavailable." : "Old data.")
         html.text(" " + error, limit: 1000)
       }
     }

@@ -42,11 +42,11 @@ enum PageStyle {
       display: grid; grid-template-columns: minmax(0, 1fr) 21rem; gap: 1.5rem; margin-top: 1.25rem;
       align-items: start;
     }
-    .fault:empty { display: none; }
-    .fault {
+    .error:empty { display: none; }
+    .error {
       margin-bottom: 1rem; padding: .625rem .875rem; border-radius: 8px; background: var(--bad-back);
     }
-    .fault strong { color: var(--bad); }
+    .error strong { color: var(--bad); }
     form { display: flex; gap: .5rem; align-items: center; }
     label { position: absolute; clip-path: inset(50%); }
     input, button {

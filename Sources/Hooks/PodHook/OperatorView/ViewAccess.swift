@@ -14,11 +14,13 @@ enum ViewAccess: String, CaseIterable, Sendable {
   func refusal(of request: MonitorRequest) -> String? {
     guard self == .local else { return nil }
     guard request.isLocal else {
-      return "only kubectl port-forward may see this: --operator-view all allows it to everybody"
+      return "only kubectl port-forward may see this: --operator-view all allows any client"
     }
     // Check the Host header to prevent DNS rebinding attacks.
-    let host = request.headers.first(name: "host").flatMap { HostAndPort.split($0[...])?.host }
-    guard let host, ListenAddress.tcp(host: host, port: 0).isLoopback else {
+    let url = request.headers.first(name: "host").flatMap { try? ServerURL("http://\($0)") }
+    guard let url, url.user == nil, url.path.isEmpty, url.query == nil, url.fragment == nil,
+      ListenAddress.tcp(host: url.host, port: 0).isLoopback
+    else {
       return "open this as http://localhost with the port that is forwarded"
     }
     return nil

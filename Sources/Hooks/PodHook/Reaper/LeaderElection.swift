@@ -38,7 +38,7 @@ struct LeaderElection: Sendable {
   func run(_ lead: @escaping @Sendable () async throws -> Void) async throws {
     while true {
       if let lease = await acquire() {
-        logger.notice("elected to look after Pods")
+        logger.notice("elected as the reaper's leader")
         let token = lease.token
         defer { store.giveBack(key, token: token, podUID: holder.podUID) }
         await withTaskGroup(of: Void.self) { group in
@@ -47,7 +47,7 @@ struct LeaderElection: Sendable {
               try await lead()
             } catch {
               if !Task.isCancelled {
-                logger.warning("looking after Pods failed", metadata: ["reason": "\(error)"])
+                logger.warning("the reaper failed", metadata: ["reason": "\(error)"])
               }
             }
           }

@@ -99,10 +99,10 @@ final class OrphanedClaimCollector: Service {
       guard pendingHolder != nil, try await !hasPod(claim.key, claim.token) else { return }
       claims.releaseInBackground(claim.key, token: claim.token)
       metrics.released(.unclaimed)
-      logger.notice("gave back a claim without a Pod", metadata: ["key": "\(claim.key)"])
+      logger.notice("released a claim without a Pod", metadata: ["key": "\(claim.key)"])
     } catch {
       logger.info(
-        "it is not known whether a claim has a Pod",
+        "could not check whether a claim has a Pod",
         metadata: ["key": "\(claim.key)", "reason": "\(error)"])
       var claim = claim
       claim.dueAt = time.now + Self.retryInterval

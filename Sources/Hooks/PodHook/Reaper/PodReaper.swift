@@ -70,7 +70,7 @@ struct PodReaper: Service {
       case .acquired:
         (name + "Acquired", "Start", "The Pod has the \(noun) of \(pod.key): its containers start.")
       case .released:
-        (name + "Released", "Release", "The \(noun) of \(pod.key) is not this Pod's any more.")
+        (name + "Released", "Release", "The \(noun) of \(pod.key) is no longer held by this Pod.")
       case .lost:
         (
           name + "Lost", "Restart",
@@ -106,7 +106,7 @@ private final class LeaderTerm: Sendable {
       guard wasHolding else { return }
       reaper.metrics.released(.init(pod.stage))
       reaper.logger.notice(
-        "freed what a stopped Pod held",
+        "released the lock or permit of a stopped Pod",
         metadata: ["key": "\(pod.key)", "pod": "\(pod.reference.name)"])
       reaper.report(.released, pod)
     }

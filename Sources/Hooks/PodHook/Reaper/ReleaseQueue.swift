@@ -91,7 +91,7 @@ final class ReleaseQueue: Sendable {
         for pod in pods { self.onDone(pod, held.contains(pod)) }
       } catch {
         self.logger.warning(
-          "what a stopped Pod held could not be freed",
+          "could not release the lock or permit of a stopped Pod",
           metadata: ["key": "\(key)", "reason": "\(error)"])
         guard self.time.now - entry.since < Self.retryTimeout else { return }
         self.add(entry.pods, of: key, since: entry.since)

@@ -30,14 +30,17 @@ struct ProbeClient: Sendable {
       let reason =
         clock.now - start < timeout ? Self.reason(error) : "nothing within \(timeout.text)"
       throw FatalError(
-        "no sidecar answers at \(address): \(reason)", code: .addressUnavailable, cause: error)
+        "no response from the sidecar at \(address): \(reason)", code: .addressUnavailable,
+        cause: error)
     }
   }
 
   private static func reason(_ error: any Error) -> String {
     var error = error
     if let failure = error as? NIOConnectionError {
-      guard let first = failure.connectionErrors.first else { return "its name is not known" }
+      guard let first = failure.connectionErrors.first else {
+        return "the host name cannot be resolved"
+      }
       error = first.error
     }
     guard let code = (error as? IOError)?.errnoCode else { return "it closed the connection" }
@@ -133,12 +136,12 @@ private enum AbstractSocket {
 
   private static func failure(_ name: String) -> FatalError {
     FatalError(
-      "no sidecar answers at unix:@\(name): \(reason(errno))", code: .addressUnavailable)
+      "no response from the sidecar at unix:@\(name): \(reason(errno))", code: .addressUnavailable)
   }
 
   /// Describes the `errno` of a failed connection.
   static func reason(_ code: Int32) -> String {
     code == ECONNREFUSED || code == ENOENT
-      ? "nobody listens there" : String(cString: strerror(code))
+      ? "nothing is listening" : String(cString: strerror(code))
   }
 }

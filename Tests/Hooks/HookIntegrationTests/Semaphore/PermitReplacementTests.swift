@@ -29,14 +29,14 @@ import Testing
     let refusal = try await cluster.kubelet.refusal(
       of: permitPod("refused", key: "returned", length: 1))
     #expect(refusal.message.contains("1 of 1 permit is in flight"))
-    #expect(refusal.message.contains("is one that left no name"))
+    #expect(refusal.message.contains("is unnamed"))
     let waiting = try await cluster.kubelet.create(
       permitPod("waiting", key: "returned", length: 1, policy: "wait"))
     try await waiting.log("waiting for a permit")
     // Its lock keeps our sidecar from taking what is free.
     #expect(try await other.takeLock("bare-token", seconds: 600, on: cluster.redis))
     try await other.release(value)
-    try await waiting.log("permit could not be asked for")
+    try await waiting.log("permit could not be requested")
     #expect(try await counts("returned") == RawCounts(queue: 1, inFlight: 0))
     #expect(!waiting.isAppRunning)
     #expect(try await other.hasLock("bare-token", on: cluster.redis[1]))

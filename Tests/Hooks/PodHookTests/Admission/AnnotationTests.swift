@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 @Suite struct AnnotationTests {
   private func expectDenied(

@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 @Suite struct DryRunTests {
   private static let dry: [String: JSONValue] = ["dryRun": true]

@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// The API server may call twice for one request, with a new uid each time; people copy manifests.
 @Suite struct ReinvocationTests {

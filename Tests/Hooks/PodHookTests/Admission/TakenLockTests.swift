@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 @Suite struct TakenLockTests {
   @Test func theUserReadsWhoHoldsItSinceWhenAndForHowLong() async throws {
@@ -14,7 +15,7 @@ import Testing
     #expect(
       verdict.response.refusal?.message
         == "lock already taken by Pod other-1 on node node-7 since 2026-11-21T08:58:30.000Z "
-        + "(90 s ago); without a sign of life it frees itself in 45 s")
+        + "(90 s ago); without renewal it expires in 45 s")
     #expect(try await admitting.store.owner(Admitting.key)?.record.holder?.pod == "other-1")
   }
 
@@ -24,7 +25,7 @@ import Testing
     let message = try await admitting.create(Pods.pod(name: nil)).response.refusal?.message
     #expect(message?.hasPrefix("lock already taken by Pod app-… since ") == true)
     #expect(message?.contains(", which is starting; ") == true)
-    #expect(message?.hasSuffix("frees itself in 120 s") == true)
+    #expect(message?.hasSuffix("expires in 120 s") == true)
   }
 
   @Test(

@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// A store that cannot decide is no reason to let a Pod in.
 @Suite struct UnavailableStoreTests {

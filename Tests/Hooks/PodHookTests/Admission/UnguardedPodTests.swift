@@ -1,7 +1,8 @@
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// What is none of the hook's business is let through, and the store is not asked.
 @Suite struct UnguardedPodTests {

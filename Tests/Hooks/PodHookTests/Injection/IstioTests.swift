@@ -1,7 +1,8 @@
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// Probes and the store must go around Istio's proxy.
 @Suite struct IstioTests {

@@ -1,7 +1,8 @@
 import Coordination
 import JSON
-import PodHook
 import Testing
+
+@testable import PodHook
 
 @Suite struct PlacementTests {
   private func admit(

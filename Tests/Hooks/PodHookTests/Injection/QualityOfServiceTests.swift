@@ -1,6 +1,7 @@
 import JSON
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// The sidecar must not take a Pod out of the Guaranteed class.
 @Suite struct QualityOfServiceTests {

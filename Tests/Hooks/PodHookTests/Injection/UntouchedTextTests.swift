@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// What the program does not know must survive, so the patch must not go near it.
 @Suite struct UntouchedTextTests {

@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// The complete Pod after admission, against what was sent plus what is to be added.
 @Suite struct WholePodTests {

@@ -1,7 +1,8 @@
 import Coordination
-import PodHook
 import ServiceKit
 import Testing
+
+@testable import PodHook
 
 @Suite struct KeySelectorTests {
   @Test(arguments: [

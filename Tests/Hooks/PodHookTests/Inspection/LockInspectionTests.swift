@@ -1,8 +1,9 @@
 import Coordination
 import JSON
-import PodHook
 import ServiceKit
 import Testing
+
+@testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct LockInspectionTests {
   private let time = ManualTime()
@@ -55,7 +56,7 @@ import Testing
 
   @Test func releasesOnlyTheTokenThatWasNamed() async throws {
     let token = try await hold("a")
-    guard case .others(let record) = try await release(Token("x"))
+    guard case .tokenMismatch(let record) = try await release(Token("x"))
     else {
       Issue.record("another answer")
       return

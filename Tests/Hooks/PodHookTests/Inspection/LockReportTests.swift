@@ -1,8 +1,9 @@
 import Coordination
 import JSON
-import PodHook
 import ServiceKit
 import Testing
+
+@testable import PodHook
 
 @Suite struct LockReportTests {
   private static let now = 1_795_251_600

@@ -1,7 +1,8 @@
 import Coordination
-import PodHook
 import ServiceKit
 import Testing
+
+@testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct SemaphoreInspectionTests {
   private let time = ManualTime()

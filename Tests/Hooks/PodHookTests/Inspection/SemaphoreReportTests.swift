@@ -1,7 +1,8 @@
 import Coordination
 import JSON
-import PodHook
 import Testing
+
+@testable import PodHook
 
 @Suite struct SemaphoreReportTests {
   private static let now = 1_795_251_600

@@ -57,7 +57,7 @@ import Testing
   ) -> StatusPrinter {
     StatusPrinter(
       format: format, isWatching: false, output: script.output(isTerminal: isTerminal), time: time,
-      secondsSince1970: { [time] in Int(time.now.components.seconds) })
+      wallClock: { [time] in Int(time.now.components.seconds) })
   }
 
   /// Runs `body` beside the watch, which sleeps whenever `body` goes on.

@@ -47,8 +47,8 @@ import Testing
     let plain = page(.locks, [key()])
     let html = page(.locks, [key(evil, pod: evil, waiting: [evil])]) { page in
       page.query.filter = evil
-      page.fault = evil
-      page.servers = [.init(name: evil, fault: evil)]
+      page.error = evil
+      page.servers = [.init(name: evil, error: evil)]
       page.events = [.init(kind: .refused, time: 0, pod: evil, key: evil, reason: evil)]
     }
     for mark in ["<script", "</script", "onfocus=\""] {
@@ -79,11 +79,11 @@ import Testing
     #expect(page().contains("No lock is held."))
     let never = page {
       $0.contents = nil
-      $0.fault = "redis-1 is away"
+      $0.error = "redis-1 is away"
     }
-    #expect(never.contains("No answer from the store.") && never.contains("redis-1 is away"))
+    #expect(never.contains("The store is unavailable.") && never.contains("redis-1 is away"))
     #expect(!never.contains("No lock is held."))
-    let old = page(.locks, [key()]) { $0.fault = "redis-1 is away" }
+    let old = page(.locks, [key()]) { $0.error = "redis-1 is away" }
     #expect(old.contains("Old data.") && old.contains("4 s ago") && old.contains("writer-0"))
   }
 

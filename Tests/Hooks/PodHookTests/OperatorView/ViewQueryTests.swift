@@ -28,7 +28,7 @@ import Testing
     ("keys=a", "key, filter and limit"), ("key=%zz", "percent-encoded"), ("key=%ff", "UTF-8"),
   ])
   func whatIsWrongSaysWhatIsAllowed(query: String, allowed: String) throws {
-    let fault = #expect(throws: ViewQuery.Fault.self) { try ViewQuery(parsing: query) }
+    let fault = #expect(throws: ViewQuery.ParseError.self) { try ViewQuery(parsing: query) }
     #expect(fault?.message.contains(allowed) == true)
   }
 }

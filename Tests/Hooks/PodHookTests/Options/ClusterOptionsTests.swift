@@ -23,14 +23,14 @@ import Testing
   @Test func nobodyIsAskedOutsideOfACluster() throws {
     let (configuration, faults) = try read([])
     #expect(faults == [])
-    #expect(configuration.access == nil && configuration.fault == nil)
+    #expect(configuration.access == nil && configuration.accessError == nil)
     #expect(!configuration.isReaperEnabled && !configuration.deletesUsurped)
   }
 
   @Test func withoutAnAPIServerTheWebhookDoesWithoutTheReaper() throws {
     let (configuration, faults) = try read(["--enable-reaper"])
     #expect(faults == [])
-    #expect(configuration.fault?.contains("--kubeconfig") == true)
+    #expect(configuration.accessError?.contains("--kubeconfig") == true)
     #expect(
       try read(["--reaper-deletes-usurped"]).faults.map(\.option) == ["--reaper-deletes-usurped"])
   }
@@ -43,6 +43,6 @@ import Testing
     // The variable is kubectl's, too.
     let variable = try read([], ["KUBECONFIG": path])
     #expect(variable.faults == [])
-    #expect(variable.configuration.fault?.contains("no such file") == true)
+    #expect(variable.configuration.accessError?.contains("no such file") == true)
   }
 }

@@ -1,8 +1,9 @@
 import ArgumentParser
 import Coordination
-import PodHook
 import ServiceKit
 import Testing
+
+@testable import PodHook
 
 /// All options of `webhook`, as the executable reads them.
 struct WebhookCommand: ParsableArguments {
@@ -62,8 +63,7 @@ struct SidecarCommand: ParsableArguments {
     var reader = OptionReader(environment: environment)
     let (configuration, address) = command.sidecar.resolve(
       &reader,
-      claim: .init(
-        key: ("UNLOCK_KEY", command.unlockKey), token: ("UNLOCK_VALUE", command.unlockValue)),
+      key: ("UNLOCK_KEY", command.unlockKey), token: ("UNLOCK_VALUE", command.unlockValue),
       defaultPort: 65531, environment: environment, now: 5)
     let terms = command.lease.resolve(&reader)
     let store = command.store.resolve(&reader)

@@ -90,7 +90,8 @@ struct LeaderElectionTests {
     let admission = PodAdmission(
       identity: .exactlyOne(variant: nil),
       template: SidecarTemplate(image: "hook:1", fence: .liveness, probePort: 1),
-      claims: LockClaimProvider(store: store, claimTime: nil, wallClock: { 0 }), fence: fence,
+      claims: LockClaimProvider(store: store, claimTime: nil, wallClock: { 0 }),
+      fenceDetector: fence,
       wallClock: { 0 })
     #expect(admission.currentTemplate.fence == .restartAll)
   }

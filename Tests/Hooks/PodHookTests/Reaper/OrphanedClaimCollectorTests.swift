@@ -40,7 +40,7 @@ struct OrphanedClaimCollectorTests {
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     let hook = PodAdmission(
       identity: .exactlyOne(variant: nil), template: Admitting.template,
-      claims: FollowedClaims(claims: claims, pods: pods), wallClock: { Admitting.today })
+      claims: claims, claimCollector: pods, wallClock: { Admitting.today })
     let verdict = await hook.review(
       try Reviews.request(Reviews.creation(of: Pods.pod())), deadline: time.now + .seconds(9))
     let token = try #require(verdict.claim)

@@ -9,8 +9,8 @@ struct PodTrackerTests {
   /// What a ledger says to these changes, which come at once.
   private func follow(
     _ tracker: inout PodTracker, _ changes: PodWatch.Change..., at now: Duration = .zero
-  ) throws -> [PodTracker.Step] {
-    try changes.flatMap { try tracker.take($0, now: now) }
+  ) throws -> [PodTracker.Action] {
+    try changes.flatMap { try tracker.apply($0, now: now) }
   }
 
   private var tracker: PodTracker { PodTracker(WatchedPods.identity) }
@@ -19,7 +19,7 @@ struct PodTrackerTests {
   func stopped() throws {
     var tracker = tracker
     let (running, stopped) = (try WatchedPods.pod(), try WatchedPods.stopped())
-    let release = PodTracker.Step.release(try WatchedPods.managed(stopped))
+    let release = PodTracker.Action.release(try WatchedPods.managed(stopped))
     #expect(try follow(&tracker, .present(running)) == [])
     #expect(
       try follow(&tracker, .present(stopped), .present(stopped), .deleted(stopped)) == [release])
@@ -32,8 +32,8 @@ struct PodTrackerTests {
   @Test("A Pod that goes before a node has it holds nothing back")
   func unbound() throws {
     var tracker = tracker
-    let pod = try WatchedPods.unbound()
-    let release = PodTracker.Step.release(try WatchedPods.managed(pod))
+    let pod = try WatchedPods.unscheduled()
+    let release = PodTracker.Action.release(try WatchedPods.managed(pod))
     #expect(try follow(&tracker, .present(pod), .deleted(pod)) == [release])
   }
 
@@ -65,7 +65,7 @@ struct PodTrackerTests {
   @Test("Nor does a Pod whose end nobody saw")
   func vanished() throws {
     var tracker = tracker
-    let (kept, gone) = (try WatchedPods.pod("a"), try WatchedPods.unbound("b"))
+    let (kept, gone) = (try WatchedPods.pod("a"), try WatchedPods.unscheduled("b"))
     #expect(try follow(&tracker, .present(kept), .present(gone)) == [])
     #expect(try follow(&tracker, .listing, .present(kept), .listed) == [])
     #expect(tracker.count == 1)

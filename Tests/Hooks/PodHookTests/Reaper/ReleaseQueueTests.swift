@@ -79,7 +79,7 @@ struct ReleaseQueueTests {
   func relabelled() async throws {
     let claim = try await acquire("a")
     let pods = try ["a", "b"].map {
-      try WatchedPods.managed(try WatchedPods.unbound($0, claim: claim))
+      try WatchedPods.managed(try WatchedPods.unscheduled($0, claim: claim))
     }
     try await freeing(gone: ["b"]) { stopped in
       stopped.add(pods[0])

@@ -63,7 +63,7 @@ struct ResourceReleaserTests {
   @Test("So does one that was last seen without a node: it may have got one since")
   func unbound() throws {
     let claim = Token("t")
-    let pod = try WatchedPods.managed(try WatchedPods.unbound("a", claim: claim))
+    let pod = try WatchedPods.managed(try WatchedPods.unscheduled("a", claim: claim))
     #expect(pod.holds(claim, holder("a", isBound: false)))
     #expect(!pod.holds(claim, holder("a", isBound: true)))
   }

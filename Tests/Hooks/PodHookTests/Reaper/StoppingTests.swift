@@ -59,6 +59,6 @@ struct StoppingTests {
     for pod in others { #expect(!pod.wasRejectedByKubelet) }
     // Without a gate the application may run before any sidecar.
     #expect(
-      try WatchedPods.managed(try WatchedPods.refused(usesNativeSidecar: false)).stage == .closed)
+      try WatchedPods.managed(try WatchedPods.refused(usesNativeSidecar: false)).stage == .starting)
   }
 }

@@ -36,7 +36,7 @@ import Testing
       await keeping.time.settle()
       #expect(keeping.isReady)
       #expect(try await keeping.owner()?.record.token != keeping.configuration.token)
-      #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 2)
+      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 2)
       await group.triggerGracefulShutdown()
     }
   }
@@ -52,14 +52,14 @@ import Testing
         #expect(pause >= .milliseconds(400) && pause <= .milliseconds(600))
         await keeping.time.step()
       }
-      #expect(!keeping.isHeld && !keeping.sidecar.view.isOpen)
+      #expect(!keeping.isHeld && !keeping.sidecar.status.isGateOpen)
       #expect(try await keeping.owner()?.record.token == other)
       #expect(keeping.logs.lines.filter { $0.contains("waiting for the lock") }.count == 1)
       #expect(keeping.logs.lines.contains { $0.contains("holder=other-1") })
       keeping.time.advance(by: .seconds(2))
       await keeping.time.settle()
       #expect(keeping.isReady)
-      #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 2)
+      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 2)
       await group.triggerGracefulShutdown()
     }
   }
@@ -113,7 +113,7 @@ import Testing
       #expect(
         store.calls == [.inspect, .extend, .recordOpened, .extend, .acquire, .recordOpened])
       #expect(keeping.isReady)
-      #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 2)
+      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 2)
       await group.triggerGracefulShutdown()
     }
   }
@@ -130,7 +130,7 @@ import Testing
       await keeping.time.step()
       #expect(keeping.isReady)
       #expect(try await keeping.owner()?.record.token == token)
-      #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 1)
+      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 1)
       await group.triggerGracefulShutdown()
     }
     #expect(try await keeping.owner() == nil)

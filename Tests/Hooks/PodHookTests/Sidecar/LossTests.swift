@@ -82,7 +82,7 @@ import Testing
       keeping.time.advance(by: .seconds(30))
       await keeping.time.settle()
       #expect(keeping.isHeld)
-      #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 3)
+      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 3)
       await group.triggerGracefulShutdown()
       // The application ends at the same time: keep the lock for it.
       if !usesNativeSidecar {
@@ -105,7 +105,7 @@ import Testing
       keeping.store.recover()
       await keeping.time.step()
       #expect(keeping.isReady)
-      #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 1)
+      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 1)
       await group.triggerGracefulShutdown()
     }
   }

@@ -36,7 +36,7 @@ import Testing
   func saysWhatTheSidecarSays(address: ListenAddress) async throws {
     try await serve(address) { address async throws in
       func ask(_ path: String) async throws -> (status: Int, body: String) {
-        try await ProbeClient(address: address, path: path, timeout: .seconds(100)).ask()
+        try await ProbeClient(address: address, path: path, timeout: .seconds(100)).fetch()
       }
       #expect(try await ask("/startupz/1") == (200, "open"))
       #expect(try await ask("/held/1") == (503, "the lock is not held"))
@@ -47,7 +47,7 @@ import Testing
   @Test func failsIfNobodyListens() async {
     let check = ProbeClient(
       address: .abstract(name: "nobody-listens-\(getpid())"), path: "/", timeout: .seconds(30))
-    await #expect(throws: (any Error).self) { try await check.ask() }
+    await #expect(throws: (any Error).self) { try await check.fetch() }
   }
 
   /// A sidecar that is stopped: the kernel accepts, and nobody answers.
@@ -68,6 +68,6 @@ import Testing
     let check = ProbeClient(
       address: .tcp(host: "127.0.0.1", port: Int(UInt16(bigEndian: name.sin_port))), path: "/",
       timeout: .milliseconds(200))
-    await #expect(throws: (any Error).self) { try await check.ask() }
+    await #expect(throws: (any Error).self) { try await check.fetch() }
   }
 }

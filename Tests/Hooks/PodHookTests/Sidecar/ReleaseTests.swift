@@ -104,7 +104,7 @@ import Testing
       expiration: .seconds(6), margin: .seconds(2), usesNativeSidecar: false, grace: .seconds(10))
     let ending = try await keeping.run { group async throws in
       await keeping.time.settle()
-      #expect(keeping.isHeld && !keeping.sidecar.view.isOpen)
+      #expect(keeping.isHeld && !keeping.sidecar.status.isGateOpen)
       #expect(!keeping.store.calls.contains(.recordOpened))
       await group.triggerGracefulShutdown()
       await keeping.time.settle(2)

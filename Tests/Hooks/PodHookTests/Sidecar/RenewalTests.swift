@@ -21,7 +21,7 @@ import Testing
         #expect(try await keeping.owner()?.timeLeft == .seconds(expiration))
       }
       #expect(keeping.store.calls.filter { $0 == .extend }.count == 6)
-      #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 1)
+      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 1)
       await group.triggerGracefulShutdown()
     }
   }
@@ -93,31 +93,27 @@ import Testing
 }
 
 @Suite struct SidecarStatusTests {
-  private let lease = LockLease(
-    token: Token("t"), fencingToken: 7, validUntil: .seconds(100))
+  private let status = SidecarStatus()
+  private let lease = SidecarStatus.Lease(
+    fencingToken: 7, validUntil: .seconds(100), giveUpAt: .seconds(93))
 
   @Test func holdsNothingAtFirst() {
-    let view = LockView()
-    #expect(view.status(at: .zero) == .init(isHeld: false, fencingToken: nil, validUntil: nil))
-    #expect(view.token == nil && !view.isOpen)
+    #expect(status.lease(at: .zero) == nil)
+    #expect(status.lastToken == nil && !status.isGateOpen)
   }
 
-  /// Nobody had to run in between: what a frozen process says when it wakes up is right at once.
-  @Test func afterAFreezeItSaysNoBeforeAnythingElseRan() {
-    let view = LockView()
-    view.hold(lease, until: .seconds(93))
-    view.open()
-    #expect(
-      view.status(at: .seconds(93) - .nanoseconds(1))
-        == .init(isHeld: true, fencingToken: 7, validUntil: .seconds(100)))
-    #expect(view.status(at: .seconds(93)).isHeld == false)
-    #expect(view.status(at: .seconds(5000)).fencingToken == nil)
+  /// A process that was frozen reports the loss before its renewal loop runs again.
+  @Test func expiryIsEvaluatedOnRead() {
+    status.hold(Token("t"), lease)
+    status.openGate()
+    #expect(status.lease(at: .seconds(93) - .nanoseconds(1)) == lease)
+    #expect(status.lease(at: .seconds(93)) == nil)
+    #expect(status.lease(at: .seconds(5000)) == nil)
   }
 
   @Test func theTokenOutlivesTheLease() {
-    let view = LockView()
-    view.hold(lease, until: .seconds(93))
-    view.drop()
-    #expect(!view.status(at: .zero).isHeld && view.token == Token("t"))
+    status.hold(Token("t"), lease)
+    status.clear()
+    #expect(status.lease(at: .zero) == nil && status.lastToken == Token("t"))
   }
 }

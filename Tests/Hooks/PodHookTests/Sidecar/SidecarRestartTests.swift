@@ -29,7 +29,7 @@ import Testing
       #expect(keeping.isReady)
       #expect(try await keeping.owner()?.record.token == token)
       #expect(try await keeping.owner()?.timeLeft == .seconds(60))
-      #expect(keeping.sidecar.view.status(at: keeping.time.now).fencingToken == 1)
+      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 1)
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned)

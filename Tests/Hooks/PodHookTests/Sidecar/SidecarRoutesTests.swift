@@ -31,7 +31,7 @@ import Testing
     let id = keeping.configuration.token.publicID
     #expect(await ask(keeping, "/startupz/\(id)") == (503, "waiting for the lock\n"))
     #expect(await ask(keeping, "/held/\(id)") == (503, "the lock is not held\n"))
-    #expect(try await lock(keeping) == Self.nothing)
+    #expect(try await lock(keeping) == Self.emptyMessage)
   }
 
   @Test func theGateOpensAndTheApplicationReadsItsFencingToken() async throws {
@@ -51,7 +51,7 @@ import Testing
       await group.triggerGracefulShutdown()
     }
     #expect(await ask(keeping, "/startupz/\(id)").status == 503)
-    #expect(try await lock(keeping) == Self.nothing)
+    #expect(try await lock(keeping) == Self.emptyMessage)
   }
 
   /// The kubelet asks an address: another Pod's sidecar must not answer for this one.
@@ -81,7 +81,7 @@ import Testing
       // Whether the sidecar has noticed or not.
       #expect(await ask(keeping, "/held/\(id)").status == 503)
       #expect(await ask(keeping, "/startupz/\(id)").status == 503)
-      #expect(try await lock(keeping) == Self.nothing)
+      #expect(try await lock(keeping) == Self.emptyMessage)
       await keeping.time.settle()
       await group.triggerGracefulShutdown()
     }

@@ -11,15 +11,15 @@ import Testing
     let keeping = try await Keeping.claimed(expiration: .seconds(60), margin: .seconds(5))
     _ = try await keeping.run { group async throws in
       await keeping.time.settle()
-      let opened = try #require(keeping.mark.read())
+      let opened = try #require(keeping.marker.read())
       #expect(opened > keeping.time.now + .seconds(50))
       if let alarm = keeping.time.nextAlarm { keeping.time.advance(to: alarm) }
       await keeping.time.settle()
-      #expect(try #require(keeping.mark.read()) > opened)
+      #expect(try #require(keeping.marker.read()) > opened)
       await group.triggerGracefulShutdown()
     }
     // Over, not forgotten: only the end of the Pod proves that the application has ended.
-    #expect(keeping.mark.read() == keeping.time.now)
+    #expect(keeping.marker.read() == keeping.time.now)
   }
 
   @Test func aSidecarThatNeverOpenedLeavesNone() async throws {
@@ -29,13 +29,13 @@ import Testing
       await keeping.time.settle()
       await group.triggerGracefulShutdown()
     }
-    #expect(keeping.mark.read() == nil)
+    #expect(keeping.marker.read() == nil)
   }
 
   @Test func aSidecarThatCannotReachTheStoreFencesWhenTheLeaseBeforeItEnds() async throws {
     let keeping = Keeping()
     let giveUpAt = keeping.time.now + .seconds(7)
-    keeping.mark.write(giveUpAt: giveUpAt)
+    keeping.marker.write(giveUpAt: giveUpAt)
     keeping.store.fail(.inspect, .extend, .acquire)
     let ending = try await keeping.run { _ async throws in
       repeat {
@@ -48,7 +48,7 @@ import Testing
     }
     #expect(ending == .exited(42))
     #expect(keeping.exits.codes == [42])
-    #expect(keeping.mark.read() == nil)
+    #expect(keeping.marker.read() == nil)
   }
 
   @Test func withoutItASidecarWaitsForTheStoreAsLongAsItTakes() async throws {
@@ -70,9 +70,9 @@ import Testing
     let keeping = try await Keeping.claimed()
     _ = try await keeping.run { group async throws in
       await keeping.time.settle()
-      keeping.sidecar.abandon("probes", CancellationError())
+      keeping.sidecar.abort("probes", CancellationError())
       #expect(keeping.exits.codes == [42])
-      #expect(!keeping.isHeld && keeping.mark.read() == nil)
+      #expect(!keeping.isHeld && keeping.marker.read() == nil)
       #expect(try await keeping.owner() != nil)
       #expect(!keeping.store.calls.contains(.release))
       await group.triggerGracefulShutdown()
@@ -82,12 +82,12 @@ import Testing
   @Test func aFileKeepsTheMomentOverProcesses() {
     let time = ManualTime(.seconds(5))
     let name = "hippocampus-test-\(UInt64.random(in: 0 ... .max))"
-    let mark = SharedMemoryMarker(directory: "/dev/shm", name: name, time: time)
-    defer { mark.erase() }
-    #expect(mark.read() == nil)
+    let marker = SharedMemoryMarker(directory: "/dev/shm", name: name, time: time)
+    defer { marker.erase() }
+    #expect(marker.read() == nil)
     for seconds in [30, 8, 3600] {
       let start = ContinuousClock.now
-      mark.write(giveUpAt: .seconds(5 + seconds))
+      marker.write(giveUpAt: .seconds(5 + seconds))
       // Another process counts from another origin; some time passes between the two.
       let other = SharedMemoryMarker(
         directory: "/dev/shm", name: name, time: ManualTime(.seconds(1_000_000)))
@@ -96,8 +96,8 @@ import Testing
       // The file may round the time down.
       #expect(left <= .seconds(seconds) && left >= .seconds(seconds - 1) - elapsed)
     }
-    mark.erase()
-    #expect(mark.read() == nil)
+    marker.erase()
+    #expect(marker.read() == nil)
   }
 
   @Test func whatIsNoMomentCountsAsOver() {
@@ -106,8 +106,8 @@ import Testing
     let file = open("/dev/shm/\(name)", O_WRONLY | O_CREAT, 0o600)
     _ = pwrite(file, "x", 1, 0)
     close(file)
-    let mark = SharedMemoryMarker(directory: "/dev/shm", name: name, time: time)
-    #expect(mark.read() == time.now)
-    mark.erase()
+    let marker = SharedMemoryMarker(directory: "/dev/shm", name: name, time: time)
+    #expect(marker.read() == time.now)
+    marker.erase()
   }
 }

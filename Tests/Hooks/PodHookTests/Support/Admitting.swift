@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// A webhook without HTTP, on a store in memory and a clock that stands still.
 struct Admitting {

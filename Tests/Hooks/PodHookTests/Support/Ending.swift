@@ -1,7 +1,8 @@
 import Logging
-import PodHook
 import ServiceKit
 import ServiceLifecycle
+
+@testable import PodHook
 
 /// How a sidecar ended.
 enum Ending: Equatable {

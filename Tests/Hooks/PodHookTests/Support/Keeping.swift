@@ -14,7 +14,7 @@ struct Keeping {
   let time: ManualTime
   let store: ScriptedStore
   let logs = LogCapture()
-  let mark: MemoryMarker
+  let marker: MemoryMarker
   /// With what the process would have ended at once.
   let exits = MemoryExits()
   let configuration: SidecarConfiguration
@@ -37,13 +37,13 @@ struct Keeping {
       gracePeriod: grace,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Self.today))
     let capture = logs
-    mark = other.flatMap { $0.configuration.podUID == uid ? $0.mark : nil } ?? MemoryMarker()
+    marker = other.flatMap { $0.configuration.podUID == uid ? $0.marker : nil } ?? MemoryMarker()
     var effects = SidecarEffects()
-    effects.mark = mark
+    effects.marker = marker
     effects.exit = { [exits] in exits.note($0) }
     sidecar = LockSidecar(
       configuration: configuration,
-      terms: LeaseTiming(
+      timing: LeaseTiming(
         expiration: expiration, fenceMargin: margin, releaseDelay: releaseDelay),
       store: self.store, time: self.time,
       wallClock: { Self.today }, effects: effects,
@@ -75,8 +75,8 @@ struct Keeping {
 
   // MARK: - What is to be seen
 
-  var isHeld: Bool { sidecar.view.status(at: time.now).isHeld }
-  var isReady: Bool { isHeld && sidecar.view.isOpen }
+  var isHeld: Bool { sidecar.status.lease(at: time.now) != nil }
+  var isReady: Bool { isHeld && sidecar.status.isGateOpen }
 
   func owner() async throws -> LockOwnership? { try await store.owner(Self.key) }
 

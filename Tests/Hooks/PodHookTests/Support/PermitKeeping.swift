@@ -16,7 +16,7 @@ struct PermitKeeping: CustomTestStringConvertible {
   let queue: ScriptedQueue
   let locks: ScriptedStore
   let logs = LogCapture()
-  let mark: MemoryMarker
+  let marker: MemoryMarker
   /// With what the process would have ended at once.
   let exits = MemoryExits()
   let registry = PrometheusRegistry()
@@ -41,9 +41,9 @@ struct PermitKeeping: CustomTestStringConvertible {
       gracePeriod: grace,
       holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Keeping.today))
     let capture = logs
-    mark = other.flatMap { $0.configuration.podUID == uid ? $0.mark : nil } ?? MemoryMarker()
+    marker = other.flatMap { $0.configuration.podUID == uid ? $0.marker : nil } ?? MemoryMarker()
     var effects = SidecarEffects()
-    effects.mark = usesNativeSidecar ? mark : nil
+    effects.marker = usesNativeSidecar ? marker : nil
     effects.exit = { [exits] in exits.note($0) }
     let (configuration, queue, locks) = (configuration, self.queue, locks)
     let clock = self.time
@@ -51,7 +51,7 @@ struct PermitKeeping: CustomTestStringConvertible {
     sidecar = withMetricsFactory(registry) {
       PermitSidecar(
         configuration: configuration,
-        terms: PermitSettings(
+        settings: PermitSettings(
           length: length, lockTime: .seconds(10), heartbeatInterval: .seconds(30)),
         semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: clock),
         time: clock, wallClock: { Keeping.today }, effects: settled,
@@ -95,8 +95,8 @@ struct PermitKeeping: CustomTestStringConvertible {
 
   var testDescription: String { "the sidecar of \(configuration.podUID)" }
 
-  var isHeld: Bool { sidecar.view.isHeld }
-  var isReady: Bool { isHeld && sidecar.view.isOpen }
+  var isHeld: Bool { sidecar.status.lease(at: time.now) != nil }
+  var isReady: Bool { isHeld && sidecar.status.isGateOpen }
 
   /// The permits that are bound to this Pod.
   func own() async throws -> [Permit] {

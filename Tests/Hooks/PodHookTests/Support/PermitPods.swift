@@ -1,5 +1,6 @@
 import JSON
-import PodHook
+
+@testable import PodHook
 
 extension Pods {
   static let permitDomain = HookIdentity.atLeastSemaphore(variant: nil).domain

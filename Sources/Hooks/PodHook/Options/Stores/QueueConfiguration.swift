@@ -75,7 +75,7 @@ package struct QueueConfiguration: Sendable {
     case .redis: store.redis.warn(of: [address], logger)
     case .etcd: if store.mode != .etcd { store.etcd.warn(logger) }
     case .memory:
-      logger.warning("permits live in this process only: sidecars do not share them")
+      logger.warning("permits are stored in this process only: sidecars do not share them")
     }
   }
 }

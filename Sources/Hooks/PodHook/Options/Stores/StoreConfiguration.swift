@@ -68,7 +68,7 @@ package struct StoreConfiguration: Sendable {
     case .redlock: redis.warn(of: redis.addresses, logger)
     case .etcd: etcd.warn(logger)
     case .memory:
-      logger.warning("locks live in this process only: sidecars do not share them")
+      logger.warning("locks are stored in this process only: sidecars do not share them")
     }
   }
 }

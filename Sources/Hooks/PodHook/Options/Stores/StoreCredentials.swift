@@ -68,7 +68,7 @@ struct StoreCredentials: Sendable {
     }
     if !usesTLS, authorityFile != nil || certificateFile != nil || keyFile != nil {
       logger.warning(
-        "files for TLS are given, but no store address asks for TLS: they are not used",
+        "TLS files are ignored because no store address uses TLS",
         metadata: ["addresses": "\(addresses)", "allowed": "\(tlsScheme)://host:port"])
     }
   }

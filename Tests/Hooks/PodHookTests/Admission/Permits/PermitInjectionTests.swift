@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// The whole Pod after its admission by the semaphore's hook.
 @Suite struct PermitInjectionTests {

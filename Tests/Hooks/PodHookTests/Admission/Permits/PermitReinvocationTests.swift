@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 @Suite struct PermitReinvocationTests {
   private func bind(_ admitted: Admitted, in admitting: PermitAdmitting) async throws {

@@ -1,8 +1,9 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
+
+@testable import PodHook
 
 /// Stores that cannot decide are no reason to let a Pod in, and none to lose a permit.
 @Suite(.timeLimit(.minutes(2))) struct PermitStoreFaultTests {
@@ -108,7 +109,7 @@ import Testing
     #expect(refusal?.code == 500)
     #expect(
       refusal?.message.contains("at-least holds the lock around the semaphore; try again") == true)
-    #expect(refusal?.message.contains("frees itself in 51 s") == true)
+    #expect(refusal?.message.contains("expires in 51 s") == true)
   }
 
   /// A Pod that turns out to be unreadable after the permit was taken must not keep it.

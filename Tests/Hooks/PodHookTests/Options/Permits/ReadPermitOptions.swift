@@ -1,7 +1,8 @@
 import ArgumentParser
 import Coordination
-import PodHook
 import ServiceKit
+
+@testable import PodHook
 
 /// All options of the semaphore's `webhook`, as the executable reads them.
 struct PermitWebhookCommand: ParsableArguments {
@@ -64,8 +65,7 @@ struct PermitSidecarCommand: ParsableArguments {
     var reader = OptionReader(environment: environment)
     let (configuration, address) = command.sidecar.resolve(
       &reader,
-      claim: .init(
-        key: ("QUEUE_NAME", command.queueName), token: ("QUEUE_VALUE", command.queueValue)),
+      key: ("QUEUE_NAME", command.queueName), token: ("QUEUE_VALUE", command.queueValue),
       defaultPort: 65530, environment: environment, now: 5)
     let store = command.store.resolve(&reader)
     let queue = command.queue.resolve(&reader, store: store)

@@ -21,7 +21,7 @@ import Testing
       await original.time.settle()
       let ending = try await copy.run { copyGroup async throws in
         await original.time.settle(2)
-        #expect(!copy.isHeld && !copy.sidecar.view.isOpen)
+        #expect(!copy.isHeld && !copy.sidecar.status.isGateOpen)
         await copyGroup.triggerGracefulShutdown()
       }
       #expect(ending == .returned && copy.exits.codes == [])

@@ -51,7 +51,7 @@ import Testing
       #expect(keeping.exposes("permit_held 1"))
       #expect(
         keeping.logs.lines.contains {
-          $0.hasPrefix("warning: heartbeat was not answered") && $0.contains("connection refused")
+          $0.hasPrefix("warning: heartbeat failed") && $0.contains("connection refused")
         })
       keeping.queue.recover()
       await keeping.time.step()

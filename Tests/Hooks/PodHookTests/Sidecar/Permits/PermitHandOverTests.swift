@@ -8,7 +8,7 @@ import Testing
   @Test func theClaimIsBoundAndThenTheGateOpens() async throws {
     let keeping = try await PermitKeeping.claimed()
     keeping.queue.before { operation in
-      if operation == .heartbeat { #expect(!keeping.isHeld && !keeping.sidecar.view.isOpen) }
+      if operation == .heartbeat { #expect(!keeping.isHeld && !keeping.sidecar.status.isGateOpen) }
     }
     let ending = try await keeping.run { group async throws in
       await keeping.time.settle()
@@ -24,7 +24,7 @@ import Testing
         since: Keeping.today - 5)
       holder.claimID = permit.token.publicID
       #expect(permit.holder == holder)
-      #expect(keeping.mark.read() != nil)
+      #expect(keeping.marker.read() != nil)
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned)
@@ -67,10 +67,10 @@ import Testing
       for _ in 0..<5 {
         let pause = try #require(keeping.time.nextAlarm) - keeping.time.now
         #expect(pause >= .milliseconds(800) && pause <= .milliseconds(1200))
-        #expect(!keeping.isHeld && !keeping.sidecar.view.isOpen)
+        #expect(!keeping.isHeld && !keeping.sidecar.status.isGateOpen)
         await keeping.time.step()
       }
-      #expect(keeping.exits.codes == [] && keeping.mark.read() == nil)
+      #expect(keeping.exits.codes == [] && keeping.marker.read() == nil)
       let lines = keeping.logs.lines.filter { $0.contains("waiting for a permit") }
       #expect(lines.count == 1 && lines[0].contains("inFlight=1 key=demo/k length=1"))
       // Whether one is free is looked up without the lock that all who wait would take in turns.
@@ -107,7 +107,7 @@ import Testing
     _ = try await keeping.run { group async throws in
       for _ in 0..<4 {
         await keeping.time.step()
-        #expect(!keeping.isHeld && !keeping.sidecar.view.isOpen)
+        #expect(!keeping.isHeld && !keeping.sidecar.status.isGateOpen)
       }
       if operation == .counts { keeping.queue.vacate(others[0], of: 1) }
       keeping.queue.recover()

@@ -17,7 +17,7 @@ import Testing
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned && keeping.time.now == .seconds(1000))
-    #expect(!keeping.isHeld && keeping.mark.read() == nil)
+    #expect(!keeping.isHeld && keeping.marker.read() == nil)
     #expect(keeping.queue.calls.last == .release)
     #expect(keeping.exposes("permit_released_total 1") && keeping.exposes("permit_held 0"))
     try await expectAllAreBack(keeping, of: 2)
@@ -71,7 +71,7 @@ import Testing
     #expect(ending == .returned)
     #expect(try await keeping.own().count == 1)
     // The next sidecar of this Pod, if there is one, opens its gate only with a permit.
-    #expect(keeping.mark.read() == nil)
+    #expect(keeping.marker.read() == nil)
     keeping.time.advance(by: .seconds(121))
     try await keeping.queue.settleNow(length: 2)
     try await expectAllAreBack(keeping, of: 2)
@@ -82,7 +82,7 @@ import Testing
     let keeping = try await PermitKeeping.claimed(usesNativeSidecar: false, grace: .seconds(100))
     let ending = try await keeping.run { group async throws in
       await keeping.time.settle()
-      #expect(keeping.isHeld && !keeping.sidecar.view.isOpen)
+      #expect(keeping.isHeld && !keeping.sidecar.status.isGateOpen)
       await group.triggerGracefulShutdown()
       await keeping.time.settle(2)
       while let alarm = keeping.time.nextAlarm, alarm < .seconds(1099) {

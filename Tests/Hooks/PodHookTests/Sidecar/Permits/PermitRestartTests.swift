@@ -17,7 +17,7 @@ import Testing
   @Test func itGoesOnWithTheSamePermit() async throws {
     let before = try await PermitKeeping.claimed(length: 1)
     await before.crash()
-    #expect(before.mark.read() != nil)
+    #expect(before.marker.read() != nil)
     before.time.advance(by: .seconds(90))
     let keeping = successor(of: before, length: 1)
     let ending = try await keeping.run { group async throws in
@@ -67,10 +67,10 @@ import Testing
       let id = keeping.configuration.token.publicID
       let permit = try await before.own().first { $0.holder?.claimID == id }
       let token: Token = try #require(permit?.token)
-      keeping.mark.write(giveUpAt: .zero)
+      keeping.marker.write(giveUpAt: .zero)
       _ = try await keeping.run { group async throws in
         await keeping.time.settle()
-        #expect(keeping.isReady && keeping.sidecar.view.token == token)
+        #expect(keeping.isReady && keeping.sidecar.status.lastToken == token)
         await group.triggerGracefulShutdown()
       }
       #expect(try await !before.own().contains { $0.token == token })
@@ -103,7 +103,7 @@ import Testing
     let keeping = successor(of: before, length: 1)
     #expect(try await keeping.run { _ in } == .exited(42))
     #expect(keeping.exits.codes == [42])
-    #expect(!keeping.isHeld && keeping.mark.read() == nil)
+    #expect(!keeping.isHeld && keeping.marker.read() == nil)
     #expect(!keeping.queue.calls.contains(.release))
     #expect(try await keeping.queue.inFlight().map(\.token) == others)
   }
@@ -134,7 +134,7 @@ import Testing
       await keeping.time.step(50)
       // Held until the store says otherwise, for the liveness probes of the application.
       #expect(keeping.isReady && keeping.exposes("permit_held 1"))
-      #expect(keeping.exits.codes == [] && keeping.mark.read() != nil)
+      #expect(keeping.exits.codes == [] && keeping.marker.read() != nil)
       keeping.queue.recover()
       await keeping.time.step()
       #expect(keeping.isReady)
@@ -149,14 +149,14 @@ import Testing
     let keeping = try await PermitKeeping.claimed()
     _ = try await keeping.run { group async throws in
       await keeping.time.settle()
-      keeping.sidecar.abandon("probes", CancellationError())
+      keeping.sidecar.abort("probes", CancellationError())
       #expect(keeping.exits.codes == [1])
-      #expect(keeping.isReady && keeping.mark.read() != nil)
+      #expect(keeping.isReady && keeping.marker.read() != nil)
       #expect(!keeping.queue.calls.contains(.release))
       #expect(try await keeping.own().count == 1)
       await group.triggerGracefulShutdown()
     }
-    #expect(keeping.mark.read() == nil)
+    #expect(keeping.marker.read() == nil)
   }
 
   @Test func anUngatedSidecarTakesTheApplicationForRunning() async throws {
@@ -166,7 +166,7 @@ import Testing
     let keeping = PermitKeeping(length: 1, usesNativeSidecar: false, beside: before)
     _ = try await keeping.run { group async throws in
       await keeping.time.settle()
-      #expect(keeping.isHeld && !keeping.sidecar.view.isOpen)
+      #expect(keeping.isHeld && !keeping.sidecar.status.isGateOpen)
       #expect(try await keeping.own().map(\.token) == [token])
       await group.triggerGracefulShutdown()
       await keeping.time.settle(2)

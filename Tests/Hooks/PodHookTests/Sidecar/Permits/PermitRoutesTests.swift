@@ -29,7 +29,7 @@ import Testing
     let id = keeping.configuration.token.publicID
     #expect(await ask(keeping, "/startupz/\(id)") == (503, "waiting for a permit\n"))
     #expect(await ask(keeping, "/held/\(id)") == (503, "the permit is not held\n"))
-    #expect(try await lock(keeping) == Self.nothing)
+    #expect(try await lock(keeping) == Self.emptyMessage)
   }
 
   @Test func theGateOpensAndTheApplicationReadsUntilWhenItIsSafe() async throws {
@@ -51,7 +51,7 @@ import Testing
     }
     #expect(await ask(keeping, "/startupz/\(id)").status == 503)
     #expect(await ask(keeping, "/held/\(id)").status == 503)
-    #expect(try await lock(keeping) == Self.nothing)
+    #expect(try await lock(keeping) == Self.emptyMessage)
   }
 
   /// Held beyond that moment: who reads the document sees that it has passed.
@@ -132,7 +132,7 @@ import Testing
       #expect(await ask(keeping, "/startupz/\(id)").status == 503)
       group.cancelAll()
     }
-    #expect(try await lock(keeping) == Self.nothing)
+    #expect(try await lock(keeping) == Self.emptyMessage)
   }
 
   @Test func noTokenIsInAnAnswer() async throws {

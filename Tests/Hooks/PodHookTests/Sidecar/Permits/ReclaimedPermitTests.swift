@@ -9,7 +9,7 @@ import Testing
   @Test func itTakesAnotherPermitAndIsHeldWithoutAGap() async throws {
     let keeping = try await PermitKeeping.claimed()
     keeping.queue.before { operation in
-      if ![.permit, .heartbeat].contains(operation) || keeping.sidecar.view.isOpen {
+      if ![.permit, .heartbeat].contains(operation) || keeping.sidecar.status.isGateOpen {
         #expect(keeping.isReady, "\(operation)")
       }
     }
@@ -57,11 +57,11 @@ import Testing
     var others: [Token] = []
     let ending = try await keeping.run { _ async throws in
       others = try await keeping.lapse(length: 1, isTaken: true)
-      #expect(keeping.isReady && keeping.mark.read() != nil)
+      #expect(keeping.isReady && keeping.marker.read() != nil)
       if let alarm = keeping.time.nextAlarm { keeping.time.advance(to: alarm) }
     }
     #expect(ending == .exited(42) && keeping.exits.codes == [42])
-    #expect(!keeping.isHeld && keeping.mark.read() == nil)
+    #expect(!keeping.isHeld && keeping.marker.read() == nil)
     #expect(keeping.exposes("permit_held 0") && keeping.exposes("permit_lost_total 1"))
     #expect(!keeping.queue.calls.contains(.release))
     #expect(try await keeping.queue.inFlight().map(\.token) == others)
@@ -84,7 +84,7 @@ import Testing
       token: keeping.configuration.token, length: 1, beside: keeping)
     let ending = try await next.run { group async throws in
       await next.time.settle()
-      #expect(!next.isHeld && !next.sidecar.view.isOpen && next.exits.codes == [])
+      #expect(!next.isHeld && !next.sidecar.status.isGateOpen && next.exits.codes == [])
       next.queue.vacate(others[0], of: 1)
       await next.time.step()
       #expect(next.isReady)
@@ -113,7 +113,7 @@ import Testing
       #expect((3...8).contains(seconds))
       keeping.queue.vacate(others[0], of: 1)
       await keeping.time.step()
-      #expect(keeping.isHeld && keeping.sidecar.view.isOpen == usesNativeSidecar)
+      #expect(keeping.isHeld && keeping.sidecar.status.isGateOpen == usesNativeSidecar)
       #expect(try await keeping.own().count == 1)
       await group.triggerGracefulShutdown()
       if !usesNativeSidecar {

@@ -22,7 +22,7 @@ import Testing
   }
 
   private func follow(_ key: NamespacedKey = Admitting.key) {
-    withMetricsFactory(registry) { gauges.follow(key) }
+    withMetricsFactory(registry) { gauges.track(key) }
   }
 
   private var exposition: String { String(decoding: registry.expose(), as: UTF8.self) }

@@ -18,7 +18,8 @@ import Testing
     _ viewed: HookStore? = nil, for access: ViewAccess = .all,
     _ body: (@Sendable (MonitorRequest) async -> MonitorResponse) async throws -> Void
   ) async throws {
-    let view = (viewed ?? .locks(store)).view(ViewNames(admitting.identity), time: time)
+    let view = makeOperatorView(
+      of: viewed ?? .locks(store), identity: admitting.identity, replica: "hook-1", time: time)
     var routes = MonitorRoutes()
     view.addRoutes(to: &routes, for: access)
     let ending = try await Ending.of(view) { [routes] group in
@@ -104,7 +105,7 @@ import Testing
     try await watch { ask in
       let page = await ask(page)
       #expect(page.status == .serviceUnavailable)
-      #expect(text(page).contains("No answer from the store."))
+      #expect(text(page).contains("The store is unavailable."))
       #expect(!text(page).contains("No lock is held."))
     }
   }

@@ -1,0 +1,19 @@
+import Testing
+
+@testable import PodHook
+
+@Suite struct WallClockTests {
+  @Test func timestampsKeepEveryMillisecond() {
+    for milliseconds in 0..<1000 {
+      let digits = String(1000 + milliseconds).dropFirst()
+      let text = WallClock.timestamp(seconds: 1_795_251_600, milliseconds: milliseconds)
+      #expect(text == "2026-11-21T09:00:00.\(digits)Z")
+    }
+  }
+
+  /// The time in a holder's record comes from the store and can be anything.
+  @Test(arguments: [Int.min, -1, 0, .max])
+  func anyTimeCanBeFormatted(seconds: Int) {
+    #expect(WallClock.timestamp(seconds: seconds).hasSuffix("Z"))
+  }
+}
