@@ -1,8 +1,8 @@
 """Bare Pods: who is admitted, what is patched, who is refused and with which words."""
 
 from kubelet import Sidecar
-from manifests import LOCK, SEMAPHORE, guards, pod
-from stage import Case
+from manifests import LOCK, SEMAPHORE, hook_annotations, pod
+from fixture import Case
 
 DENIED = 'admission webhook "{}.kaidotio.github.io" denied the request: '
 
@@ -19,40 +19,40 @@ class Pods(Case):
 
     def test_one_pod_of_a_key_is_admitted(self):
         key = self.unique("key")
-        first = self.create(pod(self.unique("first"), guards(LOCK, key)))
+        first = self.create(pod(self.unique("first"), hook_annotations(LOCK, key)))
         self.assertEqual(names(first), ["exactly-one-pod-sidecar"])
         self.assertEqual(first["metadata"]["labels"][f"{LOCK}.kaidotio.github.io/managed"], "true")
         self.assertGreaterEqual(int(first["metadata"]["annotations"][f"{LOCK}.kaidotio.github.io/fencing-token"]), 1)
         sidecar = first["spec"]["initContainers"][0]
-        self.assertEqual(sidecar["args"][:2], ["sidecar", f"{self.home}/{key}"])
+        self.assertEqual(sidecar["args"][:2], ["sidecar", f"{self.namespace_a}/{key}"])
         self.assertEqual(sidecar["restartPolicy"], "Always")
         # The webhook has asked the API server for its version.
         self.assertEqual(sidecar["args"][sidecar["args"].index("--fence") + 1],
                          "restart-all" if self.cluster.minor >= 36 else "liveness")
 
-        text = self.refusal(pod(self.unique("second"), guards(LOCK, key)))
+        text = self.refusal(pod(self.unique("second"), hook_annotations(LOCK, key)))
         self.assertIn("Forbidden: ", text)
         self.assertIn(DENIED.format(LOCK) + "lock already taken", text)
         # The same key in another namespace is another lock.
-        self.create(pod(self.unique("other"), guards(LOCK, key)), namespace=self.elsewhere)
+        self.create(pod(self.unique("other"), hook_annotations(LOCK, key)), namespace=self.namespace_b)
 
     def test_a_bad_annotation_is_named(self):
-        text = self.refusal(pod(self.unique("bad"), guards(LOCK, "")))
+        text = self.refusal(pod(self.unique("bad"), hook_annotations(LOCK, "")))
         self.assertIn(DENIED.format(LOCK) + "valid key is not set", text)
-        text = self.refusal(pod(self.unique("bad"), guards(SEMAPHORE, "a", length="none")))
+        text = self.refusal(pod(self.unique("bad"), hook_annotations(SEMAPHORE, "a", length="none")))
         self.assertIn(DENIED.format(SEMAPHORE) + "valid length is not set", text)
 
     def test_windows_is_refused_and_a_mirror_pod_left_alone(self):
         for hook in (LOCK, SEMAPHORE):
-            annotations = guards(hook, self.unique("key"), length="1")
+            annotations = hook_annotations(hook, self.unique("key"), length="1")
             self.assertIn(DENIED.format(hook) + "windows pods are not supported",
                           self.refusal(pod(self.unique("windows"), annotations, os={"name": "windows"})))
             mirror = pod(self.unique("mirror"), annotations | {"kubernetes.io/config.mirror": "1"})
             self.assertEqual(names(self.create(mirror)), [])
 
-    def test_who_may_wait_is_admitted_and_runs_afterwards(self):
+    def test_a_waiting_pod_is_admitted_and_runs_afterwards(self):
         for hook in (LOCK, SEMAPHORE):
-            annotations = guards(hook, self.unique("key"), length="1", policy="wait")
+            annotations = hook_annotations(hook, self.unique("key"), length="1", policy="wait")
             running = self.run_pod(self.create(pod(self.unique("first"), annotations)))
             second = self.create(pod(self.unique("second"), annotations))
             sidecar = Sidecar(second, second["spec"]["initContainers"][0])
@@ -63,12 +63,12 @@ class Pods(Case):
             sidecar.wait_until(sidecar.is_open, "the gate of the second opens")
 
     def test_a_short_expiration_is_warned_about(self):
-        found = self.cluster.kubectl("create", "-f", "-", "--dry-run=server", namespace=self.home, content=pod(
-            self.unique("short"), guards(LOCK, self.unique("key"), expiration="5")))
+        found = self.cluster.kubectl("create", "-f", "-", "--dry-run=server", namespace=self.namespace_a, content=pod(
+            self.unique("short"), hook_annotations(LOCK, self.unique("key"), expiration="5")))
         self.assertIn("Warning: ", found.warnings)
 
     def test_a_dry_run_takes_nothing(self):
-        annotations = guards(LOCK, self.unique("key"))
+        annotations = hook_annotations(LOCK, self.unique("key"))
         for _ in range(2):
             found = self.create(pod(self.unique("dry"), annotations), dry_run=True)
             self.assertEqual(names(found), ["exactly-one-pod-sidecar"])
@@ -76,12 +76,12 @@ class Pods(Case):
         text = self.refusal(pod(self.unique("dry"), annotations), dry_run=True)
         self.assertIn("lock already taken", text)
 
-    def test_the_next_comes_when_the_sidecar_gives_the_lock_back(self):
-        annotations = guards(LOCK, self.unique("key"))
+    def test_the_next_pod_is_admitted_after_the_sidecar_releases(self):
+        annotations = hook_annotations(LOCK, self.unique("key"))
         first = self.create(pod(self.unique("first"), annotations))
         running = self.run_pod(first)
         self.assertIn(f"by Pod {running.name}", self.refusal(pod(self.unique("second"), annotations)))
-        self.api.delete("pods", self.home, running.name)
+        self.api.delete("pods", self.namespace_a, running.name)
         # It is on its way out, but its containers may still run.
         self.assertIn("lock already taken", self.refusal(pod(self.unique("second"), annotations)))
         running.end()
@@ -91,14 +91,14 @@ class Pods(Case):
         self.assertLess(*tokens)
 
     def test_a_copied_manifest_brings_no_lock(self):
-        first = self.create(pod(self.unique("first"), guards(LOCK, self.unique("key"))))
+        first = self.create(pod(self.unique("first"), hook_annotations(LOCK, self.unique("key"))))
         self.run_pod(first)
         copy = {**first, "metadata": {"name": self.unique("copy"), "annotations": first["metadata"]["annotations"],
                                       "labels": first["metadata"]["labels"]}}
         self.assertIn("lock already taken", self.refusal(copy))
 
-    def test_a_semaphore_has_as_many_permits_as_it_says(self):
-        annotations = guards(SEMAPHORE, self.unique("key"), length="2")
+    def test_a_semaphore_admits_as_many_pods_as_its_length(self):
+        annotations = hook_annotations(SEMAPHORE, self.unique("key"), length="2")
         running = [self.run_pod(self.create(pod(self.unique("holder"), annotations))) for _ in range(2)]
         text = self.refusal(pod(self.unique("third"), annotations))
         self.assertIn(DENIED.format(SEMAPHORE) + "no semaphore available", text)
@@ -108,11 +108,11 @@ class Pods(Case):
     def test_a_pod_may_carry_both(self):
         """Each webhook is asked again after the other has changed the Pod, and takes nothing twice."""
         key = self.unique("key")
-        annotations = guards(LOCK, key) | guards(SEMAPHORE, key, length="1")
+        annotations = hook_annotations(LOCK, key) | hook_annotations(SEMAPHORE, key, length="1")
         found = self.create(pod(self.unique("both"), annotations))
         self.assertEqual(sorted(names(found)), ["at-least-semaphore-pod-sidecar", "exactly-one-pod-sidecar"])
         running = self.run_pod(found)
-        self.refusal(pod(self.unique("next"), guards(LOCK, key)))
-        self.refusal(pod(self.unique("next"), guards(SEMAPHORE, key, length="1")))
+        self.refusal(pod(self.unique("next"), hook_annotations(LOCK, key)))
+        self.refusal(pod(self.unique("next"), hook_annotations(SEMAPHORE, key, length="1")))
         running.end()
         self.create(pod(self.unique("next"), annotations))

@@ -15,7 +15,7 @@ from api import PATHS, Api, poll
 from control_plane import ADMISSION, ControlPlane, write_kubeconfig
 from testbed import TIMEOUT, eventually
 
-MARK = "hippocampus.kaidotio.github.io/end-to-end"
+RUN_LABEL = "hippocampus.kaidotio.github.io/end-to-end"
 RBAC = "/apis/rbac.authorization.k8s.io/v1"
 # What the tests create outside their namespaces, in the order of deletion.
 CLUSTER_RESOURCES = (
@@ -28,7 +28,7 @@ class Refused(Exception):
     """The API server or kubectl reported this error."""
 
 
-class Said(str):
+class KubectlOutput(str):
     warnings = ""
 
 
@@ -56,7 +56,7 @@ class Cluster:
             input=json.dumps(content) if content is not None else None)
         if done.returncode != 0:
             raise Refused(done.stderr.strip())
-        found = Said(done.stdout)
+        found = KubectlOutput(done.stdout)
         found.warnings = done.stderr
         return found
 
@@ -91,7 +91,7 @@ class Cluster:
         for item in found["items"]:
             names = {webhook["name"] for webhook in item.get("webhooks") or []}
             for hook in hooks:
-                if f"{hook}.kaidotio.github.io" in names and MARK not in item["metadata"].get("labels", {}):
+                if f"{hook}.kaidotio.github.io" in names and RUN_LABEL not in item["metadata"].get("labels", {}):
                     raise SystemExit(f"{hook} is installed there already, as MutatingWebhookConfiguration"
                                      f" {item['metadata']['name']}: use a cluster without it")
 
@@ -99,7 +99,7 @@ class Cluster:
         """Makes the namespaces, and finds out what else there is."""
         for name in self.namespaces:
             self.kubectl("create", "-f", "-", content={"apiVersion": "v1", "kind": "Namespace", "metadata": {
-                "name": name, "labels": {MARK: self.suffix}}})
+                "name": name, "labels": {RUN_LABEL: self.suffix}}})
         _, self.version = self.api.request("GET", "/version")
         try:
             # Only an existing cluster can lack controllers.
@@ -129,7 +129,7 @@ class Cluster:
     def clean(self):
         """Removes everything of ours: first what would have a say about the rest."""
         for path in CLUSTER_RESOURCES:
-            self.api.request("DELETE", f"{path}?labelSelector={quote(MARK)}%3D{self.suffix}")
+            self.api.request("DELETE", f"{path}?labelSelector={quote(RUN_LABEL)}%3D{self.suffix}")
         for name in self.namespaces:
             self.api.request("DELETE", f"/api/v1/namespaces/{name}")
         poll(lambda: all([self._is_gone(name) for name in self.namespaces]),

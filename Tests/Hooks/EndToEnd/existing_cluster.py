@@ -8,7 +8,7 @@ import sys
 from cluster import CLUSTER_RESOURCES
 from control_plane import ADMISSION
 from local_process import Process
-from stage import Case
+from fixture import Case
 from testbed import TIMEOUT
 
 

@@ -8,7 +8,7 @@ import tempfile
 
 import yaml
 
-from cluster import MARK
+from cluster import RUN_LABEL
 from control_plane import ca_bundle, self_signed_certificate
 from servers import Hook, Redis
 from testbed import ROOT, TIMEOUT
@@ -84,7 +84,7 @@ class Installation:
         item = yaml.safe_load(yaml.safe_dump(item))
         metadata, spec = item["metadata"], item.get("spec") or {}
         metadata["name"] = self._title(metadata["name"])
-        metadata["labels"][MARK] = self.cluster.suffix
+        metadata["labels"][RUN_LABEL] = self.cluster.suffix
         metadata.pop("annotations", None)
         if "policyName" in spec:
             spec["policyName"] = self._title(spec["policyName"])

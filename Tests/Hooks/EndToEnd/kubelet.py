@@ -42,8 +42,8 @@ class Sidecar(Process):
 
     def is_open(self):
         """Whether the containers behind it may start."""
-        with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(self.gate, timeout=TIMEOUT) as answer:
-            return answer.status == 200
+        with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(self.gate, timeout=TIMEOUT) as response:
+            return response.status == 200
         return False
 
 

@@ -4,8 +4,8 @@ import signal
 
 from api import poll
 from cluster import Refused
-from manifests import LOCK, SEMAPHORE, guards, pod
-from stage import Case
+from manifests import LOCK, SEMAPHORE, hook_annotations, pod
+from fixture import Case
 
 
 class Outages(Case):
@@ -21,49 +21,49 @@ class Outages(Case):
         return poll(refusal, f"a Pod is refused with: {text}")
 
     def test_guarded_pods_wait_for_the_webhook_and_others_do_not(self):
-        hook = self.stage.hooks[LOCK]
+        hook = self.fixture.hooks[LOCK]
         hook.hook.stop()
-        self.addCleanup(self.stage.wait_for, hook)
+        self.addCleanup(self.fixture.wait_for, hook)
         self.addCleanup(hook.serve)
         # The first request may still use a connection to the old process, and fail with another error.
-        text = self.wait_for_refusal(pod(self.unique("guarded"), guards(LOCK, "key")), "connection refused")
+        text = self.wait_for_refusal(pod(self.unique("guarded"), hook_annotations(LOCK, "key")), "connection refused")
         self.assertIn(f'failed calling webhook "{hook.webhook}": failed to call webhook: Post "https://', text)
         self.create(pod(self.unique("plain"), {}))
-        self.create(pod(self.unique("other"), guards(SEMAPHORE, self.unique("key"), length="1")))
+        self.create(pod(self.unique("other"), hook_annotations(SEMAPHORE, self.unique("key"), length="1")))
 
-    def test_no_guarded_pod_is_admitted_while_the_store_stands_still(self):
-        for hook in self.stage.hooks.values():
-            self.addCleanup(self.stage.wait_for, hook)
+    def test_no_guarded_pod_is_admitted_while_the_store_is_frozen(self):
+        for hook in self.fixture.hooks.values():
+            self.addCleanup(self.fixture.wait_for, hook)
             self.addCleanup(hook.serve)
             hook.serve(redis_timeout="500ms")
-            self.stage.wait_for(hook)
+            self.fixture.wait_for(hook)
             for redis in hook.redis.values():
                 redis.process.send_signal(signal.SIGSTOP)
                 self.addCleanup(redis.process.send_signal, signal.SIGCONT)
-            text = self.refusal(pod(self.unique("guarded"), guards(hook.name, self.unique("key"), length="1")))
+            text = self.refusal(pod(self.unique("guarded"), hook_annotations(hook.name, self.unique("key"), length="1")))
             self.assertIn(f'admission webhook "{hook.webhook}" denied the request', text)
             self.assertTrue(any(f":{redis.port}" in text for redis in hook.redis.values()), text)
 
     def test_the_policy_refuses_guarded_pods_that_no_webhook_saw(self):
-        for hook in self.stage.hooks.values():
+        for hook in self.fixture.hooks.values():
             with self.subTest(hook.name):
                 hook.remove("MutatingWebhookConfiguration")
                 try:
                     text = self.wait_for_refusal(
-                        pod(self.unique("unseen"), guards(hook.name, "key", length="1")), "ValidatingAdmissionPolicy")
+                        pod(self.unique("unseen"), hook_annotations(hook.name, "key", length="1")), "ValidatingAdmissionPolicy")
                     self.assertRegex(text, f"^Forbidden: .*carries no container {hook.sidecar}")
                     self.create(pod(self.unique("plain"), {}))
                 finally:
                     hook.apply("MutatingWebhookConfiguration")
-                    self.stage.wait_for(hook)
+                    self.fixture.wait_for(hook)
 
-    def test_a_webhook_with_another_authority_is_not_trusted(self):
-        hook, other = self.stage.hooks[LOCK], self.stage.hooks[SEMAPHORE]
+    def test_a_webhook_with_another_ca_is_not_trusted(self):
+        hook, other = self.fixture.hooks[LOCK], self.fixture.hooks[SEMAPHORE]
         own, hook.certificate = hook.certificate, other.certificate
         try:
             hook.apply("MutatingWebhookConfiguration")
-            self.wait_for_refusal(pod(self.unique("guarded"), guards(LOCK, "key")), "x509: ")
+            self.wait_for_refusal(pod(self.unique("guarded"), hook_annotations(LOCK, "key")), "x509: ")
         finally:
             hook.certificate = own
             hook.apply("MutatingWebhookConfiguration")
-            self.stage.wait_for(hook)
+            self.fixture.wait_for(hook)

@@ -18,15 +18,15 @@ if KUBECONFIG:
 
 sys.path.append(str(pathlib.Path(__file__).resolve().parents[2] / "Support/python"))
 
-import stage  # noqa: E402
+import fixture  # noqa: E402
 from existing_cluster import ExistingCluster  # noqa: E402
 from test_cluster import CASES  # noqa: E402
 
-TAKES_A_KUBELET = ("what the containers of a Pod notice (gate, fence, restarts, probes): it takes a kubelet with the"
+NEEDS_A_KUBELET = ("what the containers of a Pod notice (gate, fence, restarts, probes): it takes a kubelet with the"
                    " hooks' images; `make demo` shows it on this machine")
 
 
-class Sentences(unittest.TextTestResult):
+class ReadableResult(unittest.TextTestResult):
     def getDescription(self, test):
         """bare_pods.Pods.test_a_dry_run_takes_nothing is "Pods: a dry run takes nothing"."""
         *_, group, name = test.id().split(".")
@@ -44,15 +44,15 @@ def main():
     tests = unittest.TestSuite(unittest.defaultTestLoader.loadTestsFromTestCase(case) for name, case in cases.items()
                                if name in (sys.argv[1:] or cases))
     try:
-        stage.shared()
-        result = unittest.TextTestRunner(stream=sys.stdout, verbosity=2, resultclass=Sentences).run(tests)
+        fixture.shared()
+        result = unittest.TextTestRunner(stream=sys.stdout, verbosity=2, resultclass=ReadableResult).run(tests)
     except KeyboardInterrupt:
         sys.exit("interrupted: removing what is in the cluster")
     print("Not run:")
     for test, reason in result.skipped:
         print(f"- {result.getDescription(test)}: {reason}")
-    print(f"- {TAKES_A_KUBELET}", flush=True)
-    stage.shared().stop()
+    print(f"- {NEEDS_A_KUBELET}", flush=True)
+    fixture.shared().stop()
     sys.exit(not result.wasSuccessful())
 
 

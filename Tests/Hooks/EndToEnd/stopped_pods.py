@@ -8,8 +8,8 @@ import time
 
 from api import poll
 from cluster import Refused
-from manifests import LOCK, guards, pod
-from stage import Case
+from manifests import LOCK, hook_annotations, pod
+from fixture import Case
 from testbed import SOAK, eventually
 
 # In seconds: the documented delay of the reaper, and the longest request to create a Pod.
@@ -20,7 +20,7 @@ class LockCase(Case):
     def is_free(self, key):
         """Returns whether a Pod with this key would be admitted now."""
         try:
-            self.create(pod(self.unique("next"), guards(LOCK, key)), dry_run=True)
+            self.create(pod(self.unique("next"), hook_annotations(LOCK, key)), dry_run=True)
             return True
         except Refused as refusal:
             self.assertIn("lock already taken", str(refusal))
@@ -35,19 +35,19 @@ def abandoned_claim(cluster):
     status, found = cluster.api.request("POST", path, content)
     assert status == 201, found
     start = time.monotonic()
-    status, found = cluster.api.request("POST", path, pod("duplicate", guards(LOCK, key)))
+    status, found = cluster.api.request("POST", path, pod("duplicate", hook_annotations(LOCK, key)))
     assert (status, found["reason"]) == (409, "AlreadyExists"), found
     return key, start
 
 
 class NewClaim(LockCase):
-    def test_a_claim_whose_pod_never_came_is_held_at_first(self):
+    def test_an_orphaned_claim_is_held_at_first(self):
         key, _ = abandoned_claim(self.cluster)
         self.assertFalse(self.is_free(key))
 
 
 class ExpiredClaim(LockCase):
-    def test_a_claim_whose_pod_never_came_is_free_after_a_minute(self):
+    def test_an_orphaned_claim_is_released_after_a_minute(self):
         key, start = abandoned_claim(self.cluster)
         eventually(lambda: self.is_free(key) or time.sleep(0.5), "the claim is released", timeout=3 * REQUEST_TIMEOUT)
         self.assertGreater(time.monotonic() - start, REQUEST_TIMEOUT - 1)
@@ -59,8 +59,8 @@ class Stopped(LockCase):
     def hold(self, key, **spec):
         """Creates a Pod that claims the lock, and returns it once the reaper's watch is running."""
         # The reaper never learns of a Pod that came and went before its first list.
-        hook = self.stage.hooks[LOCK].hook
-        found = self.create(pod(self.unique("holder"), guards(LOCK, key), **spec))
+        hook = self.fixture.hooks[LOCK].hook
+        found = self.create(pod(self.unique("holder"), hook_annotations(LOCK, key), **spec))
         poll(lambda: hook.metric("reaper_pods"), "the reaper watches Pods")
         self.assertFalse(self.is_free(key))
         return found
@@ -80,7 +80,7 @@ class Stopped(LockCase):
         return running
 
     def event_reasons(self, running):
-        events = self.api.items("events", self.home, fieldSelector=f"involvedObject.name={running.name}")
+        events = self.api.items("events", self.namespace_a, fieldSelector=f"involvedObject.name={running.name}")
         return [event["reason"] for event in events]
 
     def test_the_lock_of_a_pod_that_has_finished_is_released_with_an_event(self):
@@ -94,21 +94,21 @@ class Stopped(LockCase):
     def test_the_lock_of_a_deleted_pod_is_released_after_its_kubelet_has_ended_it(self):
         key = self.unique("key")
         running = self.run_pod(self.hold(key))
-        self.api.delete("pods", self.home, running.name)
+        self.api.delete("pods", self.namespace_a, running.name)
         self.assertFalse(self.is_free(key))
         running.die()
         running.remove()
         self.assert_released(key)
 
-    def test_the_lock_of_a_deleted_pod_that_no_node_had_is_released(self):
+    def test_the_lock_of_a_deleted_unscheduled_pod_is_released(self):
         key = self.unique("key")
         found = self.hold(key, nodeName="", schedulerName="none")
-        self.api.delete("pods", self.home, found["metadata"]["name"])
+        self.api.delete("pods", self.namespace_a, found["metadata"]["name"])
         self.assert_released(key)
 
     def test_the_lock_of_a_pod_that_its_kubelet_rejects_is_released(self):
         key = self.unique("key")
-        self.cluster.report(self.hold(key)["metadata"]["name"], self.home, {
+        self.cluster.report(self.hold(key)["metadata"]["name"], self.namespace_a, {
             "phase": "Failed", "reason": "OutOfcpu", "message": "Pod was rejected: Node didn't have enough resource"})
         self.assert_released(key)
 
@@ -119,9 +119,9 @@ class Stopped(LockCase):
         for running in pods:
             running.stop()
         forced.remove()
-        self.api.delete("pods", self.home, lost.name)
+        self.api.delete("pods", self.namespace_a, lost.name)
         # The Pod garbage collector writes this status before it deletes a Pod.
-        self.cluster.report(collected.name, self.home, {"phase": "Failed", "conditions": [
+        self.cluster.report(collected.name, self.namespace_a, {"phase": "Failed", "conditions": [
             {"type": "DisruptionTarget", "status": "True", "reason": "DeletionByPodGC"}]})
         collected.remove()
         # The reaper works in batches, in the order of its watch. After two later batches it is done with these Pods.

@@ -18,7 +18,7 @@ import Testing
   @Test(arguments: [
     [], ["webhook"], ["sidecar"], ["status"], ["release"], ["sidecar", "check"],
   ])
-  func helpAndVersionAreAlwaysThere(_ command: [String]) async throws {
+  func helpAndVersionAreAlwaysAvailable(_ command: [String]) async throws {
     let help = try await run(command + ["--help"])
     #expect(help.status == .exited(0))
     #expect(help.text.contains("USAGE: exactly-one-pod-hook"))
@@ -27,7 +27,7 @@ import Testing
     #expect(version.lines.count == 1 && version.text.contains("."), "\(version.text)")
   }
 
-  @Test func helpOfTheSidecarShowsWhatItsDefaultTakes() async throws {
+  @Test func sidecarHelpShowsTheDefaultSubcommand() async throws {
     let help = try await run(["sidecar", "--help"])
     for text in [
       "sidecar <unlock-key> <unlock-value>", "--expiration-seconds", "--redis-addresses",
@@ -71,14 +71,14 @@ import Testing
     WrongOption(arguments: ["no-such-command"], mentions: ["no-such-command"]),
     WrongOption(arguments: ["sidecar"], mentions: ["unlock-key"]),
   ])
-  func aWrongOptionIs64AndOneLine(_ wrong: WrongOption) async throws {
+  func invalidOptionExitsWith64AndOneLine(_ wrong: WrongOption) async throws {
     let result = try await run(wrong.arguments, environment: wrong.environment)
     #expect(result.status == .exited(64))
     #expect(result.lines.count == 1, "\(result.text)")
     for text in wrong.mentions { #expect(result.text.contains(text), "\(result.text)") }
   }
 
-  @Test func allFaultsAreToldAtOnceAndSecretsNever() async throws {
+  @Test func allErrorsAreReportedTogetherWithoutSecrets() async throws {
     let result = try await run(
       [
         "webhook", "--port", "x", "--lameduck", "y", "--fence", "z", "--redis-timeout", "0s",
@@ -93,7 +93,7 @@ import Testing
     #expect(!result.text.contains("hunter2"))
   }
 
-  @Test func aMissingCertificateDirectorySaysWhatToDo() async throws {
+  @Test func missingCertificateDirectorySuggestsAFix() async throws {
     let result = try await run([
       "webhook", "--certDir", "/no/such/directory", "--port", "0", "--lock-mode", "memory",
       "--metrics-bind-address", "127.0.0.1:0", "--health-probe-bind-address", "127.0.0.1:0",
@@ -102,7 +102,7 @@ import Testing
   }
 
   @Test(arguments: ["--port", "--metrics-bind-address", "--health-probe-bind-address"])
-  func aPortInUseSaysWhatToDo(_ option: String) async throws {
+  func portInUseSuggestsAFix(_ option: String) async throws {
     try await withLocalProcesses { processes in
       let redis = try await RedisServer.start(in: processes)
       let certificates = try TestCertificates(directory: processes.newDirectory("certificates"))
@@ -117,7 +117,7 @@ import Testing
     }
   }
 
-  @Test func aProbePortInUseSaysWhatToDo() async throws {
+  @Test func probePortInUseSuggestsAFix() async throws {
     try await withLocalProcesses { processes in
       let redis = try await RedisServer.start(in: processes)
       let result = try await processes.run(
@@ -142,7 +142,7 @@ import Testing
   }
 
   @Test(arguments: ["127.0.0.1:", "[::1]:", "unix:@nobody-", "unix:/tmp/nobody-"])
-  func aCheckOfNobodySaysSo(_ start: String) async throws {
+  func checkReportsThatNothingIsListening(_ start: String) async throws {
     let address = "\(start)\(try FreePort.next())"
     let result = try await run(["sidecar", "check", "--probe-address", address, "--path", "/held"])
     expectPlainFailure(

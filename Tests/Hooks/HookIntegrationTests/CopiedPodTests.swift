@@ -15,7 +15,7 @@ import Testing
     return copy
   }
 
-  @Test func aCopyOfARunningPodIsAPodLikeAnyOther() async throws {
+  @Test func copyOfARunningPodIsTreatedAsANewPod() async throws {
     let kubelet = try cluster().kubelet
     let original = try await kubelet.create(guardedPod("original", key: "copied"))
     try await original.wait(for: .appRunning)

@@ -37,7 +37,7 @@ import Testing
     try await holder.delete()
   }
 
-  @Test func theNextPodIsAdmittedWhenTheLeaseOfADeadNodeHasRunOut() async throws {
+  @Test func nextPodIsAdmittedAfterADeadNodesLeaseExpires() async throws {
     let created = ContinuousClock.now
     let holder = try await run("dead", key: "node", expiration: 6)
     try await holder.killNode()
@@ -56,7 +56,7 @@ import Testing
     #expect(pod.count(.appStopped) == 0)
   }
 
-  @Test func noDecisionChangesWhileAMemberIsAway() async throws {
+  @Test func decisionsAreUnchangedWhileAMemberIsDown() async throws {
     try await withCluster {
       $0.redisCount = 0
       $0.etcdCount = 3
@@ -79,7 +79,7 @@ import Testing
     }
   }
 
-  @Test func statusAndReleaseKnowTheLock() async throws {
+  @Test func statusAndReleaseWorkOnEtcd() async throws {
     let cluster = try cluster()
     let pod = try await run("shown", key: "a/b c")
     let store = [

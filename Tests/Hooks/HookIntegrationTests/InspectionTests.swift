@@ -69,7 +69,7 @@ import Testing
     #expect(forced.lines.contains { $0.contains("second") })
   }
 
-  @Test func aPodWhoseLockWasReleasedByHandStops() async throws {
+  @Test func podStopsAfterAManualRelease() async throws {
     let pod = try await cluster().kubelet.create(
       guardedPod("robbed", key: "robbed", expiration: shortExpiration))
     try await pod.wait(for: .appRunning)

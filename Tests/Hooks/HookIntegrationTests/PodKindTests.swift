@@ -6,7 +6,7 @@ import Testing
 
 /// Pods that are not like most: on the host's network, with two hooks, without a gate, late.
 @Suite(.serialized) struct PodKindTests {
-  @Test func aPodOnTheHostsNetworkIsProbedOverASocketWithoutPort() async throws {
+  @Test func hostNetworkPodIsProbedOverAUnixSocket() async throws {
     try await withCluster {
       $0.redisCount = 1
     } _: { cluster in
@@ -46,7 +46,7 @@ import Testing
       $0.hooks = [.init(.exactlyOne), .init(.exactlyOne, variant: "license")]
     } _: { cluster in
       var object = guardedPod("two", key: "writer")
-      object.ask(for: "seat", variant: "license")
+      object.addLockAnnotations(for: "seat", variant: "license")
       let pod = try await cluster.kubelet.create(object)
       let names = pod.object.sidecars.compactMap { $0["name"]?.string }.sorted()
       #expect(names == ["exactly-one-pod-sidecar", "exactly-one-pod-sidecar-license"])
@@ -98,15 +98,15 @@ import Testing
     }
   }
 
-  @Test func aSidecarThatStartsAfterItsClaimRanOutAcquiresAnew() async throws {
+  @Test func sidecarReacquiresAfterItsClaimExpired() async throws {
     try await withCluster {
       $0.redisCount = 1
       $0.hookArguments = ["--claim-seconds", "600"]
     } _: { cluster in
       let (late, _) = try await cluster.kubelet.admit(guardedPod("late", key: "late"))
-      let timeLeft = try await cluster.ask(cluster.redis[0], "TTL", "team-a/late")
+      let timeLeft = try await cluster.redisCLI(cluster.redis[0], "TTL", "team-a/late")
       #expect((121...600).contains(Int(timeLeft.joined()) ?? 0), "\(timeLeft)")
-      try await cluster.ask(cluster.redis[0], "EXPIRE", "team-a/late", "0")
+      try await cluster.redisCLI(cluster.redis[0], "EXPIRE", "team-a/late", "0")
 
       let pod = try cluster.kubelet.start(admitted: late)
       try await pod.wait(for: .appRunning)

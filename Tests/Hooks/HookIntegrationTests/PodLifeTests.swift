@@ -29,7 +29,7 @@ import Testing
     }
   }
 
-  @Test func theNextPodIsAdmittedWhenTheLeaseOfADeadNodeHasRunOut() async throws {
+  @Test func nextPodIsAdmittedAfterADeadNodesLeaseExpires() async throws {
     let expiration = 6
     let created = ContinuousClock.now
     let holder = try await cluster().kubelet.run(
@@ -85,7 +85,7 @@ import Testing
     #expect(try #require(after.fencingToken) > #require(usurper.object.fencingToken))
   }
 
-  @Test func underTheWaitPolicyTheSecondPodStartsWhenTheFirstIsGone() async throws {
+  @Test func waitingPodStartsAfterTheHolderStops() async throws {
     let kubelet = try cluster().kubelet
     let first = try await kubelet.create(guardedPod("first", key: "wait", policy: "wait"))
     try await first.wait(for: .appRunning)

@@ -56,7 +56,7 @@ import Testing
     }
   }
 
-  @Test func aWrongPasswordOrAuthorityIsNamedAndNeverShown() async throws {
+  @Test func wrongPasswordOrCAIsReportedWithoutLeakingIt() async throws {
     try await withRedis { processes, certificates, address in
       let strangers = try TestCertificates(directory: processes.newDirectory("strangers"))
       let wrong = "not-\(Self.password)"

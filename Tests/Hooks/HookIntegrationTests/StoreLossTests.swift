@@ -6,7 +6,7 @@ import Testing
 
 /// Redis servers die under a Pod that holds its lock.
 @Suite(.serialized) struct StoreLossTests {
-  @Test func whenAllServersAreGoneTheLockIsLostInTimeAndComesBack() async throws {
+  @Test func totalOutageLosesTheLockInTimeAndRecovers() async throws {
     try await withCluster {
       $0.redis.appendOnly = true
     } _: { cluster in
@@ -39,7 +39,7 @@ import Testing
   }
 
   /// The new sidecar cannot ask anybody until when its application is safe: the Pod tells it.
-  @Test func aSidecarThatCrashesWhileTheServersAreGoneStillFencesInTime() async throws {
+  @Test func sidecarCrashDuringAnOutageStillFencesInTime() async throws {
     try await withCluster { cluster in
       let pod = try await cluster.kubelet.create(
         guardedPod("crashing", key: "crashing", expiration: shortExpiration))
@@ -54,7 +54,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatComesBackEmptyLetsNoSecondHolderIn() async throws {
+  @Test func serverRestartedEmptyAdmitsNoSecondHolder() async throws {
     try await withCluster { cluster in
       // Renewed every 8 s, and given up 19 s after the last renewal.
       let pod = try await cluster.kubelet.create(guardedPod("holder", key: "empty", expiration: 24))
@@ -68,7 +68,7 @@ import Testing
         #expect(refusal.code == 403)
         // The next renewal puts the lock back, so that the quorum does not erode.
         try await poll("the lock is back on \(server.name)") {
-          let record = try await cluster.ask(server, "GET", "team-a/empty").joined()
+          let record = try await cluster.redisCLI(server, "GET", "team-a/empty").joined()
           return record.contains(pod.uid) ? true : nil
         }
       }

@@ -12,7 +12,7 @@ import Testing
   private static let plain = review(plainPod("plain")).encoded
 
   /// Sends requests on several connections before, while and after `body` runs. None may fail.
-  private func busily(
+  private func underLoad(
     _ hook: HookProcess, authorityPath: String, _ body: () async throws -> Void
   ) async throws {
     let (isOver, responses) = (Observed(false), Observed(0))
@@ -58,12 +58,12 @@ import Testing
       in: processes)
   }
 
-  @Test func aNewCertificateComesWithoutAFailedRequest() async throws {
+  @Test func certificateRotationFailsNoRequest() async throws {
     try await withLocalProcesses { processes in
       let certificates = try TestCertificates(directory: processes.newDirectory("certificates"))
       let hook = try await start(certificates, in: processes)
       let before = try await RawConnection.serialNumber(onPort: hook.port)
-      try await busily(hook, authorityPath: certificates.authorityPath) {
+      try await underLoad(hook, authorityPath: certificates.authorityPath) {
         for _ in 0..<2 {
           let serialNumber = try certificates.reissue()
           #expect(serialNumber != before)
@@ -83,7 +83,7 @@ import Testing
         #expect(symlink("..data/\(name)", "\(mount)/\(name)") == 0)
       }
       let hook = try await start(certificates, mount, in: processes)
-      try await busily(hook, authorityPath: certificates.authorityPath) {
+      try await underLoad(hook, authorityPath: certificates.authorityPath) {
         let serialNumber = try publish(certificates, version: "..2", in: mount)
         try await expect(serialNumber, on: hook)
       }

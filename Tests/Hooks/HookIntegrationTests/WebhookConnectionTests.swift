@@ -49,7 +49,7 @@ import Testing
     }
   }
 
-  @Test func aSlowClientIsServedAndHoldsNobodyUp() async throws {
+  @Test func slowClientDoesNotBlockOthers() async throws {
     try await withHook { hook, certificates, _ in
       try await withClient(trusting: certificates.authorityPath) { client in
         let (head, body) = (head(plain.count), String(decoding: plain, as: UTF8.self))
@@ -68,7 +68,7 @@ import Testing
   }
 
   @Test(arguments: [(["--enable-http2"], HTTPVersion.http2), ([], HTTPVersion.http1_1)])
-  func http2IsSpokenOnlyIfEnabled(_ flags: [String], _ version: HTTPVersion) async throws {
+  func http2IsServedOnlyIfEnabled(_ flags: [String], _ version: HTTPVersion) async throws {
     try await withHook(flags) { hook, certificates, _ in
       // This client offers both.
       try await withClient(trusting: certificates.authorityPath) { client in
@@ -84,7 +84,7 @@ import Testing
     }
   }
 
-  @Test func withAClientAuthorityOnlyItsClientsAreServed() async throws {
+  @Test func clientCARestrictsClients() async throws {
     try await withLocalProcesses { processes in
       let clients = try TestCertificates(directory: processes.newDirectory("clients"))
       let strangers = try TestCertificates(directory: processes.newDirectory("strangers"))
@@ -107,7 +107,7 @@ import Testing
     }
   }
 
-  @Test func metricsAreServedOverTLSIfAskedFor() async throws {
+  @Test func metricsAreServedOverTLSIfEnabled() async throws {
     try await withHook(["--metrics-secure"]) { hook, certificates, _ in
       try await withClient(trusting: certificates.authorityPath) { client in
         let address = "127.0.0.1:\(hook.metricsPort)/metrics"

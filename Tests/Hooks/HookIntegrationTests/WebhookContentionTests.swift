@@ -7,7 +7,7 @@ import Testing
 
 /// Many Pods want the same lock at once.
 @Suite(.serialized, .cluster()) struct WebhookContentionTests {
-  @Test func ofManyPodsExactlyOneIsAdmittedAgainAndAgain() async throws {
+  @Test func exactlyOneOfManyPodsIsAdmittedEachRound() async throws {
     let cluster = try cluster()
     let address = "\(cluster.hook.address)?timeout=30s"
     var lastToken = 0

@@ -27,7 +27,7 @@ import Testing
     }
   }
 
-  @Test func theFrozenServersAreNamedAndNothingStaysTaken() async throws {
+  @Test func frozenServersAreNamedAndNoClaimLeaks() async throws {
     try await withFrozenMajority { cluster in
       let start = ContinuousClock.now
       let reply = try await withClient(trusting: cluster.certificates.authorityPath) {
@@ -46,7 +46,7 @@ import Testing
       for server in cluster.redis { server.resume() }
       for server in cluster.redis {
         try await poll("the lock is free on \(server.name)") {
-          try await cluster.ask(server, "EXISTS", "team-a/half") == ["0"] ? true : nil
+          try await cluster.redisCLI(server, "EXISTS", "team-a/half") == ["0"] ? true : nil
         }
       }
       _ = try await cluster.kubelet.admitEventually(guardedPod("other", key: "half"))
@@ -60,7 +60,7 @@ import Testing
         async let earlier = client.post(
           "\(cluster.hook.address)?timeout=30s", review(guardedPod("long", key: "long")).encoded)
         try await poll("the webhook has asked for the lock") {
-          try await cluster.ask(cluster.redis[1], "EXISTS", "_fence/team-a/long") == ["1"]
+          try await cluster.redisCLI(cluster.redis[1], "EXISTS", "_fence/team-a/long") == ["1"]
             ? true : nil
         }
         let later = try await client.post(
@@ -85,7 +85,7 @@ import Testing
             + body)
         // The fencing counter outlives the attempt.
         try await poll("the webhook has asked for the lock") {
-          try await cluster.ask(cluster.redis[1], "EXISTS", "_fence/team-a/gone") == ["1"]
+          try await cluster.redisCLI(cluster.redis[1], "EXISTS", "_fence/team-a/gone") == ["1"]
             ? true : nil
         }
       }

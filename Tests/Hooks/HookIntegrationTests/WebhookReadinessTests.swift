@@ -16,7 +16,7 @@ import Testing
     }
   }
 
-  @Test func itIsReadyWhileAMajorityOfTheStoreAnswers() async throws {
+  @Test func readyWhileAMajorityOfServersResponds() async throws {
     try await withLocalProcesses { processes in
       let redis = try await processes.startRedisServers(3)
       for server in redis { try await server.kill() }
@@ -94,7 +94,7 @@ import Testing
     #expect(!reply.text.contains(try #require(pod.object.sidecarToken)))
   }
 
-  @Test func logsAreJSONAndTellWhatWasDecidedButNeverTheToken() async throws {
+  @Test func logsAreJSONWithDecisionsButNoTokens() async throws {
     try await withCluster { cluster in
       let pod = try await cluster.kubelet.create(guardedPod("one", key: "logs"))
       _ = try await cluster.kubelet.refusal(of: guardedPod("two", key: "logs"))
@@ -109,7 +109,7 @@ import Testing
       #expect(refusal["namespace"] == "team-a")
       #expect(refusal["outcome"] == "taken")
       #expect(refusal["reason"]?.string?.hasPrefix("lock already taken by Pod one") == true)
-      let lock = try await pod.lock().answer.encoded
+      let lock = try await pod.lock().json.encoded
       #expect(!String(decoding: lock, as: UTF8.self).contains(token))
       try await pod.delete()
       let lines = cluster.hook.process.output + pod.sidecarOutput

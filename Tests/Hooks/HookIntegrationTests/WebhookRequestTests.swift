@@ -25,9 +25,9 @@ import Testing
     let reply = try await post(plain)
     #expect(reply.status == 200)
     #expect(reply.headers.first(name: "content-type") == "application/json")
-    let answer = try JSONValue(parsing: reply.body)
-    #expect(answer["kind"] == "AdmissionReview")
-    #expect(answer["apiVersion"] == "admission.k8s.io/v1")
+    let result = try JSONValue(parsing: reply.body)
+    #expect(result["kind"] == "AdmissionReview")
+    #expect(result["apiVersion"] == "admission.k8s.io/v1")
     #expect(reply.response?["uid"] == "705ab4f5-6393-11e8-b7cc-42010a800002")
     #expect(reply.response?["allowed"] == true)
     #expect(reply.response?["patch"] == nil)
@@ -78,7 +78,7 @@ import Testing
     "{\"kind\":\"AdmissionReview\",\"apiVersion\":\"admission.k8s.io/v1\"}",
     "{\"kind\":\"AdmissionReview\",\"apiVersion\":\"admission.k8s.io/v1\",\"request\":{\"uid\":1}}",
   ])
-  func whatIsNoAdmissionReviewIs400WithOneLine(_ text: String) async throws {
+  func invalidAdmissionReviewIs400WithOneLine(_ text: String) async throws {
     try await expectMalformed(Array(text.utf8))
   }
 
@@ -107,7 +107,7 @@ import Testing
     try await expectMalformed(Array(closed.utf8))
   }
 
-  @Test func keysThatAreThereTwiceAreNotGuessedAt() async throws {
+  @Test func duplicateJSONKeysAreRejected() async throws {
     let text = String(decoding: plain, as: UTF8.self)
     try await expectMalformed(Array(("{\"kind\":\"AdmissionReview\"," + text.dropFirst()).utf8))
     let guarded = String(

@@ -9,7 +9,7 @@ import Testing
 /// The webhook is told to stop while it is busy.
 @Suite(.serialized) struct WebhookShutdownTests {
   /// Clients that go on until their endpoints controller has seen that the webhook is not ready.
-  @Test func noRequestIsLostWhenItIsToldToStop() async throws {
+  @Test func gracefulShutdownLosesNoRequest() async throws {
     try await withCluster {
       // As long as the clients need; then a second signal ends it.
       $0.hookArguments = ["--lameduck", "300s"]
@@ -17,7 +17,7 @@ import Testing
     } _: { cluster in
       let hook = cluster.hook
       let answered = Observed(0)
-      let isTold = Observed(false)
+      let isStopping = Observed(false)
       let workers = Soak.size(4, soaking: 16)
       try await withClient(
         trusting: cluster.certificates.authorityPath, connections: workers
@@ -26,7 +26,7 @@ import Testing
           for worker in 0..<workers {
             group.addTask {
               var number = 0
-              while !isTold.current {
+              while !isStopping.current {
                 number += 1
                 let pod =
                   number.isMultiple(of: 2)
@@ -38,7 +38,7 @@ import Testing
               }
             }
           }
-          defer { isTold.update { $0 = true } }
+          defer { isStopping.update { $0 = true } }
           try await waitUntil("requests succeed") { answered.current >= 4 * workers }
           hook.process.signal(.terminate)
           try await eventually("readiness fails") {
@@ -47,7 +47,7 @@ import Testing
           }
           let before = answered.current
           try await waitUntil("requests still succeed") { answered.current >= before + 2 * workers }
-          isTold.update { $0 = true }
+          isStopping.update { $0 = true }
           try await group.waitForAll()
         }
       }

@@ -55,7 +55,7 @@ class View(unittest.TestCase):
         page.get_by_role("link", name="team-a/writer").click()
         expect(held).to_contain_text("writer-0")
 
-    def test_with_scripts_it_is_live_and_leaves_the_reader_alone(self):
+    def test_live_updates_preserve_focus_and_input(self):
         hook = self.start()
         hook.admit("first", "b")
         page = self.open(hook)

@@ -8,9 +8,9 @@ import socket
 import ssl
 import uuid
 
-from surroundings import ADDRESS, ROOT
+from dependencies import ADDRESS, ROOT
 from manifest_checks import documents
-from pods import Wrong
+from pods import ManifestError
 from testbed import TIMEOUT
 
 
@@ -27,24 +27,24 @@ def admitted(webhook, pod, **changes):
     metadata["annotations"][f"{target['name']}.kaidotio.github.io/expiration"] = "3600"
     subject = {"apiVersion": "v1", "kind": "Pod", "spec": {**spec, **changes},
                "metadata": {"name": "example", "namespace": "default", **metadata}}
-    response = ask(webhook, target, pod, {
+    response = send_review(webhook, target, pod, {
         "uid": str(uuid.uuid4()), "operation": "CREATE", "name": "example", "namespace": "default",
         "kind": {"group": "", "version": "v1", "kind": "Pod"},
         "resource": {"group": "", "version": "v1", "resource": "pods"},
         "userInfo": {"username": "test"}, "dryRun": False, "object": subject})
     if not response["allowed"] or "patch" not in response:
-        raise Wrong(f"the webhook answers {response}")
+        raise ManifestError(f"the webhook answers {response}")
     for edit in json.loads(base64.b64decode(response["patch"])):
         apply(edit, subject)
     return subject["metadata"], subject["spec"]
 
 
-def ask(webhook, target, pod, request):
-    surroundings = pod.surroundings
-    service = surroundings.named("Service", target["name"])
+def send_review(webhook, target, pod, request):
+    dependencies = pod.dependencies
+    service = dependencies.named("Service", target["name"])
     (port,) = [entry["targetPort"] for entry in service["spec"]["ports"] if entry["port"] == target["port"]]
     source = webhook["metadata"]["annotations"]["cert-manager.io/inject-ca-from"].partition("/")[2]
-    authority = surroundings.secret(surroundings.named("Certificate", source)["spec"]["secretName"])["ca.crt"]
+    authority = dependencies.secret(dependencies.named("Certificate", source)["spec"]["secretName"])["ca.crt"]
     host = f"{target['name']}.{target['namespace']}.svc"
     connection = http.client.HTTPSConnection(host)
     connection.sock = ssl.create_default_context(cadata=authority).wrap_socket(
@@ -54,10 +54,10 @@ def ask(webhook, target, pod, request):
         connection.request("POST", f"{target['path']}?timeout=30s", json.dumps({
             "apiVersion": "admission.k8s.io/v1", "kind": "AdmissionReview", "request": request}),
             {"Content-Type": "application/json"})
-        answer = connection.getresponse()
-        if answer.status != 200:
-            raise Wrong(f"the webhook answers {answer.status} at {target['path']}")
-        return json.loads(answer.read())["response"]
+        response = connection.getresponse()
+        if response.status != 200:
+            raise ManifestError(f"the webhook answers {response.status} at {target['path']}")
+        return json.loads(response.read())["response"]
     finally:
         connection.close()
 
@@ -72,4 +72,4 @@ def apply(edit, document):
     elif edit["op"] in ("add", "replace"):
         document[int(last) if isinstance(document, list) else last] = edit["value"]
     else:
-        raise Wrong(f"the webhook's patch has {edit}")
+        raise ManifestError(f"the webhook's patch has {edit}")

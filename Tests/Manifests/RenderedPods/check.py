@@ -11,11 +11,11 @@ import re
 import subprocess
 import sys
 
-from surroundings import ADDRESS, Surroundings
+from dependencies import ADDRESS, PodDependencies
 import probes
 from admission import admitted
 from manifest_checks import documents
-from pods import Pod, Wrong, program
+from pods import Pod, ManifestError, program
 
 # Said of what the manifests do on purpose.
 EXPECTED = {
@@ -41,7 +41,7 @@ def check_port(container, port, address):
     try:
         probes.connect(port, address)
     except OSError as error:
-        raise container.wrong(f"nothing listens on {address}:{port}: {error}") from None
+        raise container.error(f"nothing listens on {address}:{port}: {error}") from None
 
 
 def check_metrics(annotations):
@@ -50,12 +50,12 @@ def check_metrics(annotations):
         try:
             status, text = probes.get(url)
         except OSError as error:
-            raise Wrong(f"metrics at {url}: {error}") from None
+            raise ManifestError(f"metrics at {url}: {error}") from None
         done = subprocess.run(["promtool", "check", "metrics"], input=text, capture_output=True, text=True, check=False)
         if status != 200 or not text or done.returncode != 0:
-            raise Wrong(f"metrics at {url}: {status}: {done.stderr.strip()}")
+            raise ManifestError(f"metrics at {url}: {status}: {done.stderr.strip()}")
         if missing := set(re.findall(r"^# TYPE (\S+)", text, re.M)) - described_metrics():
-            raise Wrong(f"metrics at {url} that docs/reference/ does not have: {', '.join(sorted(missing))}")
+            raise ManifestError(f"metrics at {url} that docs/reference/ does not have: {', '.join(sorted(missing))}")
 
 
 @functools.cache
@@ -72,39 +72,39 @@ def check_log(container):
             # What did not come "within" a time says only that this machine is busy.
             if entry["level"] in ("warning", "error", "critical") and entry["message"] not in EXPECTED \
                     and " within " not in line:
-                raise container.wrong(f"says {line}")
+                raise container.error(f"says {line}")
 
 
-def run(item, surroundings, stack):
-    pod = Pod(documents.pod_template(item), surroundings, stack)
+def run(item, dependencies, stack):
+    pod = Pod(documents.pod_template(item), dependencies, stack)
     check(pod)
-    webhook = surroundings.named("MutatingWebhookConfiguration", item["metadata"]["name"])
+    webhook = dependencies.named("MutatingWebhookConfiguration", item["metadata"]["name"])
     # On the host's network a sidecar has other probes.
     for changes in ({}, {"hostNetwork": True}) if webhook else ():
-        guest = Pod(admitted(webhook, pod, **changes), surroundings, stack)
-        if not guest.containers:
-            raise Wrong("the webhook adds no sidecar")
-        check(guest)
+        injected = Pod(admitted(webhook, pod, **changes), dependencies, stack)
+        if not injected.containers:
+            raise ManifestError("the webhook adds no sidecar")
+        check(injected)
         # With the fence `liveness`, the application's containers have a probe that the sidecar answers.
-        for container in guest.spec["containers"]:
-            probes.check(container, guest.containers[0])
-        guest.end()
+        for container in injected.spec["containers"]:
+            probes.check(container, injected.containers[0])
+        injected.end()
     pod.end()
 
 
 def main():
     objects = documents.parse(sys.stdin.read())
     with contextlib.ExitStack() as stack:
-        surroundings = Surroundings(objects, stack)
+        dependencies = PodDependencies(objects, stack)
         for item in objects:
             template = documents.pod_template(item)
             if template and any(map(program, documents.containers(template[1]))):
                 name = f"{item['kind']}/{item['metadata']['name']}"
                 try:
-                    run(item, surroundings, stack)
+                    run(item, dependencies, stack)
                     print(f"{name}: runs")
-                except Wrong as wrong:
-                    print(f"{name}: {wrong}")
+                except ManifestError as error:
+                    print(f"{name}: {error}")
 
 
 if __name__ == "__main__":

@@ -13,14 +13,14 @@ import tempfile
 import time
 import uuid
 
-from surroundings import ADDRESS, ROOT
+from dependencies import ADDRESS, ROOT
 import probes
 from local_process import Process
 from manifest_checks import documents, images, programs
 from testbed import PROGRAMS, SOAK, TIMEOUT
 
 
-class Wrong(Exception):
+class ManifestError(Exception):
     """What a manifest says and its programs do not do."""
 
 
@@ -31,10 +31,10 @@ def program(container):
 
 
 class Pod:
-    def __init__(self, template, surroundings, stack):
+    def __init__(self, template, dependencies, stack):
         metadata, self.spec = template
         self.metadata = {"name": "pod", "namespace": "default", "uid": str(uuid.uuid4()), **metadata}
-        self.surroundings = surroundings
+        self.dependencies = dependencies
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pod-"))
         stack.callback(shutil.rmtree, self.folder, ignore_errors=True)
         self.volumes = {volume["name"]: self.volume(volume) for volume in self.spec.get("volumes") or []}
@@ -60,7 +60,7 @@ class Pod:
         """The names and texts of what a volume brings together."""
         for source in sources:
             if token := source.get("serviceAccountToken"):
-                yield token["path"], self.surroundings.api.token
+                yield token["path"], self.dependencies.api.token
                 continue
             kind = "secret" if "secret" in source else "configMap"
             fields = self.fields(kind, source[kind].get("secretName") or source[kind]["name"])
@@ -69,11 +69,11 @@ class Pod:
 
     def fields(self, kind, name):
         if name == "kube-root-ca.crt":
-            return {"ca.crt": self.surroundings.api.certificate}
-        found = self.surroundings.secret(name) if kind == "secret" \
-            else (self.surroundings.named("ConfigMap", name) or {}).get("data")
+            return {"ca.crt": self.dependencies.api.certificate}
+        found = self.dependencies.secret(name) if kind == "secret" \
+            else (self.dependencies.named("ConfigMap", name) or {}).get("data")
         if found is None:
-            raise Wrong(f"there is no {kind} {name}")
+            raise ManifestError(f"there is no {kind} {name}")
         return found
 
     def value(self, entry):
@@ -86,7 +86,7 @@ class Pod:
             return functools.reduce(dict.__getitem__, source["fieldPath"].split("."), pod)
         fields = self.fields(kind.removesuffix("KeyRef"), source["name"])
         if source["key"] not in fields and not source.get("optional"):
-            raise Wrong(f"{entry['name']}: {source['name']} has no {source['key']}")
+            raise ManifestError(f"{entry['name']}: {source['name']} has no {source['key']}")
         return fields.get(source["key"])
 
     def end(self):
@@ -108,7 +108,7 @@ class Container:
             "PATH": os.environ["PATH"], "HOME": "/home", **images.variables(dockerfile)[program(spec)]}
         if any("projected" in volume for volume in pod.spec.get("volumes") or []):
             self.environment.update(
-                KUBERNETES_SERVICE_HOST="127.0.0.1", KUBERNETES_SERVICE_PORT=str(pod.surroundings.api.port))
+                KUBERNETES_SERVICE_HOST="127.0.0.1", KUBERNETES_SERVICE_PORT=str(pod.dependencies.api.port))
         if program(spec).endswith("-hook"):
             # The longest that the hooks allow; a busy machine can exceed the default.
             self.environment["REDIS_TIMEOUT"] = "30s"
@@ -145,19 +145,19 @@ class Container:
         """The number of one that may be given by its name."""
         named = {entry.get("name"): entry["containerPort"] for entry in self.spec.get("ports") or []}
         if isinstance(port, str) and port not in named:
-            raise self.wrong(f"it has no port {port}")
+            raise self.error(f"it has no port {port}")
         return named.get(port, port)
 
-    def wrong(self, text):
-        return Wrong(f"{self.name}: {text}")
+    def error(self, text):
+        return ManifestError(f"{self.name}: {text}")
 
     @property
-    def end_of_log(self):
+    def log_tail(self):
         return self.process.output[-1000:].strip()
 
     def check(self):
         if (status := self.process.process.poll()) is not None:
-            raise self.wrong(f"ended with {status}: {self.end_of_log}")
+            raise self.error(f"ended with {status}: {self.log_tail}")
 
     def end(self, deadline):
         self.check()
@@ -165,11 +165,11 @@ class Container:
         # The kubelet itself sleeps, and the time is gone.
         deadline -= (hook.get("sleep") or {}).get("seconds", 0)
         if "exec" in hook and not self.execute(hook["exec"], deadline - time.monotonic()):
-            raise self.wrong("its preStop hook fails")
+            raise self.error("its preStop hook fails")
         self.process.process.terminate()
         try:
             status = self.process.process.wait(max(0, deadline - time.monotonic()))
         except subprocess.TimeoutExpired:
-            raise self.wrong("goes on after the grace period") from None
+            raise self.error("goes on after the grace period") from None
         if status != 0:
-            raise self.wrong(f"ended with {status} when it was told to end: {self.end_of_log}")
+            raise self.error(f"ended with {status} when it was told to end: {self.log_tail}")

@@ -4,7 +4,7 @@ import socket
 import urllib.error
 import urllib.request
 
-from surroundings import ADDRESS
+from dependencies import ADDRESS
 from testbed import TIMEOUT, eventually
 
 
@@ -29,7 +29,7 @@ def check(spec, container):
             try:
                 eventually(lambda: succeeds(spec[name], name, container), name)
             except AssertionError:
-                raise container.wrong(f"{name} still fails: {container.end_of_log}") from None
+                raise container.error(f"{name} still fails: {container.log_tail}") from None
 
 
 def succeeds(probe, name, container):
@@ -42,5 +42,5 @@ def succeeds(probe, name, container):
     port, path = container.port(probe["httpGet"]["port"]), probe["httpGet"].get("path", "/")
     status, _ = get(f"http://{ADDRESS}:{port}{path}")
     if status == 404:
-        raise container.wrong(f"{name}: there is no {path} at port {port}")
+        raise container.error(f"{name}: there is no {path} at port {port}")
     return 200 <= status < 400

@@ -22,7 +22,7 @@ import Testing
     ]
   }
 
-  @Test func aHookSidecarIsToldByItsArguments() {
+  @Test func hookSidecarIsRecognizedByItsArguments() {
     let spec = ContainerSpec(sidecar([]), isInit: true, fields: ["metadata.uid": "u-1"])
     #expect(spec.isHookSidecar && spec.isGate)
     #expect(spec.environment == ["POD_UID": "u-1", "PLAIN": "x"])

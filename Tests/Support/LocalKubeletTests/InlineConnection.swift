@@ -4,7 +4,7 @@ import Glibc
 /// the client that other tests are about.
 enum InlineConnection {
   /// - Returns: the first line of the answer; nil when there is none in time.
-  static func ask(_ port: Int, _ command: String, milliseconds: Int = 120_000) -> String? {
+  static func send(_ port: Int, _ command: String, milliseconds: Int = 120_000) -> String? {
     let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }
@@ -16,13 +16,13 @@ enum InlineConnection {
     guard send(descriptor, question, question.count, Int32(MSG_NOSIGNAL)) > 0 else {
       return nil
     }
-    var answer: [UInt8] = []
-    while !answer.contains(UInt8(ascii: "\r")) {
+    var reply: [UInt8] = []
+    while !reply.contains(UInt8(ascii: "\r")) {
       var byte: UInt8 = 0
       guard recv(descriptor, &byte, 1, 0) == 1 else { return nil }
-      answer.append(byte)
+      reply.append(byte)
     }
-    return String(decoding: answer.dropLast(), as: UTF8.self)
+    return String(decoding: reply.dropLast(), as: UTF8.self)
   }
 
   private static func connect(_ descriptor: Int32, to port: Int) -> Bool {

@@ -45,7 +45,7 @@ import Testing
     }
   }
 
-  @Test func aMissingExecutableSaysWhatToDo() async throws {
+  @Test func missingExecutableSuggestsAFix() async throws {
     try await withLocalProcesses { processes in
       let error = await #expect(throws: LocalServersError.self) {
         _ = try await processes.start(

@@ -2,15 +2,15 @@ import LocalServers
 import Testing
 
 @Suite struct RedisServerTests {
-  @Test func serversAreIndependentAndAnswer() async throws {
+  @Test func serversAreIndependentAndRespond() async throws {
     try await withRedisServers(count: 3) { servers in
       #expect(Set(servers.map(\.port)).count == 3)
       for server in servers {
-        #expect(InlineConnection.ask(server.port, "PING") == "+PONG")
-        #expect(InlineConnection.ask(server.port, "SET name \(server.name)") == "+OK")
+        #expect(InlineConnection.send(server.port, "PING") == "+PONG")
+        #expect(InlineConnection.send(server.port, "SET name \(server.name)") == "+OK")
       }
       for server in servers {
-        #expect(InlineConnection.ask(server.port, "STRLEN name") == ":\(server.name.utf8.count)")
+        #expect(InlineConnection.send(server.port, "STRLEN name") == ":\(server.name.utf8.count)")
       }
     }
   }
@@ -19,26 +19,26 @@ import Testing
     try await withRedisServers(count: 1) { servers in
       let server = try #require(servers.first)
       try await server.pause()
-      #expect(InlineConnection.ask(server.port, "PING", milliseconds: 100) == nil)
+      #expect(InlineConnection.send(server.port, "PING", milliseconds: 100) == nil)
       server.resume()
-      #expect(InlineConnection.ask(server.port, "PING") == "+PONG")
+      #expect(InlineConnection.send(server.port, "PING") == "+PONG")
     }
   }
 
   @Test func aKilledServerComesBackWithItsData() async throws {
     try await withRedisServers(count: 1, settings: .init(appendOnly: true)) { servers in
       let server = try #require(servers.first)
-      #expect(InlineConnection.ask(server.port, "SET a b") == "+OK")
+      #expect(InlineConnection.send(server.port, "SET a b") == "+OK")
       try await server.kill()
-      #expect(InlineConnection.ask(server.port, "PING") == nil)
+      #expect(InlineConnection.send(server.port, "PING") == nil)
       try await server.restart()
-      #expect(InlineConnection.ask(server.port, "EXISTS a") == ":1")
+      #expect(InlineConnection.send(server.port, "EXISTS a") == ":1")
       try await server.restart(empty: true)
-      #expect(InlineConnection.ask(server.port, "EXISTS a") == ":0")
+      #expect(InlineConnection.send(server.port, "EXISTS a") == ":0")
     }
   }
 
-  @Test func aServerThatDoesNotExistSaysHowToGetOne() async throws {
+  @Test func missingServerSuggestsHowToInstallIt() async throws {
     let error = await #expect(throws: LocalServersError.self) {
       try await withRedisServers(count: 1, settings: .init(executable: "no-redis-here")) { _ in }
     }
@@ -52,7 +52,7 @@ import Testing
       let server = try await RedisServer.start(
         .init(certificates: certificates), in: processes)
       // It does not talk to those who speak no TLS.
-      #expect(InlineConnection.ask(server.port, "PING") != "+PONG")
+      #expect(InlineConnection.send(server.port, "PING") != "+PONG")
     }
   }
 

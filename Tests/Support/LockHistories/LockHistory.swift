@@ -64,4 +64,84 @@ package struct LockHistory: Sendable {
   package var quietFrom: Duration?
 
   package init() {}
+
+  // MARK: - Checking
+
+  /// Everything that should not have happened.
+  package func findings(_ bound: FreezeBound) -> [LockFinding] {
+    overlaps(bound) + contradictions + staleWrites + losses
+  }
+
+  private func overlaps(_ bound: FreezeBound) -> [LockFinding] {
+    let runs = runs.sorted { $0.from < $1.from }
+    var findings: [LockFinding] = []
+    for (place, run) in runs.enumerated() {
+      for next in runs[(place + 1)...] {
+        guard next.from < run.until else { break }
+        let end = min(run.until, next.until)
+        let isAllowed = freezes.contains {
+          $0.holder == run.holder && bound.allows($0, from: next.from, until: end)
+        }
+        if next.holder == run.holder || isAllowed { continue }
+        findings.append(
+          LockFinding(.twoRan, "\(run.holder) and \(next.holder) from \(next.from) to \(end)"))
+      }
+    }
+    return findings
+  }
+
+  /// Holds each statement against those of others that were answered before it was asked for.
+  private var contradictions: [LockFinding] {
+    let answers = statements.sorted { $0.answered < $1.answered }
+    var next = answers.startIndex
+    // For each holder the first statement of its greatest token.
+    var greatest: [String: Statement] = [:]
+    var seen: Set<Write> = []
+    var findings: [LockFinding] = []
+    for statement in statements.sorted(by: { $0.asked < $1.asked }) {
+      while next < answers.endIndex, answers[next].answered < statement.asked {
+        let answer = answers[next]
+        next += 1
+        if let known = greatest[answer.holder], known.token >= answer.token { continue }
+        greatest[answer.holder] = answer
+      }
+      let greater = greatest.values.filter {
+        // A holder may say the same token twice, nobody may after another.
+        $0.token > statement.token || $0.token == statement.token && $0.holder != statement.holder
+      }
+      guard let other = greater.max(by: { $0.token < $1.token }),
+        seen.insert(Write(statement.holder, token: statement.token)).inserted
+      else { continue }
+      // Who had it before the other one cannot have it after that.
+      let isOld = greatest[statement.holder].map {
+        $0.token == statement.token && $0.answered < other.asked
+      }
+      findings.append(
+        LockFinding(
+          isOld == true ? .twoHeld : .tokenDidNotGrow,
+          "\(statement.holder) has \(statement.token) at \(statement.asked), "
+            + "\(other.holder) had \(other.token) at \(other.answered)"))
+    }
+    return findings
+  }
+
+  /// Each holder's writes under one token are in one piece.
+  private var staleWrites: [LockFinding] {
+    var findings: [LockFinding] = []
+    var over: Set<Write> = []
+    for (write, next) in zip(writes, writes.dropFirst()) where write != next {
+      over.insert(write)
+      guard over.contains(next) else { continue }
+      findings.append(
+        LockFinding(
+          .staleWrite,
+          "\(next.holder) wrote with \(next.token) after \(write.holder) with \(write.token)"))
+    }
+    return findings
+  }
+
+  private var losses: [LockFinding] {
+    guard let quietFrom, !runs.contains(where: { $0.from >= quietFrom }) else { return [] }
+    return [LockFinding(.lostLock, "nobody has run since \(quietFrom)")]
+  }
 }

@@ -1,18 +1,19 @@
 import Glibc
+import JSON
 import LocalKubelet
 import LocalServers
 
 /// The demo: real Redis servers, the real webhook, real sidecars, and the Pods of the examples.
 final class Demonstration {
-  static let annotation = "\(HookProgram.exactlyOne.domain)/"
+  private static let annotation = "\(HookProgram.exactlyOne.domain)/"
 
-  let narrator = Narrator()
-  let executables: HookExecutables
+  private let narrator = Narrator()
+  private let executables: HookExecutables
   private let examples: String
   /// The Pods that ran, for the summary.
-  var runs: [Run] = []
+  private var runs: [Run] = []
 
-  struct Run {
+  private struct Run {
     let pod: RunningPod
     let key: String
     /// Nil for a Pod with a permit of a semaphore.
@@ -67,7 +68,7 @@ final class Demonstration {
       narrator.title("The stage")
       try await withLocalCluster(settings) { cluster in
         do {
-          try await play(deployments, standbys, jobs, renderer[0], in: cluster)
+          try await runScenarios(deployments, standbys, jobs, renderer[0], in: cluster)
         } catch {
           narrator.fail("\(error)")
         }
@@ -79,7 +80,7 @@ final class Demonstration {
     return summarize()
   }
 
-  private func play(
+  private func runScenarios(
     _ deployments: [Manifest], _ standbys: [Manifest], _ jobs: [Manifest], _ renderer: Manifest,
     in cluster: LocalCluster
   ) async throws {
@@ -88,10 +89,10 @@ final class Demonstration {
     narrator.say(
       "both webhooks serve TLS, on the ports \(cluster.hooks[0].port) and "
         + "\(cluster.hooks[1].port), and are ready")
-    try await playDeployments(deployments[0], deployments[1], in: cluster)
-    try await playStandby(standbys[0], standbys[1], in: cluster)
-    try await playJobs(jobs[0], jobs[1], in: cluster)
-    try await playSemaphore(renderer, in: cluster)
+    try await runDeployments(deployments[0], deployments[1], in: cluster)
+    try await runStandby(standbys[0], standbys[1], in: cluster)
+    try await runJobs(jobs[0], jobs[1], in: cluster)
+    try await runSemaphore(renderer, in: cluster)
   }
 
   private func showLogs(of cluster: LocalCluster) {
@@ -104,5 +105,355 @@ final class Demonstration {
         narrator.plain("\(run.pod.name): \(line)")
       }
     }
+  }
+
+  // MARK: - Deployments
+
+  /// Two Deployments with one key: refusal, a dead store member, a crashed sidecar, a graceful
+  /// stop, a dead node.
+  private func runDeployments(
+    _ first: Manifest, _ second: Manifest, in cluster: LocalCluster
+  ) async throws {
+    let expiration = Int(first.annotation("\(Self.annotation)expiration") ?? "") ?? 0
+    narrator.title(
+      "The Deployments \(first.name) and \(second.name) share the key "
+        + "\"\(first.annotation("\(Self.annotation)key") ?? "")\" (expiration: \(expiration) s)")
+    let blue = cluster.kubelet.apply(first)
+    let holder = try await begin(blue)
+    let green = cluster.kubelet.apply(second)
+    let refusal = try await green.refusal()
+    narrator.check(refusal.code == 403, "\(green.name) is refused: \(refusal.message)")
+
+    try await loseRedis(cluster.redis[1], holder: holder, contender: green)
+    try await crashSidecar(of: holder)
+    let next = try await handOver(from: blue, to: green)
+    try await cluster.redis[1].restart(empty: true)
+    narrator.say("the killed Redis server is back, and empty")
+    blue.scaleUp()
+    let again = try await blue.refusal(after: blue.refusals.count)
+    narrator.check(again.code == 403, "\(blue.name), scaled up again, is refused")
+    try await loseNode(of: next, expiration: expiration, successor: blue)
+    try await blue.scaleDown()
+    note(end: "graceful stop")
+  }
+
+  /// Waits until a workload's newest Pod runs, and tells it.
+  @discardableResult
+  private func begin(_ workload: Workload, pod count: Int = 1) async throws -> RunningPod {
+    let pod = try await workload.pod(count)
+    let token = Int(pod.annotation("\(Self.annotation)fencing-token") ?? "")
+    let key = pod.annotation("\(Self.annotation)key") ?? ""
+    runs.append(Run(pod: pod, key: key, token: token, end: "-"))
+    let running = try await pod.wait(for: .appRunning)
+    let admitted = try await pod.wait(for: .admitted)
+    let tokenText = token.map { "\($0)" } ?? "missing"
+    narrator.check(
+      token != nil,
+      "\(pod.name) is admitted with fencing token \(tokenText); its sidecar took over the lock, "
+        + "and its application runs \(brief(running.at - admitted.at)) later")
+    return pod
+  }
+
+  /// Remembers how the last run ended.
+  private func note(end: String) {
+    if !runs.isEmpty { runs[runs.count - 1].end = end }
+  }
+
+  private func loseRedis(
+    _ server: RedisServer, holder: RunningPod, contender: Workload
+  ) async throws {
+    let before = try await holder.lock()
+    try await server.kill()
+    narrator.say("one of the three Redis servers is killed (port \(server.port))")
+    let refused = contender.refusals.count
+    let refusal = try await contender.refusal(after: refused)
+    narrator.check(
+      refusal.code == 403, "\(contender.name) is still refused: two of three are a majority")
+    let after = try await lock(of: holder, "is renewed") { lock in
+      // At least two seconds later: more than a rounding of the same moment.
+      lock.held
+        && (Self.secondOfDay(lock.expiresAt) - Self.secondOfDay(before.expiresAt) + 86_400) % 86_400
+          >= 2
+    }
+    narrator.check(
+      after.held && after.fencingToken == before.fencingToken,
+      "\(holder.name) renewed its lock with the other two, fencing token still "
+        + "\(after.fencingToken ?? 0)")
+  }
+
+  private func crashSidecar(of pod: RunningPod) async throws {
+    let before = try await pod.lock()
+    pod.killSidecar()
+    narrator.say("the sidecar of \(pod.name) crashes (SIGKILL)")
+    try await pod.wait(for: .sidecarStarted, count: 2)
+    let after = try await lock(of: pod, "is held again") { $0.held }
+    narrator.check(
+      after.fencingToken == before.fencingToken && pod.isAppRunning,
+      "started again, it holds the same lock: fencing token still \(after.fencingToken ?? 0); "
+        + "the application never stopped")
+  }
+
+  private func handOver(from old: Workload, to new: Workload) async throws -> RunningPod {
+    let pod = try await old.pod()
+    narrator.say("\(old.name) is scaled down: its application gets SIGTERM, then its sidecar")
+    try await old.scaleDown()
+    note(end: "graceful stop")
+    let successor = try await begin(new)
+    let stopping = try await pod.wait(for: .sidecarTerminating)
+    let admitted = try await successor.wait(for: .admitted)
+    let gap = admitted.at - stopping.at
+    narrator.check(
+      gap > .zero,
+      "\(new.name) was admitted \(brief(gap)) after the sidecar of \(old.name) got SIGTERM")
+    return successor
+  }
+
+  private func loseNode(
+    of pod: RunningPod, expiration: Int, successor: Workload
+  ) async throws {
+    try await pod.killNode()
+    note(end: "node died")
+    let died = try await pod.wait(for: .nodeDied)
+    narrator.say("the node of \(pod.name) dies: everything on it is killed, nobody is told")
+    let next = try await begin(successor, pod: successor.pods.count + 1)
+    let gap = try await next.wait(for: .admitted).at - died.at
+    narrator.check(
+      gap > .zero,
+      "\(successor.name) was admitted \(brief(gap)) after the node died "
+        + "(a lease lasts \(expiration) s)")
+  }
+
+  /// Of `2026-11-21T09:15:00.123Z`, the part after the date, in seconds.
+  private static func secondOfDay(_ timestamp: String?) -> Int {
+    let time = (timestamp ?? "").split(separator: "T").last?.prefix(8) ?? ""
+    return time.split(separator: ":").reduce(0) { $0 * 60 + (Int($1) ?? 0) }
+  }
+
+  /// Polls a sidecar until it reports the expected lock state, for at most a minute.
+  private func lock(
+    of pod: RunningPod, _ expectation: String,
+    where isExpected: @escaping @Sendable (SidecarLock) -> Bool
+  ) async throws -> SidecarLock {
+    try await withDeadline(.seconds(60), "the lock of \(pod.name) \(expectation)") {
+      while true {
+        if let lock = try? await pod.lock(), isExpected(lock) { return lock }
+        try await Task.sleep(for: .milliseconds(50))
+      }
+    }
+  }
+
+  // MARK: - Standby
+
+  /// How often a real kubelet asks the gate. Ours asks all the time, to show the lock's own part.
+  private static let probePeriod = Duration.seconds(1)
+
+  /// Two Deployments with `policy: wait`: the second Pod stands by, and starts when the first ends.
+  private func runStandby(_ first: Manifest, _ second: Manifest, in cluster: LocalCluster)
+    async throws
+  {
+    narrator.title("\(first.name) and \(second.name) again, with policy: wait")
+    let active = cluster.kubelet.apply(first)
+    let holder = try await begin(active)
+    let standby = cluster.kubelet.apply(second)
+    let next = try await standby.pod()
+    _ = try await lock(of: next, "is waited for") { _ in
+      next.sidecarOutput.contains { $0.contains("waiting for the lock") }
+    }
+    narrator.check(!next.isAppRunning, "\(next.name) is admitted too, and waits behind its gate")
+
+    try await active.scaleDown()
+    note(end: "graceful stop")
+    let opened = try await next.wait(for: .gateOpen).at
+    let gap = try await opened - holder.wait(for: .sidecarTerminating).at
+    narrator.check(
+      gap > .zero,
+      "its gate opened \(brief(gap)) after the sidecar of \(active.name) got SIGTERM")
+    let probes = try await (opened - next.wait(for: .sidecarStarted).at) / Self.probePeriod
+    narrator.say(
+      "a kubelet, which asks once a second, would have seen that "
+        + "\(brief(Self.probePeriod * (probes.rounded(.up) - probes))) later")
+
+    try await next.wait(for: .appRunning)
+    let key = second.annotation("\(Self.annotation)key") ?? ""
+    let token = try await next.lock().fencingToken
+    try await standby.scaleDown()
+    runs.append(Run(pod: next, key: key, token: token, end: "graceful stop"))
+  }
+
+  // MARK: - Jobs
+
+  /// Two Jobs with one key run one after the other.
+  private func runJobs(_ first: Manifest, _ second: Manifest, in cluster: LocalCluster) async throws
+  {
+    narrator.title(
+      "The Jobs \(first.name) and \(second.name) share the key "
+        + "\"\(first.annotation("\(Self.annotation)key") ?? "")\"")
+    let early = cluster.kubelet.apply(first)
+    let pod = try await begin(early)
+    let late = cluster.kubelet.apply(second)
+    let refusal = try await late.refusal()
+    narrator.check(refusal.code == 403, "\(late.name) is refused: \(refusal.message)")
+    try await early.finish()
+    note(end: "completed")
+    narrator.say("\(early.name) is done")
+    let successor = try await begin(late)
+    let stopping = try await pod.wait(for: .sidecarTerminating)
+    let gap = try await successor.wait(for: .admitted).at - stopping.at
+    narrator.check(
+      gap > .zero, "\(late.name) was admitted \(brief(gap)) after \(early.name) ended")
+    try await late.finish()
+    note(end: "completed")
+    narrator.say("\(late.name) is done")
+  }
+
+  // MARK: - Semaphore
+
+  private static let staleSeconds = 3
+  /// Shorter than anybody would set them, for an impatient audience.
+  private static let semaphoreArguments = [
+    "--heartbeat-interval-seconds", "1", "--stale-threshold-seconds", "\(staleSeconds)",
+  ]
+  private static let semaphoreAnnotation = "\(HookProgram.atLeastSemaphore.domain)/"
+
+  /// Three Pods and two permits: refusal, a frozen sidecar that comes back, a dead node, a graceful
+  /// stop.
+  private func runSemaphore(_ manifest: Manifest, in cluster: LocalCluster) async throws {
+    let key = manifest.annotation("\(Self.semaphoreAnnotation)key") ?? ""
+    let length = manifest.annotation("\(Self.semaphoreAnnotation)length") ?? ""
+    narrator.title(
+      "The Deployment \(manifest.name) wants three Pods; the semaphore \"\(key)\" has \(length) "
+        + "permits (a holder counts as dead after \(Self.staleSeconds) s)")
+    let replicas = (0..<2).map { _ in cluster.kubelet.apply(manifest) }
+    let frozen = try await run(replicas[0], key)
+    let dying = try await run(replicas[1], key)
+    let third = cluster.kubelet.apply(manifest)
+    let refusal = try await third.refusal()
+    narrator.check(refusal.code == 403, "the third Pod is refused: \(refusal.message)")
+
+    frozen.signalSidecars(.stop)
+    narrator.say("the sidecar of \(frozen.name) freezes (SIGSTOP); its application runs on")
+    let newcomer = try await run(third, key)
+    narrator.check(
+      frozen.isAppRunning && dying.isAppRunning,
+      "for want of heartbeats its permit was reclaimed: three run, one of them taken for dead")
+    try await resumeFrozenSidecar(frozen, key, in: cluster)
+    try await replace(dying, by: frozen)
+    try await third.scaleDown()
+    note(endOf: newcomer, "graceful stop")
+    narrator.say("\(newcomer.name) is scaled down: its permit is back in the queue; `status` says")
+    for line in try await status(key, in: cluster, output: "table") {
+      narrator.plain("        \(line)")
+    }
+    try await replicas[0].scaleDown()
+    note(endOf: frozen, "graceful stop")
+  }
+
+  private func run(_ workload: Workload, _ key: String) async throws -> RunningPod {
+    let pod = try await workload.pod()
+    runs.append(Run(pod: pod, key: key, token: nil, end: "-"))
+    let running = try await pod.wait(for: .appRunning)
+    let admitted = try await pod.wait(for: .admitted)
+    narrator.say(
+      "\(pod.name) is admitted with a permit, and runs \(brief(running.at - admitted.at)) later")
+    return pod
+  }
+
+  /// The frozen sidecar wakes up, learns that its permit is another's, and finds none free.
+  private func resumeFrozenSidecar(
+    _ pod: RunningPod, _ key: String, in cluster: LocalCluster
+  ) async throws {
+    let woken = ContinuousClock.now
+    pod.signalSidecars(.resume)
+    try await pod.wait(for: .sidecarExited(.exited(42)))
+    let stopped = try await pod.wait(for: .appStopped)
+    narrator.check(
+      !pod.isAppRunning,
+      "the sidecar wakes up and is told: no permit is free, so it stops its Pod's containers "
+        + "(exit 42) \(brief(stopped.at - woken)) later; they wait behind the gate")
+    let answer = try await status(key, in: cluster, output: "json").joined()
+    let overLength = try JSONValue(parsing: answer).array?.first?["overLengthMilliseconds"]?.integer
+    narrator.check(
+      (overLength ?? 0) > 0,
+      "the store has counted for how long one Pod too many ran: "
+        + brief(.milliseconds(overLength ?? 0)))
+  }
+
+  /// A node dies; who waits gets its permit.
+  private func replace(_ dying: RunningPod, by waiting: RunningPod) async throws {
+    try await dying.killNode()
+    note(endOf: dying, "node died")
+    narrator.say("the node of \(dying.name) dies")
+    let died = try await dying.wait(for: .nodeDied)
+    let running = try await waiting.wait(for: .appRunning, count: 2)
+    narrator.check(
+      running.at > died.at,
+      "\(waiting.name), which waited, runs again \(brief(running.at - died.at)) later")
+  }
+
+  private func note(endOf pod: RunningPod, _ end: String) {
+    for index in runs.indices where runs[index].pod === pod { runs[index].end = end }
+  }
+
+  /// What `at-least-semaphore-pod-hook status` prints.
+  private func status(
+    _ key: String, in cluster: LocalCluster, output: String
+  ) async throws -> [String] {
+    let process = try await cluster.processes.start(
+      LocalProcess.Command(
+        name: "status", executable: executables[.atLeastSemaphore],
+        arguments: [
+          "status", "default/\(key)", "--key-prefix", LocalCluster.semaphorePrefix,
+          "--queue-redis-address", cluster.redis[0].address, "--output", output,
+        ]))
+    _ = try await withDeadline(.seconds(60), "status ends") { try await process.waitForExit() }
+    return process.output
+  }
+
+  // MARK: - Summary
+
+  /// Tells which application ran when, and whether any two of a key ever did at once.
+  ///
+  /// - Returns: whether nothing failed.
+  private func summarize() -> Bool {
+    narrator.title("Summary")
+    if !runs.isEmpty {
+      narrator.plain(
+        "  \(leftAligned("Pod", 27))\(leftAligned("key", 10))\(rightAligned("token", 5))  "
+          + "\(leftAligned("application ran", 22))ended by")
+    }
+    var last: [String: (until: ContinuousClock.Instant, token: Int)] = [:]
+    for run in runs {
+      let key = run.key
+      let from = time(of: .appRunning, run.pod)
+      let until = time(of: .appStopped, run.pod)
+      narrator.plain(
+        "  \(leftAligned(run.pod.name, 27))\(leftAligned(key, 10))"
+          + "\(rightAligned(run.token.map { "\($0)" } ?? "-", 5))  "
+          + "\(leftAligned("\(since(from)) to \(since(until))", 22))\(run.end)")
+      guard let token = run.token else { continue }
+      if let before = last[key], let from, from < before.until || token <= before.token {
+        narrator.fail("\(run.pod.name) overlapped with its predecessor, or its token did not grow")
+      }
+      if let until { last[key] = (until, token) }
+    }
+    let failures = narrator.failures
+    narrator.plain("")
+    guard failures.isEmpty else {
+      narrator.plain("Not as promised:")
+      for failure in failures { narrator.plain("  ✗ \(failure)") }
+      return false
+    }
+    narrator.plain(
+      "Never two Pods of a lock at once, and the fencing tokens only grew; never fewer permits of "
+        + "the semaphore than promised. \(seconds(.now - narrator.start)) in all.")
+    return true
+  }
+
+  private func time(of event: PodEvent, _ pod: RunningPod) -> ContinuousClock.Instant? {
+    pod.events.first { $0.event == event }?.at
+  }
+
+  private func since(_ instant: ContinuousClock.Instant?) -> String {
+    instant.map { seconds($0 - narrator.start) } ?? "-"
   }
 }

@@ -26,7 +26,7 @@ final class Narrator {
 
   func plain(_ text: String) { write("\(text)\n") }
 
-  private var stamp: String { padded(seconds(.now - start), 7) }
+  private var stamp: String { rightAligned(seconds(.now - start), 7) }
 
   private func write(_ text: String) {
     var bytes = Array(text.utf8)[...]
@@ -55,11 +55,11 @@ func brief(_ duration: Duration) -> String {
 }
 
 /// Right-aligned.
-func padded(_ text: String, _ width: Int) -> String {
+func rightAligned(_ text: String, _ width: Int) -> String {
   String(repeating: " ", count: max(0, width - text.count)) + text
 }
 
 /// Left-aligned.
-func filled(_ text: String, _ width: Int) -> String {
+func leftAligned(_ text: String, _ width: Int) -> String {
   text + String(repeating: " ", count: max(0, width - text.count))
 }

@@ -22,18 +22,18 @@ import Testing
 
   private func guarded(_ name: String) -> JSONValue {
     var pod = plainPod(name)
-    pod.ask(for: "writer")
-    pod.ask(for: "chair", variant: "seat")
-    pod.askForPermit(of: "licence", length: 2)
-    pod.askForPermit(of: "gpu", length: 1, variant: "slot")
+    pod.addLockAnnotations(for: "writer")
+    pod.addLockAnnotations(for: "chair", variant: "seat")
+    pod.addPermitAnnotations(of: "licence", length: 2)
+    pod.addPermitAnnotations(of: "gpu", length: 1, variant: "slot")
     return pod
   }
 
   private func only(
-    _ name: String, _ ask: (inout JSONValue) -> Void
+    _ name: String, _ redisCLI: (inout JSONValue) -> Void
   ) -> JSONValue {
     var pod = plainPod(name)
-    ask(&pod)
+    redisCLI(&pod)
     return pod
   }
 
@@ -89,34 +89,35 @@ import Testing
 
   /// What each hook says when it alone refuses.
   private func expectDenials(by kubelet: LocalKubelet) async throws {
-    let writer = try await kubelet.refusal(of: only("writer") { $0.ask(for: "writer") })
+    let writer = try await kubelet.refusal(
+      of: only("writer") { $0.addLockAnnotations(for: "writer") })
     #expect(writer.code == 403 && writer.message.contains("lock already taken by Pod all"))
     let chair = try await kubelet.refusal(
-      of: only("chair") { $0.ask(for: "chair", variant: "seat") })
+      of: only("chair") { $0.addLockAnnotations(for: "chair", variant: "seat") })
     #expect(chair.code == 403 && chair.message.contains("lock already taken by Pod all"))
     let gpu = try await kubelet.refusal(
-      of: only("gpu") { $0.askForPermit(of: "gpu", length: 1, variant: "slot") })
+      of: only("gpu") { $0.addPermitAnnotations(of: "gpu", length: 1, variant: "slot") })
     #expect(gpu.code == 403)
     #expect(gpu.message.contains("no semaphore available: 1 of 1 permit is in flight"))
     #expect(gpu.message.contains("Pod all on node node-of-all"))
     let unsized = try await kubelet.refusal(
-      of: only("unsized") { $0.askForPermit(of: "licence", length: 0) })
+      of: only("unsized") { $0.addPermitAnnotations(of: "licence", length: 0) })
     #expect(unsized.code == 403 && unsized.message.contains("valid length is not set"))
     let endless = try await kubelet.refusal(
-      of: only("endless") { $0.ask(for: "free", expiration: 0, variant: "seat") })
+      of: only("endless") { $0.addLockAnnotations(for: "free", expiration: 0, variant: "seat") })
     #expect(endless.code == 403 && endless.message.contains("valid expiration is not set"))
   }
 
   /// On one store without a prefix both would use the same names for their locks.
-  @Test func aSharedStoreWithoutAPrefixIsSaidToBeTheFault() async throws {
+  @Test func sharedStoreWithoutAPrefixIsReportedAsMisconfigured() async throws {
     try await withCluster {
       $0.redisCount = 1
       $0.hooks = [Self.locks, Self.permits]
       $0.hooks[1].keyPrefix = ""
     } _: { cluster in
-      _ = try await cluster.kubelet.create(only("writer") { $0.ask(for: "same") })
+      _ = try await cluster.kubelet.create(only("writer") { $0.addLockAnnotations(for: "same") })
       let refusal = try await cluster.kubelet.refusal(
-        of: only("permit") { $0.askForPermit(of: "same", length: 2) })
+        of: only("permit") { $0.addPermitAnnotations(of: "same", length: 2) })
       #expect(refusal.code == 500)
       #expect(refusal.message.contains("a lock of exactly-one-pod-hook under this name"))
       #expect(refusal.message.contains("--key-prefix"))

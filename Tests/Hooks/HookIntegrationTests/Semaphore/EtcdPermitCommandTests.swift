@@ -12,7 +12,7 @@ struct EtcdPermitCommandTests {
     return pod
   }
 
-  @Test func statusShowsTheNumbersAndWhoHasThePermits() async throws {
+  @Test func statusShowsCountsAndHolders() async throws {
     let cluster = try cluster()
     let pod = try await run("shown", key: "shown", length: 3)
     let (claim, _) = try await cluster.kubelet.admit(permitPod("early", key: "shown", length: 3))
@@ -43,7 +43,7 @@ struct EtcdPermitCommandTests {
     #expect(unknown.status == .exited(0) && unknown.lines.last?.contains("team-a/unknown") == true)
   }
 
-  @Test func releaseGivesThePermitBackAndThePodHearsOfIt() async throws {
+  @Test func releaseReturnsThePermitAndThePodNotices() async throws {
     let cluster = try cluster()
     let robbed = try await run("robbed", key: "released", length: 1)
     let (claim, _) = try await cluster.kubelet.admit(
@@ -77,7 +77,7 @@ struct EtcdPermitCommandTests {
     #expect(status["reclaimed"] == 0 && status["lost"] == 0)
   }
 
-  @Test func resizeStopsNobody() async throws {
+  @Test func resizeStopsNoPod() async throws {
     let cluster = try cluster()
     let pods = [
       try await run("first", key: "resized", length: 2),

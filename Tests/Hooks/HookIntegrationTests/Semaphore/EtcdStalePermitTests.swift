@@ -21,16 +21,16 @@ struct EtcdStalePermitTests {
     return pod
   }
 
-  @Test func thePermitOfADeadNodeIsBackAfterTheThreshold() async throws {
+  @Test func deadNodesPermitIsReclaimedAfterTheThreshold() async throws {
     let cluster = try cluster()
     let survivor = try await cluster.kubelet.run(permitPod("survivor", key: "node", length: 2))
-    let asked = ContinuousClock.now
+    let requestedAt = ContinuousClock.now
     let dead = try await runWithShortLease("dead", key: "node", length: 2)
     try await dead.killNode()
     let heir = try await cluster.kubelet.apply(Manifest(permitPod("heir", key: "node", length: 2)))
       .pod()
     // Its first heartbeat, if not a later one, was after it had asked.
-    #expect(try await heir.wait(for: .admitted).at - asked > .seconds(staleSeconds))
+    #expect(try await heir.wait(for: .admitted).at - requestedAt > .seconds(staleSeconds))
     try await heir.wait(for: .appRunning)
     let tokens = [survivor.object.sidecarToken, heir.object.sidecarToken].compactMap { $0 }
     #expect(try await cluster.etcdTokens("node") == tokens)
@@ -42,14 +42,14 @@ struct EtcdStalePermitTests {
 
   @Test func aFrozenSidecarThatFindsNoPermitStopsItsPodAndTheOverlapIsCounted() async throws {
     let cluster = try cluster()
-    let asked = ContinuousClock.now
+    let requestedAt = ContinuousClock.now
     let pod = try await runWithShortLease("frozen", key: "frozen", length: 1)
     try await pod.freezeSidecars()
     let usurper = try await cluster.kubelet.apply(
       Manifest(permitPod("usurper", key: "frozen", length: 1))
     ).pod()
     let admitted = try await usurper.wait(for: .admitted).at
-    #expect(admitted - asked > .seconds(staleSeconds))
+    #expect(admitted - requestedAt > .seconds(staleSeconds))
     try await usurper.wait(for: .appRunning)
     #expect(pod.isAppRunning)
     #expect(try await cluster.etcdTokens("frozen") == [usurper.object.sidecarToken])
@@ -60,7 +60,7 @@ struct EtcdStalePermitTests {
 
     let resumed = ContinuousClock.now
     pod.signalSidecars(.resume)
-    let told = try await pod.wait(for: .sidecarExited(.exited(42))).at
+    let notifiedAt = try await pod.wait(for: .sidecarExited(.exited(42))).at
     try await pod.wait(for: .appStopped)
     try await pod.wait(for: .sidecarStarted, count: 2)
     try await pod.log("waiting for a permit")
@@ -74,7 +74,7 @@ struct EtcdStalePermitTests {
     let milliseconds = status["overLengthMilliseconds"]?.integer ?? 0
     let counted = Duration.milliseconds(milliseconds)
     #expect(counted >= resumed - admitted - .milliseconds(10), "\(counted)")
-    #expect(counted <= told - asked - .seconds(staleSeconds) * 0.98, "\(counted)")
+    #expect(counted <= notifiedAt - requestedAt - .seconds(staleSeconds) * 0.98, "\(counted)")
 
     try await usurper.delete()
     try await pod.wait(for: .gateOpen, count: 2)

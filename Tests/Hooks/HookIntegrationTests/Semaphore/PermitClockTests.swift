@@ -19,7 +19,7 @@ struct PermitClockTests {
   /// Redis' own time, in seconds.
   private func now() async throws -> Double {
     let cluster = try cluster()
-    return try #require(Double(try await cluster.ask(cluster.queue, "TIME").first ?? ""))
+    return try #require(Double(try await cluster.redisCLI(cluster.queue, "TIME").first ?? ""))
   }
 
   @Test func sidecarsWhoseClocksAreAnHourOffKeepTheirPermits() async throws {

@@ -22,7 +22,7 @@ import Testing
     try await cluster().rawCounts(key, prefix: "")
   }
 
-  @Test func whatTheOtherGivesBackIsTakenAtOnce() async throws {
+  @Test func permitReleasedByTheOtherIsAcquiredImmediately() async throws {
     let (cluster, other) = (try cluster(), try other("returned"))
     try await other.fill("value-1")
     let value = try #require(try await other.take())
@@ -46,10 +46,10 @@ import Testing
     #expect(try await counts("returned") == RawCounts(queue: 0, inFlight: 1))
   }
 
-  @Test func theOthersLockIsWaitedForAndNamedIfThatTakesTooLong() async throws {
+  @Test func othersLockIsAwaitedAndNamedOnTimeout() async throws {
     let (cluster, other) = (try cluster(), try other("locked"))
     #expect(try await other.takeLock("bare-token", seconds: 600, on: cluster.redis))
-    let answer = try await withClient(
+    let result = try await withClient(
       trusting: cluster.certificates.authorityPath
     ) { client in
       let pod = permitPod("early", key: "locked", length: 1)
@@ -57,8 +57,8 @@ import Testing
         "\(cluster.hook.address)?timeout=8s", review(pod).encoded
       ).response
     }
-    #expect(answer?["allowed"] == false && answer?["status"]?["code"] == 500)
-    let message = answer?["status"]?["message"]?.string ?? ""
+    #expect(result?["allowed"] == false && result?["status"]?["code"] == 500)
+    let message = result?["status"]?["message"]?.string ?? ""
     #expect(message.contains("another implementation holds the lock around the semaphore"))
     #expect(!message.contains("bare-token"), "\(message)")
     #expect(try await counts("locked") == RawCounts(queue: 0, inFlight: 0))
@@ -78,7 +78,7 @@ import Testing
     #expect(try await counts("locked") == RawCounts(queue: 0, inFlight: 1))
   }
 
-  @Test func ourLockKeepsTheOtherOutAndIsLetGoOf() async throws {
+  @Test func ourLockExcludesTheOtherAndIsReleased() async throws {
     let (cluster, other) = (try cluster(), try other("ours"))
     let rest = Array(cluster.redis.dropFirst())
     try await withThrowingTaskGroup(of: Void.self) { group in

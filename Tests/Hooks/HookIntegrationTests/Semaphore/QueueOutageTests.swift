@@ -16,7 +16,7 @@ private let staleSeconds = 80
   })
 struct QueueOutageTests {
   /// No heartbeat could arrive, so the first admission afterwards must not reclaim any permit.
-  @Test func whoHasNotComeBackAfterAnOutageIsNotTakenForDead() async throws {
+  @Test func holdersAreNotReclaimedRightAfterAnOutage() async throws {
     let cluster = try cluster()
     let pod = try await cluster.kubelet.run(permitPod("holder", key: "outage", length: 1))
     let token = try #require(pod.object.sidecarToken)

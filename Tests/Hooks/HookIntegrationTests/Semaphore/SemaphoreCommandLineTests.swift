@@ -107,14 +107,14 @@ import Testing
     WrongOption(arguments: ["webhook", "--no-such-option"], mentions: ["--no-such-option"]),
     WrongOption(arguments: ["no-such-command"], mentions: ["no-such-command"]),
   ])
-  func aWrongOptionIs64AndOneLine(_ wrong: WrongOption) async throws {
+  func invalidOptionExitsWith64AndOneLine(_ wrong: WrongOption) async throws {
     let result = try await run(wrong.arguments, environment: wrong.environment)
     #expect(result.status == .exited(64))
     #expect(result.lines.count == 1, "\(result.text)")
     for text in wrong.mentions { #expect(result.text.contains(text), "\(result.text)") }
   }
 
-  @Test func aPasswordInTheQueuesAddressIsNotRepeated() async throws {
+  @Test func passwordInTheQueueAddressIsNotEchoed() async throws {
     let result = try await run(
       ["webhook", "--queue-redis-address", "redis://user:hunter2@host:1"])
     #expect(result.status == .exited(64) && result.lines.count == 1)
@@ -122,7 +122,7 @@ import Testing
   }
 
   @Test(arguments: [["status"], ["status", "ns/key"], ["release", "ns/key", "--pod", "x"]])
-  func withoutItsRedisACommandSaysWhichOne(_ arguments: [String]) async throws {
+  func commandNamesTheUnavailableRedis(_ arguments: [String]) async throws {
     let address = "127.0.0.1:\(try FreePort.next())"
     let result = try await run(arguments + ["--queue-redis-address", address])
     #expect(result.status == .exited(1))

@@ -40,7 +40,7 @@ import Testing
     _ = try await run("four", key: "drain", length: 1)
   }
 
-  @Test func resizeStopsNobody() async throws {
+  @Test func resizeStopsNoPod() async throws {
     let cluster = try cluster()
     let pods = [
       try await run("first", key: "resized", length: 2),
@@ -62,7 +62,7 @@ import Testing
     }
   }
 
-  @Test func releaseByPodOrByValueGivesThePermitBackAndThePodHearsOfIt() async throws {
+  @Test func releaseByPodOrTokenReturnsThePermitAndThePodNotices() async throws {
     let cluster = try cluster()
     let robbed = try await run("robbed", key: "released", length: 1)
     let (claim, _) = try await cluster.kubelet.admit(
@@ -96,7 +96,7 @@ import Testing
     try await robbed.wait(for: .appStopped)
   }
 
-  @Test func statusShowsTheNumbersAndWhoHasThePermits() async throws {
+  @Test func statusShowsCountsAndHolders() async throws {
     let cluster = try cluster()
     let pod = try await run("shown", key: "shown", length: 3)
     let (claim, _) = try await cluster.kubelet.admit(permitPod("early", key: "shown", length: 3))

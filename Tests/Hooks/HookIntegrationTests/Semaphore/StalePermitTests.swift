@@ -14,7 +14,7 @@ struct StalePermitTests {
     return pod
   }
 
-  @Test func thePermitOfADeadNodeIsBackAfterTheThreshold() async throws {
+  @Test func deadNodesPermitIsReclaimedAfterTheThreshold() async throws {
     let threshold = 4.0
     try await withCluster {
       $0.guardWithPermits(staleAfter: Int(threshold))
@@ -41,7 +41,7 @@ struct StalePermitTests {
       try await cluster.metric("at_least_semaphore_length", "frozen") == 1 ? true : nil
     }
     try await cluster.freeze(pod, key: "frozen", lastHeartbeatSecondsAgo: 601)
-    let asked = ContinuousClock.now
+    let requestedAt = ContinuousClock.now
     let usurper = try await cluster.kubelet.create(permitPod("usurper", key: "frozen", length: 1))
     let admitted = try await usurper.wait(for: .admitted).at
     try await usurper.wait(for: .appRunning)
@@ -51,7 +51,7 @@ struct StalePermitTests {
 
     let resumed = ContinuousClock.now
     pod.signalSidecars(.resume)
-    let told = try await pod.wait(for: .sidecarExited(.exited(42))).at
+    let notifiedAt = try await pod.wait(for: .sidecarExited(.exited(42))).at
     try await pod.wait(for: .appStopped)
     try await pod.wait(for: .sidecarStarted, count: 2)
     try await pod.log("waiting for a permit")
@@ -65,7 +65,7 @@ struct StalePermitTests {
     let counted = Duration.milliseconds(status["overLengthMilliseconds"]?.integer ?? 0)
     let tolerance = Duration.milliseconds(10)
     #expect(counted >= resumed - admitted - tolerance, "\(counted)")
-    #expect(counted <= told - asked + tolerance, "\(counted)")
+    #expect(counted <= notifiedAt - requestedAt + tolerance, "\(counted)")
     try await poll("the metric shows it") {
       let name = "at_least_semaphore_over_length_seconds_total"
       let shown = try await cluster.metric(name, "frozen") ?? 0

@@ -45,3 +45,8 @@ extension LocalProcesses {
     return command.json?.array?.first
   }
 }
+
+extension HookExecutables {
+  /// The executables under test.
+  static let built = HookExecutables(directory: Repository.programs)
+}

@@ -31,13 +31,13 @@ func guardedPod(
   _ name: String, key: String, expiration: Int = 120, policy: String? = nil, variant: String? = nil
 ) -> JSONValue {
   var pod = plainPod(name)
-  pod.ask(for: key, expiration: expiration, policy: policy, variant: variant)
+  pod.addLockAnnotations(for: key, expiration: expiration, policy: policy, variant: variant)
   return pod
 }
 
 extension JSONValue {
   /// Adds the annotations by which a Pod is guarded.
-  mutating func ask(
+  mutating func addLockAnnotations(
     for key: String, expiration: Int = 120, policy: String? = nil, variant: String? = nil
   ) {
     var annotations = self["metadata"]?["annotations"] ?? [:]

@@ -9,16 +9,16 @@ import Testing
   private func expectDenied(
     _ pod: JSONValue, _ message: String, _ outcome: AdmissionOutcome
   ) async throws {
-    let admitting = Admitting()
-    let verdict = try await admitting.create(pod)
+    let webhookFixture = AdmissionFixture()
+    let verdict = try await webhookFixture.create(pod)
     #expect(verdict.response.refusal == .init(code: 403, message: message))
     #expect(verdict.response.patch == nil)
     #expect(verdict.outcome == outcome && verdict.claim == nil)
-    #expect(admitting.store.calls == [])
+    #expect(webhookFixture.store.calls == [])
   }
 
   @Test func aRecordedPodWithoutKey() async throws {
-    let verdict = try await Admitting().review(
+    let verdict = try await AdmissionFixture().review(
       Reviews.recorded("bare-pod-missing-key-bad-expiration"))
     #expect(verdict.response.refusal == .init(code: 403, message: "valid key is not set"))
     #expect(verdict.pod == "missing-key")
@@ -34,13 +34,13 @@ import Testing
     "", "0", "-1", "+5", " 5", "5 ", "1e3", "1.0", "0x10", "5s", "ten", "31536001",
     "99999999999999999999999999", "٥", "５", "1_000", "1,000", "\u{2028}5", "5\n", "--5",
   ])
-  func expirationIsNoNumberInRange(text: String) async throws {
+  func expirationIsNotANumberInRange(text: String) async throws {
     try await expectDenied(
       Pods.pod(expiration: text), "valid expiration is not set", .invalidExpiration)
   }
 
   @Test(arguments: [nil, .null, 60, true, ["60"]] as [JSONValue?])
-  func expirationIsNoText(value: JSONValue?) async throws {
+  func expirationIsNotAString(value: JSONValue?) async throws {
     try await expectDenied(
       Pods.pod(annotations: ["expiration": value]), "valid expiration is not set",
       .invalidExpiration)
@@ -53,7 +53,7 @@ import Testing
       "policy must be \"deny\" or \"wait\"", .invalidPolicy)
   }
 
-  @Test func policyIsNoText() async throws {
+  @Test func policyIsNotAString() async throws {
     try await expectDenied(
       Pods.pod(annotations: ["policy": .null]), "policy must be \"deny\" or \"wait\"",
       .invalidPolicy)
@@ -65,20 +65,21 @@ import Testing
   }
 
   @Test(arguments: ["linux", "Windows"])
-  func otherSystemsAreLetIn(name: String) async throws {
-    let admitted = try await Admitting().admit(Pods.pod(spec: ["os": ["name": .string(name)]]))
+  func otherOperatingSystemsAreAdmitted(name: String) async throws {
+    let admitted = try await AdmissionFixture().admit(
+      Pods.pod(spec: ["os": ["name": .string(name)]]))
     #expect(admitted.verdict.outcome == .granted)
   }
 
   @Test(arguments: [("1", 1), ("10", 10), ("007", 7), ("31536000", 31_536_000)])
   func expirationInRange(text: String, seconds: Int) async throws {
-    let admitted = try await Admitting().admit(Pods.pod(expiration: text))
+    let admitted = try await AdmissionFixture().admit(Pods.pod(expiration: text))
     #expect(admitted.sidecar.argument("--expiration-seconds") == "\(seconds)")
   }
 
   @Test(arguments: [("9", true), ("1", true), ("10", false)])
-  func aShortExpirationIsWarnedOf(text: String, isWarned: Bool) async throws {
-    let admitted = try await Admitting().admit(Pods.pod(expiration: text))
+  func shortExpirationCausesAWarning(text: String, isWarned: Bool) async throws {
+    let admitted = try await AdmissionFixture().admit(Pods.pod(expiration: text))
     let warnings = admitted.verdict.response.warnings
     #expect(warnings.contains { $0.hasPrefix("expiration \(text) is below 10") } == isWarned)
     #expect(warnings.allSatisfy { $0.utf8.count < 256 })
@@ -86,24 +87,25 @@ import Testing
 
   /// The namespace of the request counts: that of the object may be missing or wrong.
   @Test func theLockIsInTheRequestsNamespace() async throws {
-    let admitting = Admitting()
+    let webhookFixture = AdmissionFixture()
     let pod = Pods.pod()
-    let verdict = try await admitting.create(pod, ["namespace": "tenant"])
+    let verdict = try await webhookFixture.create(pod, ["namespace": "tenant"])
     #expect(verdict.key == NamespacedKey(namespace: "tenant", key: "k"))
-    let admitted = try Admitted(verdict, pod, admitting.identity)
+    let admitted = try Admitted(verdict, pod, webhookFixture.identity)
     #expect(admitted.sidecar["args"]?[1] == "tenant/k")
-    #expect(try await admitting.store.owner(NamespacedKey(namespace: "tenant", key: "k")) != nil)
-    #expect(try await admitting.store.owner(Admitting.key) == nil)
+    #expect(
+      try await webhookFixture.store.owner(NamespacedKey(namespace: "tenant", key: "k")) != nil)
+    #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
   }
 
   @Test(arguments: [
     " padded ", "a/b~c", "ключ/鍵", "quote\"back\\slash", "-dash", "sidecar", "line\nbreak",
   ])
-  func keysAreTakenAsWritten(key: String) async throws {
-    let admitting = Admitting()
-    let admitted = try await admitting.admit(Pods.pod(key: key))
+  func keysAreUsedVerbatim(key: String) async throws {
+    let webhookFixture = AdmissionFixture()
+    let admitted = try await webhookFixture.admit(Pods.pod(key: key))
     #expect(admitted.sidecar["args"]?[1] == .string("demo/" + key))
-    let owner = try await admitting.store.owner(NamespacedKey(namespace: "demo", key: key))
+    let owner = try await webhookFixture.store.owner(NamespacedKey(namespace: "demo", key: key))
     #expect(owner?.record.token == admitted.token)
   }
 }

@@ -17,18 +17,18 @@ import Testing
   }
 
   /// The recorded dry run and the recorded request for the same Pod differ in that flag only.
-  @Test func thePatchIsThatOfTheRequestButForTheToken() async throws {
+  @Test func patchMatchesTheRealRequestExceptForTheToken() async throws {
     let dryReview = try Reviews.recorded("dry-run-pod")
     let review = try Reviews.recorded("generate-name-pod")
-    let admitting = Admitting()
-    let rehearsed = try await admitting.review(dryReview)
+    let webhookFixture = AdmissionFixture()
+    let rehearsed = try await webhookFixture.review(dryReview)
     #expect(rehearsed.outcome == .dryRun && rehearsed.claim == nil)
-    #expect(admitting.store.calls == [.inspect])
-    let real = try await admitting.review(review)
+    #expect(webhookFixture.store.calls == [.inspect])
+    let real = try await webhookFixture.review(review)
     let before = try #require(review["request"]?["object"])
     let dryPod = try Admitted(
-      rehearsed, try #require(dryReview["request"]?["object"]), admitting.identity)
-    let realPod = try Admitted(real, before, admitting.identity)
+      rehearsed, try #require(dryReview["request"]?["object"]), webhookFixture.identity)
+    let realPod = try Admitted(real, before, webhookFixture.identity)
     #expect(dryPod.token.text == Self.placeholder)
     var expected = try replacing(dryPod.token.text, by: realPod.token.text, in: dryPod.pod)
     expected = try replacing(dryPod.token.publicID, by: realPod.token.publicID, in: expected)
@@ -38,61 +38,62 @@ import Testing
     #expect(rehearsed.response.warnings == real.response.warnings)
   }
 
-  @Test func aTakenLockIsDeniedAlike() async throws {
-    let admitting = Admitting()
-    try await admitting.occupy()
-    let dry = try await admitting.create(Pods.pod(), Self.dry)
-    let real = try await admitting.create(Pods.pod())
+  @Test func heldLockIsAlsoDenied() async throws {
+    let webhookFixture = AdmissionFixture()
+    try await webhookFixture.occupy()
+    let dry = try await webhookFixture.create(Pods.pod(), Self.dry)
+    let real = try await webhookFixture.create(Pods.pod())
     #expect(dry.outcome == .taken)
     #expect(dry.response.refusal == real.response.refusal)
   }
 
-  @Test func aPodThatWouldWaitIsLetIn() async throws {
-    let admitting = Admitting()
-    try await admitting.occupy()
-    let admitted = try await admitting.admit(
+  @Test func podThatWouldWaitIsAdmitted() async throws {
+    let webhookFixture = AdmissionFixture()
+    try await webhookFixture.occupy()
+    let admitted = try await webhookFixture.admit(
       Pods.pod(annotations: ["policy": "wait", "fencing-token": "3"]), Self.dry)
     #expect(admitted.token.text == Self.placeholder)
     #expect(admitted.pod.annotation(Pods.domain + "/fencing-token") == nil)
-    #expect(admitting.store.calls == [.inspect])
+    #expect(webhookFixture.store.calls == [.inspect])
   }
 
   @Test func theFencingTokenIsTheNextOne() async throws {
-    let admitting = Admitting()
-    try await admitting.occupy()
-    admitting.time.advance(by: .seconds(45))
-    let admitted = try await admitting.admit(Pods.pod(), Self.dry)
+    let webhookFixture = AdmissionFixture()
+    try await webhookFixture.occupy()
+    webhookFixture.time.advance(by: .seconds(45))
+    let admitted = try await webhookFixture.admit(Pods.pod(), Self.dry)
     #expect(admitted.pod.annotation(Pods.domain + "/fencing-token") == "2")
   }
 
-  @Test func badAnnotationsAreDeniedAlike() async throws {
-    let verdict = try await Admitting().create(Pods.pod(expiration: "0"), Self.dry)
+  @Test func invalidAnnotationsAreAlsoDenied() async throws {
+    let verdict = try await AdmissionFixture().create(Pods.pod(expiration: "0"), Self.dry)
     #expect(verdict.response.refusal?.message == "valid expiration is not set")
   }
 
   @Test func aReinvocationInTheSameDryRunAddsNothing() async throws {
-    let admitting = Admitting()
-    let admitted = try await admitting.admit(Pods.pod(), Self.dry)
-    let second = try await admitting.create(admitted.pod, Self.dry)
+    let webhookFixture = AdmissionFixture()
+    let admitted = try await webhookFixture.admit(Pods.pod(), Self.dry)
+    let second = try await webhookFixture.create(admitted.pod, Self.dry)
     #expect(second.outcome == .reinvoked && second.response.patch == nil)
-    #expect(!admitting.store.calls.contains(.acquire))
+    #expect(!webhookFixture.store.calls.contains(.acquire))
   }
 
   /// What a dry run printed may be kept and sent again.
   @Test func theOutputOfADryRunGetsALockOfItsOwnWhenItIsCreated() async throws {
-    let admitting = Admitting()
-    let rehearsed = try await admitting.admit(Pods.pod(), Self.dry)
-    let created = try await admitting.admit(rehearsed.pod)
+    let webhookFixture = AdmissionFixture()
+    let rehearsed = try await webhookFixture.admit(Pods.pod(), Self.dry)
+    let created = try await webhookFixture.admit(rehearsed.pod)
     #expect(created.verdict.outcome == .granted)
     #expect(created.token.text != Self.placeholder)
     #expect(created.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
-    #expect(try await admitting.store.owner(Admitting.key)?.record.token == created.token)
+    #expect(
+      try await webhookFixture.store.owner(AdmissionFixture.key)?.record.token == created.token)
   }
 
   @Test func theOutputOfADryRunIsDeniedInAnotherOneWhileTheLockIsTaken() async throws {
-    let admitting = Admitting()
-    let rehearsed = try await admitting.admit(Pods.pod(), Self.dry)
-    try await admitting.occupy()
-    #expect(try await admitting.create(rehearsed.pod, Self.dry).outcome == .taken)
+    let webhookFixture = AdmissionFixture()
+    let rehearsed = try await webhookFixture.admit(Pods.pod(), Self.dry)
+    try await webhookFixture.occupy()
+    #expect(try await webhookFixture.create(rehearsed.pod, Self.dry).outcome == .taken)
   }
 }

@@ -10,7 +10,7 @@ import Testing
       ("timeout=500ms", 450), ("timeout=1m", 29_500), ("timeout=30s", 29_500),
       ("timeout=1h", 29_500), ("a=b&timeout=2s&c=d", 1800), ("timeout=2s&timeout=4s", 3600),
     ] as [(String?, Int)])
-  func isWhatTheCallerStatesLessAMargin(query: String?, milliseconds: Int) {
+  func isTheRequestTimeoutMinusAMargin(query: String?, milliseconds: Int) {
     #expect(WebhookEndpoint.timeLimit(query: query) == .milliseconds(milliseconds))
   }
 
@@ -18,7 +18,7 @@ import Testing
     "timeout=", "timeout", "timeout=0", "timeout=0s", "timeout=-5s", "timeout=ten", "timeout=5",
     "Timeout=1s", "xtimeout=1s", "timeout=1s%20", "timeout=99999999999999999999s",
   ])
-  func whatCannotBeReadIsTheDefault(query: String) {
+  func invalidTimeoutUsesTheDefault(query: String) {
     #expect(WebhookEndpoint.timeLimit(query: query) == .milliseconds(9500))
   }
 }

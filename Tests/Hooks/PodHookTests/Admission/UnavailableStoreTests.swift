@@ -19,49 +19,50 @@ import Testing
 
   @Test(arguments: ["deny", "wait"])
   func refusesAndNamesTheMembers(policy: String) async throws {
-    let admitting = Admitting()
-    admitting.store.fail(.acquire)
-    let verdict = try await admitting.create(Pods.pod(annotations: ["policy": .string(policy)]))
+    let webhookFixture = AdmissionFixture()
+    webhookFixture.store.fail(.acquire)
+    let verdict = try await webhookFixture.create(
+      Pods.pod(annotations: ["policy": .string(policy)]))
     try expectFailure(verdict)
-    #expect(verdict.key == Admitting.key && verdict.pod == "app-0")
-    #expect(try await admitting.store.owner(Admitting.key) == nil)
+    #expect(verdict.key == AdmissionFixture.key && verdict.pod == "app-0")
+    #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
   }
 
-  @Test func theAnswerIsAnAdmissionReviewThatIsNotAllowed() async throws {
-    let admitting = Admitting()
-    admitting.store.fail(.acquire)
-    let bytes = try await admitting.create(Pods.pod()).response.encoded(uid: "u-1")
+  @Test func responseIsADenyingAdmissionReview() async throws {
+    let webhookFixture = AdmissionFixture()
+    webhookFixture.store.fail(.acquire)
+    let bytes = try await webhookFixture.create(Pods.pod()).response.encoded(uid: "u-1")
     let response = try JSONValue(parsing: bytes)["response"]
     #expect(response?["allowed"] == false && response?["uid"] == "u-1")
     #expect(response?["status"]?["code"] == 500)
     #expect(response?["patch"] == nil)
   }
 
-  @Test func aDryRunFailsAlike() async throws {
-    let admitting = Admitting()
-    admitting.store.fail(.inspect)
-    try expectFailure(try await admitting.create(Pods.pod(), ["dryRun": true]))
+  @Test func dryRunAlsoFails() async throws {
+    let webhookFixture = AdmissionFixture()
+    webhookFixture.store.fail(.inspect)
+    try expectFailure(try await webhookFixture.create(Pods.pod(), ["dryRun": true]))
   }
 
   /// What cannot be proved to be a second call for one request is not let through.
-  @Test func aReinvocationFailsAlike() async throws {
-    let admitting = Admitting()
-    let admitted = try await admitting.admit(Pods.pod())
-    admitting.store.fail(.inspect)
-    try expectFailure(try await admitting.create(admitted.pod))
+  @Test func reinvocationAlsoFails() async throws {
+    let webhookFixture = AdmissionFixture()
+    let admitted = try await webhookFixture.admit(Pods.pod())
+    webhookFixture.store.fail(.inspect)
+    try expectFailure(try await webhookFixture.create(admitted.pod))
   }
 
-  @Test func thePodIsLetInOnceTheStoreIsBack() async throws {
-    let admitting = Admitting()
-    admitting.store.fail(.acquire)
-    _ = try await admitting.create(Pods.pod())
-    admitting.store.recover()
-    #expect(try await admitting.create(Pods.pod()).outcome == .granted)
+  @Test func podIsAdmittedAfterTheStoreRecovers() async throws {
+    let webhookFixture = AdmissionFixture()
+    webhookFixture.store.fail(.acquire)
+    _ = try await webhookFixture.create(Pods.pod())
+    webhookFixture.store.recover()
+    #expect(try await webhookFixture.create(Pods.pod()).outcome == .granted)
   }
 
   /// A Pod that turns out to be unreadable after the lock was taken must not keep it.
-  @Test func nothingStaysTakenForAPodThatCannotBeRead() async throws {
-    let admitting = Admitting()
+  @Test func unreadablePodLeaksNoClaim() async throws {
+    let webhookFixture = AdmissionFixture()
     let text = """
       {"kind":"AdmissionReview","apiVersion":"admission.k8s.io/v1","request":{"uid":"u",
       "kind":{"group":"","version":"v1","kind":"Pod"},"namespace":"demo","operation":"CREATE",
@@ -70,12 +71,12 @@ import Testing
       "spec":{"volumes":[],"terminationGracePeriodSeconds":1,"terminationGracePeriodSeconds":2,
       "containers":[{"name":"app"}]}}}}
       """
-    let verdict = await admitting.hook.review(
+    let verdict = await webhookFixture.hook.review(
       try .init(parsing: Array(text.utf8)), deadline: .seconds(2000))
     #expect(verdict.outcome == .ambiguous && verdict.response.refusal?.code == 403)
     #expect(
       verdict.response.refusal?.message.contains("terminationGracePeriodSeconds") == true)
-    #expect(admitting.store.calls == [.acquire, .giveBack])
-    #expect(try await admitting.store.owner(Admitting.key) == nil)
+    #expect(webhookFixture.store.calls == [.acquire, .giveBack])
+    #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
   }
 }

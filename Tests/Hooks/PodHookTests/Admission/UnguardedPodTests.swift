@@ -7,15 +7,15 @@ import Testing
 /// What is none of the hook's business is let through, and the store is not asked.
 @Suite struct UnguardedPodTests {
   private func expectUntouched(_ review: JSONValue) async throws {
-    let admitting = Admitting()
-    admitting.store.fail(.acquire, .inspect)
-    let verdict = try await admitting.review(review)
+    let webhookFixture = AdmissionFixture()
+    webhookFixture.store.fail(.acquire, .inspect)
+    let verdict = try await webhookFixture.review(review)
     #expect(verdict.response.refusal == nil)
     #expect(verdict.response.patch == nil)
     #expect(verdict.response.warnings == [])
     #expect(verdict.outcome == .notGuarded)
     #expect(verdict.key == nil && verdict.claim == nil)
-    #expect(admitting.store.calls == [])
+    #expect(webhookFixture.store.calls == [])
   }
 
   @Test(arguments: [
@@ -33,20 +33,20 @@ import Testing
       Reviews.creation(of: Pods.pod(), ["operation": .string(operation)]))
   }
 
-  @Test func aKindCalledPodInAnotherGroupIsNoPod() async throws {
+  @Test func podKindInAnotherGroupIsIgnored() async throws {
     try await expectUntouched(
       Reviews.creation(
         of: Pods.pod(), ["kind": ["group": "example.test", "version": "v1", "kind": "Pod"]]))
   }
 
-  @Test func aBindingIsNoPod() async throws {
+  @Test func bindingIsIgnored() async throws {
     try await expectUntouched(
       Reviews.creation(
         of: Pods.pod(), ["kind": ["group": "", "version": "v1", "kind": "Binding"]]))
   }
 
   @Test(arguments: ["false", "True", "TRUE", "yes", "1", "", " true", "true ", "\"true\""])
-  func onlyTrueAsksForTheHook(value: String) async throws {
+  func onlyTrueEnablesTheHook(value: String) async throws {
     try await expectUntouched(
       Reviews.creation(of: Pods.pod(annotations: ["exactly-one-pod": .string(value)])))
   }
@@ -64,9 +64,9 @@ import Testing
 
   @Test(arguments: [nil, "blue"])
   func anotherVariantsPod(mine: String?) async throws {
-    let admitting = Admitting(variant: mine)
-    let verdict = try await admitting.create(Pods.pod(variant: mine == nil ? "blue" : nil))
-    #expect(verdict.outcome == .notGuarded && admitting.store.calls == [])
+    let webhookFixture = AdmissionFixture(variant: mine)
+    let verdict = try await webhookFixture.create(Pods.pod(variant: mine == nil ? "blue" : nil))
+    #expect(verdict.outcome == .notGuarded && webhookFixture.store.calls == [])
   }
 
   @Test func aPodWithoutMetadata() async throws {

@@ -6,13 +6,13 @@ import Testing
 @testable import PodHook
 
 @Suite struct FenceTests {
-  private func admitting(
+  private func webhookFixture(
     _ fence: Fence, usesNativeSidecar: Bool = true, variant: String? = nil
-  ) -> Admitting {
-    var template = Admitting.template
+  ) -> AdmissionFixture {
+    var template = AdmissionFixture.template
     template.fence = fence
     template.usesNativeSidecar = usesNativeSidecar
-    return Admitting(template, variant: variant)
+    return AdmissionFixture(template, variant: variant)
   }
 
   private static func probe(_ token: Token, port: Int = 65531) -> JSONValue {
@@ -24,8 +24,8 @@ import Testing
   }
 
   @Test(arguments: Fence.allCases, [true, false])
-  func onlyAGateMakesAFence(fence: Fence, usesNativeSidecar: Bool) async throws {
-    let admitted = try await admitting(fence, usesNativeSidecar: usesNativeSidecar).admit(
+  func onlyANativeSidecarHasAFence(fence: Fence, usesNativeSidecar: Bool) async throws {
+    let admitted = try await webhookFixture(fence, usesNativeSidecar: usesNativeSidecar).admit(
       Pods.pod())
     let sidecar = admitted.sidecar
     #expect(sidecar.argument("--fence") == (usesNativeSidecar ? fence.rawValue : "none"))
@@ -36,7 +36,7 @@ import Testing
     #expect(app?["restartPolicyRules"] == nil)
   }
 
-  @Test func livenessProbesAreGivenToWhoHasNone() async throws {
+  @Test func livenessProbesAreAddedWhereMissing() async throws {
     let own: JSONValue = ["httpGet": ["path": "/healthz", "port": 80]]
     let spec: [String: JSONValue] = [
       "initContainers": [
@@ -47,7 +47,7 @@ import Testing
       ],
     ]
     let pod = Pods.pod(spec: spec)
-    let admitted = try await admitting(.liveness).admit(pod)
+    let admitted = try await webhookFixture(.liveness).admit(pod)
     let probe = Self.probe(admitted.token)
     #expect(admitted.pod.container("a")?["livenessProbe"] == probe)
     #expect(admitted.pod.container("b")?["livenessProbe"] == own)
@@ -61,41 +61,41 @@ import Testing
   }
 
   @Test func withoutAPortThereIsNoProbeAndAWarning() async throws {
-    let admitted = try await admitting(.liveness).admit(Pods.pod(spec: ["hostNetwork": true]))
+    let admitted = try await webhookFixture(.liveness).admit(Pods.pod(spec: ["hostNetwork": true]))
     #expect(admitted.pod.container("app")?["livenessProbe"] == nil)
     #expect(admitted.verdict.response.warnings.count == 1)
     #expect(admitted.verdict.response.warnings.first?.contains("hostNetwork") == true)
   }
 
-  @Test func aSecondCallDoesNotTakeOurProbeForTheUsers() async throws {
-    let admitting = admitting(.liveness)
-    let first = try await admitting.admit(Pods.pod())
-    let second = try await admitting.create(first.pod)
+  @Test func reinvocationRecognizesTheInjectedProbe() async throws {
+    let webhookFixture = webhookFixture(.liveness)
+    let first = try await webhookFixture.admit(Pods.pod())
+    let second = try await webhookFixture.create(first.pod)
     #expect(second.response.patch == nil && second.response.warnings == [])
   }
 
   @Test func theProbeOfACopyFollowsTheNewLock() async throws {
-    let admitting = admitting(.liveness)
-    let first = try await admitting.admit(Pods.pod())
-    admitting.time.advance(by: .seconds(120))
-    let second = try await admitting.admit(first.pod)
+    let webhookFixture = webhookFixture(.liveness)
+    let first = try await webhookFixture.admit(Pods.pod())
+    webhookFixture.time.advance(by: .seconds(120))
+    let second = try await webhookFixture.admit(first.pod)
     #expect(second.verdict.response.warnings == [])
     #expect(second.pod.container("app")?["livenessProbe"] == Self.probe(second.token))
   }
 
   /// It would end the application of the copy for ever.
   @Test(arguments: [Fence.restartAll, .none])
-  func theProbeOfACopyGoesWhenTheFenceIsAnother(fence: Fence) async throws {
-    let first = try await admitting(.liveness).admit(Pods.pod())
-    let second = try await admitting(fence).admit(first.pod)
+  func copiedProbeIsRemovedForAnotherFence(fence: Fence) async throws {
+    let first = try await webhookFixture(.liveness).admit(Pods.pod())
+    let second = try await webhookFixture(fence).admit(first.pod)
     #expect(second.pod.container("app") == Pods.pod().container("app"))
   }
 
   @Test(arguments: ["/held/", "/held/0123", "/held/0123456789abcdeg", "/heldx/0123456789abcdef"])
-  func aPathThatOnlyLooksLikeOursIsTheUsers(path: String) async throws {
+  func similarUserProbePathIsKept(path: String) async throws {
     let own: JSONValue = ["httpGet": ["path": .string(path), "port": 80]]
     let app = Pods.container("app", ["livenessProbe": own])
-    let admitted = try await admitting(.liveness).admit(Pods.pod(spec: ["containers": [app]]))
+    let admitted = try await webhookFixture(.liveness).admit(Pods.pod(spec: ["containers": [app]]))
     #expect(admitted.pod.container("app")?["livenessProbe"] == own)
     #expect(admitted.verdict.response.warnings.count == 1)
   }
@@ -106,8 +106,8 @@ import Testing
     for (name, value) in ["exactly-one-pod": "true", "key": "k2", "expiration": "60"] {
       pod["metadata"]?["annotations"]?["blue.\(Pods.domain)/\(name)"] = .string(value)
     }
-    let first = try await admitting(.liveness).admit(pod)
-    let second = try await admitting(.liveness, variant: "blue").admit(first.pod)
+    let first = try await webhookFixture(.liveness).admit(pod)
+    let second = try await webhookFixture(.liveness, variant: "blue").admit(first.pod)
     #expect(second.pod.container("app")?["livenessProbe"] == Self.probe(first.token))
     #expect(second.verdict.response.warnings.count == 1)
     #expect(second.sidecar.argument("--probe-address") == ":65530")
@@ -120,7 +120,7 @@ import Testing
     expiration: Int, more: Int, margin: Int
   ) async throws {
     let containers = (0...more).map { Pods.container("c\($0)") }
-    let admitted = try await admitting(.restartAll).admit(
+    let admitted = try await webhookFixture(.restartAll).admit(
       Pods.pod(expiration: "\(expiration)", spec: ["containers": .array(containers)]))
     #expect(admitted.sidecar.argument("--fence-margin-seconds") == "\(margin)")
     let isCapped = margin < 3 + 2 * (more + 1)

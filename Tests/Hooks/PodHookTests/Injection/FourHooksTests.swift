@@ -14,8 +14,8 @@ import Testing
 
   /// The four webhooks, each with its own store.
   private struct Installed {
-    let one: [Admitting]
-    let atLeast: [PermitAdmitting]
+    let one: [AdmissionFixture]
+    let atLeast: [PermitAdmissionFixture]
 
     init(_ change: (inout SidecarTemplate) -> Void) {
       func template(port: Int) -> SidecarTemplate {
@@ -24,8 +24,8 @@ import Testing
         change(&template)
         return template
       }
-      one = [nil, "blue"].map { Admitting(template(port: 65531), variant: $0) }
-      atLeast = [nil, "blue"].map { PermitAdmitting(template(port: 65530), variant: $0) }
+      one = [nil, "blue"].map { AdmissionFixture(template(port: 65531), variant: $0) }
+      atLeast = [nil, "blue"].map { PermitAdmissionFixture(template(port: 65530), variant: $0) }
     }
 
     func create(_ hook: Hook, _ pod: JSONValue) async throws -> PodAdmission.Verdict {
@@ -42,7 +42,7 @@ import Testing
     func expectOneClaimEach(_ tokens: [Hook: Token]) async throws {
       for hook in [Hook.one, .blueOne] {
         let store = one[hook.rawValue].store
-        #expect(try await store.owner(Admitting.key)?.record.token == tokens[hook])
+        #expect(try await store.owner(AdmissionFixture.key)?.record.token == tokens[hook])
         #expect(store.calls.count { $0 == .acquire } == 1)
       }
       for hook in [Hook.atLeast, .blueAtLeast] {
@@ -144,7 +144,7 @@ import Testing
   }
 
   @Test(arguments: orders)
-  func onTheHostsNetworkTheSocketsHaveDifferentNames(_ order: [Int]) async throws {
+  func hostNetworkSocketsHaveDifferentNames(_ order: [Int]) async throws {
     let (installed, pod, _) = try await admit(order, isHostNetwork: true)
     let addresses = try sidecars(pod, installed).values.compactMap {
       $0.argument("--probe-address")
@@ -156,7 +156,7 @@ import Testing
 
   /// A container has one liveness probe: the first hook's, which stays as it is.
   @Test(arguments: orders)
-  func withLivenessTheFirstFencesAndStays(_ order: [Int]) async throws {
+  func firstHooksLivenessProbeIsKept(_ order: [Int]) async throws {
     let (installed, pod, tokens) = try await admit(order) { $0.fence = .liveness }
     let first = try #require(Hook(rawValue: order[0]))
     let sidecar = try #require(pod.container(installed.identity(first).containerName))

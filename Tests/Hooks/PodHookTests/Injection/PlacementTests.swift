@@ -9,9 +9,9 @@ import Testing
     _ spec: [String: JSONValue] = [:], variant: String? = nil,
     _ change: (inout SidecarTemplate) -> Void = { _ in }
   ) async throws -> Admitted {
-    var template = Admitting.template
+    var template = AdmissionFixture.template
     change(&template)
-    return try await Admitting(template, variant: variant).admit(
+    return try await AdmissionFixture(template, variant: variant).admit(
       Pods.pod(spec: spec, variant: variant))
   }
 
@@ -54,7 +54,7 @@ import Testing
 
   @Test func aCopyOfAnUngatedPodBecomesAGatedOne() async throws {
     let ungated = try await admit { $0.usesNativeSidecar = false }
-    let gated = try await Admitting().admit(ungated.pod)
+    let gated = try await AdmissionFixture().admit(ungated.pod)
     #expect(gated.pod.names(of: "containers") == ["app"])
     #expect(gated.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
     #expect(gated.sidecar["args"]?.array?.contains("--ungated") == false)
@@ -104,10 +104,10 @@ import Testing
   private static let data: JSONValue = ["name": "data", "emptyDir": [:]]
 
   private func volumes(_ present: JSONValue?) async throws -> [JSONValue]? {
-    var template = Admitting.template
+    var template = AdmissionFixture.template
     template.secret = "store"
     template.secretArguments = ["--redis-credentials-directory", "/var/run/secrets/hippocampus"]
-    let admitted = try await Admitting(template).admit(
+    let admitted = try await AdmissionFixture(template).admit(
       Pods.pod(spec: present.map { ["volumes": $0] } ?? [:]))
     #expect(
       admitted.sidecar["volumeMounts"] == [
@@ -135,7 +135,7 @@ import Testing
   }
 
   /// From a manifest that was copied when the Secret had another name.
-  @Test func isPutRightInACopy() async throws {
+  @Test func isCorrectedInACopy() async throws {
     var other = Self.ours
     other["secret"] = ["secretName": "old"]
     #expect(try await volumes([Self.data, other]) == [Self.data, Self.ours])

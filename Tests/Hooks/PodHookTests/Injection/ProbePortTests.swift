@@ -7,7 +7,7 @@ import Testing
 
 @Suite struct ProbePortTests {
   private func port(_ spec: [String: JSONValue]) async throws -> Int? {
-    let sidecar = try await Admitting().admit(Pods.pod(spec: spec)).sidecar
+    let sidecar = try await AdmissionFixture().admit(Pods.pod(spec: spec)).sidecar
     let port = sidecar["startupProbe"]?["httpGet"]?["port"]?.integer
     #expect(sidecar.argument("--probe-address") == port.map { ":\($0)" })
     #expect(sidecar["ports"] == nil)
@@ -40,7 +40,7 @@ import Testing
     #expect(try await port(["containers": [Pods.container("c", ["ports": ports])]]) == 65529)
   }
 
-  @Test func namedAndHostPortsAreNotOurs() async throws {
+  @Test func namedAndHostPortsAreIgnored() async throws {
     let other = Pods.container(
       "other",
       [
@@ -65,9 +65,11 @@ import Testing
   /// Two hooks in one Pod, by turns, in both orders, each called twice.
   @Test(arguments: [true, false], ["blue", "at-least"])
   func twoHooksShareAPod(isReversed: Bool, other: String) async throws {
-    let first = Admitting()
+    let first = AdmissionFixture()
     let second =
-      other == "blue" ? Admitting(variant: "blue") : Admitting(Admitting.template, Self.atLeast)
+      other == "blue"
+      ? AdmissionFixture(variant: "blue")
+      : AdmissionFixture(AdmissionFixture.template, Self.atLeast)
     var pod = Pods.pod(spec: ["initContainers": [Pods.container("init")]])
     for name in ["guard", "key", "expiration"] {
       let value: JSONValue = name == "guard" ? "true" : name == "key" ? "k2" : "60"
@@ -92,7 +94,7 @@ import Testing
 
   /// The claim of the first hook ran out before it was called again: only its own sidecar changes.
   @Test func aReplacedSidecarLeavesTheOtherHooksAlone() async throws {
-    let (plain, blue) = (Admitting(), Admitting(variant: "blue"))
+    let (plain, blue) = (AdmissionFixture(), AdmissionFixture(variant: "blue"))
     var pod = Pods.pod()
     for (name, value) in ["exactly-one-pod": "true", "key": "k2", "expiration": "60"] {
       pod["metadata"]?["annotations"]?["blue.\(Pods.domain)/\(name)"] = .string(value)

@@ -12,9 +12,9 @@ import Testing
   private func resources(
     _ spec: [String: JSONValue], _ change: (inout SidecarTemplate) -> Void = { _ in }
   ) async throws -> JSONValue? {
-    var template = Admitting.template
+    var template = AdmissionFixture.template
     change(&template)
-    return try await Admitting(template).admit(Pods.pod(spec: spec)).sidecar["resources"]
+    return try await AdmissionFixture(template).admit(Pods.pod(spec: spec)).sidecar["resources"]
   }
 
   private func spec(_ resources: JSONValue?...) -> [String: JSONValue] {
@@ -46,7 +46,7 @@ import Testing
       ["limits": ["memory": "1Gi"]], ["requests": ["cpu": "1", "memory": "1Gi"]],
       ["limits": ["cpu": "1"], "requests": ["cpu": "1"]],
     ] as [JSONValue?])
-  func otherPodsGetWhatIsConfigured(resources given: JSONValue?) async throws {
+  func otherPodsGetTheConfiguredResources(resources given: JSONValue?) async throws {
     #expect(try await resources(spec(given)) == Self.ordinary)
     #expect(try await resources(spec(Self.guaranteed, given)) == Self.ordinary)
   }
@@ -59,7 +59,7 @@ import Testing
     #expect(try await resources(spec) == Self.limited)
   }
 
-  @Test func resourcesOfThePodAsAWholeDecide() async throws {
+  @Test func podLevelResourcesTakePrecedence() async throws {
     var spec = spec(nil)
     spec["resources"] = Self.guaranteed
     #expect(try await resources(spec) == Self.limited)
@@ -79,7 +79,7 @@ import Testing
     #expect(found?["limits"] == found?["requests"])
   }
 
-  @Test func whatIsConfiguredIsUsedElsewhere() async throws {
+  @Test func configuredResourcesAreUsedOtherwise() async throws {
     let found = try await resources(spec(nil)) {
       $0.cpuRequest = "5m"
       $0.cpuLimit = "50m"

@@ -37,14 +37,14 @@ import Testing
   }
 
   private func admit(_ name: String) async throws -> (before: JSONValue, after: Admitted) {
-    var template = Admitting.template
+    var template = AdmissionFixture.template
     template.storeArguments = ["--redis-addresses", "r:1"]
-    let admitting = Admitting(template)
+    let webhookFixture = AdmissionFixture(template)
     let review = try Reviews.recorded(name)
     let before = try #require(review["request"]?["object"])
-    let verdict = try await admitting.review(review)
+    let verdict = try await webhookFixture.review(review)
     #expect(verdict.outcome == .granted && verdict.response.warnings == [])
-    return (before, try Admitted(verdict, before, admitting.identity))
+    return (before, try Admitted(verdict, before, webhookFixture.identity))
   }
 
   private func addMetadata(_ pod: inout JSONValue, _ token: Token) {
@@ -89,7 +89,7 @@ import Testing
     #expect(after.pod.differences(from: expected) == [])
   }
 
-  @Test func aPodOnTheHostsNetwork() async throws {
+  @Test func hostNetworkPod() async throws {
     let (before, after) = try await admit("bare-pod-host-network-odd-key")
     var expected = before
     addMetadata(&expected, after.token)
@@ -111,13 +111,14 @@ import Testing
   }
 
   @Test func aTokenThatTheUserWroteIsOverwritten() async throws {
-    let admitted = try await Admitting().admit(Pods.pod(annotations: ["fencing-token": "999"]))
+    let admitted = try await AdmissionFixture().admit(
+      Pods.pod(annotations: ["fencing-token": "999"]))
     #expect(admitted.pod.annotation(Pods.domain + "/fencing-token") == "1")
   }
 
   /// It names the lock and does not give it away.
-  @Test func thePublicIDIsNoPartOfTheToken() async throws {
-    let admitted = try await Admitting().admit(Pods.pod())
+  @Test func publicIDDoesNotRevealTheToken() async throws {
+    let admitted = try await AdmissionFixture().admit(Pods.pod())
     #expect(admitted.token.text.utf8.count == 32)
     #expect(admitted.token.publicID.utf8.count == 16)
     #expect(!admitted.token.text.contains(admitted.token.publicID))

@@ -11,14 +11,14 @@ import Testing
     ("team-a*x", false),
     ("*webx", false),
   ])
-  func aStarStandsForAnyText(pattern: String, isWanted: Bool) throws {
+  func asteriskMatchesAnyText(pattern: String, isWanted: Bool) throws {
     var reader = OptionReader(environment: [:])
     let wanted = KeySelector.read(pattern, &reader)
     try reader.finish()
     #expect(wanted.contains(NamespacedKey(namespace: "team-a", key: "web")) == isWanted)
   }
 
-  @Test func withoutStarItIsOneKey() throws {
+  @Test func keyWithoutAnAsteriskIsExact() throws {
     var reader = OptionReader(environment: [:])
     let key = NamespacedKey(namespace: "team-a", key: "web/1")
     guard case .one(key) = KeySelector.read("team-a/web/1", &reader) else {

@@ -17,7 +17,7 @@ import Testing
       NamespacedKey(namespace: "demo", key: name),
       as: Holder(pod: "pod-\(name)", podUID: podUID, since: 0), ttl: .seconds(30),
       deadline: .zero)
-    guard case .granted(let lease) = result else { throw Admitting.Occupied() }
+    guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
     return lease.token
   }
 
@@ -34,22 +34,22 @@ import Testing
     #expect(reports.map(\.key.description) == ["demo/a", "demo/b"])
   }
 
-  @Test func showsOneAlsoIfItIsFree() async throws {
+  @Test func showsAFreeLockIfNamed() async throws {
     let reports = try await inspection.status(.one(key)).reports
     #expect(reports.count == 1 && reports[0].snapshot.owner == nil)
   }
 
   @Test(arguments: [nil, "uid"])
-  func releasesWhoeverHoldsIt(podUID: String?) async throws {
+  func releasesAnyHolder(podUID: String?) async throws {
     let token = try await hold("a", podUID: podUID)
     guard case .released(let record) = try await release(nil) else {
-      Issue.record("another answer")
+      Issue.record("unexpected result")
       return
     }
     #expect(record.token == token)
     #expect(try await store.owner(key) == nil)
     guard case .free = try await release(nil) else {
-      Issue.record("another answer")
+      Issue.record("unexpected result")
       return
     }
   }
@@ -58,25 +58,25 @@ import Testing
     let token = try await hold("a")
     guard case .tokenMismatch(let record) = try await release(Token("x"))
     else {
-      Issue.record("another answer")
+      Issue.record("unexpected result")
       return
     }
     #expect(record.token == token)
     #expect(try await store.owner(key) != nil)
     guard case .released = try await release(token) else {
-      Issue.record("another answer")
+      Issue.record("unexpected result")
       return
     }
   }
 
   /// Between the look and the release the lock lapsed, and another took it.
-  @Test func releasesNobodyWhoWasNotShown() async throws {
+  @Test func doesNotReleaseANewHolder() async throws {
     let token = try await hold("a", podUID: "old")
     let report = try await inspection.report(key)
     #expect(try await store.release(key, token: token, podUID: "old", deadline: .zero))
     let other = try await hold("a", podUID: "new")
     guard case .taken(let record) = try await inspection.release(report, token: nil) else {
-      Issue.record("another answer")
+      Issue.record("unexpected result")
       return
     }
     #expect(record.token == other && record.holder?.podUID == "new")
@@ -93,13 +93,13 @@ import Testing
       deadline: .zero)
     #expect(try await store.owner(key)?.record.holder?.podUID == "uid")
     guard case .released = try await inspection.release(report, token: nil) else {
-      Issue.record("another answer")
+      Issue.record("unexpected result")
       return
     }
     #expect(try await store.owner(key) == nil)
   }
 
-  @Test func runsTheStoreWhileItIsAsked() async throws {
+  @Test func runsTheStoreDuringTheCommand() async throws {
     _ = try await hold("a")
     let count = try await withRunningStores([store]) { [inspection] in
       try await inspection.status(.all).reports.count
@@ -107,7 +107,7 @@ import Testing
     #expect(count == 1)
   }
 
-  @Test func aStoreThatDoesNotAnswerIsSaidInWords() async throws {
+  @Test func unavailableStoreHasAReadableError() async throws {
     store.fail(.inspect)
     let key = key
     let error = await #expect(throws: FatalError.self) {

@@ -50,7 +50,7 @@ import Testing
         == "KEY   POD   NODE   AGE   TIME LEFT   FENCING TOKEN\n")
   }
 
-  @Test func aWideTableAlsoSaysWhosePodItIsAndWhich() {
+  @Test func wideTableAddsOwnerAndUID() {
     #expect(
       LockReport.table([Self.reports[0], Self.reports[3]], now: Self.now, .init(isWide: true))
         == """

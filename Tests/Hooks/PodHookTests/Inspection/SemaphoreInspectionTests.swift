@@ -9,7 +9,7 @@ import Testing
   private let queue: ScriptedQueue
   private let locks: ScriptedStore
   private let inspection: SemaphoreInspection
-  private let key = Admitting.key
+  private let key = AdmissionFixture.key
 
   init() {
     queue = ScriptedQueue(time: time)
@@ -45,13 +45,13 @@ import Testing
     #expect(locks.calls == [])
   }
 
-  @Test func showsOneAlsoIfNobodyUsesIt() async throws {
+  @Test func showsAnUnusedSemaphoreIfNamed() async throws {
     let reports = try await inspection.status(.one(key)).reports
     #expect(reports.count == 1 && reports[0].counts.length == nil && reports[0].permits == [])
     #expect(!queue.calls.contains(.keys) && !queue.calls.contains(.settle))
   }
 
-  @Test func theLongestSilentComesFirst() async throws {
+  @Test func oldestHeartbeatComesFirst() async throws {
     try await queue.settleNow(length: 3)
     let first = try await claim("a")
     time.advance(by: .seconds(10))
@@ -64,7 +64,7 @@ import Testing
   // MARK: - release
 
   @Test(arguments: [nil, "uid"])
-  func releasesThePermitThatIsNamedWhoeverHasIt(uid: String?) async throws {
+  func releasesTheNamedPermitOfAnyHolder(uid: String?) async throws {
     try await queue.settleNow(length: 2)
     let (token, other) = (try await claim("a", uid: uid), try await claim("b", uid: "b"))
     #expect(released([try await inspection.release(key, token: token)]) == [token])
@@ -79,7 +79,7 @@ import Testing
     let token = try await claim("a")
     let other = NamespacedKey(namespace: "demo", key: "other")
     guard case .unknown = try await inspection.release(other, token: token) else {
-      Issue.record("another answer")
+      Issue.record("unexpected result")
       return
     }
     #expect(try await queue.inFlight().count == 1)
@@ -95,13 +95,13 @@ import Testing
     await queue.called(.release)
     let holder = Holder(pod: "a", podUID: "uid", since: 0)
     _ = try await queue.memory.heartbeat(key, token: token, as: holder, deadline: .zero)
-    queue.letGo()
+    queue.unblock()
     #expect(released([try await release]) == [token])
     #expect(queue.calls == [.permit, .release, .permit, .release])
     #expect(try await queue.numbers().inFlight == 0)
   }
 
-  @Test func releasesAllPermitsOfAPodAndNobodyElses() async throws {
+  @Test func releasesOnlyTheNamedPodsPermits() async throws {
     try await queue.settleNow(length: 5)
     let mine = [try await claim("a", uid: "1"), try await claim("a", uid: "2")]
     let others = [try await claim("ab", uid: "3"), try await claim("A", uid: "4")]
@@ -112,7 +112,7 @@ import Testing
   }
 
   /// A Pod that has only been admitted goes by what `status` shows.
-  @Test func aPodWithoutANameYetIsNamedAsItIsShown() async throws {
+  @Test func unnamedPodIsSelectedByItsDisplayName() async throws {
     try await queue.settleNow(length: 2)
     let token = try await claim("app-", isGenerated: true)
     #expect(try await inspection.release(key, pod: "app-").isEmpty)
@@ -121,7 +121,7 @@ import Testing
 
   // MARK: - resize
 
-  @Test func aRaisedLengthIsThereAtOnce() async throws {
+  @Test func raisedLengthAppliesImmediately() async throws {
     try await queue.occupy(length: 2)
     let counts = try await inspection.resize(key, to: 5)
     #expect(counts.length == 5 && counts.inFlight == 2 && counts.queue == 3)
@@ -130,14 +130,14 @@ import Testing
     #expect(try await locks.owner(key) == nil)
   }
 
-  @Test func aLoweredLengthEvictsNobody() async throws {
+  @Test func loweredLengthEvictsNoPod() async throws {
     try await queue.occupy(length: 3)
     let counts = try await inspection.resize(key, to: 1)
     #expect(counts.length == 1 && counts.inFlight == 3 && counts.queue == 0)
     #expect(try await queue.inFlight().count == 3)
   }
 
-  @Test func aStoreThatDoesNotAnswerIsSaidInWords() async throws {
+  @Test func unavailableStoreHasAReadableError() async throws {
     for operation in [ScriptedQueue.Operation.keys, .permits, .settle] {
       queue.fail(operation)
       let error = await #expect(throws: FatalError.self) {
@@ -154,7 +154,7 @@ import Testing
     }
   }
 
-  @Test func aLockOfTheOtherHookIsSaidInWords() async throws {
+  @Test func lockOfTheOtherHookHasAReadableError() async throws {
     let holder = Holder(pod: "one-0", podUID: "u", since: 0)
     _ = try await locks.memory.acquire(key, as: holder, ttl: .seconds(60), deadline: .zero)
     let error = await #expect(throws: FatalError.self) {

@@ -67,7 +67,7 @@ import Testing
         == "KEY   LENGTH   QUEUE   IN FLIGHT   STALE   RECLAIMED\n")
   }
 
-  @Test func aWideTableHasMoreOfBoth() {
+  @Test func wideTablesHaveExtraColumns() {
     #expect(
       SemaphoreReport.table(Self.reports, now: Self.now, .init(isWide: true)) == """
         KEY           LENGTH   QUEUE   IN FLIGHT   STALE   RECLAIMED   LOST   OVER LENGTH

@@ -10,7 +10,7 @@ import Testing
   private final class Script: Sendable {
     struct State {
       var held: [String] = []
-      var isAway = false
+      var isUnavailable = false
       /// How many texts are taken before nobody reads them any more.
       var readers = Int.max
       var written: [String] = []
@@ -20,9 +20,9 @@ import Testing
 
     func change(_ body: (inout State) -> Void) { state.withLock { body(&$0) } }
 
-    @Sendable func answer() throws -> StatusResult<LockReport> {
+    @Sendable func read() throws -> StatusResult<LockReport> {
       try state.withLock { state in
-        if state.isAway { throw StoreError(.noQuorum, key: nil, quorum: 1, members: 1) }
+        if state.isUnavailable { throw StoreError(.noQuorum, key: nil, quorum: 1, members: 1) }
         let reports = state.held.map {
           LockReport(
             key: NamespacedKey(namespace: "demo", key: $0),
@@ -65,7 +65,7 @@ import Testing
     _ printer: StatusPrinter, _ body: () async throws -> Void
   ) async throws {
     let script = script
-    let watch = Task { try await printer.watch { try script.answer() } }
+    let watch = Task { try await printer.watch { try script.read() } }
     await time.settle()
     try await body()
     watch.cancel()
@@ -75,20 +75,20 @@ import Testing
   private var written: [String] { script.state.withLock { $0.written } }
   private var warnings: [String] { script.state.withLock { $0.warnings } }
 
-  @Test func nothingIsSaidBesideTheHeader() async throws {
-    try await printer(.table).run(script.answer)
+  @Test func emptyResultPrintsTheHeaderAndANotice() async throws {
+    try await printer(.table).run(script.read)
     #expect(written == ["KEY   POD   NODE   AGE   TIME LEFT   FENCING TOKEN\n"])
     #expect(warnings == ["No locks are held."])
-    try await printer(.json).run(script.answer)
-    try await printer(.yaml).run(script.answer)
-    try await printer(.name).run(script.answer)
+    try await printer(.json).run(script.read)
+    try await printer(.yaml).run(script.read)
+    try await printer(.name).run(script.read)
     #expect(written.dropFirst() == ["[]\n", "[]\n", ""])
     #expect(warnings.count == 1)
   }
 
-  @Test func jsonGivesATerminalNoOrders() async throws {
+  @Test func jsonEscapesControlCharacters() async throws {
     script.change { $0.held = ["x\u{9b}2J"] }
-    try await printer(.json).run(script.answer)
+    try await printer(.json).run(script.read)
     #expect(written.joined().contains(#"x\u009b2J"#))
     #expect(!written.joined().unicodeScalars.contains("\u{9b}"))
   }
@@ -104,14 +104,14 @@ import Testing
     }
   }
 
-  @Test func aStoreThatIsAwayIsSaidOnceAndAskedAgain() async throws {
+  @Test func outageIsReportedOnceAndRetried() async throws {
     script.change { $0.held = ["a"] }
     try await watching(printer(.json)) {
-      script.change { $0.isAway = true }
+      script.change { $0.isUnavailable = true }
       await time.step(3)
       #expect(warnings.count == 1 && warnings[0].hasPrefix("warning: "))
       script.change {
-        $0.isAway = false
+        $0.isUnavailable = false
         $0.held = []
       }
       await time.step()
@@ -119,13 +119,13 @@ import Testing
     }
   }
 
-  @Test func onATerminalAnOutageStandsBelowTheTable() async throws {
+  @Test func terminalShowsAnOutageBelowTheTable() async throws {
     script.change { $0.held = ["a"] }
     try await watching(printer(.table, isTerminal: true)) {
-      script.change { $0.isAway = true }
+      script.change { $0.isUnavailable = true }
       await time.step()
       #expect(written[1].contains("demo/a") && written[1].contains("\nwarning: "))
-      script.change { $0.isAway = false }
+      script.change { $0.isUnavailable = false }
       await time.step()
       #expect(written[2].hasPrefix("\u{1B}[3F") && !written[2].contains("warning"))
       #expect(warnings == [])
@@ -133,27 +133,27 @@ import Testing
   }
 
   /// Others would take what comes behind a line break for another key.
-  @Test func amongNamesThereAreOnlyWholeOnes() async throws {
+  @Test func nameOutputOmitsKeysWithControlCharacters() async throws {
     script.change { $0.held = ["a", "b\nother/c", "\u{1B}[2J"] }
-    try await printer(.name).run(script.answer)
+    try await printer(.name).run(script.read)
     #expect(written == ["demo/a\n"])
     #expect(warnings.count == 1 && warnings[0].hasPrefix("warning: 2 "))
   }
 
-  @Test func theFirstAnswerHasToCome() async throws {
-    script.change { $0.isAway = true }
+  @Test func firstReadMustSucceed() async throws {
+    script.change { $0.isUnavailable = true }
     await #expect(throws: StoreError.self) {
-      try await printer(.table).watch { [script] in try script.answer() }
+      try await printer(.table).watch { [script] in try script.read() }
     }
   }
 
-  @Test func itEndsWhenNobodyReadsIt() async throws {
+  @Test func watchEndsWhenOutputIsClosed() async throws {
     script.change { $0.readers = 1 }
-    try await printer(.json).watch { [script] in try script.answer() }
+    try await printer(.json).watch { [script] in try script.read() }
     #expect(written.count == 1)
   }
 
-  @Test func onATerminalItIsWrittenInPlaceAndAgesGoOn() async throws {
+  @Test func terminalIsRedrawnInPlaceAndAgesAdvance() async throws {
     script.change { $0.held = ["a"] }
     try await watching(printer(.table, isTerminal: true)) {
       await time.step()

@@ -16,12 +16,12 @@ import Testing
   }
 
   /// Whoever may annotate a Pod chooses its key.
-  @Test func aKeyCannotSteerTheTerminal() {
+  @Test func keyCannotInjectEscapeSequences() {
     let text = TextTable.text([["A"], ["\u{1B}[2J\r\n\u{9B}1A"]])
     #expect(text == "A\n\u{FFFD}[2J\u{FFFD}\u{FFFD}\u{FFFD}1A\n")
   }
 
-  @Test func coloursAreOutsideOfTheColumns() {
+  @Test func colorsDoNotAffectAlignment() {
     let rows = [["KEY", "POD"], ["a/b", "p (starting)"], ["a/c", "(free)"]]
     let text = TextTable.text(rows, .init(isColored: true))
     #expect(text.contains("a/b   p \u{1B}[33m(starting)\u{1B}[0m\n"))
@@ -35,7 +35,7 @@ import Testing
     (172_799, "47h"), (172_800, "2d"), (180_000, "2d2h"), (691_200, "8d"), (63_071_999, "729d"),
     (63_072_000, "2y"), (63_158_400, "2y1d"), (252_288_000, "8y"), (300_000_000, "9y"),
   ])
-  func agesAreThoseOfKubectl(seconds: Int, text: String) {
+  func agesMatchKubectl(seconds: Int, text: String) {
     #expect(Duration.seconds(seconds).age == text)
   }
 }

@@ -9,9 +9,9 @@ import Testing
 
 /// The operator's view over HTTP's messages, on stores in memory.
 @Suite(.timeLimit(.minutes(2))) struct OperatorViewTests {
-  private let admitting = Admitting()
-  private var time: ManualTime { admitting.time }
-  private var store: ScriptedStore { admitting.store }
+  private let webhookFixture = AdmissionFixture()
+  private var time: ManualTime { webhookFixture.time }
+  private var store: ScriptedStore { webhookFixture.store }
 
   /// Answers to requests while the view runs.
   private func watch(
@@ -19,10 +19,10 @@ import Testing
     _ body: (@Sendable (MonitorRequest) async -> MonitorResponse) async throws -> Void
   ) async throws {
     let view = makeOperatorView(
-      of: viewed ?? .locks(store), identity: admitting.identity, replica: "hook-1", time: time)
+      of: viewed ?? .locks(store), identity: webhookFixture.identity, replica: "hook-1", time: time)
     var routes = MonitorRoutes()
     view.addRoutes(to: &routes, for: access)
-    let ending = try await Ending.of(view) { [routes] group in
+    let ending = try await ServiceOutcome.of(view) { [routes] group in
       try await body { await routes.respond(to: $0) }
       await group.triggerGracefulShutdown()
     }
@@ -37,103 +37,103 @@ import Testing
   private let list = MonitorRequest(uri: "/api/v1/locks")
 
   @Test func showsTheHolderButNeverItsToken() async throws {
-    let token = try await admitting.occupy()
-    try await watch { ask in
-      let page = await ask(page)
+    let token = try await webhookFixture.occupy()
+    try await watch { fetch in
+      let page = await fetch(page)
       #expect(page.status == .ok && page.headers["content-security-policy"].count == 1)
       #expect(text(page).contains("other-1") && text(page).contains("node-7"))
-      let list = await ask(list)
+      let list = await fetch(list)
       #expect(list.headers["x-total-count"] == ["1"])
       let lock = try #require(try JSONValue(parsing: list.body).array?.first)
       #expect(lock["key"] == "demo/k" && lock["holder"]?["pod"] == "other-1")
-      for answer in [page, list] { #expect(!text(answer).contains(token.text)) }
+      for response in [page, list] { #expect(!text(response).contains(token.text)) }
     }
   }
 
-  @Test func keyFilterAndLimitChoose() async throws {
+  @Test func keyFilterAndLimitSelectKeys() async throws {
     for name in ["a", "ab", "b"] {
-      try await admitting.occupy(NamespacedKey(namespace: "demo", key: name))
+      try await webhookFixture.occupy(NamespacedKey(namespace: "demo", key: name))
     }
-    try await watch { ask in
+    try await watch { fetch in
       for (query, keys) in [
         ("key=demo/a", ["demo/a"]), ("filter=b", ["demo/ab", "demo/b"]),
         ("limit=2", ["demo/a", "demo/ab"]), ("key=demo/free", []),
       ] {
-        let answer = await ask(MonitorRequest(uri: "/api/v1/locks?\(query)"))
-        let locks = try #require(try JSONValue(parsing: answer.body).array)
+        let response = await fetch(MonitorRequest(uri: "/api/v1/locks?\(query)"))
+        let locks = try #require(try JSONValue(parsing: response.body).array)
         #expect(locks.compactMap { $0["key"]?.string } == keys, "\(query)")
       }
     }
     #expect(store.calls.count { $0 == .keys } == 1)
   }
 
-  @Test func whatIsNotAllowedSaysWhatIs() async throws {
-    try await watch { ask in
+  @Test func invalidRequestListsWhatIsAllowed() async throws {
+    try await watch { fetch in
       for (uri, status, allowed) in [
         ("/api/v1/locks?limit=0", 400, "1 to 1000"), ("/api/v2/locks", 404, "/api/v1/locks"),
         ("/api/v1/locks?size=1", 400, "key, filter and limit"),
       ] {
-        let answer = await ask(MonitorRequest(uri: uri))
-        #expect(answer.status.code == status)
-        let error = try JSONValue(parsing: answer.body)["error"]?.string
+        let response = await fetch(MonitorRequest(uri: uri))
+        #expect(response.status.code == status)
+        let error = try JSONValue(parsing: response.body)["error"]?.string
         #expect(error?.contains(allowed) == true, "\(uri)")
       }
-      #expect(await ask(MonitorRequest(uri: "/?limit=0")).status == .badRequest)
-      #expect(await ask(MonitorRequest(method: .POST, uri: "/")).status == .methodNotAllowed)
+      #expect(await fetch(MonitorRequest(uri: "/?limit=0")).status == .badRequest)
+      #expect(await fetch(MonitorRequest(method: .POST, uri: "/")).status == .methodNotAllowed)
     }
   }
 
   /// People see old data that says so; programs, which may not look, get none.
-  @Test func aStoreThatIsAwayLeavesWhatWasSeenBefore() async throws {
-    try await admitting.occupy()
-    try await watch { ask in
-      #expect(await ask(list).status == .ok)
+  @Test func unavailableStoreShowsStaleData() async throws {
+    try await webhookFixture.occupy()
+    try await watch { fetch in
+      #expect(await fetch(list).status == .ok)
       await time.settle()
       store.fail(.keys)
       time.advance(by: .seconds(30))
-      let old = await ask(page)
+      let old = await fetch(page)
       #expect(old.status == .ok && text(old).contains("Old data."))
       #expect(text(old).contains("30 s ago") && text(old).contains("other-1"))
-      let refused = await ask(list)
+      let refused = await fetch(list)
       #expect(refused.status == .serviceUnavailable)
       #expect(text(refused).contains("redis-1:6379: connection refused"))
     }
   }
 
-  @Test func aStoreThatNeverAnsweredIsNotAnEmptyOne() async throws {
+  @Test func neverReadStoreIsNotShownAsEmpty() async throws {
     store.fail(.keys)
-    try await watch { ask in
-      let page = await ask(page)
+    try await watch { fetch in
+      let page = await fetch(page)
       #expect(page.status == .serviceUnavailable)
       #expect(text(page).contains("The store is unavailable."))
       #expect(!text(page).contains("No lock is held."))
     }
   }
 
-  @Test func whoLeavesBetweenTwoLooksIsAnEvent() async throws {
-    let token = try await admitting.occupy()
-    try await watch { ask in
-      #expect(!text(await ask(page)).contains("class=\"released\""))
+  @Test func releaseBetweenSnapshotsIsAnEvent() async throws {
+    let token = try await webhookFixture.occupy()
+    try await watch { fetch in
+      #expect(!text(await fetch(page)).contains("class=\"released\""))
       await time.settle()
-      store.memory.giveBack(Admitting.key, token: token, podUID: "other-uid")
+      store.memory.giveBack(AdmissionFixture.key, token: token, podUID: "other-uid")
       time.advance(by: .seconds(2))
-      let next = text(await ask(page))
+      let next = text(await fetch(page))
       #expect(next.contains("No lock is held.") && next.contains("<b class=\"released\">"))
     }
   }
 
-  @Test func permitsHaveTheirNumbers() async throws {
+  @Test func showsPermitCounts() async throws {
     let queue = ScriptedQueue(time: time)
     let others = try await queue.occupy(length: 3)
-    queue.vacate(others[0], of: 1)
+    queue.releaseOccupied(others[0], of: 1)
     let viewed = HookStore.semaphores(queue, locks: store, history: PermitHistory())
-    try await watch(viewed) { ask in
-      let page = text(await ask(page))
+    try await watch(viewed) { fetch in
+      let page = text(await fetch(page))
       #expect(page.contains("<b>2</b> of 3 permits") && page.contains("lease 2 min left"))
-      let list = await ask(MonitorRequest(uri: "/api/v1/semaphores"))
+      let list = await fetch(MonitorRequest(uri: "/api/v1/semaphores"))
       let semaphore = try #require(try JSONValue(parsing: list.body).array?.first)
       #expect(semaphore["inFlight"] == 2 && semaphore["holders"]?.array?.count == 2)
-      #expect(await ask(self.list).status == .notFound)
+      #expect(await fetch(self.list).status == .notFound)
     }
   }
 
@@ -144,10 +144,10 @@ import Testing
     (.all, false, "10.0.0.7:8081", 200), (.off, true, "localhost:8081", 404),
   ])
   func access(_ access: ViewAccess, isLocal: Bool, host: String, status: Int) async throws {
-    try await watch(for: access) { ask in
+    try await watch(for: access) { fetch in
       for uri in ["/", "/api/v1/locks"] {
         let request = MonitorRequest(uri: uri, headers: ["Host": host], isLocal: isLocal)
-        #expect(await ask(request).status.code == status)
+        #expect(await fetch(request).status.code == status)
       }
     }
   }

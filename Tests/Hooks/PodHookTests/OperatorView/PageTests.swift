@@ -30,7 +30,7 @@ import Testing
       waiting: .init(waiting.map { OperatorPage.Pod(name: $0) }))
   }
 
-  @Test func showsWhoHoldsAndWhoWaits() {
+  @Test func showsHoldersAndWaiters() {
     let html = page(.locks, [key(waiting: ["next-1", "next-2"])])
     for text in [
       "writer-0", "node-3", "for 2 h 5 min", "lease 8 s left", "fencing token 42", "2 waiting",
@@ -42,7 +42,7 @@ import Testing
   }
 
   /// Whoever may create a Pod chooses these.
-  @Test func whatPodsSayIsTextAndNothingElse() {
+  @Test func podTextIsEscaped() {
     let evil = "</script><script>alert('1')</script>\" onfocus=\"alert(2)&\0"
     let plain = page(.locks, [key()])
     let html = page(.locks, [key(evil, pod: evil, waiting: [evil])]) { page in
@@ -59,13 +59,13 @@ import Testing
     #expect(html.contains("&quot; onfocus=&quot;alert(2)&amp;\u{FFFD}"))
   }
 
-  @Test func aLongTextIsCut() {
+  @Test func longTextIsTruncated() {
     let html = page(.locks, [key(String(repeating: "k", count: 200_000))])
     #expect(html.utf8.count < 20_000)
     #expect(html.contains("kkk…"))
   }
 
-  @Test func saysHowMuchIsNotShown() {
+  @Test func reportsOmittedEntries() {
     let html = page(.locks, [key()], matching: 1200, total: 10_000)
     #expect(html.contains("1,200 locks of 10,000, the first 1 shown."))
     var many = key()
@@ -75,7 +75,7 @@ import Testing
   }
 
   /// Nobody may take an outage for a free lock.
-  @Test func aStoreThatIsAwayIsNotAnEmptyOne() {
+  @Test func unavailableStoreIsNotShownAsEmpty() {
     #expect(page().contains("No lock is held."))
     let never = page {
       $0.contents = nil

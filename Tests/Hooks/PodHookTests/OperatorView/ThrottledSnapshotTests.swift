@@ -10,7 +10,7 @@ import Testing
   private let mayEnd = Observed(true)
 
   /// Counts looks, and holds them up on demand.
-  private func look(taking duration: Duration = .zero) -> ThrottledSnapshot<Int> {
+  private func snapshot(taking duration: Duration = .zero) -> ThrottledSnapshot<Int> {
     ThrottledSnapshot(0, time: time) { [time, begun, mayEnd] last in
       begun.update { $0 += 1 }
       time.advance(by: duration)
@@ -19,20 +19,21 @@ import Testing
     }
   }
 
-  private func run(_ look: ThrottledSnapshot<Int>, _ body: () async throws -> Void) async throws {
-    let ending = try await Ending.of(look) { group in
+  private func run(_ snapshot: ThrottledSnapshot<Int>, _ body: () async throws -> Void) async throws
+  {
+    let ending = try await ServiceOutcome.of(snapshot) { group in
       try await body()
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned)
   }
 
-  @Test func allWhoAskAtOnceShareOneLook() async throws {
-    let look = look()
+  @Test func concurrentCallersShareOneRead() async throws {
+    let snapshot = snapshot()
     mayEnd.update { $0 = false }
-    try await run(look) {
+    try await run(snapshot) {
       await withTaskGroup(of: Int.self) { askers in
-        for _ in 0..<100 { askers.addTask { await look.current() } }
+        for _ in 0..<100 { askers.addTask { await snapshot.current() } }
         await time.settle(100)
         mayEnd.update { $0 = true }
         for await value in askers { #expect(value == 1) }
@@ -41,42 +42,42 @@ import Testing
     #expect(begun.current == 1)
   }
 
-  @Test func thereIsOneLookASecondAndNoneWithoutAQuestion() async throws {
-    let look = look()
-    try await run(look) {
-      for _ in 0..<10 { #expect(await look.current() == 1) }
+  @Test func readsAtMostOncePerSecondAndOnlyOnDemand() async throws {
+    let snapshot = snapshot()
+    try await run(snapshot) {
+      for _ in 0..<10 { #expect(await snapshot.current() == 1) }
       await time.settle()
       time.advance(by: .milliseconds(999))
-      #expect(await look.current() == 1)
+      #expect(await snapshot.current() == 1)
       time.advance(by: .seconds(3600))
       #expect(begun.current == 1)
-      #expect(await look.current() == 2)
+      #expect(await snapshot.current() == 2)
     }
   }
 
-  @Test func afterALongLookThereIsALongPause() async throws {
-    let look = look(taking: .seconds(2))
-    try await run(look) {
+  @Test func slowReadLengthensTheInterval() async throws {
+    let snapshot = snapshot(taking: .seconds(2))
+    try await run(snapshot) {
       // That one may have lost patience.
-      _ = await look.current()
+      _ = await snapshot.current()
       await time.settle()
       time.advance(by: .milliseconds(17_999))
-      #expect(await look.current() == 1)
+      #expect(await snapshot.current() == 1)
       #expect(begun.current == 1)
       time.advance(by: .milliseconds(1))
-      _ = await look.current()
+      _ = await snapshot.current()
       #expect(begun.current == 2)
     }
   }
 
-  @Test func whoWaitsTooLongGetsWhatWasSeenBefore() async throws {
-    let look = look()
-    try await run(look) {
-      #expect(await look.current() == 1)
+  @Test func timedOutCallerGetsThePreviousValue() async throws {
+    let snapshot = snapshot()
+    try await run(snapshot) {
+      #expect(await snapshot.current() == 1)
       await time.settle()
       time.advance(by: .seconds(1))
       mayEnd.update { $0 = false }
-      async let value = look.current()
+      async let value = snapshot.current()
       _ = try await begun.first { $0 == 2 ? true : nil }
       await time.settle()
       time.advance(by: .seconds(2))

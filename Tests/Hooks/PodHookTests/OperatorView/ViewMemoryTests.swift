@@ -9,7 +9,7 @@ import Testing
     OperatorPage.Event(kind: .refused, time: 0, pod: pod, key: "demo/k")
   }
 
-  @Test func theSameAgainIsCountedAndTheOldestIsForgotten() {
+  @Test func repeatsAreCountedAndTheOldestIsEvicted() {
     let events = RecentEvents()
     for number in 0..<200 { events.add(event("pod-\(number)")) }
     #expect(events.all.count == RecentEvents.capacity)
@@ -25,17 +25,17 @@ import Testing
     events.add(event(name))
     #expect(events.all.first?.pod.utf8.count == 399)
 
-    let admitting = Admitting()
-    _ = try await admitting.create(Pods.pod(name: name))
-    let refusal = try await admitting.create(Pods.pod(name: "second")).response.refusal
+    let webhookFixture = AdmissionFixture()
+    _ = try await webhookFixture.create(Pods.pod(name: name))
+    let refusal = try await webhookFixture.create(Pods.pod(name: "second")).response.refusal
     #expect(try #require(refusal).message.utf8.count < 1000)
   }
 
   @Test func admissionsBecomeEvents() async throws {
-    let admitting = Admitting()
+    let webhookFixture = AdmissionFixture()
     let events = RecentEvents()
-    events.add(try await admitting.create(Pods.pod(name: "first")), at: 1)
-    events.add(try await admitting.create(Pods.pod(name: "second")), at: 2)
+    events.add(try await webhookFixture.create(Pods.pod(name: "first")), at: 1)
+    events.add(try await webhookFixture.create(Pods.pod(name: "second")), at: 2)
     #expect(events.all.map(\.pod) == ["second", "first"])
     #expect(events.all.map(\.kind) == [.refused, .admitted])
     #expect(events.all.first?.reason?.hasPrefix("lock already taken by Pod first") == true)
@@ -43,7 +43,7 @@ import Testing
 
   @Test func anHourOfPermitsIsRemembered() {
     let history = PermitHistory()
-    let key = Admitting.key
+    let key = AdmissionFixture.key
     #expect(history.values(of: key, at: .zero).isEmpty)
     history.record(2, of: key, at: .seconds(30))
     history.record(5, of: key, at: .seconds(45))

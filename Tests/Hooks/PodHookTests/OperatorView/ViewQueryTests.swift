@@ -10,7 +10,7 @@ import Testing
     #expect(try ViewQuery(parsing: "") == ViewQuery())
   }
 
-  @Test func aKeyIsWholeAndAFilterAPart() throws {
+  @Test func keyMatchesExactlyAndFilterPartially() throws {
     let key = try ViewQuery(parsing: "key=team-a/writer")
     #expect(key.matches("team-a/writer") && !key.matches("team-a/writer-2"))
     let filter = try ViewQuery(parsing: "filter=WRIT")
@@ -27,7 +27,7 @@ import Testing
     ("limit=0", "1 to 1000"), ("limit=1001", "1 to 1000"), ("limit=many", "1 to 1000"),
     ("keys=a", "key, filter and limit"), ("key=%zz", "percent-encoded"), ("key=%ff", "UTF-8"),
   ])
-  func whatIsWrongSaysWhatIsAllowed(query: String, allowed: String) throws {
+  func invalidQueryListsWhatIsAllowed(query: String, allowed: String) throws {
     let fault = #expect(throws: ViewQuery.ParseError.self) { try ViewQuery(parsing: query) }
     #expect(fault?.message.contains(allowed) == true)
   }

@@ -20,14 +20,14 @@ import Testing
     return (configuration, reader.faults)
   }
 
-  @Test func nobodyIsAskedOutsideOfACluster() throws {
+  @Test func noAPIAccessOutsideACluster() throws {
     let (configuration, faults) = try read([])
     #expect(faults == [])
     #expect(configuration.access == nil && configuration.accessError == nil)
     #expect(!configuration.isReaperEnabled && !configuration.deletesUsurped)
   }
 
-  @Test func withoutAnAPIServerTheWebhookDoesWithoutTheReaper() throws {
+  @Test func reaperIsDisabledWithoutAnAPIServer() throws {
     let (configuration, faults) = try read(["--enable-reaper"])
     #expect(faults == [])
     #expect(configuration.accessError?.contains("--kubeconfig") == true)
@@ -35,7 +35,7 @@ import Testing
       try read(["--reaper-deletes-usurped"]).faults.map(\.option) == ["--reaper-deletes-usurped"])
   }
 
-  @Test func aFileThatCannotBeUsedIsNamedToWhomItMatters() throws {
+  @Test func unusableKubeconfigIsAnErrorOnlyAsAFlag() throws {
     let path = "/nowhere/config"
     let flag = try #require(try read(["--kubeconfig", path]).faults.first)
     #expect(flag.option == "--kubeconfig" && flag.value == path)

@@ -42,11 +42,11 @@ import Testing
     let faults = try SidecarCommand.read(["demo/k", "token", "--\(option)=\(value)"]).faults
     #expect(faults.map(\.option) == ["--" + option])
     #expect(faults.first?.value == value && faults.first?.allowed.contains(allowed) == true)
-    let twin = String(option.uppercased().map { $0 == "-" ? "_" : $0 })
+    let variable = String(option.uppercased().map { $0 == "-" ? "_" : $0 })
     let again = try SidecarCommand.read(
-      ["demo/k", "token"], SidecarCommand.pod.merging([twin: value]) { $1 }
+      ["demo/k", "token"], SidecarCommand.pod.merging([variable: value]) { $1 }
     ).faults
-    #expect(again.map(\.option) == ["--" + option] && again.first?.variable == twin)
+    #expect(again.map(\.option) == ["--" + option] && again.first?.variable == variable)
   }
 
   @Test(arguments: ["demo", "/k", "demo/", "", "/"])
@@ -70,7 +70,7 @@ import Testing
     #expect(faults.count == 1 && faults.first?.variable == "POD_UID")
   }
 
-  @Test func allFaultsAreReportedTogether() throws {
+  @Test func allErrorsAreReportedTogether() throws {
     let faults = try SidecarCommand.read(
       ["k", "", "--expiration-seconds", "0", "--lock-mode", "x"], [:]
     ).faults
@@ -85,7 +85,7 @@ import Testing
   func readsWhatTheWebhookWrites(
     key: String, usesNativeSidecar: Bool, fence: Fence, isHostNetwork: Bool
   ) async throws {
-    var template = Admitting.template
+    var template = AdmissionFixture.template
     template.usesNativeSidecar = usesNativeSidecar
     template.fence = fence
     template.storeArguments = ["--lock-mode", "redlock", "--redis-addresses", "a:1,b:2"]
@@ -93,7 +93,7 @@ import Testing
       key: key, expiration: "90",
       spec: ["hostNetwork": .bool(isHostNetwork), "terminationGracePeriodSeconds": 77],
       variant: "blue")
-    let admitted = try await Admitting(
+    let admitted = try await AdmissionFixture(
       template, variant: "blue", releaseDelay: .seconds(2)
     ).admit(pod)
     let arguments = (admitted.sidecar["args"]?.array ?? []).compactMap {

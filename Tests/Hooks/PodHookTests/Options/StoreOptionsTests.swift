@@ -82,14 +82,14 @@ import Testing
     ("127.0.0.1:1", true), ("localhost", true), ("[::1]:1", true), ("127.9.9.9", true),
     ("a:1,localhost:2", true), ("a:1", false), ("10.127.0.1", false),
   ])
-  func addressesThatSidecarsCannotReachAreWarnedOf(addresses: String, isWarned: Bool) throws {
+  func loopbackAddressesCauseAWarning(addresses: String, isWarned: Bool) throws {
     let logs = LogCapture()
     let store = try WebhookCommand.read(["--redis-addresses", addresses]).store
     store.warn(Logger(label: "test") { _ in logs.handler })
     #expect(logs.lines.contains { $0.hasPrefix("warning: store addresses") } == isWarned)
   }
 
-  @Test func aStoreInMemoryIsWarnedOf() throws {
+  @Test func memoryStoreCausesAWarning() throws {
     let logs = LogCapture()
     let store = try WebhookCommand.read(["--lock-mode", "memory"]).store
     store.warn(Logger(label: "test") { _ in logs.handler })
@@ -97,7 +97,7 @@ import Testing
     #expect(store.sidecarAccess.ports == [])
   }
 
-  @Test func portsAreThoseOfAllMembersOnce() throws {
+  @Test func memberPortsAreDeduplicated() throws {
     let read = try WebhookCommand.read(["--redis-addresses", "a:7,b:6,c:7,d"])
     #expect(read.template.storePorts == [6, 7, 6379])
   }

@@ -4,49 +4,56 @@ import Testing
 @testable import PodHook
 
 @Suite struct WebhookOptionsTests {
-  static let wrong = [
-    Wrong("port", "65536", "a whole number from 0 to 65535"), Wrong("port", "https", "0 to 65535"),
-    Wrong("port", "-1", "0 to 65535"), Wrong("metrics-bind-address", "8080", "host:port"),
-    Wrong("health-probe-bind-address", "::1:80", "[::1]:port"),
-    Wrong("operator-view", "yes", "local, all, off"),
-    Wrong("claim-seconds", "0", "1 to 3600"), Wrong("claim-seconds", "2m", "1 to 3600"),
-    Wrong("lameduck", "3", "a duration such as 1m30s"), Wrong("lameduck", "301s", "0s to 5m"),
-    Wrong("fence", "restartall", "auto, restart-all, liveness, none"),
-    Wrong("sidecar-image", "an image", "the name of an image"),
-    Wrong("sidecar-image-pull-policy", "always", "Always, IfNotPresent, Never"),
-    Wrong("sidecar-position", "middle", "first, last"),
-    Wrong("sidecar-probe-port", "0", "1 to 65535"),
-    Wrong("sidecar-cpu-request", "10 m", "a resource quantity"),
-    Wrong("sidecar-cpu-limit", "-1", "a resource quantity"),
-    Wrong("sidecar-memory-request", "32MB", "a resource quantity"),
-    Wrong("sidecar-memory-limit", "٣٢Mi", "a resource quantity"),
-    Wrong("sidecar-secret", "My_Secret", "the name of a Secret"),
-    Wrong("sidecar-secret", "a..b", "the name of a Secret"),
-    Wrong("sidecar-secret", "-a", "the name of a Secret"),
-    Wrong("release-delay-seconds", "3601", "0 to 3600"),
-    Wrong("lock-mode", "zookeeper", "redlock, etcd, memory"),
-    Wrong("redis-addresses", "a:1,,b:1", "separated by commas"),
-    Wrong("redis-addresses", "a:1,a:1", "different servers"),
-    Wrong("redis-timeout", "0s", "1ms to 30s"), Wrong("redis-timeout", "31s", "1ms to 30s"),
-    Wrong("redis-credentials-directory", "/nowhere/at/all", "a directory that exists"),
-    Wrong("variant", "Blue", "a DNS label of at most 20 characters"),
-    Wrong("variant", "-blue", "a DNS label"), Wrong("variant", "blue.green", "a DNS label"),
-    Wrong("variant", "a\u{301}", "a DNS label"), Wrong("variant", "ａ", "a DNS label"),
-    Wrong("variant", String(repeating: "a", count: 21), "a DNS label"),
+  static let invalid = [
+    InvalidOption("port", "65536", "a whole number from 0 to 65535"),
+    InvalidOption("port", "https", "0 to 65535"),
+    InvalidOption("port", "-1", "0 to 65535"),
+    InvalidOption("metrics-bind-address", "8080", "host:port"),
+    InvalidOption("health-probe-bind-address", "::1:80", "[::1]:port"),
+    InvalidOption("operator-view", "yes", "local, all, off"),
+    InvalidOption("claim-seconds", "0", "1 to 3600"),
+    InvalidOption("claim-seconds", "2m", "1 to 3600"),
+    InvalidOption("lameduck", "3", "a duration such as 1m30s"),
+    InvalidOption("lameduck", "301s", "0s to 5m"),
+    InvalidOption("fence", "restartall", "auto, restart-all, liveness, none"),
+    InvalidOption("sidecar-image", "an image", "the name of an image"),
+    InvalidOption("sidecar-image-pull-policy", "always", "Always, IfNotPresent, Never"),
+    InvalidOption("sidecar-position", "middle", "first, last"),
+    InvalidOption("sidecar-probe-port", "0", "1 to 65535"),
+    InvalidOption("sidecar-cpu-request", "10 m", "a resource quantity"),
+    InvalidOption("sidecar-cpu-limit", "-1", "a resource quantity"),
+    InvalidOption("sidecar-memory-request", "32MB", "a resource quantity"),
+    InvalidOption("sidecar-memory-limit", "٣٢Mi", "a resource quantity"),
+    InvalidOption("sidecar-secret", "My_Secret", "the name of a Secret"),
+    InvalidOption("sidecar-secret", "a..b", "the name of a Secret"),
+    InvalidOption("sidecar-secret", "-a", "the name of a Secret"),
+    InvalidOption("release-delay-seconds", "3601", "0 to 3600"),
+    InvalidOption("lock-mode", "zookeeper", "redlock, etcd, memory"),
+    InvalidOption("redis-addresses", "a:1,,b:1", "separated by commas"),
+    InvalidOption("redis-addresses", "a:1,a:1", "different servers"),
+    InvalidOption("redis-timeout", "0s", "1ms to 30s"),
+    InvalidOption("redis-timeout", "31s", "1ms to 30s"),
+    InvalidOption("redis-credentials-directory", "/nowhere/at/all", "a directory that exists"),
+    InvalidOption("variant", "Blue", "a DNS label of at most 20 characters"),
+    InvalidOption("variant", "-blue", "a DNS label"),
+    InvalidOption("variant", "blue.green", "a DNS label"),
+    InvalidOption("variant", "a\u{301}", "a DNS label"),
+    InvalidOption("variant", "ａ", "a DNS label"),
+    InvalidOption("variant", String(repeating: "a", count: 21), "a DNS label"),
   ]
 
-  @Test(arguments: Wrong.batches(wrong))
-  func wrongFlagsAreNamedWithTheirValueAndWhatIsAllowed(_ batch: [Wrong]) throws {
-    Wrong.expect(try WebhookCommand.read(batch.map(\.description)).faults, batch)
+  @Test(arguments: InvalidOption.batches(invalid))
+  func invalidFlagsAreReportedWithValueAndAllowedValues(_ batch: [InvalidOption]) throws {
+    InvalidOption.expect(try WebhookCommand.read(batch.map(\.description)).faults, batch)
   }
 
-  @Test(arguments: Wrong.batches(wrong))
-  func soAreWrongVariables(_ batch: [Wrong]) throws {
-    let faults = try WebhookCommand.read([], Wrong.variables(batch)).faults
-    Wrong.expect(faults, batch, areVariables: true)
+  @Test(arguments: InvalidOption.batches(invalid))
+  func invalidVariablesAreReported(_ batch: [InvalidOption]) throws {
+    let faults = try WebhookCommand.read([], InvalidOption.variables(batch)).faults
+    InvalidOption.expect(faults, batch, areVariables: true)
   }
 
-  @Test func allFaultsAreReportedTogether() throws {
+  @Test func allErrorsAreReportedTogether() throws {
     let faults = try WebhookCommand.read(
       ["--port", "x", "--fence", "y", "--lock-mode", "z"],
       ["VARIANT": "V", "SIDECAR_PROBE_PORT": "0", "METRICS_SECURE": "perhaps"]

@@ -9,7 +9,7 @@ import Testing
 struct ClusterTests {
   @Test("A Pod that runs without its lock is deleted if it still does when it is looked at again")
   func usurped() async throws {
-    try await PlayedCluster.with { cluster in
+    try await ReaperCluster.with { cluster in
       var seen: [ManagedPod] = []
       for name in ["holder", "usurped", "finished"] {
         let pod = try #require(

@@ -14,7 +14,7 @@ struct OrphanedClaimCollectorTests {
 
   init() { store = ScriptedStore(time: time) }
 
-  private struct NoAnswer: Error {}
+  private struct NoResponse: Error {}
 
   /// Admits a Pod and lets a minute pass.
   ///
@@ -22,25 +22,25 @@ struct OrphanedClaimCollectorTests {
   ///   - answers: what the API server says about the Pod, each time it is asked; nil: nothing.
   ///   - body: is given the claim, and the number of questions so far.
   private func admit(
-    _ answers: Bool?..., then body: (Token, Observed<Int>) async throws -> Void
+    _ responses: Bool?..., then body: (Token, Observed<Int>) async throws -> Void
   ) async throws {
-    let questions = Observed(0)
+    let requests = Observed(0)
     let claims = LockClaimProvider(
-      store: store, claimTime: .seconds(120), wallClock: { Admitting.today })
+      store: store, claimTime: .seconds(120), wallClock: { AdmissionFixture.today })
     let pods = OrphanedClaimCollector(
       claims, lifetime: .seconds(120),
       hasPod: { _, _ in
-        let number = questions.update { count in
+        let number = requests.update { count in
           count += 1
           return count
         }
-        guard let answer = answers[min(number, answers.count) - 1] else { throw NoAnswer() }
-        return answer
+        guard let response = responses[min(number, responses.count) - 1] else { throw NoResponse() }
+        return response
       }, metrics: ReaperMetrics(), time: time,
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
     let hook = PodAdmission(
-      identity: .exactlyOne(variant: nil), template: Admitting.template,
-      claims: claims, claimCollector: pods, wallClock: { Admitting.today })
+      identity: .exactlyOne(variant: nil), template: AdmissionFixture.template,
+      claims: claims, claimCollector: pods, wallClock: { AdmissionFixture.today })
     let verdict = await hook.review(
       try Reviews.request(Reviews.creation(of: Pods.pod())), deadline: time.now + .seconds(9))
     let token = try #require(verdict.claim)
@@ -49,7 +49,7 @@ struct OrphanedClaimCollectorTests {
       defer { group.cancelAll() }
       await time.settle()
       #expect(time.nextAlarm == time.now + .seconds(60))
-      try await body(token, questions)
+      try await body(token, requests)
     }
   }
 
@@ -57,49 +57,50 @@ struct OrphanedClaimCollectorTests {
   func refused() async throws {
     try await admit(false) { _, _ in
       time.advance(by: .seconds(59))
-      let owner = try await store.owner(Admitting.key)
+      let owner = try await store.owner(AdmissionFixture.key)
       #expect(owner != nil)
       time.advance(by: .seconds(1))
       await store.script.called(.giveBack, times: 1)
     }
-    #expect(try await store.owner(Admitting.key) == nil)
+    #expect(try await store.owner(AdmissionFixture.key) == nil)
   }
 
   @Test("One that has a Pod waits for its sidecar")
   func starting() async throws {
-    try await admit(true) { _, questions in
+    try await admit(true) { _, requests in
       time.advance(by: .seconds(60))
-      _ = try await questions.first { $0 == 1 ? true : nil }
-      let owner = try await store.owner(Admitting.key)
+      _ = try await requests.first { $0 == 1 ? true : nil }
+      let owner = try await store.owner(AdmissionFixture.key)
       #expect(owner != nil)
     }
   }
 
   @Test("One that a sidecar has taken over is not asked about")
   func takenOver() async throws {
-    try await admit(false) { token, questions in
+    try await admit(false) { token, requests in
       _ = try await store.memory.extend(
-        Admitting.key, .init(token: token), as: Holder(pod: "app-0", podUID: "uid", since: 0),
+        AdmissionFixture.key, .init(token: token),
+        as: Holder(pod: "app-0", podUID: "uid", since: 0),
         ttl: .seconds(3600), deadline: time.now + .seconds(1))
       time.advance(by: .seconds(60))
       await store.script.called(.inspect, times: 1)
-      #expect(questions.current == 0)
-      let owner = try await store.owner(Admitting.key)
+      #expect(requests.current == 0)
+      let owner = try await store.owner(AdmissionFixture.key)
       #expect(owner != nil)
     }
   }
 
   @Test("Without an answer of the API server the claim stays, and is looked at again")
-  func away() async throws {
-    try await admit(nil, false) { _, questions in
+  func unavailable() async throws {
+    try await admit(nil, false) { _, requests in
       time.advance(by: .seconds(60))
-      _ = try await questions.first { $0 == 1 ? true : nil }
+      _ = try await requests.first { $0 == 1 ? true : nil }
       await time.settle()
-      let owner = try await store.owner(Admitting.key)
+      let owner = try await store.owner(AdmissionFixture.key)
       #expect(owner != nil)
       time.advance(by: .seconds(5))
       await store.script.called(.giveBack, times: 1)
-      #expect(questions.current == 2)
+      #expect(requests.current == 2)
     }
   }
 }

@@ -30,7 +30,7 @@ struct PodTrackerTests {
   }
 
   @Test("A Pod that goes before a node has it holds nothing back")
-  func unbound() throws {
+  func unscheduled() throws {
     var tracker = tracker
     let pod = try WatchedPods.unscheduled()
     let release = PodTracker.Action.release(try WatchedPods.managed(pod))
@@ -110,7 +110,7 @@ struct PodTrackerTests {
     #expect(tracker.contenders().isEmpty)
     _ = try follow(&tracker, .present(try WatchedPods.pod("b", application: .unstarted)))
     let names = tracker.contenders().mapValues { $0.map(\.reference.name) }
-    #expect(names == [Admitting.key: ["a"]])
+    #expect(names == [AdmissionFixture.key: ["a"]])
     // Without a gate an application may run before its Pod has the lock.
     _ = try follow(&tracker, .present(try WatchedPods.pod("a", usesNativeSidecar: false)))
     #expect(tracker.contenders().isEmpty)
@@ -122,19 +122,23 @@ struct PodTrackerTests {
     var usurped = UsurpedPodDetector()
     var found: [[String]] = []
     for second in [0, 5, 10, 15, 20, 40] {
-      let pods = await usurped.find([Admitting.key: pods], now: .seconds(second)) { _ in "uid-b" }
+      let pods = await usurped.find([AdmissionFixture.key: pods], now: .seconds(second)) { _ in
+        "uid-b"
+      }
       found.append(pods.map(\.reference.name))
     }
     #expect(found == [[], [], [], ["a"], [], []])
     // Unless it could not be dealt with.
     usurped.recheck(pods[0], now: .seconds(40))
-    let again = await usurped.find([Admitting.key: pods], now: .seconds(45)) { _ in "uid-b" }
+    let again = await usurped.find([AdmissionFixture.key: pods], now: .seconds(45)) { _ in "uid-b" }
     #expect(again == [pods[0]])
     // When the store does not say who holds the lock, time starts anew.
     usurped = UsurpedPodDetector()
     found = []
     for (second, owner) in [(0, "uid-b"), (10, nil), (20, "uid-b"), (30, "uid-b"), (35, "uid-b")] {
-      let pods = await usurped.find([Admitting.key: pods], now: .seconds(second)) { _ in owner }
+      let pods = await usurped.find([AdmissionFixture.key: pods], now: .seconds(second)) { _ in
+        owner
+      }
       found.append(pods.map(\.reference.name))
     }
     #expect(found == [[], [], [], [], ["a"]])

@@ -40,7 +40,7 @@ struct ReleaseQueueTests {
 
   private func acquire(_ pod: String) async throws -> Token {
     let result = try await store.memory.acquire(
-      Admitting.key, as: Holder(pod: pod, since: 0), ttl: .seconds(3600),
+      AdmissionFixture.key, as: Holder(pod: pod, since: 0), ttl: .seconds(3600),
       deadline: time.now + .seconds(1))
     guard case .granted(let lease) = result else { throw CancellationError() }
     return lease.token
@@ -57,7 +57,7 @@ struct ReleaseQueueTests {
       #expect(first == "app-0 true")
       #expect(time.now - start < .seconds(1))
     }
-    #expect(try await store.owner(Admitting.key) == nil)
+    #expect(try await store.owner(AdmissionFixture.key) == nil)
   }
 
   @Test("What the store does not answer is tried again")

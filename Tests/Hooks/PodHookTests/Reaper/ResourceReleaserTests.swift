@@ -7,7 +7,7 @@ import Testing
 @Suite("Reaper: freeing what stopped Pods held")
 struct ResourceReleaserTests {
   private let time = ManualTime()
-  private let key = Admitting.key
+  private let key = AdmissionFixture.key
   private var deadline: Duration { time.now + .seconds(3) }
 
   private func holder(_ name: String, isBound: Bool) -> Holder {
@@ -26,8 +26,8 @@ struct ResourceReleaserTests {
       let copy = try WatchedPods.managed(try WatchedPods.stopped("b", claim: lease.token))
       let other = try WatchedPods.managed(try WatchedPods.stopped("c"))
       let releaser = LockReleaser(store: store)
-      let strangers = isBound ? [copy, other] : [other]
-      var released = try await releaser.release(key, heldBy: strangers, deadline: deadline)
+      let otherPods = isBound ? [copy, other] : [other]
+      var released = try await releaser.release(key, heldBy: otherPods, deadline: deadline)
       #expect(released == [])
       released = try await releaser.release(key, heldBy: [other, mine], deadline: deadline)
       #expect(released == [mine])
@@ -61,7 +61,7 @@ struct ResourceReleaserTests {
   }
 
   @Test("So does one that was last seen without a node: it may have got one since")
-  func unbound() throws {
+  func unscheduled() throws {
     let claim = Token("t")
     let pod = try WatchedPods.managed(try WatchedPods.unscheduled("a", claim: claim))
     #expect(pod.holds(claim, holder("a", isBound: false)))

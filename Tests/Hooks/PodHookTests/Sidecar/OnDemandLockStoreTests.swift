@@ -17,17 +17,17 @@ import Testing
   private func acquire() async throws {
     let holder = Holder(pod: "p", since: 0)
     _ = try await store.acquire(
-      Admitting.key, as: holder, ttl: .seconds(5), deadline: .seconds(2000))
+      AdmissionFixture.key, as: holder, ttl: .seconds(5), deadline: .seconds(2000))
   }
 
-  @Test func whatNobodyNeedsNeverRuns() async throws {
-    let ending = try await Ending.of(Running(store: store)) { group async throws in
+  @Test func unusedStoreNeverRuns() async throws {
+    let ending = try await ServiceOutcome.of(Running(store: store)) { group async throws in
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned && inner.calls == [])
   }
 
-  @Test func norDoesItWhenItIsCancelled() async throws {
+  @Test func unusedStoreDoesNotRunOnCancellation() async throws {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { try? await store.run() }
       group.cancelAll()
@@ -35,8 +35,8 @@ import Testing
     #expect(inner.calls == [])
   }
 
-  @Test func theFirstQuestionStartsIt() async throws {
-    let ending = try await Ending.of(Running(store: store)) { group async throws in
+  @Test func firstCallStartsTheStore() async throws {
+    let ending = try await ServiceOutcome.of(Running(store: store)) { group async throws in
       try await acquire()
       await inner.called(.run)
       // Once: later questions find it running.
@@ -47,10 +47,10 @@ import Testing
     #expect(inner.calls.count { $0 == .run } == 1 && inner.calls.count { $0 == .acquire } == 2)
   }
 
-  @Test func aQuestionBeforeItRunsIsRemembered() async throws {
+  @Test func callBeforeRunIsRemembered() async throws {
     try await acquire()
     #expect(inner.calls == [.acquire])
-    let ending = try await Ending.of(Running(store: store)) { group async throws in
+    let ending = try await ServiceOutcome.of(Running(store: store)) { group async throws in
       await inner.called(.run)
       await group.triggerGracefulShutdown()
     }
@@ -66,10 +66,10 @@ import Testing
     }
   }
 
-  @Test func everyQuestionIsHandedOnAndStartsIt() async throws {
-    let (key, token, deadline) = (Admitting.key, Token("t"), Duration.seconds(2000))
+  @Test func everyCallIsForwardedAndStartsTheStore() async throws {
+    let (key, token, deadline) = (AdmissionFixture.key, Token("t"), Duration.seconds(2000))
     let holder = Holder(pod: "p", podUID: "u", since: 0)
-    let questions: [(ScriptedStore.Operation, (OnDemandLockStore) async throws -> Void)] = [
+    let requests: [(ScriptedStore.Operation, (OnDemandLockStore) async throws -> Void)] = [
       (.acquire, { _ = try await $0.acquire(key, as: holder, ttl: .zero, deadline: deadline) }),
       (
         .extend,
@@ -89,19 +89,19 @@ import Testing
       (.keys, { _ = try await $0.keys(deadline: deadline) }),
       (.check, { try await $0.check(deadline: deadline) }),
     ]
-    for (operation, ask) in questions {
+    for (operation, ask) in requests {
       let inner = ScriptedStore(time: ManualTime())
       let store = OnDemandLockStore(inner)
       try await ask(store)
       #expect(inner.calls == [operation])
-      _ = try await Ending.of(Running(store: store)) { group async throws in
+      _ = try await ServiceOutcome.of(Running(store: store)) { group async throws in
         await inner.called(.run)
         await group.triggerGracefulShutdown()
       }
     }
   }
 
-  @Test func faultsAreHandedOn() async throws {
+  @Test func errorsAreForwarded() async throws {
     inner.fail(.acquire)
     await #expect(throws: StoreError.self) { try await acquire() }
   }

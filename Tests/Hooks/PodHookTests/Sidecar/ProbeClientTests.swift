@@ -33,25 +33,25 @@ import Testing
     ListenAddress.abstract(name: "probe-check-test-\(getpid())"), .tcp(host: "0.0.0.0", port: 0),
     .tcp(host: "127.0.0.1", port: 0),
   ])
-  func saysWhatTheSidecarSays(address: ListenAddress) async throws {
+  func returnsTheSidecarsResponse(address: ListenAddress) async throws {
     try await serve(address) { address async throws in
-      func ask(_ path: String) async throws -> (status: Int, body: String) {
+      func fetch(_ path: String) async throws -> (status: Int, body: String) {
         try await ProbeClient(address: address, path: path, timeout: .seconds(100)).fetch()
       }
-      #expect(try await ask("/startupz/1") == (200, "open"))
-      #expect(try await ask("/held/1") == (503, "the lock is not held"))
-      #expect(try await ask("/startupz/2").status == 404)
+      #expect(try await fetch("/startupz/1") == (200, "open"))
+      #expect(try await fetch("/held/1") == (503, "the lock is not held"))
+      #expect(try await fetch("/startupz/2").status == 404)
     }
   }
 
-  @Test func failsIfNobodyListens() async {
+  @Test func failsIfNothingListens() async {
     let check = ProbeClient(
       address: .abstract(name: "nobody-listens-\(getpid())"), path: "/", timeout: .seconds(30))
     await #expect(throws: (any Error).self) { try await check.fetch() }
   }
 
   /// A sidecar that is stopped: the kernel accepts, and nobody answers.
-  @Test func failsIfNobodyAnswers() async throws {
+  @Test func failsWithoutAResponse() async throws {
     let silent = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
     defer { close(silent) }
     var name = sockaddr_in()

@@ -6,62 +6,62 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct RenewalTests {
   @Test(arguments: [(60, 9000, 11000), (9, 2700, 3300), (1, 300, 367), (86400, 9000, 11000)])
-  func comesInTimeAndNotAtTheSameMomentForAll(
+  func renewsInTimeWithJitter(
     expiration: Int, least: Int, most: Int
   ) async throws {
-    let keeping = try await Keeping.claimed(
+    let fixture = try await LockSidecarFixture.claimed(
       expiration: .seconds(expiration), margin: .milliseconds(expiration * 100))
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
       for _ in 0..<5 {
-        let pause = try #require(keeping.time.nextAlarm) - keeping.time.now
+        let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
         #expect(pause >= .milliseconds(least) && pause <= .milliseconds(most))
-        await keeping.time.step()
-        #expect(keeping.isReady)
-        #expect(try await keeping.owner()?.timeLeft == .seconds(expiration))
+        await fixture.time.step()
+        #expect(fixture.isReady)
+        #expect(try await fixture.owner()?.timeLeft == .seconds(expiration))
       }
-      #expect(keeping.store.calls.filter { $0 == .extend }.count == 6)
-      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 1)
+      #expect(fixture.store.calls.filter { $0 == .extend }.count == 6)
+      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 1)
       await group.triggerGracefulShutdown()
     }
   }
 
   @Test func afterAFailureTheNextTryComesAfterATenthOfTheInterval() async throws {
-    let keeping = try await Keeping.claimed()
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      keeping.store.fail(.extend)
+    let fixture = try await LockSidecarFixture.claimed()
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.store.fail(.extend)
       for _ in 0..<5 {
-        await keeping.time.step()
-        #expect(keeping.isReady)
-        #expect(keeping.time.nextAlarm == keeping.time.now + .seconds(1))
+        await fixture.time.step()
+        #expect(fixture.isReady)
+        #expect(fixture.time.nextAlarm == fixture.time.now + .seconds(1))
       }
-      keeping.store.recover()
-      await keeping.time.step()
-      #expect(keeping.isReady)
-      #expect(try await keeping.owner()?.timeLeft == .seconds(60))
-      let pause = try #require(keeping.time.nextAlarm) - keeping.time.now
+      fixture.store.recover()
+      await fixture.time.step()
+      #expect(fixture.isReady)
+      #expect(try await fixture.owner()?.timeLeft == .seconds(60))
+      let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
       #expect(pause >= .seconds(9))
       await group.triggerGracefulShutdown()
     }
   }
 
   /// The renewal was done, but its answer got lost: it is simply done again.
-  @Test func anUnheardRenewalIsRepeated() async throws {
-    let keeping = try await Keeping.claimed()
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      keeping.store.loseAnswers(to: .extend)
-      await keeping.time.step(2)
-      keeping.store.recover()
-      await keeping.time.step()
-      #expect(keeping.isReady)
+  @Test func renewalWithALostResponseIsRetried() async throws {
+    let fixture = try await LockSidecarFixture.claimed()
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.store.loseResponses(to: .extend)
+      await fixture.time.step(2)
+      fixture.store.recover()
+      await fixture.time.step()
+      #expect(fixture.isReady)
       await group.triggerGracefulShutdown()
     }
   }
 }
 
-@Suite struct LeaseTermsTests {
+@Suite struct LeaseTimingTests {
   private func schedule(_ expiration: Duration, _ margin: Duration = .zero) -> LeaseTiming {
     LeaseTiming(expiration: expiration, fenceMargin: margin)
   }
@@ -86,9 +86,9 @@ import Testing
     #expect(schedule(.seconds(60)).nextAttempt(after: .seconds(5)) == .seconds(6))
   }
 
-  @Test func givingUpComesTheMarginBeforeTheEnd() {
+  @Test func giveUpTimeIsExpiryMinusTheMargin() {
     let lease = LockLease(token: .random(), fencingToken: 1, validUntil: .seconds(100))
-    #expect(schedule(.seconds(60), .seconds(7)).giveUp(lease) == .seconds(93))
+    #expect(schedule(.seconds(60), .seconds(7)).giveUpTime(lease) == .seconds(93))
   }
 }
 

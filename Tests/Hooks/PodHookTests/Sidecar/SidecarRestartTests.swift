@@ -7,48 +7,48 @@ import Testing
 /// A sidecar that starts where one was before.
 @Suite(.timeLimit(.minutes(2))) struct SidecarRestartTests {
   /// A Pod that has the lock open under a token of its own, and whose sidecar is gone.
-  private func crashed(fence: Fence = .restartAll) async throws -> Keeping {
-    let before = Keeping()
+  private func crashed(fence: Fence = .restartAll) async throws -> LockSidecarFixture {
+    let before = LockSidecarFixture()
     await withTaskGroup(of: Void.self) { group in
       group.addTask { try? await before.sidecar.run() }
       await before.time.settle()
       // Cancelled, not told to stop: nothing is given back.
       group.cancelAll()
     }
-    #expect(try await before.owner()?.record.holder?.podUID == Keeping.uid)
-    return Keeping(fence: fence, beside: before)
+    #expect(try await before.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
+    return LockSidecarFixture(fence: fence, beside: before)
   }
 
-  @Test func inTimeItGoesOnWithTheSameTokenAndFencingToken() async throws {
-    let keeping = try await crashed()
-    let token = try #require(try await keeping.owner()?.record.token)
-    #expect(token != keeping.configuration.token)
-    keeping.time.advance(by: .seconds(50))
-    let ending = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      #expect(keeping.isReady)
-      #expect(try await keeping.owner()?.record.token == token)
-      #expect(try await keeping.owner()?.timeLeft == .seconds(60))
-      #expect(keeping.sidecar.status.lease(at: keeping.time.now)?.fencingToken == 1)
+  @Test func resumesWithTheSameTokenAndFencingToken() async throws {
+    let fixture = try await crashed()
+    let token = try #require(try await fixture.owner()?.record.token)
+    #expect(token != fixture.configuration.token)
+    fixture.time.advance(by: .seconds(50))
+    let ending = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      #expect(fixture.isReady)
+      #expect(try await fixture.owner()?.record.token == token)
+      #expect(try await fixture.owner()?.timeLeft == .seconds(60))
+      #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 1)
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned)
-    #expect(try await keeping.owner() == nil)
+    #expect(try await fixture.owner() == nil)
   }
 
   /// The application ran on without a lock: it has to stop before the lock may be had again.
   @Test(arguments: [true, false])
-  func tooLateItFencesFirst(isTaken: Bool) async throws {
-    let keeping = try await crashed()
-    keeping.time.advance(by: .seconds(60))
-    if isTaken { try await keeping.occupy(ttl: .seconds(5)) }
-    let calls = keeping.store.calls.count
-    #expect(try await keeping.run { _ in } == .exited(42))
-    #expect(keeping.store.calls.dropFirst(calls) == [.forgetOpened])
-    #expect(!keeping.isHeld)
-    #expect(try await !keeping.store.isOpened(Keeping.key, Keeping.uid))
+  func fencesFirstIfTheLeaseExpired(isTaken: Bool) async throws {
+    let fixture = try await crashed()
+    fixture.time.advance(by: .seconds(60))
+    if isTaken { try await fixture.occupy(ttl: .seconds(5)) }
+    let calls = fixture.store.calls.count
+    #expect(try await fixture.run { _ in } == .exited(42))
+    #expect(fixture.store.calls.dropFirst(calls) == [.forgetOpened])
+    #expect(!fixture.isHeld)
+    #expect(try await !fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
     // All containers have been restarted: now it takes part again.
-    let next = Keeping(beside: keeping)
+    let next = LockSidecarFixture(beside: fixture)
     _ = try await next.run { group async throws in
       await next.time.settle()
       #expect(next.isReady == !isTaken)
@@ -59,17 +59,17 @@ import Testing
     }
   }
 
-  @Test func tooLateWithLivenessItSaysNoAndWaits() async throws {
-    let keeping = try await crashed(fence: .liveness)
-    keeping.time.advance(by: .seconds(60))
-    try await keeping.occupy(ttl: .seconds(5))
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      #expect(!keeping.isHeld)
-      #expect(keeping.logs.lines.contains { $0.contains("reason=absent") })
-      keeping.time.advance(by: .seconds(5))
-      await keeping.time.settle()
-      #expect(keeping.isReady)
+  @Test func livenessFenceFailsTheProbeIfTheLeaseExpired() async throws {
+    let fixture = try await crashed(fence: .liveness)
+    fixture.time.advance(by: .seconds(60))
+    try await fixture.occupy(ttl: .seconds(5))
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      #expect(!fixture.isHeld)
+      #expect(fixture.logs.lines.contains { $0.contains("reason=absent") })
+      fixture.time.advance(by: .seconds(5))
+      await fixture.time.settle()
+      #expect(fixture.isReady)
       await group.triggerGracefulShutdown()
     }
   }
@@ -78,16 +78,16 @@ import Testing
   /// application runs on.
   @Test(arguments: [true, false])
   func afterAReleaseItFencesFirst(isTaken: Bool) async throws {
-    let keeping = try await Keeping.claimed()
-    let ending = try await keeping.run { group async throws in
-      await keeping.time.settle()
+    let fixture = try await LockSidecarFixture.claimed()
+    let ending = try await fixture.run { group async throws in
+      await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned)
-    if isTaken { try await keeping.occupy(ttl: .seconds(5)) }
-    #expect(try await Keeping(beside: keeping).run { _ in } == .exited(42))
+    if isTaken { try await fixture.occupy(ttl: .seconds(5)) }
+    #expect(try await LockSidecarFixture(beside: fixture).run { _ in } == .exited(42))
     // All containers have been restarted: now it takes part again.
-    let next = Keeping(beside: keeping)
+    let next = LockSidecarFixture(beside: fixture)
     _ = try await next.run { group async throws in
       await next.time.settle()
       #expect(next.isReady == !isTaken)
@@ -96,33 +96,33 @@ import Testing
   }
 
   /// The store is back between two questions of a sidecar that is told to stop.
-  @Test func whatTheOneBeforeItHadIsLookedForUntilTheStoreAnswers() async throws {
-    let keeping = try await crashed()
-    keeping.store.fail(.inspect)
-    let ending = try await keeping.run { group async throws in
-      await keeping.time.settle()
+  @Test func previousSidecarsLockIsReleasedOnceTheStoreResponds() async throws {
+    let fixture = try await crashed()
+    fixture.store.fail(.inspect)
+    let ending = try await fixture.run { group async throws in
+      await fixture.time.settle()
       await group.triggerGracefulShutdown()
-      await keeping.store.called(.release)
-      await keeping.time.settle()
-      keeping.store.recover()
-      if let alarm = keeping.time.nextAlarm { keeping.time.advance(to: alarm) }
+      await fixture.store.called(.release)
+      await fixture.time.settle()
+      fixture.store.recover()
+      if let alarm = fixture.time.nextAlarm { fixture.time.advance(to: alarm) }
     }
     #expect(ending == .returned)
-    #expect(try await keeping.owner() == nil)
+    #expect(try await fixture.owner() == nil)
   }
 
   /// A record that stays costs one more restart; an application that runs on may cost more.
   @Test func theFenceDoesNotWaitForTheRecord() async throws {
-    let keeping = try await crashed()
-    keeping.time.advance(by: .seconds(60))
-    keeping.store.fail(.forgetOpened)
-    #expect(try await keeping.run { _ in } == .exited(42))
+    let fixture = try await crashed()
+    fixture.time.advance(by: .seconds(60))
+    fixture.store.fail(.forgetOpened)
+    #expect(try await fixture.run { _ in } == .exited(42))
     // No note in the Pod any more: now it is the store that knows.
-    let next = Keeping(beside: keeping)
+    let next = LockSidecarFixture(beside: fixture)
     #expect(try await next.run { _ in } == .exited(42))
-    keeping.store.recover()
-    let last = Keeping(beside: keeping)
+    fixture.store.recover()
+    let last = LockSidecarFixture(beside: fixture)
     #expect(try await last.run { _ in } == .exited(42))
-    #expect(try await !keeping.store.isOpened(Keeping.key, Keeping.uid))
+    #expect(try await !fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
   }
 }

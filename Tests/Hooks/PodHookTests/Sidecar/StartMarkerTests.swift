@@ -7,79 +7,80 @@ import Testing
 
 /// What a sidecar leaves in its Pod for the next one.
 @Suite(.timeLimit(.minutes(2))) struct StartMarkerTests {
-  @Test func itIsThereWhileTheApplicationMayRun() async throws {
-    let keeping = try await Keeping.claimed(expiration: .seconds(60), margin: .seconds(5))
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      let opened = try #require(keeping.marker.read())
-      #expect(opened > keeping.time.now + .seconds(50))
-      if let alarm = keeping.time.nextAlarm { keeping.time.advance(to: alarm) }
-      await keeping.time.settle()
-      #expect(try #require(keeping.marker.read()) > opened)
+  @Test func existsWhileTheApplicationMayRun() async throws {
+    let fixture = try await LockSidecarFixture.claimed(
+      expiration: .seconds(60), margin: .seconds(5))
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      let opened = try #require(fixture.marker.read())
+      #expect(opened > fixture.time.now + .seconds(50))
+      if let alarm = fixture.time.nextAlarm { fixture.time.advance(to: alarm) }
+      await fixture.time.settle()
+      #expect(try #require(fixture.marker.read()) > opened)
       await group.triggerGracefulShutdown()
     }
     // Over, not forgotten: only the end of the Pod proves that the application has ended.
-    #expect(keeping.marker.read() == keeping.time.now)
+    #expect(fixture.marker.read() == fixture.time.now)
   }
 
   @Test func aSidecarThatNeverOpenedLeavesNone() async throws {
-    let keeping = Keeping()
-    try await keeping.occupy()
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
+    let fixture = LockSidecarFixture()
+    try await fixture.occupy()
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
       await group.triggerGracefulShutdown()
     }
-    #expect(keeping.marker.read() == nil)
+    #expect(fixture.marker.read() == nil)
   }
 
   @Test func aSidecarThatCannotReachTheStoreFencesWhenTheLeaseBeforeItEnds() async throws {
-    let keeping = Keeping()
-    let giveUpAt = keeping.time.now + .seconds(7)
-    keeping.marker.write(giveUpAt: giveUpAt)
-    keeping.store.fail(.inspect, .extend, .acquire)
-    let ending = try await keeping.run { _ async throws in
+    let fixture = LockSidecarFixture()
+    let giveUpAt = fixture.time.now + .seconds(7)
+    fixture.marker.write(giveUpAt: giveUpAt)
+    fixture.store.fail(.inspect, .extend, .acquire)
+    let ending = try await fixture.run { _ async throws in
       repeat {
-        await keeping.time.settle()
-        #expect(keeping.exits.codes.isEmpty)
-        guard let alarm = keeping.time.nextAlarm else { break }
+        await fixture.time.settle()
+        #expect(fixture.exits.codes.isEmpty)
+        guard let alarm = fixture.time.nextAlarm else { break }
         #expect(alarm <= giveUpAt)
-        keeping.time.advance(to: alarm)
-      } while keeping.time.now < giveUpAt
+        fixture.time.advance(to: alarm)
+      } while fixture.time.now < giveUpAt
     }
     #expect(ending == .exited(42))
-    #expect(keeping.exits.codes == [42])
-    #expect(keeping.marker.read() == nil)
+    #expect(fixture.exits.codes == [42])
+    #expect(fixture.marker.read() == nil)
   }
 
   @Test func withoutItASidecarWaitsForTheStoreAsLongAsItTakes() async throws {
-    let keeping = try await Keeping.claimed()
-    keeping.store.fail(.inspect)
-    let ending = try await keeping.run { group async throws in
+    let fixture = try await LockSidecarFixture.claimed()
+    fixture.store.fail(.inspect)
+    let ending = try await fixture.run { group async throws in
       for _ in 0..<100 {
-        await keeping.time.settle()
-        keeping.time.advance(by: .seconds(1))
+        await fixture.time.settle()
+        fixture.time.advance(by: .seconds(1))
       }
-      keeping.store.recover()
+      fixture.store.recover()
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned)
-    #expect(keeping.exits.codes.isEmpty)
+    #expect(fixture.exits.codes.isEmpty)
   }
 
-  @Test func aPartThatEndsFencesAndGivesNothingBack() async throws {
-    let keeping = try await Keeping.claimed()
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      keeping.sidecar.abort("probes", CancellationError())
-      #expect(keeping.exits.codes == [42])
-      #expect(!keeping.isHeld && keeping.marker.read() == nil)
-      #expect(try await keeping.owner() != nil)
-      #expect(!keeping.store.calls.contains(.release))
+  @Test func abortFencesAndDoesNotRelease() async throws {
+    let fixture = try await LockSidecarFixture.claimed()
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.sidecar.abort("probes", CancellationError())
+      #expect(fixture.exits.codes == [42])
+      #expect(!fixture.isHeld && fixture.marker.read() == nil)
+      #expect(try await fixture.owner() != nil)
+      #expect(!fixture.store.calls.contains(.release))
       await group.triggerGracefulShutdown()
     }
   }
 
-  @Test func aFileKeepsTheMomentOverProcesses() {
+  @Test func fileKeepsTheInstantAcrossProcesses() {
     let time = ManualTime(.seconds(5))
     let name = "hippocampus-test-\(UInt64.random(in: 0 ... .max))"
     let marker = SharedMemoryMarker(directory: "/dev/shm", name: name, time: time)
@@ -100,7 +101,7 @@ import Testing
     #expect(marker.read() == nil)
   }
 
-  @Test func whatIsNoMomentCountsAsOver() {
+  @Test func corruptFileCountsAsExpired() {
     let time = ManualTime(.seconds(5))
     let name = "hippocampus-test-\(UInt64.random(in: 0 ... .max))"
     let file = open("/dev/shm/\(name)", O_WRONLY | O_CREAT, 0o600)

@@ -24,7 +24,7 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
   var calls: [Operation] { state.withLock { $0.calls } }
 
   func fail(_ operations: [Operation]) { state.withLock { $0.failing.formUnion(operations) } }
-  func loseAnswers(to operations: [Operation]) {
+  func loseResponses(to operations: [Operation]) {
     state.withLock { $0.unheard.formUnion(operations) }
   }
   func recover() {
@@ -38,7 +38,7 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
   }
 
   func hold(_ operation: Operation) { state.withLock { _ = $0.held.insert(operation) } }
-  func letGo() {
+  func unblock() {
     let parked = state.withLock { state in
       state.held = []
       defer { state.parked = [] }

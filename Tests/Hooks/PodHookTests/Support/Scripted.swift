@@ -12,7 +12,7 @@ extension Scripted {
   func fail(_ operations: Operation...) { script.fail(operations) }
 
   /// Lets operations take effect, but loses the answers.
-  func loseAnswers(to operations: Operation...) { script.loseAnswers(to: operations) }
+  func loseResponses(to operations: Operation...) { script.loseResponses(to: operations) }
 
   /// Ends failures and losses.
   func recover() { script.recover() }
@@ -24,7 +24,7 @@ extension Scripted {
   func hold(_ operation: Operation) { script.hold(operation) }
 
   /// Lets go of what is held up.
-  func letGo() { script.letGo() }
+  func unblock() { script.unblock() }
 
   /// Waits until the operation has been asked for, so many times since the beginning.
   func called(_ operation: Operation, times: Int = 1) async {

@@ -128,33 +128,33 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
 // MARK: - Looking past the script, and acting for others
 
 extension ScriptedQueue {
-  func numbers(_ key: NamespacedKey = Admitting.key) async throws -> SemaphoreCounts {
+  func numbers(_ key: NamespacedKey = AdmissionFixture.key) async throws -> SemaphoreCounts {
     try await memory.counts(key, deadline: .zero)
   }
 
   /// What is in flight.
-  func inFlight(_ key: NamespacedKey = Admitting.key) async throws -> [Permit] {
+  func inFlight(_ key: NamespacedKey = AdmissionFixture.key) async throws -> [Permit] {
     try await memory.permits(key, deadline: .zero)
   }
 
   /// Settles the semaphore, as somebody else who asks for a permit.
   @discardableResult
   func settleNow(
-    _ key: NamespacedKey = Admitting.key, length: Int
+    _ key: NamespacedKey = AdmissionFixture.key, length: Int
   ) async throws -> SemaphoreCounts {
     try await memory.settle(key, length: length, deadline: .zero)
   }
 
   /// Other Pods, `other-1` and so on, take all permits that are free.
   @discardableResult
-  func occupy(_ key: NamespacedKey = Admitting.key, length: Int) async throws -> [Token] {
+  func occupy(_ key: NamespacedKey = AdmissionFixture.key, length: Int) async throws -> [Token] {
     try await settleNow(key, length: length)
     var tokens: [Token] = []
     while true {
       let number = tokens.count + 1
       let holder = Holder(
         pod: "other-\(number)", podUID: "other-uid-\(number)", node: "node-7",
-        since: Admitting.today - 90)
+        since: AdmissionFixture.today - 90)
       let token = try await memory.pop(
         key, length: length, ahead: nil, as: holder, lifetime: staleAfter, deadline: .zero)
       guard let token else { return tokens }
@@ -163,7 +163,8 @@ extension ScriptedQueue {
   }
 
   /// One of those Pods ends.
-  func vacate(_ token: Token, of number: Int, _ key: NamespacedKey = Admitting.key) {
+  func releaseOccupied(_ token: Token, of number: Int, _ key: NamespacedKey = AdmissionFixture.key)
+  {
     memory.giveBack(key, token: token, podUID: "other-uid-\(number)")
   }
 }

@@ -91,7 +91,9 @@ enum WatchedPods {
   }
 
   /// Gone before a node had it.
-  static func unbound(_ name: String = "app-0", claim: Token = Token("t")) throws -> KubernetesPod {
+  static func unscheduled(_ name: String = "app-0", claim: Token = Token("t")) throws
+    -> KubernetesPod
+  {
     try pod(name, claim: claim, node: nil, phase: "Pending", sidecar: nil, application: nil)
   }
 

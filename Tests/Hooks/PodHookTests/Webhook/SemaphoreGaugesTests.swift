@@ -21,14 +21,14 @@ import Testing
       store: queue, time: time, logger: Logger(label: "test") { _ in capture.handler })
   }
 
-  private func follow(_ key: NamespacedKey = Admitting.key) {
+  private func follow(_ key: NamespacedKey = AdmissionFixture.key) {
     withMetricsFactory(registry) { gauges.track(key) }
   }
 
   private var exposition: String { String(decoding: registry.expose(), as: UTF8.self) }
 
   /// The value of a semaphore's metric; nil: it is not shown.
-  private func value(_ name: String, _ key: NamespacedKey = Admitting.key) -> String? {
+  private func value(_ name: String, _ key: NamespacedKey = AdmissionFixture.key) -> String? {
     let start =
       "at_least_semaphore_\(name){key=\"\(key.key)\",namespace=\"\(key.namespace)\"} "
     return exposition.split(separator: "\n").first { $0.hasPrefix(start) }
@@ -41,7 +41,7 @@ import Testing
 
   @Test func showFreePermitsThoseInFlightAndTheLength() async throws {
     let others = try await queue.occupy(length: 3)
-    queue.vacate(others[1], of: 2)
+    queue.releaseOccupied(others[1], of: 2)
     follow()
     await gauges.refresh()
     #expect(value("queue") == "1" && value("inflight") == "2" && value("length") == "3")
@@ -62,12 +62,13 @@ import Testing
   }
 
   /// The store's sums started long before this process: only what is added counts.
-  @Test func sumsOfTheStoreAreCountedFromTheFirstLookOn() async throws {
+  @Test func storeTotalsAreCountedFromTheFirstRead() async throws {
     let holder = Holder(pod: "a", podUID: "a", since: 0)
     func reclaim() async throws -> Token {
       try await queue.settleNow(length: 1)
       let permit = try await queue.memory.pop(
-        Admitting.key, length: 1, ahead: nil, as: holder, lifetime: .seconds(120), deadline: .zero)
+        AdmissionFixture.key, length: 1, ahead: nil, as: holder, lifetime: .seconds(120),
+        deadline: .zero)
       let token: Token = try #require(permit)
       time.advance(by: .seconds(121))
       return token
@@ -82,17 +83,17 @@ import Testing
     let others = try await queue.occupy(length: 1)
     time.advance(by: .milliseconds(2500))
     _ = try await queue.memory.heartbeat(
-      Admitting.key, token: token, as: holder, deadline: .zero)
+      AdmissionFixture.key, token: token, as: holder, deadline: .zero)
     await gauges.refresh()
     #expect(value("reclaimed_total") == "1" && value("lost_total") == "1")
     #expect(value("over_length_seconds_total") == "2.5")
     await gauges.refresh()
     #expect(value("reclaimed_total") == "1" && value("over_length_seconds_total") == "2.5")
-    queue.vacate(others[0], of: 1)
+    queue.releaseOccupied(others[0], of: 1)
   }
 
   /// The store forgot a semaphore that nobody used: its sums start at zero again.
-  @Test func aSumThatFellCountsNothing() async throws {
+  @Test func decreasedTotalAddsNothing() async throws {
     func reclaimAll(of length: Int) async throws {
       try await queue.occupy(length: length)
       time.advance(by: .seconds(121))
@@ -109,7 +110,7 @@ import Testing
     #expect(value("reclaimed_total") == "2")
   }
 
-  @Test func aSemaphoreThatNobodyUsesIsForgotten() async throws {
+  @Test func unusedSemaphoreIsDropped() async throws {
     let used = key(1)
     try await queue.occupy(used, length: 1)
     follow()
@@ -129,7 +130,7 @@ import Testing
     #expect(value("queue") == "0")
   }
 
-  @Test func askingAgainKeepsItInMind() async throws {
+  @Test func newRequestKeepsASemaphoreExported() async throws {
     follow()
     for _ in 0..<4 {
       time.advance(by: .seconds(500))
@@ -163,13 +164,13 @@ import Testing
     #expect(logs.lines.allSatisfy { $0.hasPrefix("debug: semaphore could not be read") })
   }
 
-  @Test func runningTheyStartWithWhatTheStoreHasAndLookEveryFiveSeconds() async throws {
+  @Test func listsExistingSemaphoresAndPollsEveryFiveSeconds() async throws {
     let others = try await queue.occupy(length: 2)
     let ending = try await withMetricsFactory(registry) {
-      try await Ending.of(gauges) { group async throws in
+      try await ServiceOutcome.of(gauges) { group async throws in
         await time.settle()
         #expect(value("inflight") == "2")
-        queue.vacate(others[0], of: 1)
+        queue.releaseOccupied(others[0], of: 1)
         #expect(time.nextAlarm == time.now + .seconds(5))
         await time.step()
         #expect(value("inflight") == "1" && value("queue") == "1")
@@ -180,10 +181,10 @@ import Testing
     #expect(queue.calls == [.keys, .counts, .counts])
   }
 
-  @Test func aStoreThatIsAwayAtTheStartIsAskedLater() async throws {
+  @Test func storeUnavailableAtStartupIsListedLater() async throws {
     queue.fail(.keys, .counts)
     let ending = try await withMetricsFactory(registry) {
-      try await Ending.of(gauges) { group async throws in
+      try await ServiceOutcome.of(gauges) { group async throws in
         await time.settle()
         follow()
         await time.step()

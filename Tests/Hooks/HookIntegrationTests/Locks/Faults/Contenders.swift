@@ -34,10 +34,10 @@ final class Contenders: Sendable {
   var now: Duration { .now - start }
   var faults: [String] { state.current.faults }
   /// Those that are not gone.
-  var living: [RunningPod] { state.current.pods.filter { $0.events.last?.event != .stopped } }
+  var livePods: [RunningPod] { state.current.pods.filter { $0.events.last?.event != .stopped } }
   /// Those that a nemesis may harm. That excludes the guardian and, in a normal run, frozen Pods.
   var victims: [RunningPod] {
-    living.filter { $0.isAppRunning && $0.name.hasPrefix("pod-") && (Soak.isOn || !isFrozen($0)) }
+    livePods.filter { $0.isAppRunning && $0.name.hasPrefix("pod-") && (Soak.isOn || !isFrozen($0)) }
   }
   /// How many Pods have written to the register.
   var writerCount: Int { Set(register.history.writes.map(\.holder)).count }
@@ -129,4 +129,65 @@ final class Contenders: Sendable {
   }
 
   private func isFrozen(_ pod: RunningPod) -> Bool { state.current.frozen.contains(pod.uid) }
+
+  /// The application of a Pod: asks its sidecar for the fencing token now and then, and writes with the
+  /// last one that it knows, whether the sidecar answers or not.
+  func write(as pod: RunningPod) async {
+    var token: UInt64?
+    while !Task.isCancelled {
+      if pod.isAppRunning {
+        let asked = now
+        let lock = try? await withDeadline(
+          .milliseconds(Soak.size(1000, soaking: 300)), "the sidecar answers"
+        ) {
+          try await pod.lock()
+        }
+        if let lock, lock.held, let current = lock.fencingToken.flatMap({ UInt64(exactly: $0) }) {
+          token = current
+          register.note {
+            $0.statements.append(.init(pod.uid, token: current, asked: asked, answered: now))
+          }
+        }
+        if let token { register.write(token, by: pod.uid) }
+      }
+      try? await Task.sleep(for: .milliseconds(Soak.size(200, soaking: 50)))
+    }
+  }
+
+  /// Loses all data of one Redis server while a Pod that nobody harms has the lock and its number on
+  /// all others: what is guaranteed needs no more.
+  func empty(_ server: RedisServer) async throws {
+    try await poll("the guardian is admitted") { () -> Void? in
+      do {
+        return try await self.live("guardian", waits: true) { pod in
+          try await self.waitUntilReplicated(pod)
+          try await server.restart(empty: true)
+          // The next renewal puts both back.
+          try await self.waitUntilReplicated(pod)
+        }
+      } catch let refusal as PodRefusal where refusal.code == 500 {
+        // The webhook reached no store.
+        return nil
+      } catch let error as LocalKubeletError where error.kind == .webhook {
+        // The webhook was restarting.
+        return nil
+      }
+    }
+  }
+
+  private func waitUntilReplicated(_ pod: RunningPod) async throws {
+    let (cluster, key) = (cluster, "team-a/\(Self.key)")
+    try await poll("all servers have the guardian's lock") {
+      () -> Bool? in
+      guard let token = try? await pod.lock().fencingToken else { return nil }
+      for server in cluster.redis {
+        let holder = try? await cluster.redisCLI(server, "GET", key).first
+        let counter = try? await cluster.redisCLI(server, "GET", "_fence/\(key)").first
+        guard let holder, holder.contains(pod.uid), let counter = counter.flatMap({ Int($0) }),
+          counter >= token
+        else { return nil }
+      }
+      return true
+    }
+  }
 }

@@ -87,7 +87,7 @@ private struct LockFaultRun: Sendable {
       group.cancelAll()
     }
     try await withThrowingDiscardingTaskGroup { group in
-      for pod in contenders.living {
+      for pod in contenders.livePods {
         group.addTask { try await pod.delete(gracePeriod: .seconds(5)) }
       }
     }

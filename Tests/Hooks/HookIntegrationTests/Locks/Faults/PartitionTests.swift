@@ -7,7 +7,7 @@ import Testing
 /// The holder's node loses the store, which everybody else still reaches.
 @Suite(.serialized) struct PartitionTests {
   @Test(arguments: [false, true])
-  func whoIsCutOffIsStoppedBeforeTheNextOneStarts(onEtcd: Bool) async throws {
+  func partitionedHolderStopsBeforeTheNextStarts(onEtcd: Bool) async throws {
     try await ConnectionRelay.with(onEtcd ? 1 : 3) { relays in
       try await withCluster {
         $0.redisCount = onEtcd ? 0 : relays.count

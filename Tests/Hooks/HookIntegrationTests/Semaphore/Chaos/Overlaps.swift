@@ -5,7 +5,7 @@ struct Overlaps {
   /// Pods that ran without a permit that was not taken from them.
   private(set) var unpermitted: [String] = []
   /// Moments at which too many ran, those taken for dead not counted.
-  private(set) var crowds: [String] = []
+  private(set) var overruns: [String] = []
 
   private struct Run {
     let pod: RunningPod
@@ -15,12 +15,12 @@ struct Overlaps {
 
   init(of pods: [RunningPod], length: Int, _ history: PermitHistory, _ clock: UnixClock) {
     let runs = pods.flatMap { Self.runs(of: $0, clock) }
-    let moments = runs.map(\.from) + history.tenures.values.map(\.from)
+    let moments = runs.map(\.from) + history.spans.values.map(\.from)
     for moment in moments {
       let current = runs.filter { $0.from <= moment && moment < $0.until }
       var alive = 0
       for run in current {
-        switch history.standing(of: run.pod.uid, at: moment) {
+        switch history.podState(of: run.pod.uid, at: moment) {
         case .holds: alive += 1
         // Rightly so: see ``PermitHistory/reclaimedAlive(threshold:)``.
         case .reclaimed: break
@@ -29,7 +29,7 @@ struct Overlaps {
           unpermitted.append("\(run.pod.name) at \(moment) of \(run.from)...\(run.until)")
         }
       }
-      if alive > length { crowds.append("\(current.map(\.pod.name)) at \(moment)") }
+      if alive > length { overruns.append("\(current.map(\.pod.name)) at \(moment)") }
     }
   }
 

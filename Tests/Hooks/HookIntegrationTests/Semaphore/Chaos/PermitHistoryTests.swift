@@ -19,7 +19,7 @@ import Testing
     return PermitHistory(of: "ns/key", prefix: "p:", in: commands + [["EXEC"]])
   }
 
-  @Test func whoIsReclaimedTooSoonAfterItsLastHeartbeatIsSeen() {
+  @Test func prematureReclaimIsDetected() {
     let both = history(reclaiming: "a", "b")
     #expect(both.reclaimed.count == 2)
     #expect(both.reclaimedAlive(threshold: 2).isEmpty)
@@ -29,10 +29,10 @@ import Testing
     #expect(both.reclaimedAlive(threshold: 5).count == 2)
   }
 
-  @Test func whoIsNotReclaimedIsNotJudged() {
+  @Test func unreclaimedHolderIsNotFlagged() {
     let one = history(reclaiming: "b")
     #expect(one.reclaimed.count == 1 && one.holders == ["uid-a"])
     #expect(one.reclaimedAlive(threshold: 3).isEmpty)
-    #expect(one.standing(of: "uid-a", at: 106) == .holds)
+    #expect(one.podState(of: "uid-a", at: 106) == .holds)
   }
 }

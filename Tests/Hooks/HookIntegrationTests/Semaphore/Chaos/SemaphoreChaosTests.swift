@@ -35,7 +35,7 @@ import Testing
 
   /// Ten times as many contenders as permits. Starting many sidecars takes a while, so the threshold
   /// is higher here.
-  @Test func ofACrowdATenthRuns() async throws {
+  @Test func oneInTenContendersRuns() async throws {
     try await play(
       Scene(
         permits: Soak.size(3, soaking: 50), contenders: Soak.size(30, soaking: 500),
@@ -48,7 +48,7 @@ import Testing
       $0.guardWithPermits(staleAfter: scene.staleSeconds, replicas: 2)
       $0.redis.appendOnly = true
     } _: { cluster in
-      let crowd = Crowd(
+      let contenders = PermitContenders(
         cluster, key: "chaos", length: scene.permits, waitingShare: scene.waitingShare,
         pause: scene.pause)
       do {
@@ -57,18 +57,18 @@ import Testing
           for number in 0..<scene.contenders {
             contenders.addTask {
               var random = SeededRandom(seed: scene.seed &+ UInt64(number) &+ 1)
-              await crowd.contend(as: number, using: &random)
+              await contenders.contend(as: number, using: &random)
             }
           }
-          try await expectAllRun(crowd, scene)
-          var mischief = Mischief(
-            to: crowd, staleAfter: .seconds(scene.staleSeconds), seed: scene.seed)
-          try await mischief.wreak(scene.faults)
-          try await expectQuiet(crowd, scene)
+          try await expectAllRun(contenders, scene)
+          var mischief = PermitNemesis(
+            to: contenders, staleAfter: .seconds(scene.staleSeconds), seed: scene.seed)
+          try await mischief.inject(scene.faults)
+          try await expectQuiet(contenders, scene)
         }
         // With no Pod left, the kubelet's and the server's records describe the same period.
-        for pod in crowd.living { try await pod.killNode() }
-        try await expectNoOverlap(crowd, scene, clock)
+        for pod in contenders.livePods { try await pod.killNode() }
+        try await expectNoOverlap(contenders, scene, clock)
       } catch {
         Issue.record("\(scene): \(error)")
       }
@@ -76,13 +76,13 @@ import Testing
   }
 
   /// Waits until as many run as can, all of them holders, and nothing of the semaphore is missing.
-  private func expectAllRun(_ crowd: Crowd, _ scene: Scene) async throws {
+  private func expectAllRun(_ contenders: PermitContenders, _ scene: Scene) async throws {
     let expected = min(scene.permits, scene.contenders)
     try await poll("\(expected) run") { () -> Bool? in
-      guard crowd.running.count == expected else { return nil }
-      let counts = try await crowd.cluster.rawCounts(crowd.key)
-      let holders = try await crowd.cluster.rawHolders(crowd.key)
-      let running = Set(crowd.running.map(\.uid))
+      guard contenders.running.count == expected else { return nil }
+      let counts = try await contenders.cluster.rawCounts(contenders.key)
+      let holders = try await contenders.cluster.rawHolders(contenders.key)
+      let running = Set(contenders.running.map(\.uid))
       // As many as can may be others than the holders: one that was taken for dead has not heard of
       // it yet, and who took its place has not started.
       guard running.count == expected, running.isSubset(of: holders),
@@ -94,33 +94,36 @@ import Testing
   }
 
   /// Waits for that, and for its being so when all who are left out have asked again.
-  private func expectQuiet(_ crowd: Crowd, _ scene: Scene) async throws {
-    try await expectAllRun(crowd, scene)
+  private func expectQuiet(_ contenders: PermitContenders, _ scene: Scene) async throws {
+    try await expectAllRun(contenders, scene)
     // The Pods of the others are there and wait behind their gates.
-    let asking = scene.contenders - crowd.living.count
-    let asked = crowd.refusals
-    try await eventually("\(asking) ask again") { crowd.refusals >= asked + asking ? true : nil }
-    try await expectAllRun(crowd, scene)
+    let retrying = scene.contenders - contenders.livePods.count
+    let requestedAt = contenders.refusals
+    try await eventually("\(retrying) ask again") {
+      contenders.refusals >= requestedAt + retrying ? true : nil
+    }
+    try await expectAllRun(contenders, scene)
   }
 
   private func expectNoOverlap(
-    _ crowd: Crowd, _ scene: Scene, _ clock: UnixClock
+    _ contenders: PermitContenders, _ scene: Scene, _ clock: UnixClock
   ) async throws {
-    let about = "\(LocalCluster.semaphorePrefix)semaphore/team-a/\(crowd.key)"
-    let reclaimed = try await crowd.cluster.ask(crowd.cluster.queue, "HGET", about, "reclaimed")
+    let about = "\(LocalCluster.semaphorePrefix)semaphore/team-a/\(contenders.key)"
+    let reclaimed = try await contenders.cluster.redisCLI(
+      contenders.cluster.queue, "HGET", about, "reclaimed")
     let history = PermitHistory(
-      of: "team-a/\(crowd.key)", prefix: LocalCluster.semaphorePrefix,
-      in: try AppendOnlyFile.commands(of: crowd.cluster.queue))
+      of: "team-a/\(contenders.key)", prefix: LocalCluster.semaphorePrefix,
+      in: try AppendOnlyFile.commands(of: contenders.cluster.queue))
     #expect(history.peak == scene.permits && history.peakInFlight <= scene.permits, "\(scene)")
     // The history lacks none whom the server says it took for dead, and none of them was alive.
     #expect(history.reclaimed.count >= Int(reclaimed.first ?? "") ?? 0, "\(scene)")
     #expect(
       history.reclaimedAlive(threshold: Double(scene.staleSeconds)).isEmpty, "\(scene)")
-    let overlaps = Overlaps(of: crowd.pods, length: scene.permits, history, clock)
+    let overlaps = Overlaps(of: contenders.pods, length: scene.permits, history, clock)
     #expect(overlaps.unpermitted.isEmpty, "\(scene)")
-    #expect(overlaps.crowds.isEmpty, "\(scene)")
-    #expect(crowd.faults.isEmpty, "\(scene)")
+    #expect(overlaps.overruns.isEmpty, "\(scene)")
+    #expect(contenders.faults.isEmpty, "\(scene)")
     // Otherwise nothing was tried.
-    #expect(crowd.pods.count > min(scene.permits, scene.contenders), "\(scene)")
+    #expect(contenders.pods.count > min(scene.permits, scene.contenders), "\(scene)")
   }
 }

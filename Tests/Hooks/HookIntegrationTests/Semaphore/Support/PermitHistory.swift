@@ -1,7 +1,7 @@
 /// The life of one semaphore, from what its Redis server wrote down: who had which permit, when.
 struct PermitHistory: Sendable {
   /// One permit from being taken to its end. Times are the server's, in seconds since 1970.
-  struct Tenure: Sendable {
+  struct PermitSpan: Sendable {
     /// The Pod that it was bound to, if it ever was.
     var podUID: String?
     let from: Double
@@ -13,7 +13,7 @@ struct PermitHistory: Sendable {
     var isReclaimed = false
   }
 
-  enum Standing: Sendable {
+  enum PodState: Sendable {
     case holds
     /// Its permit was taken from it, because it was silent.
     case reclaimed
@@ -24,9 +24,9 @@ struct PermitHistory: Sendable {
   private let queueKey: String
   private let flightKey: String
   private let holderKey: String
-  private let graveKey: String
+  private let reclaimedKey: String
 
-  private(set) var tenures: [String: Tenure] = [:]
+  private(set) var spans: [String: PermitSpan] = [:]
   private var flight: Set<String> = []
   private var free = 0
   /// Left flight; when is not written yet.
@@ -41,7 +41,7 @@ struct PermitHistory: Sendable {
     queueKey = "\(prefix)queue/\(key)"
     flightKey = "\(prefix)heartbeat/\(key)"
     holderKey = "\(prefix)holder/\(key)"
-    graveKey = "\(prefix)reclaimed/\(key)"
+    reclaimedKey = "\(prefix)reclaimed/\(key)"
     for command in commands {
       apply(command)
       if !isInTransaction {
@@ -52,14 +52,14 @@ struct PermitHistory: Sendable {
   }
 
   /// The Pods that have a permit at the end.
-  var holders: [String?] { flight.map { tenures[$0]?.podUID } }
+  var holders: [String?] { flight.map { spans[$0]?.podUID } }
 
   /// Permits that were taken from their holders, because they were silent.
-  var reclaimed: [Tenure] { tenures.values.filter(\.isReclaimed) }
+  var reclaimed: [PermitSpan] { spans.values.filter(\.isReclaimed) }
 
   /// Those of them whose last heartbeat the server took less than `threshold` seconds before. There
   /// may be none, for as long as the server keeps its data.
-  func reclaimedAlive(threshold: Double) -> [Tenure] {
+  func reclaimedAlive(threshold: Double) -> [PermitSpan] {
     // Written times are rounded to microseconds.
     reclaimed.filter { ($0.until ?? 0) - $0.lastHeartbeat < threshold - 0.001 }
   }
@@ -78,11 +78,11 @@ struct PermitHistory: Sendable {
     case ("ZADD", flightKey): beat(command[3], at: Double(command[2]) ?? 0)
     case ("ZREM", flightKey):
       for token in values where flight.remove(token) != nil { leaving.append(token) }
-    case ("ZADD", graveKey): bury(Array(values))
+    case ("ZADD", reclaimedKey): recordReclaims(Array(values))
     case ("HSET", holderKey):
       for place in stride(from: 2, to: command.count - 1, by: 2) {
         let uid = command[place + 1].prefix { $0 != " " }
-        if uid != "-" { tenures[command[place]]?.podUID = String(uid) }
+        if uid != "-" { spans[command[place]]?.podUID = String(uid) }
       }
     default: break
     }
@@ -91,35 +91,35 @@ struct PermitHistory: Sendable {
   private mutating func beat(_ token: String, at time: Double) {
     tick(time)
     if flight.insert(token).inserted {
-      tenures[token] = Tenure(from: time, lastHeartbeat: time)
+      spans[token] = PermitSpan(from: time, lastHeartbeat: time)
     } else {
-      tenures[token]?.lastHeartbeat = time
+      spans[token]?.lastHeartbeat = time
     }
   }
 
   /// Scores and tokens: the negated time of the reclaiming, or when another took the slot.
-  private mutating func bury(_ graves: [String]) {
+  private mutating func recordReclaims(_ graves: [String]) {
     var time = 0.0
     for place in stride(from: 0, to: graves.count - 1, by: 2) {
       let (score, token) = (Double(graves[place]) ?? 0, graves[place + 1])
       time = abs(score)
       guard score < 0, let index = leaving.firstIndex(of: token) else { continue }
       leaving.remove(at: index)
-      tenures[token]?.until = time
-      tenures[token]?.isReclaimed = true
+      spans[token]?.until = time
+      spans[token]?.isReclaimed = true
     }
     tick(time)
   }
 
   /// A time that the server wrote: what was given back before has ended by then.
   private mutating func tick(_ time: Double) {
-    for token in leaving { tenures[token]?.until = time }
+    for token in leaving { spans[token]?.until = time }
     leaving = []
   }
 
   /// How a Pod stood at a moment. Times of two clocks are equal if they are within `tolerance`.
-  func standing(of podUID: String, at time: Double, tolerance: Double = 0.02) -> Standing {
-    let own = tenures.values.filter { $0.podUID == podUID && $0.from <= time + tolerance }
+  func podState(of podUID: String, at time: Double, tolerance: Double = 0.02) -> PodState {
+    let own = spans.values.filter { $0.podUID == podUID && $0.from <= time + tolerance }
     if own.contains(where: { $0.until.map { $0 >= time - tolerance } ?? true }) { return .holds }
     // A permit that is released without a heartbeat is one whose grant never reached the sidecar.
     let known = own.filter { $0.isReclaimed || $0.lastHeartbeat > $0.from }

@@ -14,13 +14,13 @@ func permitPod(
   _ name: String, key: String, length: Int, expiration: Int = 120, policy: String? = nil
 ) -> JSONValue {
   var pod = plainPod(name)
-  pod.askForPermit(of: key, length: length, expiration: expiration, policy: policy)
+  pod.addPermitAnnotations(of: key, length: length, expiration: expiration, policy: policy)
   return pod
 }
 
 extension JSONValue {
   /// Adds the annotations by which a Pod needs a permit.
-  mutating func askForPermit(
+  mutating func addPermitAnnotations(
     of key: String, length: Int, expiration: Int = 120, policy: String? = nil,
     variant: String? = nil
   ) {

@@ -40,7 +40,7 @@ extension LocalCluster {
   /// Runs a raw command on a server with `redis-cli`.
   /// - Returns: a line for each value of the answer; an empty one for nil.
   @discardableResult
-  func ask(_ server: RedisServer, _ words: String...) async throws -> [String] {
+  func redisCLI(_ server: RedisServer, _ words: String...) async throws -> [String] {
     let process = try await processes.start(
       LocalProcess.Command(
         name: "redis-cli \(words[0])", executable: "redis-cli",
@@ -64,11 +64,11 @@ extension LocalCluster {
         queue: try await etcdEntries("_queue", of: key, prefix: prefix).count,
         inFlight: try await etcdPermits(key, prefix: prefix).count)
     }
-    let answer = try await ask(
+    let result = try await redisCLI(
       queue, "EVAL", "return {redis.call('LLEN', KEYS[1]), redis.call('ZCARD', KEYS[2])}", "2",
       "\(prefix)queue/team-a/\(key)", "\(prefix)heartbeat/team-a/\(key)")
-    let numbers = answer.compactMap { Int($0) }
-    guard numbers.count == 2 else { throw LocalServersError(.ended, "\(answer)") }
+    let numbers = result.compactMap { Int($0) }
+    guard numbers.count == 2 else { throw LocalServersError(.ended, "\(result)") }
     return RawCounts(queue: numbers[0], inFlight: numbers[1])
   }
 
@@ -79,7 +79,7 @@ extension LocalCluster {
       local tokens = redis.call('ZRANGE', KEYS[1], 0, -1)
       return #tokens == 0 and {} or redis.call('HMGET', KEYS[2], unpack(tokens))
       """
-    let holders = try await ask(
+    let holders = try await redisCLI(
       queue, "EVAL", script, "2", "\(prefix)heartbeat/team-a/\(key)",
       "\(prefix)holder/team-a/\(key)")
     return Set(holders.map { holder in String(holder.prefix { $0 != " " }) })
@@ -89,7 +89,7 @@ extension LocalCluster {
   func permits(
     _ key: String, prefix: String = LocalCluster.semaphorePrefix
   ) async throws -> [String: Double] {
-    let lines = try await ask(
+    let lines = try await redisCLI(
       queue, "ZRANGE", "\(prefix)heartbeat/team-a/\(key)", "0", "-1", "WITHSCORES")
     var permits: [String: Double] = [:]
     for place in stride(from: 0, to: lines.count - 1, by: 2) {
@@ -102,7 +102,7 @@ extension LocalCluster {
   func freeze(_ pod: RunningPod, key: String, lastHeartbeatSecondsAgo age: Double) async throws {
     try await pod.freezeSidecars()
     let token = try #require(pod.object.sidecarToken)
-    try await ask(
+    try await redisCLI(
       queue, "ZADD", "\(Self.semaphorePrefix)heartbeat/team-a/\(key)", "XX", "INCR", "\(-age)",
       token)
   }

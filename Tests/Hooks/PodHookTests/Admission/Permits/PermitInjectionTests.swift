@@ -28,15 +28,15 @@ import Testing
   }
 
   private var template: SidecarTemplate {
-    var template = PermitAdmitting.template
+    var template = PermitAdmissionFixture.template
     template.storeArguments = ["--queue", "q:1"]
     return template
   }
 
   @Test func aGrantedPodGetsItsSidecarAndTwoLabels() async throws {
-    let admitting = PermitAdmitting(template)
+    let webhookFixture = PermitAdmissionFixture(template)
     let before = Pods.permitPod(spec: ["initContainers": [Pods.container("migrate")]])
-    let admitted = try await admitting.admit(before)
+    let admitted = try await webhookFixture.admit(before)
     #expect(admitted.verdict.outcome == .granted)
     #expect(admitted.verdict.claim == admitted.token)
     var expected = before
@@ -47,14 +47,14 @@ import Testing
       try sidecar(admitted.token), Pods.container("migrate"),
     ]
     #expect(admitted.pod.differences(from: expected) == [])
-    try await admitting.expectNoLock()
+    try await webhookFixture.expectNoLock()
   }
 
   /// There is none for a permit, so one that the user wrote would be believed.
   @Test func aFencingTokenIsNeitherSetNorLeft() async throws {
-    let plain = try await PermitAdmitting().admit(Pods.permitPod())
+    let plain = try await PermitAdmissionFixture().admit(Pods.permitPod())
     #expect(plain.pod.annotation("\(Self.domain)/fencing-token") == nil)
-    let forged = try await PermitAdmitting().admit(
+    let forged = try await PermitAdmissionFixture().admit(
       Pods.permitPod(annotations: [
         "fencing-token": "999", "\(Pods.domain)/fencing-token": "7",
       ]))
@@ -62,41 +62,42 @@ import Testing
     #expect(forged.pod.annotation("\(Pods.domain)/fencing-token") == "7")
   }
 
-  @Test func theSidecarIsToldWhatTheWebhookWasTold() async throws {
-    let admitting = PermitAdmitting(
+  @Test func webhookSettingsArePassedToTheSidecar() async throws {
+    let webhookFixture = PermitAdmissionFixture(
       template, claimTime: .seconds(20), heartbeatInterval: .seconds(7), staleAfter: .seconds(50))
-    let admitted = try await admitting.admit(Pods.permitPod(length: "9", expiration: "300"))
+    let admitted = try await webhookFixture.admit(Pods.permitPod(length: "9", expiration: "300"))
     let expected = try sidecar(
       admitted.token, length: 9, lockSeconds: 300, interval: 7, stale: 50)
     #expect(admitted.sidecar.differences(from: expected) == [])
   }
 
-  @Test func theClaimNamesThePodAndIsBoundToNone() async throws {
-    let admitting = PermitAdmitting()
-    let admitted = try await admitting.admit(Pods.permitPod(name: nil, owner: "web-1"))
-    let permit = try #require(try await admitting.queue.inFlight().first)
+  @Test func claimNamesThePodButHasNoUID() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    let admitted = try await webhookFixture.admit(Pods.permitPod(name: nil, owner: "web-1"))
+    let permit = try #require(try await webhookFixture.queue.inFlight().first)
     #expect(permit.token == admitted.token)
     #expect(
       permit.holder
         == Holder(
-          pod: "app-", isGeneratedName: true, owner: "ReplicaSet/web-1", since: Admitting.today))
+          pod: "app-", isGeneratedName: true, owner: "ReplicaSet/web-1",
+          since: AdmissionFixture.today))
     #expect(admitted.token.text.count == 36)
   }
 
   /// A claim that nobody comes for counts as stale after its time, whatever the threshold is.
   @Test(arguments: [20, 120, 3600])
-  func theClaimWaitsForItsSidecarAndNoLonger(seconds: Int) async throws {
-    let admitting = PermitAdmitting(claimTime: .seconds(seconds))
-    _ = try await admitting.admit(Pods.permitPod(length: "1"))
-    admitting.time.advance(by: .seconds(min(seconds, 120)))
-    #expect(try await admitting.create(Pods.permitPod(length: "1")).outcome == .exhausted)
-    admitting.time.advance(by: .nanoseconds(1))
-    _ = try await admitting.admit(Pods.permitPod(length: "1"))
-    #expect(try await admitting.queue.numbers().reclaimed == 1)
+  func claimExpiresAfterTheClaimTime(seconds: Int) async throws {
+    let webhookFixture = PermitAdmissionFixture(claimTime: .seconds(seconds))
+    _ = try await webhookFixture.admit(Pods.permitPod(length: "1"))
+    webhookFixture.time.advance(by: .seconds(min(seconds, 120)))
+    #expect(try await webhookFixture.create(Pods.permitPod(length: "1")).outcome == .exhausted)
+    webhookFixture.time.advance(by: .nanoseconds(1))
+    _ = try await webhookFixture.admit(Pods.permitPod(length: "1"))
+    #expect(try await webhookFixture.queue.numbers().reclaimed == 1)
   }
 
-  @Test func onTheHostsNetworkTheSidecarListensOnASocket() async throws {
-    let admitted = try await PermitAdmitting().admit(
+  @Test func hostNetworkSidecarListensOnAUnixSocket() async throws {
+    let admitted = try await PermitAdmissionFixture().admit(
       Pods.permitPod(spec: ["hostNetwork": true]))
     let id = admitted.token.publicID
     let address = "unix:@at-least-semaphore-pod-sidecar-\(id)"
@@ -112,12 +113,12 @@ import Testing
   }
 
   @Test func aVariantIsInEveryName() async throws {
-    let admitting = PermitAdmitting(template, variant: "blue")
-    let admitted = try await admitting.admit(Pods.permitPod(variant: "blue"))
+    let webhookFixture = PermitAdmissionFixture(template, variant: "blue")
+    let admitted = try await webhookFixture.admit(Pods.permitPod(variant: "blue"))
     #expect(admitted.sidecar["name"] == "at-least-semaphore-pod-sidecar-blue")
     #expect(admitted.sidecar.argument("--variant") == "blue")
     #expect(admitted.pod.label("blue.\(Self.domain)/managed") == "true")
     #expect(admitted.pod.label("\(Self.domain)/managed") == nil)
-    #expect(try await admitting.create(Pods.permitPod()).outcome == .notGuarded)
+    #expect(try await webhookFixture.create(Pods.permitPod()).outcome == .notGuarded)
   }
 }

@@ -42,49 +42,50 @@ import Testing
   }
 
   static let wrongForBoth = [
-    Wrong("heartbeat-interval-seconds", "0", "1 to 3600"),
-    Wrong("heartbeat-interval-seconds", "30s", "a whole number"),
-    Wrong("stale-threshold-seconds", "0", "1 to 86400"),
-    Wrong("stale-threshold-seconds", "86401", "1 to 86400"),
-    Wrong("stale-threshold-seconds", "60", "more than twice --heartbeat-interval-seconds"),
-    Wrong("queue-mode", "list", "redis"), Wrong("queue-mode", "Redis", "redis"),
-    Wrong("queue-redis-address", "a:1,b:1", "one server"),
-    Wrong("queue-redis-address", "a:1,a:1", "different servers"),
-    Wrong("queue-redis-address", "a:0", "host:port"),
-    Wrong("queue-redis-address", "http:1:2", "host:port"),
-    Wrong("lock-mode", "zookeeper", "redlock"),
+    InvalidOption("heartbeat-interval-seconds", "0", "1 to 3600"),
+    InvalidOption("heartbeat-interval-seconds", "30s", "a whole number"),
+    InvalidOption("stale-threshold-seconds", "0", "1 to 86400"),
+    InvalidOption("stale-threshold-seconds", "86401", "1 to 86400"),
+    InvalidOption("stale-threshold-seconds", "60", "more than twice --heartbeat-interval-seconds"),
+    InvalidOption("queue-mode", "list", "redis"), InvalidOption("queue-mode", "Redis", "redis"),
+    InvalidOption("queue-redis-address", "a:1,b:1", "one server"),
+    InvalidOption("queue-redis-address", "a:1,a:1", "different servers"),
+    InvalidOption("queue-redis-address", "a:0", "host:port"),
+    InvalidOption("queue-redis-address", "http:1:2", "host:port"),
+    InvalidOption("lock-mode", "zookeeper", "redlock"),
   ]
 
-  @Test(arguments: Wrong.batches(wrongForBoth))
-  func wrongFlagsAreNamed(_ batch: [Wrong]) throws {
+  @Test(arguments: InvalidOption.batches(wrongForBoth))
+  func wrongFlagsAreNamed(_ batch: [InvalidOption]) throws {
     let flags = batch.map(\.description)
-    Wrong.expect(try PermitWebhookCommand.read(flags).faults, batch)
-    Wrong.expect(try PermitSidecarCommand.read(["demo/k", "t"] + flags).faults, batch)
+    InvalidOption.expect(try PermitWebhookCommand.read(flags).faults, batch)
+    InvalidOption.expect(try PermitSidecarCommand.read(["demo/k", "t"] + flags).faults, batch)
   }
 
-  @Test(arguments: Wrong.batches(wrongForBoth))
-  func soAreWrongVariables(_ batch: [Wrong]) throws {
-    let variables = Wrong.variables(batch)
-    Wrong.expect(
+  @Test(arguments: InvalidOption.batches(wrongForBoth))
+  func invalidVariablesAreReported(_ batch: [InvalidOption]) throws {
+    let variables = InvalidOption.variables(batch)
+    InvalidOption.expect(
       try PermitWebhookCommand.read([], variables).faults, batch, areVariables: true)
     let pod = SidecarCommand.pod.merging(variables) { $1 }
-    Wrong.expect(
+    InvalidOption.expect(
       try PermitSidecarCommand.read(["demo/k", "t"], pod).faults, batch, areVariables: true)
   }
 
   @Test(
-    arguments: Wrong.batches([
-      Wrong("length", "0", "1 to 100000"), Wrong("length", "100001", "1 to 100000"),
-      Wrong("lock-seconds", "0", "1 to 3600"), Wrong("lock-seconds", "3601", "1 to 3600"),
-      Wrong("fence", "auto", "restart-all, liveness"),
+    arguments: InvalidOption.batches([
+      InvalidOption("length", "0", "1 to 100000"), InvalidOption("length", "100001", "1 to 100000"),
+      InvalidOption("lock-seconds", "0", "1 to 3600"),
+      InvalidOption("lock-seconds", "3601", "1 to 3600"),
+      InvalidOption("fence", "auto", "restart-all, liveness"),
     ]))
-  func whatOnlyTheSidecarIsToldIsCheckedToo(_ batch: [Wrong]) throws {
+  func sidecarOnlyOptionsAreValidated(_ batch: [InvalidOption]) throws {
     let flags = batch.map(\.description)
-    Wrong.expect(try PermitSidecarCommand.read(["demo/k", "t"] + flags).faults, batch)
+    InvalidOption.expect(try PermitSidecarCommand.read(["demo/k", "t"] + flags).faults, batch)
   }
 
   @Test(arguments: [("30", "61", true), ("30", "60", false), ("1", "3", true), ("1", "2", false)])
-  func oneHeartbeatMayGetLost(interval: String, stale: String, isRight: Bool) throws {
+  func thresholdAllowsOneLostHeartbeat(interval: String, stale: String, isRight: Bool) throws {
     let arguments = [
       "--heartbeat-interval-seconds", interval, "--stale-threshold-seconds", stale,
     ]
@@ -124,7 +125,7 @@ import Testing
     #expect(faults.first?.value == nil)
   }
 
-  @Test func allFaultsAreReportedTogether() throws {
+  @Test func allErrorsAreReportedTogether() throws {
     let faults = try PermitSidecarCommand.read(
       ["k", "", "--length", "0", "--queue-mode", "x", "--lock-mode", "y"], [:]
     ).faults

@@ -23,14 +23,14 @@ import Testing
       usesNativeSidecar ? "--enable-sidecar-containers" : "--no-enable-sidecar-containers",
     ])
     #expect(webhook.faults == [])
-    let admitting = PermitAdmitting(
+    let webhookFixture = PermitAdmissionFixture(
       webhook.template, variant: "blue", heartbeatInterval: webhook.heartbeatInterval,
       staleAfter: webhook.queue.staleAfter)
     let pod = Pods.permitPod(
       key: key, length: "12", expiration: "90",
       spec: ["hostNetwork": .bool(isHostNetwork), "terminationGracePeriodSeconds": 77],
       variant: "blue")
-    let admitted = try await admitting.admit(pod)
+    let admitted = try await webhookFixture.admit(pod)
     let arguments = (admitted.sidecar["args"]?.array ?? []).compactMap {
       $0.string?.replacing("$$", with: "$")
     }
@@ -56,9 +56,9 @@ import Testing
           : .tcp(host: "", port: 65530)))
   }
 
-  @Test func withASecretTheSidecarLooksForItsCredentialsThere() async throws {
+  @Test func sidecarReadsCredentialsFromTheSecret() async throws {
     let webhook = try PermitWebhookCommand.read(["--sidecar-secret", "store"])
-    let admitted = try await PermitAdmitting(webhook.template).admit(Pods.permitPod())
+    let admitted = try await PermitAdmissionFixture(webhook.template).admit(Pods.permitPod())
     let directory = "/var/run/secrets/hippocampus"
     #expect(admitted.sidecar.argument("--redis-credentials-directory") == directory)
     #expect(admitted.sidecar["volumeMounts"]?[0]?["mountPath"] == .string(directory))

@@ -76,7 +76,7 @@ import Testing
   }
 
   /// One Secret with the credentials of both, mounted once.
-  @Test func theQueuesServerIsLetInAsThoseOfTheLocksAre() throws {
+  @Test func permitStoreUsesTheLockStoresCredentials() throws {
     let read = try PermitWebhookCommand.read(
       ["--redis-addresses", "a:1", "--queue-redis-address", "q:2"],
       ["REDIS_USERNAME": "me", "REDIS_PASSWORD": "hunter2"])
@@ -103,14 +103,14 @@ import Testing
   }
 
   @Test(arguments: [("127.0.0.1:1", true), ("localhost", true), ("q:1", false)])
-  func anAddressThatSidecarsCannotReachIsWarnedOf(address: String, isWarned: Bool) throws {
+  func loopbackAddressCausesAWarning(address: String, isWarned: Bool) throws {
     let logs = LogCapture()
     let read = try PermitWebhookCommand.read(["--queue-redis-address", address])
     read.queue.warn(Logger(label: "test") { _ in logs.handler })
     #expect(logs.lines.contains { $0.hasPrefix("warning: store addresses") } == isWarned)
   }
 
-  @Test func aQueueInMemoryIsWarnedOfAndHasNoPort() throws {
+  @Test func memoryQueueCausesAWarningAndHasNoPort() throws {
     let logs = LogCapture()
     let read = try PermitWebhookCommand.read(["--queue-mode", "memory", "--lock-mode", "memory"])
     read.queue.warn(Logger(label: "test") { _ in logs.handler })

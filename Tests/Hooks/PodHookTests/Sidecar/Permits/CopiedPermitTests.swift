@@ -6,16 +6,17 @@ import Testing
 
 /// A copied Pod brings a token that is bound to somebody else.
 @Suite(.timeLimit(.minutes(2))) struct CopiedPermitTests {
-  private func expectUntouched(_ original: PermitKeeping) async throws {
+  private func expectUntouched(_ original: PermitSidecarFixture) async throws {
     #expect(original.isReady)
     let own = try await original.own()
     #expect(own.map(\.token) == [original.configuration.token])
-    #expect(own.first?.holder?.pod == "app-0" && own.first?.holder?.since == Keeping.today - 5)
+    #expect(
+      own.first?.holder?.pod == "app-0" && own.first?.holder?.since == LockSidecarFixture.today - 5)
   }
 
   @Test func withoutAFreePermitItWaitsAndTouchesNothing() async throws {
-    let original = try await PermitKeeping.claimed(length: 1)
-    let copy = PermitKeeping(
+    let original = try await PermitSidecarFixture.claimed(length: 1)
+    let copy = PermitSidecarFixture(
       token: original.configuration.token, length: 1, uid: "uid-copy", beside: original)
     _ = try await original.run { group async throws in
       await original.time.settle()
@@ -32,8 +33,8 @@ import Testing
   }
 
   @Test func withAFreePermitItHasOneOfItsOwn() async throws {
-    let original = try await PermitKeeping.claimed(length: 2)
-    let copy = PermitKeeping(
+    let original = try await PermitSidecarFixture.claimed(length: 2)
+    let copy = PermitSidecarFixture(
       token: original.configuration.token, length: 2, uid: "uid-copy", beside: original)
     _ = try await original.run { group async throws in
       await original.time.settle()
@@ -54,8 +55,8 @@ import Testing
 
   /// The original's sidecar has not come yet: the copy may be first, once.
   @Test func theFirstSidecarBindsTheClaimAndTheSecondGetsAnother() async throws {
-    let first = try await PermitKeeping.claimed(length: 2)
-    let second = PermitKeeping(
+    let first = try await PermitSidecarFixture.claimed(length: 2)
+    let second = PermitSidecarFixture(
       token: first.configuration.token, length: 2, uid: "uid-copy", beside: first)
     _ = try await second.run { group async throws in
       await first.time.settle()

@@ -5,22 +5,22 @@ import Testing
 @testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct HeartbeatTests {
-  @Test func comesAtItsIntervalAndNotAtTheSameMomentForAll() async throws {
-    let keeping = try await PermitKeeping.claimed()
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
+  @Test func followsTheIntervalWithJitter() async throws {
+    let fixture = try await PermitSidecarFixture.claimed()
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
       var pauses: Set<Duration> = []
       for _ in 0..<20 {
-        let pause = try #require(keeping.time.nextAlarm) - keeping.time.now
+        let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
         #expect(pause >= .seconds(27) && pause <= .seconds(33))
         pauses.insert(pause)
-        await keeping.time.step()
-        #expect(keeping.isReady)
-        #expect(try await keeping.own().first?.silence == .zero)
+        await fixture.time.step()
+        #expect(fixture.isReady)
+        #expect(try await fixture.own().first?.silence == .zero)
       }
       #expect(pauses.count > 1)
-      #expect(keeping.queue.calls.count { $0 == .heartbeat } == 21)
-      #expect(keeping.exposes("permit_heartbeats_total 20"))
+      #expect(fixture.queue.calls.count { $0 == .heartbeat } == 21)
+      #expect(fixture.exposes("permit_heartbeats_total 20"))
       await group.triggerGracefulShutdown()
     }
   }
@@ -35,70 +35,70 @@ import Testing
 
   /// Availability over strictness: only the store's word ends an application, not its silence.
   @Test(arguments: [Fence.restartAll, .liveness])
-  func withoutTheStoreTheApplicationRunsOn(fence: Fence) async throws {
-    let keeping = try await PermitKeeping.claimed(fence: fence)
-    let ending = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      keeping.queue.fail(.heartbeat)
-      await keeping.time.step()
+  func applicationKeepsRunningWithoutTheStore(fence: Fence) async throws {
+    let fixture = try await PermitSidecarFixture.claimed(fence: fence)
+    let ending = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.queue.fail(.heartbeat)
+      await fixture.time.step()
       for _ in 0..<100 {
-        #expect(keeping.isReady)
-        #expect(keeping.time.nextAlarm == keeping.time.now + .seconds(3))
-        await keeping.time.step()
+        #expect(fixture.isReady)
+        #expect(fixture.time.nextAlarm == fixture.time.now + .seconds(3))
+        await fixture.time.step()
       }
-      #expect(keeping.time.now > .seconds(1000) + keeping.queue.staleAfter * 2)
-      #expect(keeping.exposes("permit_heartbeat_failures_total 101"))
-      #expect(keeping.exposes("permit_held 1"))
+      #expect(fixture.time.now > .seconds(1000) + fixture.queue.staleAfter * 2)
+      #expect(fixture.exposes("permit_heartbeat_failures_total 101"))
+      #expect(fixture.exposes("permit_held 1"))
       #expect(
-        keeping.logs.lines.contains {
+        fixture.logs.lines.contains {
           $0.hasPrefix("warning: heartbeat failed") && $0.contains("connection refused")
         })
-      keeping.queue.recover()
-      await keeping.time.step()
-      #expect(keeping.isReady)
-      #expect(try await keeping.own().first?.silence == .zero)
-      let pause = try #require(keeping.time.nextAlarm) - keeping.time.now
+      fixture.queue.recover()
+      await fixture.time.step()
+      #expect(fixture.isReady)
+      #expect(try await fixture.own().first?.silence == .zero)
+      let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
       #expect(pause >= .seconds(27))
       await group.triggerGracefulShutdown()
     }
-    #expect(ending == .returned && keeping.exits.codes == [])
+    #expect(ending == .returned && fixture.exits.codes == [])
   }
 
-  @Test func oneWhoseAnswerGotLostIsRepeated() async throws {
-    let keeping = try await PermitKeeping.claimed()
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      keeping.queue.loseAnswers(to: .heartbeat)
-      await keeping.time.step(2)
-      keeping.queue.recover()
-      await keeping.time.step()
-      #expect(keeping.isReady)
-      #expect(try await keeping.own().count == 1)
+  @Test func heartbeatWithALostResponseIsRetried() async throws {
+    let fixture = try await PermitSidecarFixture.claimed()
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.queue.loseResponses(to: .heartbeat)
+      await fixture.time.step(2)
+      fixture.queue.recover()
+      await fixture.time.step()
+      #expect(fixture.isReady)
+      #expect(try await fixture.own().count == 1)
       await group.triggerGracefulShutdown()
     }
   }
 
   /// It says so while its permit is still in flight, and keeps it.
-  @Test func aSidecarThatWasFrozenGoesOnIfNobodyReclaimedItsPermit() async throws {
-    let keeping = try await PermitKeeping.claimed()
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      keeping.time.advance(by: .seconds(3600))
-      await keeping.time.settle()
-      #expect(keeping.isReady)
-      #expect(try await keeping.own().map(\.token) == [keeping.configuration.token])
-      #expect(try await keeping.own().first?.silence == .zero)
+  @Test func frozenSidecarContinuesIfItsPermitWasNotReclaimed() async throws {
+    let fixture = try await PermitSidecarFixture.claimed()
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.time.advance(by: .seconds(3600))
+      await fixture.time.settle()
+      #expect(fixture.isReady)
+      #expect(try await fixture.own().map(\.token) == [fixture.configuration.token])
+      #expect(try await fixture.own().first?.silence == .zero)
       await group.triggerGracefulShutdown()
     }
   }
 
   @Test func nothingButItsOwnPermitIsTouched() async throws {
-    let keeping = try await PermitKeeping.claimed(length: 3)
-    let others = try await keeping.queue.occupy(length: 3)
-    _ = try await keeping.run { group async throws in
-      await keeping.time.step(3)
-      let silent = try await keeping.queue.inFlight().filter { others.contains($0.token) }
-      let expected = keeping.time.now - .seconds(1000)
+    let fixture = try await PermitSidecarFixture.claimed(length: 3)
+    let others = try await fixture.queue.occupy(length: 3)
+    _ = try await fixture.run { group async throws in
+      await fixture.time.step(3)
+      let silent = try await fixture.queue.inFlight().filter { others.contains($0.token) }
+      let expected = fixture.time.now - .seconds(1000)
       #expect(silent.map(\.silence) == [expected, expected])
       await group.triggerGracefulShutdown()
     }

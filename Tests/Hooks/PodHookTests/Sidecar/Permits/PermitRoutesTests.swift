@@ -8,14 +8,18 @@ import Testing
 @testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct PermitRoutesTests {
-  private func ask(_ keeping: PermitKeeping, _ uri: String) async -> (status: Int, body: String) {
-    let routes = keeping.sidecar.routes(registry: keeping.registry) { (Keeping.today, 250) }
+  private func fetch(_ fixture: PermitSidecarFixture, _ uri: String) async -> (
+    status: Int, body: String
+  ) {
+    let routes = fixture.sidecar.routes(registry: fixture.registry) {
+      (LockSidecarFixture.today, 250)
+    }
     let response = await routes.respond(to: MonitorRequest(uri: uri))
     return (Int(response.status.code), String(decoding: response.body, as: UTF8.self))
   }
 
-  private func lock(_ keeping: PermitKeeping) async throws -> JSONValue {
-    let (status, body) = await ask(keeping, "/lock")
+  private func lock(_ fixture: PermitSidecarFixture) async throws -> JSONValue {
+    let (status, body) = await fetch(fixture, "/lock")
     #expect(status == 200)
     return try JSONValue(parsing: body)
   }
@@ -25,46 +29,46 @@ import Testing
   ]
 
   @Test func beforeThereIsAPermitNothingIsReady() async throws {
-    let keeping = PermitKeeping()
-    let id = keeping.configuration.token.publicID
-    #expect(await ask(keeping, "/startupz/\(id)") == (503, "waiting for a permit\n"))
-    #expect(await ask(keeping, "/held/\(id)") == (503, "the permit is not held\n"))
-    #expect(try await lock(keeping) == Self.emptyMessage)
+    let fixture = PermitSidecarFixture()
+    let id = fixture.configuration.token.publicID
+    #expect(await fetch(fixture, "/startupz/\(id)") == (503, "waiting for a permit\n"))
+    #expect(await fetch(fixture, "/held/\(id)") == (503, "the permit is not held\n"))
+    #expect(try await lock(fixture) == Self.nothing)
   }
 
-  @Test func theGateOpensAndTheApplicationReadsUntilWhenItIsSafe() async throws {
-    let keeping = try await PermitKeeping.claimed()
-    let id = keeping.configuration.token.publicID
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      #expect(await ask(keeping, "/startupz/\(id)") == (200, "open\n"))
-      #expect(await ask(keeping, "/held/\(id)") == (200, "held\n"))
-      keeping.time.advance(by: .milliseconds(1500))
+  @Test func gateOpensAndTheApplicationReadsTheExpiry() async throws {
+    let fixture = try await PermitSidecarFixture.claimed()
+    let id = fixture.configuration.token.publicID
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      #expect(await fetch(fixture, "/startupz/\(id)") == (200, "open\n"))
+      #expect(await fetch(fixture, "/held/\(id)") == (200, "held\n"))
+      fixture.time.advance(by: .milliseconds(1500))
       // From the last heartbeat on, others respect the permit for 120 s.
       #expect(
-        try await lock(keeping)
+        try await lock(fixture)
           == [
             "key": "demo/k", "held": true, "fencingToken": .null,
             "expiresAt": "2026-11-21T09:01:58.750Z",
           ])
       await group.triggerGracefulShutdown()
     }
-    #expect(await ask(keeping, "/startupz/\(id)").status == 503)
-    #expect(await ask(keeping, "/held/\(id)").status == 503)
-    #expect(try await lock(keeping) == Self.emptyMessage)
+    #expect(await fetch(fixture, "/startupz/\(id)").status == 503)
+    #expect(await fetch(fixture, "/held/\(id)").status == 503)
+    #expect(try await lock(fixture) == Self.nothing)
   }
 
   /// Held beyond that moment: who reads the document sees that it has passed.
-  @Test func withoutHeartbeatsThePermitIsHeldPastTheMomentThatIsTold() async throws {
-    let keeping = try await PermitKeeping.claimed()
-    let id = keeping.configuration.token.publicID
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      keeping.queue.fail(.heartbeat)
-      keeping.time.advance(by: .seconds(130))
-      await keeping.time.settle()
-      #expect(await ask(keeping, "/held/\(id)").status == 200)
-      let document = try await lock(keeping)
+  @Test func permitIsHeldPastItsReportedExpiry() async throws {
+    let fixture = try await PermitSidecarFixture.claimed()
+    let id = fixture.configuration.token.publicID
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      fixture.queue.fail(.heartbeat)
+      fixture.time.advance(by: .seconds(130))
+      await fixture.time.settle()
+      #expect(await fetch(fixture, "/held/\(id)").status == 200)
+      let document = try await lock(fixture)
       #expect(document["held"] == true)
       #expect(document["expiresAt"] == "2026-11-21T08:59:50.250Z")
       await group.triggerGracefulShutdown()
@@ -72,17 +76,17 @@ import Testing
   }
 
   /// After a restart of the sidecar beside a running application.
-  @Test func beforeTheStoreConfirmsThePermitNoMomentIsTold() async throws {
-    let before = try await PermitKeeping.claimed()
+  @Test func noExpiryIsReportedBeforeConfirmation() async throws {
+    let before = try await PermitSidecarFixture.claimed()
     await before.crash()
-    let keeping = PermitKeeping(token: before.configuration.token, beside: before)
-    keeping.queue.fail(.permit)
-    let id = keeping.configuration.token.publicID
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
-      #expect(await ask(keeping, "/held/\(id)").status == 200)
+    let fixture = PermitSidecarFixture(token: before.configuration.token, beside: before)
+    fixture.queue.fail(.permit)
+    let id = fixture.configuration.token.publicID
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
+      #expect(await fetch(fixture, "/held/\(id)").status == 200)
       #expect(
-        try await lock(keeping)
+        try await lock(fixture)
           == ["key": "demo/k", "held": true, "fencingToken": .null, "expiresAt": .null])
       await group.triggerGracefulShutdown()
     }
@@ -90,16 +94,16 @@ import Testing
 
   /// The kubelet asks an address: another Pod's sidecar must not answer for this one.
   @Test func anotherPermitsPathsAreNotFound() async throws {
-    let keeping = try await PermitKeeping.claimed()
-    let id = keeping.configuration.token.publicID
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
+    let fixture = try await PermitSidecarFixture.claimed()
+    let id = fixture.configuration.token.publicID
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
       let other = Token.uuid().publicID
       for path in [
         "/startupz/\(other)", "/held/\(other)", "/startupz", "/held", "/startupz/", "/held/",
-        "/startupz/\(id)/", "/", "/startupz/\(keeping.configuration.token.text)",
+        "/startupz/\(id)/", "/", "/startupz/\(fixture.configuration.token.text)",
       ] {
-        #expect(await ask(keeping, path).status == 404, "\(path)")
+        #expect(await fetch(fixture, path).status == 404, "\(path)")
       }
       await group.triggerGracefulShutdown()
     }
@@ -107,51 +111,51 @@ import Testing
 
   /// The paths are in the Pod's manifest: they stay, whatever permit was taken anew.
   @Test func thePathsStayWhenThePermitChanges() async throws {
-    let keeping = try await PermitKeeping.claimed()
-    let id = keeping.configuration.token.publicID
-    _ = try await keeping.run { group async throws in
-      try await keeping.lapse(isTaken: false)
-      await keeping.time.step()
-      #expect(try await keeping.own().first?.token != keeping.configuration.token)
-      #expect(await ask(keeping, "/startupz/\(id)").status == 200)
-      #expect(await ask(keeping, "/held/\(id)").status == 200)
+    let fixture = try await PermitSidecarFixture.claimed()
+    let id = fixture.configuration.token.publicID
+    _ = try await fixture.run { group async throws in
+      try await fixture.expirePermit(isTaken: false)
+      await fixture.time.step()
+      #expect(try await fixture.own().first?.token != fixture.configuration.token)
+      #expect(await fetch(fixture, "/startupz/\(id)").status == 200)
+      #expect(await fetch(fixture, "/held/\(id)").status == 200)
       await group.triggerGracefulShutdown()
     }
   }
 
   @Test(arguments: [(Fence.liveness, true), (.restartAll, false)])
   func aPermitThatIsLostIsNotHeld(fence: Fence, usesNativeSidecar: Bool) async throws {
-    let keeping = try await PermitKeeping.claimed(
+    let fixture = try await PermitSidecarFixture.claimed(
       length: 1, fence: fence, usesNativeSidecar: usesNativeSidecar)
-    let id = keeping.configuration.token.publicID
+    let id = fixture.configuration.token.publicID
     await withTaskGroup(of: Void.self) { group in
-      group.addTask { try? await keeping.sidecar.run() }
-      await #expect(throws: Never.self) { try await keeping.lapse(length: 1, isTaken: true) }
-      await keeping.time.step()
-      #expect(await ask(keeping, "/held/\(id)") == (503, "the permit is not held\n"))
-      #expect(await ask(keeping, "/startupz/\(id)").status == 503)
+      group.addTask { try? await fixture.sidecar.run() }
+      await #expect(throws: Never.self) { try await fixture.expirePermit(length: 1, isTaken: true) }
+      await fixture.time.step()
+      #expect(await fetch(fixture, "/held/\(id)") == (503, "the permit is not held\n"))
+      #expect(await fetch(fixture, "/startupz/\(id)").status == 503)
       group.cancelAll()
     }
-    #expect(try await lock(keeping) == Self.emptyMessage)
+    #expect(try await lock(fixture) == Self.nothing)
   }
 
-  @Test func noTokenIsInAnAnswer() async throws {
-    let keeping = try await PermitKeeping.claimed()
-    let (id, token) = (keeping.configuration.token.publicID, keeping.configuration.token.text)
-    _ = try await keeping.run { group async throws in
-      await keeping.time.settle()
+  @Test func responsesContainNoToken() async throws {
+    let fixture = try await PermitSidecarFixture.claimed()
+    let (id, token) = (fixture.configuration.token.publicID, fixture.configuration.token.text)
+    _ = try await fixture.run { group async throws in
+      await fixture.time.settle()
       for path in ["/lock", "/metrics", "/startupz/\(id)", "/held/\(id)"] {
-        let answer = await ask(keeping, path)
-        #expect(answer.status == 200 && !answer.body.contains(token))
+        let response = await fetch(fixture, path)
+        #expect(response.status == 200 && !response.body.contains(token))
       }
       await group.triggerGracefulShutdown()
     }
   }
 
-  @Test func theMetricsTellTheWholeLife() async throws {
-    let keeping = try await PermitKeeping.claimed()
+  @Test func metricsCoverTheWholeLifecycle() async throws {
+    let fixture = try await PermitSidecarFixture.claimed()
     func expect(_ values: [String: Int]) async {
-      let body = await ask(keeping, "/metrics").body
+      let body = await fetch(fixture, "/metrics").body
       for (name, value) in values {
         #expect(body.contains("\npermit_\(name) \(value)\n"), "\(name)")
       }
@@ -160,11 +164,11 @@ import Testing
       "held": 0, "acquired_total": 0, "heartbeats_total": 0, "heartbeat_failures_total": 0,
       "lost_total": 0, "released_total": 0, "sidecar_crashes_total": 0,
     ]
-    _ = try await keeping.run { group async throws in
-      await keeping.time.step(3)
+    _ = try await fixture.run { group async throws in
+      await fixture.time.step(3)
       await expect(["held": 1, "acquired_total": 1, "heartbeats_total": 3])
-      try await keeping.lapse(isTaken: false)
-      await keeping.time.step()
+      try await fixture.expirePermit(isTaken: false)
+      await fixture.time.step()
       await expect(
         nothing.merging([
           "held": 1, "acquired_total": 2, "heartbeats_total": 3, "heartbeat_failures_total": 1,

@@ -7,7 +7,7 @@ import Testing
 @testable import PodHook
 
 /// The webhook of the semaphore without HTTP, on stores in memory and a clock that stands still.
-struct PermitAdmitting {
+struct PermitAdmissionFixture {
   let time: ManualTime
   let queue: ScriptedQueue
   let locks: ScriptedStore
@@ -35,7 +35,7 @@ struct PermitAdmitting {
       locks: self.locks, claimTime: claimTime, heartbeatInterval: heartbeatInterval,
       gauges: gauges)
     hook = PodAdmission(
-      identity: identity, template: template, claims: claims, wallClock: { Admitting.today })
+      identity: identity, template: template, claims: claims, wallClock: { AdmissionFixture.today })
   }
 
   func review(_ review: JSONValue) async throws -> PodAdmission.Verdict {
@@ -56,7 +56,7 @@ struct PermitAdmitting {
   }
 
   /// Nothing of the lock around the queue is left.
-  func expectNoLock(_ key: NamespacedKey = Admitting.key) async throws {
+  func expectNoLock(_ key: NamespacedKey = AdmissionFixture.key) async throws {
     #expect(try await locks.owner(key) == nil)
   }
 }

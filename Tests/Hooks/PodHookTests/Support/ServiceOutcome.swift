@@ -5,7 +5,7 @@ import ServiceLifecycle
 @testable import PodHook
 
 /// How a sidecar ended.
-enum Ending: Equatable {
+enum ServiceOutcome: Equatable {
   case returned
   case exited(Int32)
   case failed(String)
@@ -13,7 +13,7 @@ enum Ending: Equatable {
   /// Runs a service until it ends by itself or `body` has triggered the shutdown.
   static func of(
     _ service: any Service, during body: (ServiceGroup) async throws -> Void
-  ) async throws -> Ending {
+  ) async throws -> ServiceOutcome {
     let group = ServiceGroup(
       configuration: .init(
         services: [
@@ -28,7 +28,7 @@ enum Ending: Equatable {
     return await ending
   }
 
-  private static func run(_ group: ServiceGroup) async -> Ending {
+  private static func run(_ group: ServiceGroup) async -> ServiceOutcome {
     do {
       try await group.run()
       return .returned

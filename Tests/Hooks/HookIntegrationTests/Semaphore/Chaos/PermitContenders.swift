@@ -5,7 +5,7 @@ import LocalServers
 import TestSupport
 
 /// Controllers that each want one Pod to run, all of one semaphore, and the Pods that they made.
-final class Crowd: Sendable {
+final class PermitContenders: Sendable {
   private struct State {
     var pods: [RunningPod] = []
     /// Refusals for want of a permit.
@@ -35,7 +35,7 @@ final class Crowd: Sendable {
 
   var pods: [RunningPod] { state.current.pods }
   /// Those that are not gone.
-  var living: [RunningPod] { pods.filter { $0.events.last?.event != .stopped } }
+  var livePods: [RunningPod] { pods.filter { $0.events.last?.event != .stopped } }
   var running: [RunningPod] { pods.filter(\.isAppRunning) }
   var refusals: Int { state.current.refusals }
   var faults: [String] { state.current.faults }

@@ -21,7 +21,7 @@ from s3_server import MinIO, SeaweedFS  # noqa: E402
 # The Pod's. The kubelet asks this one: what listens on a loopback address only is out of its reach.
 ADDRESS = "10.1.2.3"
 # What people bring, as cluster/manifests/README.md and the components' pages tell them.
-BROUGHT = {
+USER_SECRETS = {
     "http-kvs-s3": {"access-key-id": "http-kvs", "secret-access-key": "secret-of-the-store"},
     "cortex-api": {
         "openai-api-key": "sk-of-the-server",
@@ -35,7 +35,7 @@ BROUGHT = {
 }
 
 
-class Surroundings:
+class PodDependencies:
     """Of the objects of one rendering, in a network that this process has for itself from now on."""
 
     def __init__(self, objects, stack):
@@ -82,7 +82,7 @@ class Surroundings:
 
     def s3(self, spec, port):
         kind = SeaweedFS if "seaweedfs" in spec["containers"][0]["image"] else MinIO
-        server = kind(port, *BROUGHT["http-kvs-s3"].values())
+        server = kind(port, *USER_SECRETS["http-kvs-s3"].values())
         self.stack.callback(server.stop)
         # In the cluster, a Job creates the bucket.
         server.new_bucket("http-kvs")
@@ -107,9 +107,9 @@ class Surroundings:
             if item["kind"] == "Certificate" and spec["secretName"] == name:
                 return certificate(*spec["dnsNames"])
             if item["kind"] == "ExternalSecret" and spec["target"]["name"] == name and "data" in spec:
-                return {entry["secretKey"]: BROUGHT[entry["remoteRef"]["key"]][entry["remoteRef"]["property"]]
+                return {entry["secretKey"]: USER_SECRETS[entry["remoteRef"]["key"]][entry["remoteRef"]["property"]]
                         for entry in spec["data"]}
-        return BROUGHT.get(name)
+        return USER_SECRETS.get(name)
 
 
 @functools.cache

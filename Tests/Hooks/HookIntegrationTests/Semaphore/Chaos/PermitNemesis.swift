@@ -3,23 +3,23 @@ import LocalServers
 import TestSupport
 
 /// What may happen to a cluster, drawn from a seed.
-struct Mischief: Sendable {
-  let crowd: Crowd
+struct PermitNemesis: Sendable {
+  let contenders: PermitContenders
   let staleAfter: Duration
   private var random: SeededRandom
 
-  init(to crowd: Crowd, staleAfter: Duration, seed: UInt64) {
-    self.crowd = crowd
+  init(to contenders: PermitContenders, staleAfter: Duration, seed: UInt64) {
+    self.contenders = contenders
     self.staleAfter = staleAfter
     random = SeededRandom(seed: seed)
   }
 
   /// Does `count` things, some of which last, one soon after the other.
   /// - Returns: when all are over: nothing is frozen or away any more.
-  mutating func wreak(_ count: Int) async throws {
+  mutating func inject(_ count: Int) async throws {
     try await withThrowingDiscardingTaskGroup { group in
       // Whatever is drawn, one Pod is replaced.
-      let pod = try await eventually("a Pod runs") { [crowd] in crowd.running.first }
+      let pod = try await eventually("a Pod runs") { [contenders] in contenders.running.first }
       group.addTask { try await pod.delete(gracePeriod: .seconds(5)) }
       for _ in 0..<count {
         try await Task.sleep(for: .milliseconds(Int.random(in: 50...350, using: &random)))
@@ -30,7 +30,8 @@ struct Mischief: Sendable {
 
   private mutating func act(in group: inout ThrowingDiscardingTaskGroup<any Error>) async throws {
     // Mostly one of those that hold a permit.
-    let victims = Int.random(in: 0..<4, using: &random) == 0 ? crowd.living : crowd.running
+    let victims =
+      Int.random(in: 0..<4, using: &random) == 0 ? contenders.livePods : contenders.running
     let pod = victims.randomElement(using: &random)
     switch (Int.random(in: 0..<22, using: &random), pod) {
     case (0..<4, let pod?): group.addTask { try await pod.delete(gracePeriod: .seconds(5)) }
@@ -41,9 +42,9 @@ struct Mischief: Sendable {
     case (12..<18, let pod?):
       freeze(pod, for: staleAfter * Double.random(in: 1.2...1.8, using: &random), in: &group)
     case (18..<20, _):
-      try await crowd.cluster.queue.restart()
+      try await contenders.cluster.queue.restart()
     default:
-      let webhook = crowd.cluster.hooks.randomElement(using: &random)
+      let webhook = contenders.cluster.hooks.randomElement(using: &random)
       try await webhook?.restart()
     }
   }

@@ -6,7 +6,7 @@ import Testing
 @testable import PodHook
 
 /// A webhook without HTTP, on a store in memory and a clock that stands still.
-struct Admitting {
+struct AdmissionFixture {
   let time = ManualTime()
   let store: ScriptedStore
   let hook: PodAdmission
@@ -19,14 +19,14 @@ struct Admitting {
 
   init(
     _ template: SidecarTemplate = Self.template, variant: String? = nil,
-    sharing other: Admitting? = nil, releaseDelay: Duration = .zero
+    sharing other: AdmissionFixture? = nil, releaseDelay: Duration = .zero
   ) {
     self.init(
       template, .exactlyOne(variant: variant), sharing: other, releaseDelay: releaseDelay)
   }
 
   init(
-    _ template: SidecarTemplate, _ identity: HookIdentity, sharing other: Admitting? = nil,
+    _ template: SidecarTemplate, _ identity: HookIdentity, sharing other: AdmissionFixture? = nil,
     releaseDelay: Duration = .zero
   ) {
     self.identity = identity

@@ -12,14 +12,14 @@ from api import poll
 from cluster import Cluster, Refused
 from installation import Installation
 from kubelet import RunningPod
-from manifests import LOCK, SEMAPHORE, guards, pod
+from manifests import LOCK, SEMAPHORE, hook_annotations, pod
 from testbed import eventually, free_port
 
 # Set by run.py only: a KUBECONFIG that happens to be there is nobody's wish to test in that cluster.
 KUBECONFIG = os.environ.get("END_TO_END_KUBECONFIG")
 
 
-class Stage:
+class ClusterFixture:
     def __init__(self):
         self.hooks = {name: Installation(name, free_port()) for name in (LOCK, SEMAPHORE)}
         self.cluster = Cluster(KUBECONFIG)
@@ -43,7 +43,7 @@ class Stage:
 
     def wait_for(self, hook):
         """Waits until the API server calls the webhook successfully. A dry run claims nothing."""
-        content = pod("first", guards(hook.name, "first", length="1"))
+        content = pod("first", hook_annotations(hook.name, "first", length="1"))
         eventually(lambda: time.sleep(0.05) or hook.sidecar in str(
             self.cluster.create(content, self.cluster.namespaces[0], dry_run=True)),
             f"the API server calls {hook.name}", ignoring=Refused)
@@ -61,7 +61,7 @@ class Stage:
 @functools.cache
 def shared():
     try:
-        return Stage()
+        return ClusterFixture()
     except AssertionError as error:
         # Ends the run; otherwise every test class would start another cluster.
         raise SystemExit(str(error)) from error
@@ -75,9 +75,9 @@ class Case(unittest.TestCase):
 
     @classmethod
     def setUpClass(cls):
-        cls.stage = shared()
-        cls.cluster, cls.api = cls.stage.cluster, cls.stage.cluster.api
-        cls.home, cls.elsewhere = cls.cluster.namespaces
+        cls.fixture = shared()
+        cls.cluster, cls.api = cls.fixture.cluster, cls.fixture.cluster.api
+        cls.namespace_a, cls.namespace_b = cls.cluster.namespaces
         if cls.needs_controllers and not cls.cluster.has_controllers:
             raise unittest.SkipTest("this cluster has no controllers that make Pods")
 
@@ -86,7 +86,7 @@ class Case(unittest.TestCase):
 
     def create(self, content, namespace=None, dry_run=False):
         """Creates an object for the duration of the test, and returns it as stored."""
-        namespace, plural = namespace or self.home, f"{content['kind'].lower()}s"
+        namespace, plural = namespace or self.namespace_a, f"{content['kind'].lower()}s"
         found = self.cluster.create(content, namespace, dry_run)
         if not dry_run:
             self.addCleanup(self.api.delete, plural, namespace, found["metadata"]["name"], force=plural == "pods")
@@ -107,7 +107,7 @@ class Case(unittest.TestCase):
     def pods(self, selector, count=1, namespace=None):
         """Waits for as many Pods with these labels, none of them on its way out; oldest first."""
         def found():
-            items = self.api.items("pods", namespace or self.home, labelSelector=selector)
+            items = self.api.items("pods", namespace or self.namespace_a, labelSelector=selector)
             if len(items) != count or any("deletionTimestamp" in item["metadata"] for item in items):
                 return None
             return sorted(items, key=lambda item: item["metadata"]["creationTimestamp"])
@@ -117,7 +117,7 @@ class Case(unittest.TestCase):
     def event(self, about, text):
         """Waits for an event of an object whose name begins so, with the text in it, and returns what it says."""
         def found():
-            return next((item["message"] for item in self.api.items("events", self.home)
+            return next((item["message"] for item in self.api.items("events", self.namespace_a)
                          if item["involvedObject"]["name"].startswith(about) and text in item["message"]), None)
 
         return poll(found, f"an event of {about} says: {text}")

@@ -6,7 +6,7 @@ import Testing
 @testable import PodHook
 
 /// What the program does not know must survive, so the patch must not go near it.
-@Suite struct UntouchedTextTests {
+@Suite struct MinimalPatchTests {
   private static let annotations = """
     "\(Pods.domain)/exactly-one-pod":"true","\(Pods.domain)/key":"k",\
     "\(Pods.domain)/expiration":"60"
@@ -22,9 +22,10 @@ import Testing
     return try AdmissionRequest(parsing: Array(text.utf8))
   }
 
-  private func review(_ request: AdmissionRequest) async -> (PodAdmission.Verdict, Admitting) {
-    let admitting = Admitting()
-    return (await admitting.hook.review(request, deadline: .seconds(2000)), admitting)
+  private func review(_ request: AdmissionRequest) async -> (PodAdmission.Verdict, AdmissionFixture)
+  {
+    let webhookFixture = AdmissionFixture()
+    return (await webhookFixture.hook.review(request, deadline: .seconds(2000)), webhookFixture)
   }
 
   /// Every path that the patch names, so that nothing else can have changed.
@@ -57,9 +58,9 @@ import Testing
   @Test func hugeNumbersAndUnknownFieldsAreInThePatchedPodAsSent() async throws {
     let request = try review(
       spec: #""containers":[{"name":"app"}],"n":[1.0,1e400,100000000000000000001,-0],"x":{"y":[]}"#)
-    let (verdict, admitting) = await review(request)
+    let (verdict, webhookFixture) = await review(request)
     let before = try JSONValue(try #require(request.object))
-    let admitted = try Admitted(verdict, before, admitting.identity)
+    let admitted = try Admitted(verdict, before, webhookFixture.identity)
     #expect(admitted.pod["spec"]?["n"] == before["spec"]?["n"])
     #expect(
       admitted.pod["spec"]?["n"]?.array
@@ -79,14 +80,14 @@ import Testing
       "", #""containers":[{"name":"app","resources":{"limits":{},"limits":{}}}]"#, "limits"
     ),
   ])
-  func aFieldThatIsReadMustBeThereOnce(
+  func duplicateFieldsAreRejected(
     metadata: String, spec: String, field: String
   ) async throws {
-    let (verdict, admitting) = await review(try review(metadata: metadata, spec: spec))
+    let (verdict, webhookFixture) = await review(try review(metadata: metadata, spec: spec))
     #expect(verdict.outcome == .ambiguous)
     #expect(verdict.response.refusal?.code == 403)
     #expect(verdict.response.refusal?.message.contains(field) == true)
-    #expect(try await admitting.store.owner(Admitting.key) == nil)
+    #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
   }
 
   /// The kubelet replaces `$(NAME)` by a variable and `$$` by `$`.
@@ -98,7 +99,7 @@ import Testing
     ("$\u{0301}(POD_NAME)", "$$\u{0301}(POD_NAME)"),
   ])
   func dollarsReachTheSidecarAsWritten(key: String, argument: String) async throws {
-    let admitted = try await Admitting().admit(Pods.pod(key: key))
+    let admitted = try await AdmissionFixture().admit(Pods.pod(key: key))
     let sent = try #require(admitted.sidecar["args"]?[1]?.string)
     #expect(Array(sent.unicodeScalars) == Array(("demo/" + argument).unicodeScalars))
     #expect(Array(Kubelet.expand(sent).unicodeScalars) == Array(("demo/" + key).unicodeScalars))

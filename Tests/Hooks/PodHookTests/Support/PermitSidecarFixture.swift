@@ -8,9 +8,9 @@ import Testing
 @testable import PodHook
 
 /// The sidecar of a permit, on stores in memory and a clock that is moved by hand.
-struct PermitKeeping: CustomTestStringConvertible {
-  static let key = Keeping.key
-  static let uid = Keeping.uid
+struct PermitSidecarFixture: CustomTestStringConvertible {
+  static let key = LockSidecarFixture.key
+  static let uid = LockSidecarFixture.uid
 
   let time: ManualTime
   let queue: ScriptedQueue
@@ -29,7 +29,8 @@ struct PermitKeeping: CustomTestStringConvertible {
   init(
     token: Token? = nil, length: Int = 2, fence: Fence = .restartAll,
     usesNativeSidecar: Bool = true,
-    grace: Duration = .seconds(10), uid: String = Self.uid, beside other: PermitKeeping? = nil,
+    grace: Duration = .seconds(10), uid: String = Self.uid,
+    beside other: PermitSidecarFixture? = nil,
     time: ManualTime = ManualTime(), queue: ScriptedQueue? = nil
   ) {
     self.time = other?.time ?? time
@@ -39,7 +40,7 @@ struct PermitKeeping: CustomTestStringConvertible {
       key: Self.key, token: token ?? Token("never-taken"), fence: fence,
       usesNativeSidecar: usesNativeSidecar,
       gracePeriod: grace,
-      holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: Keeping.today))
+      holder: Holder(pod: "app-0", podUID: uid, node: "node-1", since: LockSidecarFixture.today))
     let capture = logs
     marker = other.flatMap { $0.configuration.podUID == uid ? $0.marker : nil } ?? MemoryMarker()
     var effects = SidecarEffects()
@@ -54,7 +55,7 @@ struct PermitKeeping: CustomTestStringConvertible {
         settings: PermitSettings(
           length: length, lockTime: .seconds(10), heartbeatInterval: .seconds(30)),
         semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: clock),
-        time: clock, wallClock: { Keeping.today }, effects: settled,
+        time: clock, wallClock: { LockSidecarFixture.today }, effects: settled,
         logger: Logger(label: "test") { _ in capture.handler })
     }
   }
@@ -63,23 +64,23 @@ struct PermitKeeping: CustomTestStringConvertible {
   static func claimed(
     length: Int = 2, fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
     grace: Duration = .seconds(10)
-  ) async throws -> PermitKeeping {
+  ) async throws -> PermitSidecarFixture {
     let time = ManualTime()
     let queue = ScriptedQueue(time: time)
-    let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: Keeping.today - 5)
+    let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: LockSidecarFixture.today - 5)
     try await queue.settleNow(length: length)
     let permit = try await queue.memory.pop(
       key, length: length, ahead: nil, as: holder, lifetime: .seconds(120), deadline: .zero)
     let token: Token = try #require(permit)
-    return PermitKeeping(
+    return PermitSidecarFixture(
       token: token, length: length, fence: fence, usesNativeSidecar: usesNativeSidecar,
       grace: grace, time: time,
       queue: queue)
   }
 
   /// Runs the sidecar until it ends by itself or `body` has triggered the shutdown.
-  func run(_ body: (ServiceGroup) async throws -> Void) async throws -> Ending {
-    try await Ending.of(sidecar, during: body)
+  func run(_ body: (ServiceGroup) async throws -> Void) async throws -> ServiceOutcome {
+    try await ServiceOutcome.of(sidecar, during: body)
   }
 
   /// Runs the sidecar until it sleeps, then kills it: nothing is given back.
@@ -121,7 +122,7 @@ struct PermitKeeping: CustomTestStringConvertible {
   /// The store cannot be reached for so long that others reclaim the permit, and take all that are
   /// free. Then it is back.
   @discardableResult
-  func lapse(length: Int = 2, isTaken: Bool) async throws -> [Token] {
+  func expirePermit(length: Int = 2, isTaken: Bool) async throws -> [Token] {
     await time.settle()
     queue.fail(.heartbeat)
     time.advance(by: queue.staleAfter + .seconds(1))

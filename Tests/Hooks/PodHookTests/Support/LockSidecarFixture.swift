@@ -6,7 +6,7 @@ import Testing
 @testable import PodHook
 
 /// A sidecar on a store in memory and a clock that is moved by hand.
-struct Keeping {
+struct LockSidecarFixture {
   static let key = NamespacedKey(namespace: "demo", key: "k")
   static let today = 1_795_251_600
   static let uid = "uid-0"
@@ -27,7 +27,8 @@ struct Keeping {
     token: Token? = nil, expiration: Duration = .seconds(60),
     margin: Duration = .seconds(5), fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
     grace: Duration = .seconds(10), releaseDelay: Duration = .zero, uid: String = Self.uid,
-    beside other: Keeping? = nil, time: ManualTime = ManualTime(), store: ScriptedStore? = nil
+    beside other: LockSidecarFixture? = nil, time: ManualTime = ManualTime(),
+    store: ScriptedStore? = nil
   ) {
     self.time = other?.time ?? time
     self.store = other?.store ?? store ?? ScriptedStore(time: self.time)
@@ -55,22 +56,22 @@ struct Keeping {
     expiration: Duration = .seconds(60), margin: Duration = .seconds(5),
     fence: Fence = .restartAll, usesNativeSidecar: Bool = true, grace: Duration = .seconds(10),
     releaseDelay: Duration = .zero
-  ) async throws -> Keeping {
+  ) async throws -> LockSidecarFixture {
     let time = ManualTime()
     let store = ScriptedStore(time: time)
     let holder = Holder(pod: "app-0", owner: "ReplicaSet/app", since: today - 5)
     let result = try await store.memory.acquire(
       key, as: holder, ttl: .seconds(120), deadline: .zero)
-    guard case .granted(let lease) = result else { throw Admitting.Occupied() }
-    return Keeping(
+    guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
+    return LockSidecarFixture(
       token: lease.token, expiration: expiration, margin: margin, fence: fence,
       usesNativeSidecar: usesNativeSidecar,
       grace: grace, releaseDelay: releaseDelay, time: time, store: store)
   }
 
   /// Runs the sidecar until it ends by itself or `body` has triggered the shutdown.
-  func run(_ body: (ServiceGroup) async throws -> Void) async throws -> Ending {
-    try await Ending.of(sidecar, during: body)
+  func run(_ body: (ServiceGroup) async throws -> Void) async throws -> ServiceOutcome {
+    try await ServiceOutcome.of(sidecar, during: body)
   }
 
   // MARK: - What is to be seen
@@ -88,7 +89,7 @@ struct Keeping {
     }
     let holder = Holder(pod: "other-1", podUID: "other-uid", since: Self.today)
     let result = try await store.memory.acquire(Self.key, as: holder, ttl: ttl, deadline: .zero)
-    guard case .granted(let lease) = result else { throw Admitting.Occupied() }
+    guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
     return lease.token
   }
 }

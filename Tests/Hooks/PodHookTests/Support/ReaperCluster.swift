@@ -9,17 +9,17 @@ import ServiceKit
 @testable import PodHook
 
 /// A real API server and a lock store; the test plays users and kubelets.
-struct PlayedCluster {
+struct ReaperCluster {
   let client: KubernetesClient
   let locks = MemoryLockStore()
   private let time = SystemTime()
   private static let home = "/api/v1/namespaces/default/pods"
 
   /// Runs `body` with a new control plane.
-  static func with(_ body: (PlayedCluster) async throws -> Void) async throws {
+  static func with(_ body: (ReaperCluster) async throws -> Void) async throws {
     try await withLocalProcesses { processes in
       let server = try await processes.startKubernetesServer()
-      let cluster = PlayedCluster(
+      let cluster = ReaperCluster(
         client: KubernetesClient(
           try KubernetesAccess(
             kubeconfig: server.kubeconfig, readFile: ClusterConfiguration.readFile),

@@ -1,0 +1,136 @@
+import Coordination
+import JSON
+import Kubernetes
+import Testing
+
+@testable import PodHook
+
+/// Stores that cannot decide are no reason to let a Pod in, and none to lose a permit.
+@Suite(.timeLimit(.minutes(2))) struct PermitStoreFailureTests {
+  private func expectFailure(_ verdict: PodAdmission.Verdict) throws {
+    #expect(verdict.outcome == .storeUnavailable && !verdict.outcome.isAllowed)
+    let refusal = try #require(verdict.response.refusal)
+    #expect(refusal.code == 500)
+    #expect(refusal.message.contains("redis-1:6379: connection refused"))
+    #expect(verdict.response.patch == nil && verdict.claim == nil)
+    #expect(verdict.key == AdmissionFixture.key && verdict.pod == "app-0")
+  }
+
+  private func expectNothingIsTaken(_ webhookFixture: PermitAdmissionFixture) async throws {
+    #expect(try await webhookFixture.queue.numbers().inFlight == 0)
+    try await webhookFixture.expectNoLock()
+  }
+
+  @Test(arguments: [ScriptedQueue.Operation.settle, .pop], ["deny", "wait"])
+  func unavailablePermitStoreRefuses(operation: ScriptedQueue.Operation, policy: String)
+    async throws
+  {
+    let webhookFixture = PermitAdmissionFixture()
+    webhookFixture.queue.fail(operation)
+    let pod = Pods.permitPod(annotations: ["policy": .string(policy)])
+    try expectFailure(try await webhookFixture.create(pod))
+    try await expectNothingIsTaken(webhookFixture)
+    webhookFixture.queue.recover()
+    #expect(try await webhookFixture.create(pod).outcome == .granted)
+  }
+
+  @Test func unavailableLockStoreRefuses() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    webhookFixture.locks.fail(.acquire)
+    try expectFailure(try await webhookFixture.create(Pods.permitPod()))
+    #expect(webhookFixture.queue.calls == [])
+    try await expectNothingIsTaken(webhookFixture)
+  }
+
+  /// The lock is let go of in the background, and the Pod is let in.
+  @Test func failedLockReleaseDoesNotLoseThePermit() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    webhookFixture.locks.fail(.release)
+    #expect(try await webhookFixture.create(Pods.permitPod()).outcome == .granted)
+    #expect(webhookFixture.locks.calls == [.acquire, .release, .giveBack])
+    try await webhookFixture.expectNoLock()
+  }
+
+  @Test func permitIsReleasedAfterALostResponse() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    webhookFixture.queue.loseResponses(to: .pop)
+    try expectFailure(try await webhookFixture.create(Pods.permitPod(length: "1")))
+    try await expectNothingIsTaken(webhookFixture)
+    webhookFixture.queue.recover()
+    #expect(try await webhookFixture.create(Pods.permitPod(length: "1")).outcome == .granted)
+  }
+
+  @Test func reinvocationAlsoFails() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    let admitted = try await webhookFixture.admit(Pods.permitPod())
+    webhookFixture.queue.fail(.permit)
+    try expectFailure(try await webhookFixture.create(admitted.pod))
+  }
+
+  @Test(arguments: ["exactly-one-0", ""])
+  func aLockOfTheOtherHookIsAMisconfiguration(name: String) async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    let holder = Holder(pod: name, podUID: "uid-9", since: 1)
+    _ = try await webhookFixture.locks.memory.acquire(
+      AdmissionFixture.key, as: holder, ttl: .seconds(60), deadline: .zero)
+    let verdict = try await webhookFixture.create(Pods.permitPod())
+    #expect(verdict.outcome == .misconfigured)
+    #expect(verdict.response.refusal?.code == 500)
+    let message = verdict.response.refusal?.message ?? ""
+    #expect(message.contains("lock of exactly-one-pod-hook under this name"))
+    #expect(message.contains("--key-prefix"))
+    #expect(message.contains(name.isEmpty ? "a Pod holds" : "Pod exactly-one-0 holds"))
+    #expect(try await webhookFixture.queue.numbers().inFlight == 0)
+    #expect(try await webhookFixture.locks.owner(AdmissionFixture.key)?.record.holder == holder)
+  }
+
+  /// Another replica is at work: it is waited for, and the Pod is let in on the first try.
+  @Test func aLockOfAnotherReplicaIsWaitedFor() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    let replica = Holder(pod: "", owner: "at-least", since: 1)
+    let result = try await webhookFixture.locks.memory.acquire(
+      AdmissionFixture.key, as: replica, ttl: .seconds(60), deadline: .zero)
+    guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
+    async let verdict = webhookFixture.create(Pods.permitPod())
+    await webhookFixture.time.settle()
+    webhookFixture.locks.memory.giveBack(AdmissionFixture.key, token: lease.token, podUID: nil)
+    if let alarm = webhookFixture.time.nextAlarm { webhookFixture.time.advance(to: alarm) }
+    #expect(try await verdict.outcome == .granted)
+    try await webhookFixture.expectNoLock()
+  }
+
+  @Test func unreleasedLockIsNamedAtTheDeadline() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    let replica = Holder(pod: "", owner: "at-least", since: 1)
+    _ = try await webhookFixture.locks.memory.acquire(
+      AdmissionFixture.key, as: replica, ttl: .seconds(60), deadline: .zero)
+    async let verdict = webhookFixture.create(Pods.permitPod())
+    await webhookFixture.time.settle()
+    webhookFixture.time.advance(by: .seconds(9))
+    let refusal = try await verdict.response.refusal
+    #expect(refusal?.code == 500)
+    #expect(
+      refusal?.message.contains("at-least holds the lock around the semaphore; try again") == true)
+    #expect(refusal?.message.contains("expires in 51 s") == true)
+  }
+
+  /// A Pod that turns out to be unreadable after the permit was taken must not keep it.
+  @Test func unreadablePodLeaksNoClaim() async throws {
+    let webhookFixture = PermitAdmissionFixture()
+    let domain = Pods.permitDomain
+    let text = """
+      {"kind":"AdmissionReview","apiVersion":"admission.k8s.io/v1","request":{"uid":"u",
+      "kind":{"group":"","version":"v1","kind":"Pod"},"namespace":"demo","operation":"CREATE",
+      "object":{"metadata":{"name":"p","annotations":{"\(domain)/at-least-semaphore-pod":"true",
+      "\(domain)/key":"k","\(domain)/length":"1","\(domain)/expiration":"60"}},
+      "spec":{"volumes":[],"terminationGracePeriodSeconds":1,"terminationGracePeriodSeconds":2,
+      "containers":[{"name":"app"}]}}}}
+      """
+    let verdict = await webhookFixture.hook.review(
+      try .init(parsing: Array(text.utf8)), deadline: .seconds(2000))
+    #expect(verdict.outcome == .ambiguous && verdict.response.refusal?.code == 403)
+    #expect(webhookFixture.queue.calls == [.settle, .pop, .giveBack])
+    let numbers = try await webhookFixture.queue.numbers()
+    #expect(numbers.inFlight == 0 && numbers.queue == 1)
+  }
+}
