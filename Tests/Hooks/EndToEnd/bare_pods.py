@@ -1,4 +1,4 @@
-"""Bare Pods: who is admitted, what is patched, who is refused and with which words."""
+"""Admission of bare Pods: patches, refusals and their messages."""
 
 from kubelet import Sidecar
 from manifests import LOCK, SEMAPHORE, hook_annotations, pod
@@ -82,7 +82,7 @@ class Pods(Case):
         running = self.run_pod(first)
         self.assertIn(f"by Pod {running.name}", self.refusal(pod(self.unique("second"), annotations)))
         self.api.delete("pods", self.namespace_a, running.name)
-        # It is on its way out, but its containers may still run.
+        # The Pod is terminating, but its containers may still be running.
         self.assertIn("lock already taken", self.refusal(pod(self.unique("second"), annotations)))
         running.end()
         second = self.create(pod(self.unique("second"), annotations))
@@ -106,7 +106,7 @@ class Pods(Case):
         self.assertEqual(names(self.create(pod(self.unique("third"), annotations))), ["at-least-semaphore-pod-sidecar"])
 
     def test_a_pod_may_carry_both(self):
-        """Each webhook is asked again after the other has changed the Pod, and takes nothing twice."""
+        """Each webhook is reinvoked after the other's patch, and must not claim twice."""
         key = self.unique("key")
         annotations = hook_annotations(LOCK, key) | hook_annotations(SEMAPHORE, key, length="1")
         found = self.create(pod(self.unique("both"), annotations))

@@ -33,7 +33,7 @@ class KubectlOutput(str):
 
 
 class Cluster:
-    """Everything that the tests make in it carries a random suffix, and goes at the end."""
+    """A cluster for the tests. Their objects get a random suffix and are deleted at the end."""
 
     def __init__(self, kubeconfig=None):
         """Starts a local control plane unless there is a kubeconfig."""
@@ -48,10 +48,10 @@ class Cluster:
         self.namespaces = [f"hippocampus-{name}-{self.suffix}" for name in ("one", "two")]
 
     def kubectl(self, *words, content=None, namespace=None):
-        """What it prints, with its warnings beside; throws Refused when it fails."""
-        place = ("--namespace", namespace) if namespace else ()
+        """Runs kubectl and returns its output and warnings. Raises Refused if it fails."""
+        namespace_flags = ("--namespace", namespace) if namespace else ()
         done = subprocess.run(
-            ["kubectl", "--cache-dir", self.cache.name, *place, *map(str, words)], capture_output=True, text=True,
+            ["kubectl", "--cache-dir", self.cache.name, *namespace_flags, *map(str, words)], capture_output=True, text=True,
             env={**os.environ, "KUBECONFIG": str(self.kubeconfig)}, timeout=TIMEOUT, check=False,
             input=json.dumps(content) if content is not None else None)
         if done.returncode != 0:
@@ -70,7 +70,7 @@ class Cluster:
         return found
 
     def report(self, pod, namespace, status):
-        """Says what a kubelet says of a Pod."""
+        """Updates a Pod's status, as a kubelet would."""
         self.api.patch("pods", namespace, pod, {"status": status}, "status")
 
     @functools.cached_property
@@ -86,7 +86,7 @@ class Cluster:
         return f"{title} at {server}, namespaces {' and '.join(self.namespaces)}"
 
     def refuse_installed(self, hooks):
-        """Other webhooks of the same hooks would have their say, too."""
+        """Exits if a hook is already installed, because its webhook would interfere."""
         _, found = self.api.request("GET", f"{ADMISSION}/mutatingwebhookconfigurations")
         for item in found["items"]:
             names = {webhook["name"] for webhook in item.get("webhooks") or []}
@@ -96,7 +96,7 @@ class Cluster:
                                      f" {item['metadata']['name']}: use a cluster without it")
 
     def prepare(self):
-        """Makes the namespaces, and finds out what else there is."""
+        """Creates the namespaces, and detects the version and whether controllers run."""
         for name in self.namespaces:
             self.kubectl("create", "-f", "-", content={"apiVersion": "v1", "kind": "Namespace", "metadata": {
                 "name": name, "labels": {RUN_LABEL: self.suffix}}})
@@ -114,7 +114,7 @@ class Cluster:
                 self.api.request("POST", self.api.path("serviceaccounts", name), {"metadata": {"name": "default"}})
 
     def service_account(self, name):
-        """Makes one in the first namespace, and returns a kubeconfig with its rights."""
+        """Creates a service account in the first namespace and returns a kubeconfig for it."""
         self.kubectl("create", "serviceaccount", name, namespace=self.namespaces[0])
         token = self.kubectl("create", "token", name, namespace=self.namespaces[0]).strip()
         found = json.loads(self.kubectl("config", "view", "--minify", "--flatten", "--output=json"))
@@ -127,16 +127,18 @@ class Cluster:
         return int("".join(filter(str.isdigit, self.version["minor"])))
 
     def clean(self):
-        """Removes everything of ours: first what would have a say about the rest."""
+        """Deletes the tests' objects, starting with the admission configuration."""
         for path in CLUSTER_RESOURCES:
             self.api.request("DELETE", f"{path}?labelSelector={quote(RUN_LABEL)}%3D{self.suffix}")
         for name in self.namespaces:
             self.api.request("DELETE", f"/api/v1/namespaces/{name}")
         poll(lambda: all([self._is_gone(name) for name in self.namespaces]),
-              f"the namespaces {' and '.join(self.namespaces)} are gone: look what holds them")
+              f"the namespaces {' and '.join(self.namespaces)} are gone: check their finalizers")
 
     def _is_gone(self, name):
-        """If not, does what it waits for: the part of kubelets, and of controllers where there are none."""
+        """Returns whether a namespace is deleted. If not, does the work of missing kubelets and
+        controllers.
+        """
         path = f"/api/v1/namespaces/{name}"
         status, found = self.api.request("GET", path)
         if status == 404:
@@ -155,7 +157,7 @@ class Cluster:
             self.control_plane.stop()
 
     def webhook_host(self):
-        """Under which name this machine is known to the API server: a guess from where that is."""
+        """Guesses the host name at which the API server reaches this machine."""
         if self.control_plane:
             return "127.0.0.1"
         if os.environ.get("WEBHOOK_HOST"):

@@ -1,4 +1,4 @@
-"""What all tests of a process share: a cluster with both hooks installed, set up once and removed at the end."""
+"""The shared test fixture: a cluster with both hooks installed, set up once and removed at exit."""
 
 import atexit
 import functools
@@ -15,7 +15,7 @@ from kubelet import RunningPod
 from manifests import LOCK, SEMAPHORE, hook_annotations, pod
 from testbed import eventually, free_port
 
-# Set by run.py only: a KUBECONFIG that happens to be there is nobody's wish to test in that cluster.
+# Set only by run.py, so that an unrelated KUBECONFIG never selects the cluster.
 KUBECONFIG = os.environ.get("END_TO_END_KUBECONFIG")
 
 
@@ -23,8 +23,8 @@ class ClusterFixture:
     def __init__(self):
         self.hooks = {name: Installation(name, free_port()) for name in (LOCK, SEMAPHORE)}
         self.cluster = Cluster(KUBECONFIG)
-        # Who is told to end, as by the deadline of a test, cleans up like after Ctrl-C. A shell that starts this in
-        # the background has SIGINT ignored.
+        # Clean up on SIGTERM, as on Ctrl-C. SIGINT is set too, because background processes ignore
+        # it.
         for number in (signal.SIGTERM, signal.SIGINT):
             signal.signal(number, signal.default_int_handler)
         atexit.register(self.stop)
@@ -70,7 +70,7 @@ def shared():
 class Case(unittest.TestCase):
     """Tests have names and keys of their own, so that they can share the rest."""
 
-    # Whether somebody has to make Pods from Deployments and the like.
+    # Whether the tests need workload controllers to create Pods.
     needs_controllers = False
 
     @classmethod
@@ -99,13 +99,14 @@ class Case(unittest.TestCase):
         return str(caught.exception)
 
     def run_pod(self, found):
-        """Plays the kubelet of a Pod, until its gates are open."""
+        """Runs a Pod's sidecars and waits for their startup probes."""
         running = RunningPod(self.cluster, found)
         self.addCleanup(running.stop)
         return running
 
     def pods(self, selector, count=1, namespace=None):
-        """Waits for as many Pods with these labels, none of them on its way out; oldest first."""
+        """Waits for `count` matching Pods, none of them terminating, and returns them oldest first.
+        """
         def found():
             items = self.api.items("pods", namespace or self.namespace_a, labelSelector=selector)
             if len(items) != count or any("deletionTimestamp" in item["metadata"] for item in items):
@@ -115,7 +116,9 @@ class Case(unittest.TestCase):
         return poll(found, f"{count} Pods with {selector}")
 
     def event(self, about, text):
-        """Waits for an event of an object whose name begins so, with the text in it, and returns what it says."""
+        """Waits for an Event that contains `text` on an object with the prefix `about`; returns its
+        message.
+        """
         def found():
             return next((item["message"] for item in self.api.items("events", self.namespace_a)
                          if item["involvedObject"]["name"].startswith(about) and text in item["message"]), None)

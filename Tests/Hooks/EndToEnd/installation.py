@@ -38,7 +38,7 @@ class Installation:
         self.sidecar = name.removesuffix("-hook") + "-sidecar"
         self.certificates = tempfile.TemporaryDirectory(prefix="end-to-end-")
         self.hook = None
-        # By the address of which it takes the place.
+        # Local servers, by the in-cluster address that each replaces.
         self.redis = {}
 
     def start(self, cluster, host):
@@ -75,21 +75,21 @@ class Installation:
                              content={"apiVersion": "v1", "kind": "List", "items": items})
 
     def remove(self, kind):
-        self.cluster.kubectl("delete", kind, self._title(self.name))
+        self.cluster.kubectl("delete", kind, self._unique_name(self.name))
 
-    def _title(self, name):
+    def _unique_name(self, name):
         return f"{name}-{self.cluster.suffix}"
 
     def _adapted(self, item):
         item = yaml.safe_load(yaml.safe_dump(item))
         metadata, spec = item["metadata"], item.get("spec") or {}
-        metadata["name"] = self._title(metadata["name"])
+        metadata["name"] = self._unique_name(metadata["name"])
         metadata["labels"][RUN_LABEL] = self.cluster.suffix
         metadata.pop("annotations", None)
         if "policyName" in spec:
-            spec["policyName"] = self._title(spec["policyName"])
+            spec["policyName"] = self._unique_name(spec["policyName"])
         if "roleRef" in item:
-            item["roleRef"]["name"] = self._title(item["roleRef"]["name"])
+            item["roleRef"]["name"] = self._unique_name(item["roleRef"]["name"])
         for subject in item.get("subjects") or []:
             subject["namespace"] = self.cluster.namespaces[0]
         for webhook in item.get("webhooks") or []:
@@ -104,9 +104,9 @@ class Installation:
             self._narrow(spec["matchConstraints"])
         return item
 
-    def _narrow(self, place):
-        """Only our own namespaces, on top of what the selector says."""
-        place["namespaceSelector"]["matchExpressions"].append(
+    def _narrow(self, match):
+        """Restricts the namespace selector to the tests' namespaces."""
+        match["namespaceSelector"]["matchExpressions"].append(
             {"key": "kubernetes.io/metadata.name", "operator": "In", "values": self.cluster.namespaces})
 
     def stop(self):

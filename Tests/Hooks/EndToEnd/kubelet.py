@@ -1,5 +1,6 @@
-"""As much of a kubelet as the hooks notice: it runs the sidecars of a Pod with the arguments and variables that the
-API server has stored, probes their gates, and says in the Pod's status what became of it."""
+"""A minimal kubelet: runs a stored Pod's sidecars, calls their startup probes and updates its
+status.
+"""
 
 import contextlib
 import re
@@ -41,7 +42,7 @@ class Sidecar(Process):
         self.shared.cleanup()
 
     def is_open(self):
-        """Whether the containers behind it may start."""
+        """Returns whether the startup probe succeeds."""
         with contextlib.suppress(urllib.error.HTTPError), urllib.request.urlopen(self.gate, timeout=TIMEOUT) as response:
             return response.status == 200
         return False
@@ -75,7 +76,7 @@ class RunningPod:
         self.remove()
 
     def die(self):
-        """All containers are killed, sidecars too, and the kubelet says so."""
+        """Kills all containers, including sidecars, and reports that in the Pod's status."""
         self.stop()
         end = {"restartCount": 0, "ready": False, "image": "", "imageID": "", "containerID": "containerd://1",
                "state": {"terminated": {"exitCode": 137}}}
@@ -84,7 +85,9 @@ class RunningPod:
             for kind in ("initContainer", "container")})
 
     def remove(self):
-        """The Pod goes at once, as when its kubelet has ended it, or when somebody forces it."""
+        """Deletes the Pod immediately, as the kubelet does after termination or a user with
+        --force.
+        """
         self.cluster.api.delete("pods", self.namespace, self.name, force=True)
 
     def _release(self):
@@ -93,6 +96,6 @@ class RunningPod:
             assert code == 0, f"{self.name}: its sidecar ended with {code}\n{sidecar.output}"
 
     def stop(self):
-        """Everything is killed, and nobody is told."""
+        """Kills the sidecars without updating the Pod's status."""
         for sidecar in self.sidecars:
             sidecar.stop()

@@ -12,9 +12,11 @@ def hook_annotations(hook, key, **more):
 
 
 def template(annotations, **spec):
-    """A Pod on a node that nobody runs: the tests play its kubelet.
+    """A Pod template on a nonexistent node; the tests act as its kubelet.
 
-    Kubernetes removes all Pods of a node that it has missed for 40 s, so each template has another."""
+    Kubernetes deletes the Pods of a node that is missing for 40 s, so each template uses a new
+    name.
+    """
     return {"metadata": {"annotations": annotations}, "spec": {
         "nodeName": f"played-by-tests-{secrets.token_hex(3)}", "terminationGracePeriodSeconds": 60,
         "containers": [{"name": "app", "image": "example.test/app:1"}], **spec}}

@@ -1,4 +1,4 @@
-"""Pods that controllers make: who is admitted, who waits, who comes next."""
+"""Admission of Pods that workload controllers create."""
 
 import time
 
@@ -107,5 +107,5 @@ class Workloads(Case):
         running = [self.run_pod(found) for found in pods]
         self.api.delete("pods", self.namespace_a, running[0].name)
         running[0].end()
-        # Whoever asks first: number 0 again, or number 2.
+        # The replacement is Pod 0 or Pod 2, whichever is created first.
         self.pods(f"app={name}", 2)

@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// What the commands say and with which code they end.
+/// The output and exit codes of the commands.
 @Suite(.serialized) struct CommandLineTests {
   private func run(
     _ arguments: [String], environment: [String: String] = [:]
@@ -126,7 +126,7 @@ import Testing
     }
   }
 
-  /// Exit code 1 and one sentence on a line of its own, beside JSON logs.
+  /// Expects exit code 1 and a one-line message in addition to the JSON logs.
   private func expectPlainFailure(_ result: FinishedCommand, mentions: [String]) {
     #expect(result.status == .exited(1))
     let plain = result.lines.filter { !$0.hasPrefix("{") }

@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Pods that come with a sidecar: copies and forgeries.
+/// Copied and forged Pods that already contain a sidecar.
 @Suite(.serialized, .cluster { $0.redisCount = 1 }) struct CopiedPodTests {
   private func copy(_ pod: JSONValue, name: String, policy: String? = nil) -> JSONValue {
     var copy = pod
@@ -25,7 +25,7 @@ import Testing
     let refusal = try await kubelet.refusal(of: copy(original.object, name: "copy"))
     #expect(refusal.code == 403)
     #expect(refusal.message.contains("lock already taken by Pod original"))
-    // Under its own name too: the API server would refuse that only later.
+    // Also under the same name, which the API server rejects only after admission.
     _ = try await kubelet.refusal(of: original.object)
 
     let waiting = try await kubelet.create(copy(original.object, name: "copy", policy: "wait"))
@@ -45,7 +45,7 @@ import Testing
   }
 
   @Test func twoPodsWithOneTokenDoNotBothRun() async throws {
-    // No admission lets this happen; should it, the store binds the token to one of them.
+    // Admission prevents this. If it happens anyway, the store binds the token to only one Pod.
     let kubelet = try cluster().kubelet
     let (claimed, _) = try await kubelet.admit(guardedPod("twin", key: "twins"))
     let first = try kubelet.start(admitted: claimed)

@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// The whole life of a lock on etcd.
+/// The lifecycle of a lock on etcd.
 @Suite(
   .serialized,
   .cluster {

@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Pods that are not like most: on the host's network, with two hooks, without a gate, late.
+/// Special Pods: with `hostNetwork`, two hooks, an ordinary sidecar, or a late start.
 @Suite(.serialized) struct PodKindTests {
   @Test func hostNetworkPodIsProbedOverAUnixSocket() async throws {
     try await withCluster {
@@ -34,7 +34,7 @@ import Testing
       #expect(waiting.count(.gateOpen) == 0)
       try await pod.delete()
       try await waiting.wait(for: .appRunning)
-      // Nobody listens any more.
+      // Nothing listens on the socket now.
       let gone = try await cluster.processes.run(Array(words.dropFirst()))
       #expect(gone.status == .exited(1) && gone.lines.count == 1, "\(gone.text)")
     }
@@ -91,7 +91,7 @@ import Testing
       // The sidecar has one second to release. If that fails, the lease runs out.
       let admitted = try await next.pod().wait(for: .admitted).at
       #expect(stopped < admitted)
-      // Kept for the application, which may take its whole grace period.
+      // The lock is kept, because the application may use its whole grace period.
       #expect(admitted - deleted > .seconds(2))
       if Soak.isOn { #expect(admitted - deleted < .seconds(5)) }
       #expect(pod.count(.sidecarExited(.exited(0))) == 1)

@@ -4,9 +4,9 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// The whole life of a lock, from admission to its end, with real sidecars.
+/// The lifecycle of a lock from admission to release, with real sidecars.
 @Suite(.serialized, .cluster()) struct PodLifeTests {
-  /// A controller that wants a bare Pod to run.
+  /// Starts a controller that keeps trying to create a bare Pod.
   private func apply(_ pod: JSONValue) throws -> Workload {
     try cluster().kubelet.apply(Manifest(pod))
   }
@@ -67,7 +67,7 @@ import Testing
     let usurper = try await apply(guardedPod("usurper", key: "frozen")).pod()
     try await usurper.wait(for: .appRunning)
 
-    // Asked while it is frozen, so that its answer is the first thing that it does.
+    // Send the request while it is frozen, so that responding is the first thing it does.
     async let lock = pod.lock()
     pod.signalSidecars(.resume)
     if let lock = try? await lock { #expect(!lock.held && lock.fencingToken == nil) }
@@ -102,7 +102,7 @@ import Testing
     #expect(try await second.wait(for: .appRunning).at > stopped)
   }
 
-  /// Waits until the sidecar says that another holds the lock.
+  /// Waits until the sidecar reports that another Pod holds the lock.
   private func expectWaiting(_ pod: RunningPod) async throws {
     try await eventually("\(pod.name) waits") {
       pod.sidecarOutput.contains { $0.contains("waiting for the lock") } ? true : nil

@@ -38,7 +38,7 @@ import Testing
     }
   }
 
-  /// The new sidecar cannot ask anybody until when its application is safe: the Pod tells it.
+  /// With the store down, the new sidecar reads its deadline from the start marker.
   @Test func sidecarCrashDuringAnOutageStillFencesInTime() async throws {
     try await withCluster { cluster in
       let pod = try await cluster.kubelet.create(

@@ -7,7 +7,7 @@ import NIOSSL
 import TestSupport
 import Testing
 
-/// Connections to the webhook: kept, slow, HTTP/2, mutual TLS.
+/// Keep-alive, slow clients, HTTP/2 and mutual TLS.
 @Suite(.serialized) struct WebhookConnectionTests {
   private let plain = review(plainPod("plain")).encoded
 

@@ -6,7 +6,7 @@ import NIOHTTP1
 import TestSupport
 import Testing
 
-/// What the webhook makes of requests, good and bad, over TLS.
+/// The webhook's responses to valid and invalid requests over TLS.
 @Suite(.serialized, .cluster { $0.redisCount = 1 }) struct WebhookRequestTests {
   private func post(
     _ body: [UInt8], path: String = "/mutate?timeout=30s", type: String? = "application/json",
@@ -63,7 +63,7 @@ import Testing
     let reply = try await post(plain + padding, isChunked: isChunked)
     #expect(reply.status == 413)
     #expect(reply.text == "the body is larger than 8388608 bytes\n")
-    // The server lives on.
+    // The server keeps serving.
     #expect(try await post(plain).status == 200)
   }
 

@@ -6,12 +6,12 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// The webhook is told to stop while it is busy.
+/// Graceful shutdown under load.
 @Suite(.serialized) struct WebhookShutdownTests {
-  /// Clients that go on until their endpoints controller has seen that the webhook is not ready.
+  /// The clients keep sending until the endpoints controller would have removed the webhook.
   @Test func gracefulShutdownLosesNoRequest() async throws {
     try await withCluster {
-      // As long as the clients need; then a second signal ends it.
+      // Longer than the clients need. A second signal then stops the webhook.
       $0.hookArguments = ["--lameduck", "300s"]
       $0.redisCount = 1
     } _: { cluster in

@@ -33,9 +33,9 @@ class View(unittest.TestCase):
         self.addCleanup(context.close)
         context.set_default_timeout(TIMEOUT * 1000)
         page = context.new_page()
-        page.complaints = []
-        page.on("console", lambda message: page.complaints.append(message.text))
-        page.on("pageerror", lambda error: page.complaints.append(str(error)))
+        page.console_errors = []
+        page.on("console", lambda message: page.console_errors.append(message.text))
+        page.on("pageerror", lambda error: page.console_errors.append(str(error)))
         page.goto(hook.url + path)
         return page
 
@@ -67,13 +67,13 @@ class View(unittest.TestCase):
         self.assertTrue(page.evaluate("window.isTheSame"))
         expect(page.get_by_label("Filter keys")).to_be_focused()
         expect(page.get_by_label("Filter keys")).to_have_value("half a wo")
-        # Whoever is at a key stays there when another comes in front of it.
+        # The focus stays on a key when another key is added.
         link = page.get_by_role("link", name="team-a/b")
         link.focus()
         hook.admit("third", "c")
         expect(page.get_by_role("link", name="team-a/c")).to_be_visible()
         expect(link).to_be_focused()
-        self.assertEqual(page.complaints, [])
+        self.assertEqual(page.console_errors, [])
 
     def test_markup_in_a_key_does_no_harm(self):
         hook = self.start()
@@ -84,7 +84,7 @@ class View(unittest.TestCase):
         expect(page.get_by_role("link", name="team-a/later")).to_be_visible()
         self.assertEqual(page.title(), "exactly-one-pod-hook")
         self.assertEqual(page.locator("img").count(), 0)
-        self.assertEqual(page.complaints, [])
+        self.assertEqual(page.console_errors, [])
         self.assertEqual(json.loads(hook.get("/api/v1/locks")[2])[0]["key"], f"team-a/{EVIL}")
 
     def test_permits(self):
@@ -94,7 +94,7 @@ class View(unittest.TestCase):
         page = self.open(hook, color_scheme="dark", viewport={"width": 360, "height": 700})
         expect(page.get_by_role("listitem").filter(has_text="gpu").first).to_contain_text(
             "2 of 3 permits")
-        # A phone scrolls in one direction.
+        # The page does not scroll horizontally on a phone.
         self.assertLessEqual(page.evaluate("document.documentElement.scrollWidth"), 360)
         self.assertEqual(json.loads(hook.get("/api/v1/semaphores")[2])[0]["inFlight"], 2)
 

@@ -1,4 +1,4 @@
-"""What the webhook of a rendering puts into the Pod of its example, asked as the API server asks."""
+"""Sends the example Pod to a rendered webhook, as the API server would."""
 
 import base64
 import copy
@@ -15,10 +15,10 @@ from testbed import TIMEOUT
 
 
 def admitted(webhook, pod, **changes):
-    """(metadata, spec) of the example's Pod as it comes back.
+    """Returns the (metadata, spec) of the example Pod after admission.
 
-    - webhook: the MutatingWebhookConfiguration whose server runs in `pod`.
-    - changes: of the Pod's specification.
+    - webhook: The MutatingWebhookConfiguration whose server runs in `pod`.
+    - changes: Fields to override in the Pod's spec.
     """
     target = webhook["webhooks"][0]["clientConfig"]["service"]
     example = ROOT / "cluster/applications" / target["name"] / "examples/deployment.yaml"
@@ -33,7 +33,7 @@ def admitted(webhook, pod, **changes):
         "resource": {"group": "", "version": "v1", "resource": "pods"},
         "userInfo": {"username": "test"}, "dryRun": False, "object": subject})
     if not response["allowed"] or "patch" not in response:
-        raise ManifestError(f"the webhook answers {response}")
+        raise ManifestError(f"the webhook returned {response}")
     for edit in json.loads(base64.b64decode(response["patch"])):
         apply(edit, subject)
     return subject["metadata"], subject["spec"]
@@ -56,14 +56,14 @@ def send_review(webhook, target, pod, request):
             {"Content-Type": "application/json"})
         response = connection.getresponse()
         if response.status != 200:
-            raise ManifestError(f"the webhook answers {response.status} at {target['path']}")
+            raise ManifestError(f"the webhook returned {response.status} at {target['path']}")
         return json.loads(response.read())["response"]
     finally:
         connection.close()
 
 
 def apply(edit, document):
-    """One operation of a JSON Patch, of those that the hooks use."""
+    """Applies one JSON Patch operation of the kinds that the hooks use."""
     *parents, last = [part.replace("~1", "/").replace("~0", "~") for part in edit["path"].split("/")[1:]]
     for part in parents:
         document = document[int(part) if isinstance(document, list) else part]

@@ -1,4 +1,4 @@
-"""Runs the Pods of a rendering and says, a line each, what their manifest says and the programs do not do.
+"""Runs the Pods of rendered manifests and prints, one line each, where a program contradicts its manifest.
 
 kubectl kustomize cluster/manifests/http-kvs/overlays/dev | .build/venv/bin/python Tests/Manifests/RenderedPods/check.py
 """
@@ -17,7 +17,7 @@ from admission import admitted
 from manifest_checks import documents
 from pods import Pod, ManifestError, program
 
-# Said of what the manifests do on purpose.
+# Warnings about settings that the manifests choose deliberately.
 EXPECTED = {
     "everybody who can connect may do everything",
     "a page that breaks out of its browser process has all rights of this server",
@@ -30,7 +30,7 @@ def check(pod):
             check_port(container, port["containerPort"], ADDRESS)
     check_metrics(pod.metadata.get("annotations") or {})
     for container in pod.containers:
-        # The others of its Pod.
+        # Addresses of other containers in the Pod.
         for text in container.environment.values():
             for port in re.findall(r"127\.0\.0\.1:(\d+)", text):
                 check_port(container, int(port), "127.0.0.1")
@@ -65,11 +65,11 @@ def described_metrics():
 
 
 def check_log(container):
-    """An address that leads nowhere need not make a program unready, but it says so."""
+    """Fails on logged warnings, because a wrong address does not always make a program unready."""
     for line in container.process.output.splitlines():
         with contextlib.suppress(ValueError):
             entry = json.loads(line)
-            # What did not come "within" a time says only that this machine is busy.
+            # A timeout ("within") only means that this machine is busy.
             if entry["level"] in ("warning", "error", "critical") and entry["message"] not in EXPECTED \
                     and " within " not in line:
                 raise container.error(f"says {line}")
@@ -85,7 +85,7 @@ def run(item, dependencies, stack):
         if not injected.containers:
             raise ManifestError("the webhook adds no sidecar")
         check(injected)
-        # With the fence `liveness`, the application's containers have a probe that the sidecar answers.
+        # With the `liveness` fence, the sidecar serves the application containers' probes.
         for container in injected.spec["containers"]:
             probes.check(container, injected.containers[0])
         injected.end()

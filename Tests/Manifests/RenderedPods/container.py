@@ -1,8 +1,8 @@
-"""Becomes a program in a container of its own: container.py PROGRAM VOLUMES WORD...
+"""Runs a program in a new container: container.py PROGRAM VOLUMES ARGUMENT...
 
-Its root is this machine's, but read-only, with the program where our images have it, and with VOLUMES, which
-is a list of [source, path, writable] as JSON. There it is user 65532 without any rights, and owns what whoever
-starts it owns. That one needs not be root.
+The root file system is a read-only view of this machine's, with the program at its path in our
+images. VOLUMES is a JSON list of [source, path, writable]. The program runs as the unprivileged
+user 65532, which maps to the caller. The caller need not be root.
 """
 
 import ctypes
@@ -22,7 +22,7 @@ PARENT_DEATH_SIGNAL, NO_NEW_PRIVILEGES = 1, 38
 # mount_setattr has no function in older C libraries.
 MOUNT_SETATTR, THIS_FOLDER, AT_RECURSIVE, READ_ONLY = 442, -100, 0x8000, 1
 MACHINE = pathlib.Path(".machine")
-# Images have these, and on a read-only root nobody writes there.
+# Images contain these directories, which are not writable on a read-only root.
 EMPTY = [pathlib.Path("tmp"), pathlib.Path("var/tmp")]
 
 
@@ -31,7 +31,9 @@ def mount(source, target, flags=0, kind=None):
 
 
 def lay_out(root, folder, places):
-    """Makes the places, and links to all else that the machine has beside the way to them."""
+    """Creates the directories in `places`, and symlinks every other entry of their parents to the
+    host.
+    """
     (root / folder).mkdir()
     if folder in places:
         return
@@ -50,7 +52,7 @@ def enter(program, volumes):
     for name, text in (("setgroups", "deny"), ("uid_map", f"{USER} {user} 1"), ("gid_map", f"{USER} {group} 1")):
         pathlib.Path("/proc/self", name).write_text(text)
     mount("none", "/", RECURSIVE | PRIVATE)
-    # From here on, what the folder for temporary files has is out of sight, but not what is open.
+    # The mount below hides the temporary directory, so open the sources first.
     executable = f"/proc/self/fd/{os.open(program, os.O_PATH)}"
     volumes = [(f"/proc/self/fd/{os.open(source, os.O_PATH)}", pathlib.Path(path.lstrip("/")), writable)
                for source, path, writable in volumes]
@@ -78,8 +80,8 @@ def enter(program, volumes):
 
 if __name__ == "__main__":
     enter(pathlib.Path(sys.argv[1]), json.loads(sys.argv[2]))
-    # New rights have taken this away. Who is killed, as by the deadline of a test, leaves nothing behind.
+    # Changing credentials cleared this setting. It stops the program if the test is killed.
     call("prctl", PARENT_DEATH_SIGNAL, signal.SIGTERM, 0, 0, 0)
     call("prctl", NO_NEW_PRIVILEGES, 1, 0, 0, 0)
-    # The rights in its own namespace end here, since it is not root there.
+    # exec drops the namespace's capabilities, because the user is not root there.
     os.execv(sys.argv[3], sys.argv[3:])

@@ -1,4 +1,4 @@
-"""What a Pod finds around it: the names of its rendering, the stores behind them, and its secrets."""
+"""Provides what rendered Pods depend on: DNS names, stores and Secrets."""
 
 import functools
 import json
@@ -18,9 +18,9 @@ from manifest_checks import documents  # noqa: E402
 from namespaces import Names, Network  # noqa: E402
 from s3_server import MinIO, SeaweedFS  # noqa: E402
 
-# The Pod's. The kubelet asks this one: what listens on a loopback address only is out of its reach.
+# The Pod IP. The kubelet probes this address, so it cannot reach a loopback-only listener.
 ADDRESS = "10.1.2.3"
-# What people bring, as cluster/manifests/README.md and the components' pages tell them.
+# The Secrets that users create, as cluster/manifests/README.md and the components' pages describe.
 USER_SECRETS = {
     "http-kvs-s3": {"access-key-id": "http-kvs", "secret-access-key": "secret-of-the-store"},
     "cortex-api": {
@@ -36,7 +36,9 @@ USER_SECRETS = {
 
 
 class PodDependencies:
-    """Of the objects of one rendering, in a network that this process has for itself from now on."""
+    """The dependencies of one set of rendered objects. Moves this process into a new network
+    namespace.
+    """
 
     def __init__(self, objects, stack):
         self.objects, self.stack = objects, stack
@@ -55,7 +57,9 @@ class PodDependencies:
     # Stores.
 
     def start(self, item):
-        """Its Pods, each under its name; the names of its Services lead to the first."""
+        """Starts a StatefulSet's servers under their DNS names. Service names resolve to the first
+        one.
+        """
         metadata, spec = documents.pod_template(item)
         container = spec["containers"][0]
         serve = self.redis if "/redis:" in container["image"] else self.s3
@@ -69,7 +73,7 @@ class PodDependencies:
                 self.names.answers[f"{service['metadata']['name']}.{domain}"] = addresses[:1]
 
     def redis(self, spec, port):
-        """With the configuration of the rendering."""
+        """Starts Redis with the rendered configuration."""
         address = next(self.addresses)
         self.network.run("ip", "address", "add", f"{address}/32", "dev", "lo")
         folder = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
@@ -101,7 +105,7 @@ class PodDependencies:
     # Secrets.
 
     def secret(self, name):
-        """Its fields; None if nothing makes it and nobody is told to bring it."""
+        """Returns a Secret's data, or None if neither the manifests nor the user create it."""
         for item in self.objects:
             spec = item.get("spec") or {}
             if item["kind"] == "Certificate" and spec["secretName"] == name:

@@ -1,4 +1,6 @@
-"""A Pod as its manifest has it: the containers with our programs, in one network, each with its own root."""
+"""Runs a Pod's containers that use our programs, in one network and with separate root file
+systems.
+"""
 
 import contextlib
 import functools
@@ -21,11 +23,11 @@ from testbed import PROGRAMS, SOAK, TIMEOUT
 
 
 class ManifestError(Exception):
-    """What a manifest says and its programs do not do."""
+    """A program does not behave as its manifest requires."""
 
 
 def program(container):
-    """The name of ours in it, or None."""
+    """Returns the name of our program that the container runs, or None."""
     image = programs.IMAGE.match(container["image"])
     return image[1] if image else None
 
@@ -43,7 +45,7 @@ class Pod:
             if program(container):
                 self.containers.append(Container(container, self))
                 stack.callback(self.containers[-1].process.stop)
-                # The others find it well, and have nothing to complain about.
+                # Wait until it is ready, so that later containers log no connection errors.
                 probes.check(container, self.containers[-1])
 
     def volume(self, volume):
@@ -57,7 +59,7 @@ class Pod:
         return folder
 
     def files(self, sources):
-        """The names and texts of what a volume brings together."""
+        """Yields the name and content of each file in a volume."""
         for source in sources:
             if token := source.get("serviceAccountToken"):
                 yield token["path"], self.dependencies.api.token
@@ -77,7 +79,7 @@ class Pod:
         return found
 
     def value(self, entry):
-        """Of a variable; None if it is optional and there is none."""
+        """Returns an environment variable's value, or None if it is optional and missing."""
         if "valueFrom" not in entry:
             return entry.get("value", "")
         ((kind, source),) = entry["valueFrom"].items()
@@ -127,7 +129,7 @@ class Container:
             environment=self.environment)
 
     def execute(self, action, limit):
-        """Whether a command in the container ends well."""
+        """Returns whether a command in the container succeeds."""
         process = self.run(action["command"])
         try:
             with contextlib.suppress(subprocess.TimeoutExpired):
@@ -137,12 +139,12 @@ class Container:
             process.stop()
 
     def expand(self, text):
-        """$(NAME) is that variable if there is one, and $$ a dollar."""
+        """Expands $(NAME) and $$ as the kubelet does."""
         return re.sub(r"\$\$|\$\((\w+)\)", lambda found: "$" if found[0] == "$$"
                       else self.environment.get(found[1], found[0]), text)
 
     def port(self, port):
-        """The number of one that may be given by its name."""
+        """Resolves a port name or number to a number."""
         named = {entry.get("name"): entry["containerPort"] for entry in self.spec.get("ports") or []}
         if isinstance(port, str) and port not in named:
             raise self.error(f"it has no port {port}")
@@ -162,7 +164,7 @@ class Container:
     def end(self, deadline):
         self.check()
         hook = (self.spec.get("lifecycle") or {}).get("preStop") or {}
-        # The kubelet itself sleeps, and the time is gone.
+        # The kubelet performs a preStop sleep itself, which uses up part of the grace period.
         deadline -= (hook.get("sleep") or {}).get("seconds", 0)
         if "exec" in hook and not self.execute(hook["exec"], deadline - time.monotonic()):
             raise self.error("its preStop hook fails")
@@ -170,6 +172,6 @@ class Container:
         try:
             status = self.process.process.wait(max(0, deadline - time.monotonic()))
         except subprocess.TimeoutExpired:
-            raise self.error("goes on after the grace period") from None
+            raise self.error("still runs after the grace period") from None
         if status != 0:
-            raise self.error(f"ended with {status} when it was told to end: {self.log_tail}")
+            raise self.error(f"ended with {status} on SIGTERM: {self.log_tail}")

@@ -1,4 +1,4 @@
-"""What the kubelet looks at."""
+"""Runs a container's probes as the kubelet does."""
 
 import socket
 import urllib.error
@@ -23,7 +23,7 @@ def connect(port, address=ADDRESS):
 
 
 def check(spec, container):
-    """Waits until the probes of `spec` succeed, which `container` answers."""
+    """Waits until the probes of `spec` succeed against `container`."""
     for name in ("startupProbe", "readinessProbe", "livenessProbe"):
         if name in spec:
             try:

@@ -1,4 +1,4 @@
-"""The Pods that cluster/ installs run as they are rendered, and a fault in a manifest shows."""
+"""The Pods in cluster/ run as rendered, and errors in a manifest are detected."""
 
 import concurrent.futures
 import json
@@ -14,7 +14,7 @@ from manifest_checks_tests.renderings import ROOT, change, rendered  # noqa: E40
 
 
 def run(objects):
-    """What check.py says of them, a line for each workload."""
+    """Returns the output of check.py, one line per workload."""
     done = subprocess.run(
         [sys.executable, "-B", "-W", "ignore", FOLDER / "check.py"], input="\n---\n".join(map(json.dumps, objects)),
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600, check=False)

@@ -5,7 +5,7 @@ import Kubernetes
 import NIOCore
 import NIOHTTP1
 
-/// The API server's side of admission: asks a webhook about a Pod and applies its patch.
+/// Acts as the API server in admission: sends a Pod to a webhook and applies its patch.
 package struct AdmissionClient: Sendable {
   package enum Verdict: Sendable {
     /// The Pod as it will be stored, and what kubectl prints as warnings.
@@ -13,17 +13,16 @@ package struct AdmissionClient: Sendable {
     case refused(PodRefusal)
   }
 
-  /// `https://127.0.0.1:9443/mutate`, once for each replica. Every request goes to any of them, as a
-  /// Service spreads connections.
+  /// The `/mutate` URL of each replica. Each request picks one at random, as a Service would.
   let addresses: [String]
   /// `timeoutSeconds` of the webhook's configuration.
   let timeoutSeconds: Int
   let client: HTTPClient
 
-  /// Asks the webhook about the creation of `pod`.
+  /// Requests admission for the creation of `pod`.
   ///
-  /// - Throws: ``LocalKubeletError`` (`webhook`) where the API server would fail the request
-  ///   (`failurePolicy: Fail`): no answer in time, or one that is not an admission review.
+  /// - Throws: ``LocalKubeletError`` (`webhook`) on a timeout or an invalid response, for which the
+  ///   API server would fail the request (`failurePolicy: Fail`).
   package func review(_ pod: JSONValue, dryRun: Bool = false) async throws -> Verdict {
     let uid = RandomName.uid()
     let address = addresses.randomElement() ?? ""
@@ -41,11 +40,11 @@ package struct AdmissionClient: Sendable {
       body = try await response.body.collect(upTo: 16 << 20)
     } catch {
       try Task.checkCancellation()
-      throw LocalKubeletError(.webhook, "the webhook did not answer: \(error)")
+      throw LocalKubeletError(.webhook, "the webhook did not respond: \(error)")
     }
     guard status == 200 else {
       throw LocalKubeletError(
-        .webhook, "the webhook answered \(status): \(String(buffer: body).prefix(500))")
+        .webhook, "the webhook returned \(status): \(String(buffer: body).prefix(500))")
     }
     return try verdict(in: Array(body.readableBytesView), uid: uid, pod: pod)
   }

@@ -1,7 +1,7 @@
 import JSON
 import LocalServers
 
-/// What a kubelet needs to know of a container.
+/// The fields of a container that the local kubelet uses.
 struct ContainerSpec: Sendable {
   let name: String
   let command: [String]
@@ -12,16 +12,16 @@ struct ContainerSpec: Sendable {
   /// An init container with `restartPolicy: Always`: a native sidecar.
   let isNativeSidecar: Bool
   var startupProbe: Probe?
-  /// Kept only if it asks a hook's sidecar: applications here have no ports.
+  /// Kept only if it targets a hook's sidecar, because local applications have no ports.
   var livenessProbe: Probe?
   /// Exit codes on which all containers of the Pod start again (`RestartAllContainers`).
   let restartAllCodes: Set<Int32>
 
-  /// Whether this is the hook's sidecar, which runs as a real process; told by its arguments, as
-  /// its name depends on the variant.
+  /// Whether this is a hook's sidecar, which runs as a real process. It is recognized by its
+  /// arguments, because its name depends on the variant.
   var isHookSidecar: Bool { arguments.first == "sidecar" }
 
-  /// Whose sidecar it is.
+  /// The hook that this sidecar belongs to.
   var hook: HookProgram { HookProgram(naming: name) ?? .exactlyOne }
 
   /// Whether other containers wait for its startup probe.
@@ -97,11 +97,10 @@ struct ContainerSpec: Sendable {
     return expanded + rest
   }
 
-  /// Moves the probe server to a port of its own, as all Pods here share one network namespace:
-  /// the address after `--probe-address` and the startup probe change alike.
+  /// Moves the probe server to a free port, because all local Pods share one network namespace.
+  /// Updates both `--probe-address` and the startup probe.
   ///
-  /// - Returns: the port in the Pod and the one here; nil if the container listens on no TCP port
-  ///   (`unix:@name`).
+  /// - Returns: The old and new ports, or `nil` if the container listens on a Unix socket.
   mutating func moveProbe() throws -> (from: Int, to: Int)? {
     let flag = "--probe-address"
     var address = ":65531"

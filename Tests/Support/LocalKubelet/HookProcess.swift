@@ -47,7 +47,7 @@ package final class HookProcess: Sendable {
 
   package var process: LocalProcess { running.withLock { $0 } }
 
-  /// Where the API server asks.
+  /// The admission URL.
   package var address: String { "https://127.0.0.1:\(port)/mutate" }
 
   /// Starts the webhook and, unless told otherwise, waits until it is ready.
@@ -91,11 +91,11 @@ package final class HookProcess: Sendable {
     }
   }
 
-  /// Kills the webhook without a word (SIGKILL); returns when it is gone.
+  /// Sends SIGKILL and waits for the webhook to exit.
   package func kill() async throws { try await process.kill() }
 
-  /// Starts the webhook again on the same ports, after killing it if it runs; returns once it is
-  /// ready, which takes its stores.
+  /// Kills the webhook and restarts it on the same ports. Returns once it is ready, which requires
+  /// its stores.
   package func restart() async throws {
     try await kill()
     try await withDeadline(.seconds(120), "the webhook starts again") { [self] in

@@ -1,4 +1,4 @@
-/// One of the hooks of the family: the names of its files and containers tell which.
+/// One of the two hooks, identified by the name of its executable or container.
 package enum HookProgram: String, CaseIterable, Sendable {
   case exactlyOne = "exactly-one-pod"
   case atLeastSemaphore = "at-least-semaphore-pod"

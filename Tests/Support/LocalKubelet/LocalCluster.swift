@@ -1,14 +1,14 @@
 package import LocalServers
 
-/// Everything that a guarded Pod needs, on this machine: Redis servers, certificates, the real
-/// webhook over TLS, and a stand-in for the rest of Kubernetes.
+/// A local environment for guarded Pods: the stores, certificates, the real webhooks over TLS, and
+/// a simulation of the rest of Kubernetes.
 package struct LocalCluster: Sendable {
   package let processes: LocalProcesses
   package let redis: [RedisServer]
   /// The members of one cluster; none if the stores are on Redis.
   package let etcd: [EtcdServer]
   package let certificates: TestCertificates
-  /// The webhooks, in the order in which they are asked; replicas of one are side by side.
+  /// The webhooks in call order. Replicas of one hook are adjacent.
   package let hooks: [HookProcess]
   package let kubelet: LocalKubelet
 
@@ -21,10 +21,10 @@ package struct LocalCluster: Sendable {
     /// More options of the webhook.
     package var hookArguments: [String] = []
     package var hookEnvironment: [String: String] = [:]
-    /// In the order in which the API server asks them. At least one.
+    /// The hooks in call order; at least one.
     package var hooks = [Hook(.exactlyOne)]
     package var kubelet: LocalKubelet.Settings
-    /// Where hooks and sidecars reach the server of a store at a port, such as at a relay.
+    /// Maps a store server's port to the port that clients use, such as a relay's.
     package var storePort: @Sendable (Int) -> Int = { $0 }
 
     package init(executables: HookExecutables) {
@@ -39,9 +39,9 @@ package struct LocalCluster: Sendable {
     package var variant: String?
     /// More options of this webhook.
     package var arguments: [String]
-    /// How many processes serve it. Any of them may be asked about a Pod.
+    /// The number of webhook processes. Any of them may receive a request.
     package var replicas: Int
-    /// In front of the semaphore's keys. Empty: the layout that other implementations share.
+    /// The semaphore's key prefix. If empty, the keys are compatible with other implementations.
     package var keyPrefix = LocalCluster.semaphorePrefix
 
     package init(
@@ -66,14 +66,14 @@ package struct LocalCluster: Sendable {
     }
   }
 
-  /// In front of all keys of the semaphore hook, unless told otherwise.
+  /// The default key prefix of the semaphore hook.
   package static let semaphorePrefix = "semaphore:"
 
-  /// The first webhook, mostly the only one.
+  /// The first webhook, usually the only one.
   package var hook: HookProcess { hooks[0] }
 }
 
-/// Runs `body` in a cluster of its own; nothing of it is left afterwards.
+/// Runs `body` in a new local cluster and removes the cluster afterwards.
 package func withLocalCluster<Result: Sendable>(
   _ settings: LocalCluster.Settings, _ body: (LocalCluster) async throws -> Result
 ) async throws -> Result {

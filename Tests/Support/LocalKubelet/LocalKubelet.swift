@@ -4,8 +4,8 @@ package import LocalServers
 import NIOCore
 import NIOSSL
 
-/// A stand-in for API server, controllers and kubelets, just large enough to run Pods that the
-/// hook guards: it asks the real webhook, applies its patch and starts the real sidecar.
+/// A minimal simulation of the API server, controllers and kubelets. It calls the real webhook,
+/// applies its patch and starts the real sidecar.
 package final class LocalKubelet: Sendable {
   package struct Settings: Sendable {
     /// What happens to application containers.
@@ -16,15 +16,15 @@ package final class LocalKubelet: Sendable {
       case run
     }
 
-    /// What sidecars run.
+    /// The sidecars' executables.
     package var executables: HookExecutables
     package var applications = Applications.record
-    /// Between two startup probes. Kubernetes: one second at least.
+    /// The startup probe interval. Kubernetes uses at least one second.
     package var probePeriod = Duration.milliseconds(25)
-    /// Before a container starts again. Kubernetes: from 10 s to 5 min, doubling.
+    /// The delay before a container restarts. Kubernetes backs off from 10 s to 5 min.
     package var restartBackoff = Duration.milliseconds(100)
-    /// The longest pause before a refused Pod is tried again; the first is 5 ms, then doubling,
-    /// as that of Kubernetes' controllers, which go up to minutes.
+    /// The maximum backoff before a refused Pod is retried. Kubernetes controllers back off to
+    /// minutes.
     package var creationBackoff = Duration.milliseconds(100)
     /// `timeoutSeconds` of the webhook configuration.
     package var webhookTimeoutSeconds = 10
@@ -37,7 +37,7 @@ package final class LocalKubelet: Sendable {
   }
 
   package let settings: Settings
-  /// The webhooks, in the order in which the API server asks them; never empty.
+  /// The webhooks in call order; never empty.
   package let admissions: [AdmissionClient]
   let client: HTTPClient
   let processes: LocalProcesses
@@ -54,10 +54,9 @@ package final class LocalKubelet: Sendable {
     self.scope = scope
   }
 
-  /// Creates one Pod and starts it. Returns once it is admitted; await its events for what comes
-  /// next.
+  /// Creates a Pod and starts it. Returns after admission; await its events for further progress.
   ///
-  /// Throws ``PodRefusal``, or ``LocalKubeletError`` when the webhook does not answer.
+  /// - Throws: ``PodRefusal``, or ``LocalKubeletError`` if the webhook does not respond.
   package func create(_ manifest: Manifest) async throws -> RunningPod {
     try await create(manifest.makePod())
   }
@@ -68,10 +67,10 @@ package final class LocalKubelet: Sendable {
     return try start(admitted: pod, warnings: warnings)
   }
 
-  /// Asks all webhooks about the Pod `object`, one after the other, without starting it.
+  /// Sends the Pod `object` through all webhooks in order, without starting it.
   ///
-  /// Returns the Pod as it would be stored, and what kubectl would print as warnings. Throws
-  /// ``PodRefusal``, or ``LocalKubeletError`` when a webhook does not answer.
+  /// - Returns: The Pod as it would be stored, and the admission warnings.
+  /// - Throws: ``PodRefusal``, or ``LocalKubeletError`` if a webhook does not respond.
   package func admit(
     _ object: JSONValue, dryRun: Bool = false
   ) async throws -> (pod: JSONValue, warnings: [String]) {
@@ -88,7 +87,7 @@ package final class LocalKubelet: Sendable {
     return (pod, warnings)
   }
 
-  /// Starts a Pod that was admitted before: as late as one whose images took long to pull.
+  /// Starts a Pod that was admitted earlier, as after a slow image pull.
   package func start(admitted pod: JSONValue, warnings: [String] = []) throws -> RunningPod {
     let pod = try RunningPod(admitted: pod, warnings: warnings, by: self)
     scope.run { await pod.supervise() }
@@ -103,12 +102,12 @@ package final class LocalKubelet: Sendable {
   }
 }
 
-/// Runs `body` with a stand-in for a cluster whose webhooks are at `webhooks`.
+/// Runs `body` with a simulated cluster, and kills its Pods afterwards.
 ///
-/// The Pods end with the scope, without grace.
-///
-/// `webhooks` are the addresses of `/mutate` of all replicas of each, at least one; `authorityPath` is the PEM file of their
-/// certificates' authority; `processes` owns the processes of the Pods.
+/// - Parameters:
+///   - webhooks: The `/mutate` URLs of each webhook's replicas; at least one.
+///   - authorityPath: The PEM file of the CA that signed the webhooks' certificates.
+///   - processes: Owns the Pods' processes.
 package func withLocalKubelet<Result: Sendable>(
   _ settings: LocalKubelet.Settings, webhooks: [[String]], authorityPath: String,
   in processes: LocalProcesses, _ body: (LocalKubelet) async throws -> Result

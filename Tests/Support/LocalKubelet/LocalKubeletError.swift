@@ -1,11 +1,11 @@
-/// Why the stand-in for a cluster could not do what was asked. A refused Pod is a ``PodRefusal``.
+/// An error of the simulated cluster. A refused Pod is a ``PodRefusal`` instead.
 package struct LocalKubeletError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// A manifest that this stand-in cannot read; the message names the place.
+    /// The manifest is invalid or unsupported.
     case manifest
-    /// The webhook did not answer as an admission webhook does.
+    /// The webhook's response was missing or invalid.
     case webhook
-    /// The sidecar did not answer, or not as it should.
+    /// The sidecar's response was missing or invalid.
     case sidecar
   }
 
@@ -20,7 +20,7 @@ package struct LocalKubeletError: Error, Sendable, CustomStringConvertible {
   package var description: String { message }
 }
 
-/// A Pod that admission refused: what kubectl would show.
+/// An admission refusal, as kubectl would show it.
 package struct PodRefusal: Error, Sendable, Hashable, CustomStringConvertible {
   /// 403 for a decision, 500 for a failure.
   package let code: Int

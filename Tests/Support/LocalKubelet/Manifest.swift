@@ -2,7 +2,7 @@ import FoundationEssentials
 package import JSON
 import Yams
 
-/// One object of a manifest file from which Pods come: a Deployment, a Job or a Pod.
+/// A Deployment, Job or Pod from a manifest file.
 package struct Manifest: Sendable {
   package enum Kind: String, Sendable {
     case deployment = "Deployment"
@@ -18,7 +18,7 @@ package struct Manifest: Sendable {
   /// The owner of the Pods: the ReplicaSet of a Deployment or the Job.
   let owner: Owner?
 
-  /// Who controls a Pod.
+  /// A Pod's controlling owner.
   struct Owner: Sendable {
     let apiVersion: String
     let kind: String
@@ -26,7 +26,7 @@ package struct Manifest: Sendable {
     let uid: String
   }
 
-  /// Takes an object of the API; `defaultNamespace` is for one that names none.
+  /// Wraps a Kubernetes object. `defaultNamespace` applies if it has no namespace.
   package init(_ object: JSONValue, defaultNamespace: String = "default") throws {
     guard let kindName = object["kind"]?.string, let kind = Kind(rawValue: kindName) else {
       throw LocalKubeletError(

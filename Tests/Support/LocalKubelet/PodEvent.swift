@@ -1,6 +1,6 @@
 package import LocalServers
 
-/// What happens to a Pod, in the kubelet's eyes.
+/// A Pod lifecycle event, as the kubelet observes it.
 package enum PodEvent: Sendable, Hashable {
   /// Admission allowed it.
   case admitted
@@ -16,7 +16,7 @@ package enum PodEvent: Sendable, Hashable {
   case sidecarExited(LocalProcess.ExitStatus)
   /// The node died: everything on it was killed at once.
   case nodeDied
-  /// Nothing of the Pod runs any more, and nothing will.
+  /// All containers have stopped permanently.
   case stopped
 }
 

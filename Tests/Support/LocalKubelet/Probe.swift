@@ -4,7 +4,7 @@ import LocalServers
 import NIOCore
 import NIOHTTP1
 
-/// How a kubelet finds out whether a container has started.
+/// A container's startup or liveness probe.
 enum Probe: Sendable, Hashable {
   case http(path: String, port: Int)
   case exec([String])
@@ -19,7 +19,7 @@ enum Probe: Sendable, Hashable {
     }
   }
 
-  /// The same probe, if it asks the port `old`, at the port `new`.
+  /// This probe with the port `old` replaced by `new`.
   func moved(from old: Int, to new: Int) -> Probe {
     if case .http(let path, old) = self { .http(path: path, port: new) } else { self }
   }
@@ -28,8 +28,8 @@ enum Probe: Sendable, Hashable {
     if case .http(_, let port) = self { port } else { nil }
   }
 
-  /// Probes once; one second at most, as Kubernetes does by default. One of the `executables` stands
-  /// for the first word of an exec probe, which is a path in the sidecar's image.
+  /// Probes once, with the Kubernetes default timeout of one second. An exec probe's program path
+  /// is mapped to one of `executables`.
   func succeeds(
     with client: HTTPClient, executables: HookExecutables, in processes: LocalProcesses
   ) async -> Bool {

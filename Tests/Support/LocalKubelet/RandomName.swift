@@ -1,6 +1,6 @@
 /// The random parts of Kubernetes names.
 enum RandomName {
-  /// The letters that Kubernetes uses: no vowels, nothing that looks like something else.
+  /// The Kubernetes alphabet, without vowels or confusable characters.
   private static let letters = Array("bcdfghjklmnpqrstvwxz2456789")
 
   static func suffix(_ count: Int = 5) -> String {

@@ -4,7 +4,7 @@ package import JSON
 package import LocalServers
 import NIOCore
 
-/// A Pod on a node of its own: real sidecar processes, applications behind their gate.
+/// A simulated Pod on its own node, with real sidecar processes.
 ///
 /// It lives as long as the ``LocalKubelet`` that created it.
 package final class RunningPod: Sendable {
@@ -18,11 +18,11 @@ package final class RunningPod: Sendable {
     var applicationsRun = false
   }
 
-  /// Why the containers of a Pod are to end.
+  /// Why the Pod's containers are being stopped.
   enum Ending: Sendable {
-    /// All start again.
+    /// All containers will restart.
     case restart
-    /// None does.
+    /// The Pod is terminating.
     case stop
   }
 
@@ -31,13 +31,13 @@ package final class RunningPod: Sendable {
   package let uid: String
   /// The Pod as it was stored: after admission, with name, uid and node.
   package let object: JSONValue
-  /// What admission warned about.
+  /// The admission warnings.
   package let warnings: [String]
 
   let containers: [ContainerSpec]
   /// Where the sidecars' probe servers listen, by container.
   package let probePorts: [String: Int]
-  /// Stands for the Pod's `/dev/shm`.
+  /// The substitute for the Pod's `/dev/shm`.
   private let sharedDirectory: String
   private let kubelet: LocalKubelet
   let state = Observed(State())
@@ -94,7 +94,7 @@ package final class RunningPod: Sendable {
   /// Whether application containers run now.
   package var isAppRunning: Bool { state.current.applicationsRun }
 
-  /// What the sidecars wrote lately; for reports of failures.
+  /// The sidecars' recent output, for failure messages.
   package var sidecarOutput: [String] {
     state.current.sidecars.values.flatMap(\.output)
   }
@@ -113,7 +113,7 @@ package final class RunningPod: Sendable {
     }
   }
 
-  /// Waits until `match` makes something of the events.
+  /// Waits until `match` returns a value for the events.
   package func wait<Value: Sendable>(
     within limit: Duration = .seconds(120), _ expectation: String,
     _ match: @escaping @Sendable ([TimedPodEvent]) -> Value?
@@ -136,8 +136,9 @@ package final class RunningPod: Sendable {
 
   // MARK: - Lock status
 
-  /// Asks the sidecar for its lock: the first one, or that of the name `container` in a Pod with
-  /// several. Throws ``LocalKubeletError`` (`sidecar`) when it does not respond in time.
+  /// Requests `/lock` from the sidecar named `container`, or from the first one.
+  ///
+  /// - Throws: ``LocalKubeletError`` (`sidecar`) if it does not respond in time.
   package func lock(of container: String? = nil) async throws -> SidecarLock {
     let sidecar = container ?? containers.first(where: \.isHookSidecar)?.name ?? ""
     guard let port = probePorts[sidecar] else {
@@ -156,7 +157,7 @@ package final class RunningPod: Sendable {
         json: json)
     } catch {
       try Task.checkCancellation()
-      throw LocalKubeletError(.sidecar, "the sidecar of Pod \(name) does not answer: \(error)")
+      throw LocalKubeletError(.sidecar, "the sidecar of Pod \(name) does not respond: \(error)")
     }
   }
 
@@ -191,7 +192,7 @@ package final class RunningPod: Sendable {
     terminateSidecars { _ in true }
   }
 
-  /// The node loses power: everything of the Pod is killed at once (SIGKILL), nobody is told.
+  /// Simulates a node failure: kills all of the Pod's processes with SIGKILL.
   package func killNode() async throws {
     state.update { state in
       state.ending = .stop
@@ -268,7 +269,8 @@ package final class RunningPod: Sendable {
     record(.stopped)
   }
 
-  /// Init containers one after the other, each sidecar's startup probe in between, then the rest.
+  /// Starts the native sidecars in order, waiting for each startup probe, and then the
+  /// applications.
   private func startInOrder(_ group: inout DiscardingTaskGroup) async {
     for container in containers where container.isGate {
       let process = await startSidecar(container)
@@ -303,7 +305,7 @@ package final class RunningPod: Sendable {
 
   // MARK: - Sidecars
 
-  /// Runs a sidecar, again whenever it ends, until the Pod ends.
+  /// Restarts a sidecar whenever it exits, until the Pod terminates.
   private func superviseSidecar(_ container: ContainerSpec, from first: LocalProcess?) async {
     var next = first
     while let process = next {
@@ -347,7 +349,7 @@ package final class RunningPod: Sendable {
     for sidecar in sidecars { sidecar.signal(.kill) }
   }
 
-  /// Waits a moment, but not when the Pod is to end.
+  /// Waits for the restart backoff, or until the Pod terminates.
   private func pauseBeforeRestart() async {
     _ = try? await withDeadline(kubelet.settings.restartBackoff, "the Pod ends") { [state] in
       try await state.first { $0.ending != nil ? true : nil }
@@ -372,8 +374,8 @@ package final class RunningPod: Sendable {
     if ending != nil { process?.signal(.kill) }
   }
 
-  /// Follows an application container, starts it again as the Pod's restart policy says, and ends
-  /// the Pod when all of them are done.
+  /// Restarts an application container according to the restart policy, and terminates the Pod when
+  /// all of them have finished.
   private func superviseApplication(_ container: ContainerSpec, of all: [ContainerSpec]) async {
     let policy = object["spec"]?["restartPolicy"]?.string ?? "Always"
     while let process = state.current.applications[container.name] {
@@ -424,13 +426,13 @@ package final class RunningPod: Sendable {
   }
 }
 
-/// What a sidecar says about its lock at `GET /lock`.
+/// A sidecar's response to `GET /lock`.
 package struct SidecarLock: Sendable, Hashable {
   package let key: String?
   package let held: Bool
   package let fencingToken: Int?
   /// As the sidecar writes it: RFC 3339, nil while it does not hold the lock.
   package let expiresAt: String?
-  /// The whole answer.
+  /// The whole response body.
   package let json: JSONValue
 }

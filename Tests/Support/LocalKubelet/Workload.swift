@@ -1,8 +1,8 @@
 import Core
 import LocalServers
 
-/// What a controller keeps alive: at most one Pod of a Deployment or Job, created again and again
-/// while admission refuses it.
+/// A simulated controller that keeps at most one Pod of a Deployment or Job, and retries when
+/// admission refuses it.
 package final class Workload: Sendable {
   struct State: Sendable {
     var events: [Event] = []
@@ -28,7 +28,7 @@ package final class Workload: Sendable {
 
   package var name: String { manifest.name }
 
-  /// The Pods that were created so far, the last one last.
+  /// The Pods created so far, oldest first.
   package var pods: [RunningPod] { state.current.pods }
 
   /// All refusals so far.
@@ -69,7 +69,7 @@ package final class Workload: Sendable {
     try await pods.last?.delete()
   }
 
-  /// Makes Pods again.
+  /// Resumes creating Pods.
   package func scaleUp() {
     state.update { $0.isWanted = true }
   }
@@ -95,9 +95,9 @@ package final class Workload: Sendable {
     state.events.last?.event == .stopped ? true : nil
   }
 
-  /// Tries until admission allows a Pod; nil when none is wanted any more.
+  /// Retries until a Pod is admitted. Returns `nil` if the workload is scaled down first.
   private func create() async -> RunningPod? {
-    var pause = Duration.milliseconds(5)
+    var backoff = Backoff(initial: .milliseconds(10), maximum: kubelet.settings.creationBackoff)
     while state.current.isWanted, !Task.isCancelled {
       do {
         let pod = try await kubelet.create(manifest)
@@ -109,8 +109,7 @@ package final class Workload: Sendable {
         let refusal = PodRefusal(code: 500, message: "\(error)")
         state.update { $0.events.append(.refused(refusal, at: .now)) }
       }
-      pause = min(pause * 2, kubelet.settings.creationBackoff)
-      try? await Task.sleep(for: pause)
+      try? await Task.sleep(for: backoff.next())
     }
     return nil
   }

@@ -1,10 +1,9 @@
 import Glibc
 
-/// Asks a Redis server one question in its inline form: enough to see whether it is there, without
-/// the client that other tests are about.
+/// Sends one inline command to a Redis server, without the client that other tests cover.
 enum InlineConnection {
-  /// - Returns: the first line of the answer; nil when there is none in time.
-  static func send(_ port: Int, _ command: String, milliseconds: Int = 120_000) -> String? {
+  /// - Returns: The first line of the reply, or `nil` on a timeout.
+  static func request(_ port: Int, _ command: String, milliseconds: Int = 120_000) -> String? {
     let descriptor = socket(AF_INET, Int32(SOCK_STREAM.rawValue) | Int32(SOCK_CLOEXEC.rawValue), 0)
     guard descriptor >= 0 else { return nil }
     defer { close(descriptor) }

@@ -6,11 +6,12 @@ import Testing
     try await withRedisServers(count: 3) { servers in
       #expect(Set(servers.map(\.port)).count == 3)
       for server in servers {
-        #expect(InlineConnection.send(server.port, "PING") == "+PONG")
-        #expect(InlineConnection.send(server.port, "SET name \(server.name)") == "+OK")
+        #expect(InlineConnection.request(server.port, "PING") == "+PONG")
+        #expect(InlineConnection.request(server.port, "SET name \(server.name)") == "+OK")
       }
       for server in servers {
-        #expect(InlineConnection.send(server.port, "STRLEN name") == ":\(server.name.utf8.count)")
+        #expect(
+          InlineConnection.request(server.port, "STRLEN name") == ":\(server.name.utf8.count)")
       }
     }
   }
@@ -19,22 +20,22 @@ import Testing
     try await withRedisServers(count: 1) { servers in
       let server = try #require(servers.first)
       try await server.pause()
-      #expect(InlineConnection.send(server.port, "PING", milliseconds: 100) == nil)
+      #expect(InlineConnection.request(server.port, "PING", milliseconds: 100) == nil)
       server.resume()
-      #expect(InlineConnection.send(server.port, "PING") == "+PONG")
+      #expect(InlineConnection.request(server.port, "PING") == "+PONG")
     }
   }
 
   @Test func aKilledServerComesBackWithItsData() async throws {
     try await withRedisServers(count: 1, settings: .init(appendOnly: true)) { servers in
       let server = try #require(servers.first)
-      #expect(InlineConnection.send(server.port, "SET a b") == "+OK")
+      #expect(InlineConnection.request(server.port, "SET a b") == "+OK")
       try await server.kill()
-      #expect(InlineConnection.send(server.port, "PING") == nil)
+      #expect(InlineConnection.request(server.port, "PING") == nil)
       try await server.restart()
-      #expect(InlineConnection.send(server.port, "EXISTS a") == ":1")
+      #expect(InlineConnection.request(server.port, "EXISTS a") == ":1")
       try await server.restart(empty: true)
-      #expect(InlineConnection.send(server.port, "EXISTS a") == ":0")
+      #expect(InlineConnection.request(server.port, "EXISTS a") == ":0")
     }
   }
 
@@ -51,8 +52,8 @@ import Testing
       let certificates = try TestCertificates(directory: processes.newDirectory("tls"))
       let server = try await RedisServer.start(
         .init(certificates: certificates), in: processes)
-      // It does not talk to those who speak no TLS.
-      #expect(InlineConnection.send(server.port, "PING") != "+PONG")
+      // It rejects plain-text clients.
+      #expect(InlineConnection.request(server.port, "PING") != "+PONG")
     }
   }
 

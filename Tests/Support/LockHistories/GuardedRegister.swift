@@ -1,7 +1,7 @@
 import Synchronization
 
-/// What holders write to: it refuses a fencing token smaller than the greatest that it has seen, as
-/// everything behind a lock should. It also keeps the history.
+/// A simulated resource that rejects writes with an outdated fencing token, and records the
+/// history.
 package final class GuardedRegister: Sendable {
   private struct State {
     var greatest: UInt64 = 0
@@ -14,7 +14,7 @@ package final class GuardedRegister: Sendable {
   package init() {}
 
   package var history: LockHistory { state.withLock { $0.history } }
-  /// How many writes came too late.
+  /// The number of rejected writes.
   package var refused: Int { state.withLock { $0.refused } }
 
   package func write(_ token: UInt64, by holder: String) {

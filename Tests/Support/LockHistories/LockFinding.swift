@@ -1,15 +1,15 @@
-/// Something in a history that no lock may allow.
+/// A safety or liveness violation in a lock history.
 package struct LockFinding: Sendable, Hashable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable, CaseIterable {
-    /// Two ran at once, and not because one of them was frozen.
+    /// Two holders ran at once, and no freeze explains it.
     case twoRan
-    /// A holder still said that it held the lock after the next one had said so.
+    /// A holder reported holding the lock after its successor had.
     case twoHeld
     /// A holder's fencing token was not greater than that of one before it.
     case tokenDidNotGrow
     /// A holder's write was accepted after one of its successor's.
     case staleWrite
-    /// Nobody got the lock although nothing failed any more.
+    /// No contender acquired the lock after the faults had ended.
     case lostLock
   }
 
@@ -22,16 +22,16 @@ package struct LockFinding: Sendable, Hashable, CustomStringConvertible {
   }
 }
 
-/// How far a frozen holder may overlap with its successor.
+/// How long a frozen holder may overlap with its successor.
 ///
-/// Whoever watches over a holder gives up a margin before the lease ends, and the next holder starts
-/// after that end. So a freeze does no harm that leaves enough of the margin to stop the holder in. In a
-/// longer one it runs on beside its successor until the freeze is over, and for as long as it then takes
-/// to stop it: nobody else on its node could. The fencing token protects others from it meanwhile.
+/// A sidecar gives up one margin before the lease expires, and the successor starts after expiry. A
+/// freeze is harmless if it leaves enough of the margin to stop the application. After a longer
+/// freeze, the application overlaps with its successor until the sidecar resumes and stops it. Only
+/// the fencing token protects resources during that time.
 package struct FreezeBound: Sendable {
   /// How long before the end of the lease a holder is stopped.
   package let margin: Duration
-  /// How long it takes to stop a holder once what watches over it goes on.
+  /// How long a resumed sidecar needs to stop the application.
   package let stopping: Duration
 
   package init(margin: Duration, stopping: Duration) {
@@ -39,7 +39,7 @@ package struct FreezeBound: Sendable {
     self.stopping = stopping
   }
 
-  /// Whether two may have run at once from `start` to `end`, as the first was frozen.
+  /// Whether the freeze justifies an overlap from `start` to `end`.
   func allows(_ freeze: LockHistory.Freeze, from start: Duration, until end: Duration) -> Bool {
     freeze.from + margin <= start && end <= freeze.until + stopping
   }

@@ -1,8 +1,8 @@
-/// What was seen of one lock, by those who ran under it and by what they wrote to.
+/// The observed history of one lock: who ran, what the holders reported, and what they wrote.
 ///
-/// All moments are on one clock.
+/// All instants are on one clock.
 package struct LockHistory: Sendable {
-  /// The gate's point of view: somebody was let in, and ran.
+  /// An interval in which a holder's application ran.
   package struct Run: Sendable {
     package let holder: String
     package let from: Duration
@@ -15,8 +15,7 @@ package struct LockHistory: Sendable {
     }
   }
 
-  /// The fence's point of view: a holder's word that it holds the lock, true at some moment between
-  /// question and answer.
+  /// A holder's report that it holds the lock, true at some instant between request and response.
   package struct Statement: Sendable {
     package let holder: String
     package let token: UInt64
@@ -31,7 +30,7 @@ package struct LockHistory: Sendable {
     }
   }
 
-  /// Something written under a fencing token.
+  /// A write with a fencing token.
   package struct Write: Sendable, Hashable {
     package let holder: String
     package let token: UInt64
@@ -42,7 +41,7 @@ package struct LockHistory: Sendable {
     }
   }
 
-  /// Nobody could stop this holder, as what watches over it stood still.
+  /// An interval in which a holder's sidecar was frozen and could not stop the application.
   package struct Freeze: Sendable {
     package let holder: String
     package let from: Duration
@@ -57,17 +56,17 @@ package struct LockHistory: Sendable {
 
   package var runs: [Run] = []
   package var statements: [Statement] = []
-  /// What was accepted, in that order.
+  /// The accepted writes, in order.
   package var writes: [Write] = []
   package var freezes: [Freeze] = []
-  /// From when on nothing failed any more, and somebody wanted the lock.
+  /// When the faults ended and a contender was requesting the lock.
   package var quietFrom: Duration?
 
   package init() {}
 
   // MARK: - Checking
 
-  /// Everything that should not have happened.
+  /// Returns all violations in the history.
   package func findings(_ bound: FreezeBound) -> [LockFinding] {
     overlaps(bound) + contradictions + staleWrites + losses
   }
@@ -90,7 +89,7 @@ package struct LockHistory: Sendable {
     return findings
   }
 
-  /// Holds each statement against those of others that were answered before it was asked for.
+  /// Compares each statement with those that completed before it was requested.
   private var contradictions: [LockFinding] {
     let answers = statements.sorted { $0.answered < $1.answered }
     var next = answers.startIndex
@@ -106,13 +105,13 @@ package struct LockHistory: Sendable {
         greatest[answer.holder] = answer
       }
       let greater = greatest.values.filter {
-        // A holder may say the same token twice, nobody may after another.
+        // A holder may repeat its own token, but two holders must not share one.
         $0.token > statement.token || $0.token == statement.token && $0.holder != statement.holder
       }
       guard let other = greater.max(by: { $0.token < $1.token }),
         seen.insert(Write(statement.holder, token: statement.token)).inserted
       else { continue }
-      // Who had it before the other one cannot have it after that.
+      // A previous holder must not report the lock again after its successor.
       let isOld = greatest[statement.holder].map {
         $0.token == statement.token && $0.answered < other.asked
       }
@@ -125,7 +124,7 @@ package struct LockHistory: Sendable {
     return findings
   }
 
-  /// Each holder's writes under one token are in one piece.
+  /// A holder's writes with one token must be contiguous.
   private var staleWrites: [LockFinding] {
     var findings: [LockFinding] = []
     var over: Set<Write> = []
@@ -142,6 +141,6 @@ package struct LockHistory: Sendable {
 
   private var losses: [LockFinding] {
     guard let quietFrom, !runs.contains(where: { $0.from >= quietFrom }) else { return [] }
-    return [LockFinding(.lostLock, "nobody has run since \(quietFrom)")]
+    return [LockFinding(.lostLock, "no holder has run since \(quietFrom)")]
   }
 }

@@ -36,15 +36,13 @@ final class Demonstration {
     return path.split(separator: "/").dropLast().map { "/\($0)" }.joined()
   }
 
-  /// Shows everything.
-  ///
-  /// - Returns: whether all went as it must.
+  /// Runs all scenarios and returns whether every check passed.
   func run() async -> Bool {
     narrator.plain("exactly-one-pod-hook: of the Pods that share a key, at most one runs.")
     narrator.plain("at-least-semaphore-pod-hook: N Pods of a key can run, whatever crashes.")
     do {
       let locks = "\(examples)/exactly-one-pod-hook/examples"
-      // Leases and the Jobs' work, shortened for an impatient audience.
+      // Shorten the leases and the Jobs to keep the demo quick.
       let deployments = try Manifest.all(inFile: "\(locks)/deployment.yaml") { text in
         text.replacing("expiration: \"15\"", with: "expiration: \"10\"")
       }
@@ -65,7 +63,7 @@ final class Demonstration {
       ]
       settings.kubelet.applications = .run
       settings.kubelet.creationBackoff = .milliseconds(50)
-      narrator.title("The stage")
+      narrator.title("Setup")
       try await withLocalCluster(settings) { cluster in
         do {
           try await runScenarios(deployments, standbys, jobs, renderer[0], in: cluster)
@@ -96,7 +94,7 @@ final class Demonstration {
   }
 
   private func showLogs(of cluster: LocalCluster) {
-    narrator.title("What the processes logged last")
+    narrator.title("Recent logs")
     for hook in cluster.hooks {
       for line in hook.process.output.suffix(30) { narrator.plain("webhook: \(line)") }
     }
@@ -137,7 +135,7 @@ final class Demonstration {
     note(end: "graceful stop")
   }
 
-  /// Waits until a workload's newest Pod runs, and tells it.
+  /// Waits until a workload's newest Pod runs, and prints that.
   @discardableResult
   private func begin(_ workload: Workload, pod count: Int = 1) async throws -> RunningPod {
     let pod = try await workload.pod(count)
@@ -214,7 +212,7 @@ final class Demonstration {
     try await pod.killNode()
     note(end: "node died")
     let died = try await pod.wait(for: .nodeDied)
-    narrator.say("the node of \(pod.name) dies: everything on it is killed, nobody is told")
+    narrator.say("the node of \(pod.name) dies: all of its processes are killed without notice")
     let next = try await begin(successor, pod: successor.pods.count + 1)
     let gap = try await next.wait(for: .admitted).at - died.at
     narrator.check(
@@ -223,7 +221,7 @@ final class Demonstration {
         + "(a lease lasts \(expiration) s)")
   }
 
-  /// Of `2026-11-21T09:15:00.123Z`, the part after the date, in seconds.
+  /// The seconds since midnight in a timestamp such as `2026-11-21T09:15:00.123Z`.
   private static func secondOfDay(_ timestamp: String?) -> Int {
     let time = (timestamp ?? "").split(separator: "T").last?.prefix(8) ?? ""
     return time.split(separator: ":").reduce(0) { $0 * 60 + (Int($1) ?? 0) }
@@ -244,7 +242,7 @@ final class Demonstration {
 
   // MARK: - Standby
 
-  /// How often a real kubelet asks the gate. Ours asks all the time, to show the lock's own part.
+  /// A real kubelet's probe interval. The local one probes faster, to show the lock's own latency.
   private static let probePeriod = Duration.seconds(1)
 
   /// Two Deployments with `policy: wait`: the second Pod stands by, and starts when the first ends.
@@ -270,7 +268,7 @@ final class Demonstration {
       "its gate opened \(brief(gap)) after the sidecar of \(active.name) got SIGTERM")
     let probes = try await (opened - next.wait(for: .sidecarStarted).at) / Self.probePeriod
     narrator.say(
-      "a kubelet, which asks once a second, would have seen that "
+      "a kubelet, which probes once a second, would have seen that "
         + "\(brief(Self.probePeriod * (probes.rounded(.up) - probes))) later")
 
     try await next.wait(for: .appRunning)
@@ -309,7 +307,7 @@ final class Demonstration {
   // MARK: - Semaphore
 
   private static let staleSeconds = 3
-  /// Shorter than anybody would set them, for an impatient audience.
+  /// Unrealistically short, to keep the demo quick.
   private static let semaphoreArguments = [
     "--heartbeat-interval-seconds", "1", "--stale-threshold-seconds", "\(staleSeconds)",
   ]
@@ -322,7 +320,7 @@ final class Demonstration {
     let length = manifest.annotation("\(Self.semaphoreAnnotation)length") ?? ""
     narrator.title(
       "The Deployment \(manifest.name) wants three Pods; the semaphore \"\(key)\" has \(length) "
-        + "permits (a holder counts as dead after \(Self.staleSeconds) s)")
+        + "permits (a permit is reclaimed after \(Self.staleSeconds) s)")
     let replicas = (0..<2).map { _ in cluster.kubelet.apply(manifest) }
     let frozen = try await run(replicas[0], key)
     let dying = try await run(replicas[1], key)
@@ -335,12 +333,12 @@ final class Demonstration {
     let newcomer = try await run(third, key)
     narrator.check(
       frozen.isAppRunning && dying.isAppRunning,
-      "for want of heartbeats its permit was reclaimed: three run, one of them taken for dead")
+      "its permit was reclaimed after missed heartbeats: three Pods run, one without a permit")
     try await resumeFrozenSidecar(frozen, key, in: cluster)
     try await replace(dying, by: frozen)
     try await third.scaleDown()
     note(endOf: newcomer, "graceful stop")
-    narrator.say("\(newcomer.name) is scaled down: its permit is back in the queue; `status` says")
+    narrator.say("\(newcomer.name) is scaled down: its permit is back in the queue; `status` shows")
     for line in try await status(key, in: cluster, output: "table") {
       narrator.plain("        \(line)")
     }
@@ -358,7 +356,7 @@ final class Demonstration {
     return pod
   }
 
-  /// The frozen sidecar wakes up, learns that its permit is another's, and finds none free.
+  /// The frozen sidecar resumes, learns that its permit was reclaimed, and finds none free.
   private func resumeFrozenSidecar(
     _ pod: RunningPod, _ key: String, in cluster: LocalCluster
   ) async throws {
@@ -368,17 +366,17 @@ final class Demonstration {
     let stopped = try await pod.wait(for: .appStopped)
     narrator.check(
       !pod.isAppRunning,
-      "the sidecar wakes up and is told: no permit is free, so it stops its Pod's containers "
+      "the sidecar resumes and finds no free permit, so it stops its Pod's containers "
         + "(exit 42) \(brief(stopped.at - woken)) later; they wait behind the gate")
     let answer = try await status(key, in: cluster, output: "json").joined()
     let overLength = try JSONValue(parsing: answer).array?.first?["overLengthMilliseconds"]?.integer
     narrator.check(
       (overLength ?? 0) > 0,
-      "the store has counted for how long one Pod too many ran: "
+      "the store recorded how long the extra Pod ran: "
         + brief(.milliseconds(overLength ?? 0)))
   }
 
-  /// A node dies; who waits gets its permit.
+  /// A node fails, and the waiting Pod gets its permit.
   private func replace(_ dying: RunningPod, by waiting: RunningPod) async throws {
     try await dying.killNode()
     note(endOf: dying, "node died")
@@ -411,9 +409,9 @@ final class Demonstration {
 
   // MARK: - Summary
 
-  /// Tells which application ran when, and whether any two of a key ever did at once.
+  /// Prints when each application ran and checks that holders of one lock never overlapped.
   ///
-  /// - Returns: whether nothing failed.
+  /// - Returns: Whether every check passed.
   private func summarize() -> Bool {
     narrator.title("Summary")
     if !runs.isEmpty {
@@ -439,7 +437,7 @@ final class Demonstration {
     let failures = narrator.failures
     narrator.plain("")
     guard failures.isEmpty else {
-      narrator.plain("Not as promised:")
+      narrator.plain("Failed checks:")
       for failure in failures { narrator.plain("  ✗ \(failure)") }
       return false
     }

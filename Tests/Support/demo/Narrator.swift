@@ -1,9 +1,9 @@
 import Glibc
 
-/// Tells on standard output what happens, each line with the time since the start.
+/// Prints the demo's progress, with the elapsed time on each line.
 final class Narrator {
   let start = ContinuousClock.now
-  /// What did not go as it must.
+  /// The failed checks.
   private(set) var failures: [String] = []
 
   func title(_ text: String) { write("\n\(text)\n") }

@@ -37,7 +37,7 @@ import Testing
     return pod
   }
 
-  /// Sidecars and what each has.
+  /// Each sidecar and the key that it holds.
   private static let keys = [
     "exactly-one-pod-sidecar": "team-a/writer", "exactly-one-pod-sidecar-seat": "team-a/chair",
     "at-least-semaphore-pod-sidecar": "team-a/licence",
@@ -67,7 +67,7 @@ import Testing
         #expect(lock.key == key)
         #expect((lock.fencingToken != nil) == name.hasPrefix("exactly-one"))
       }
-      // Each behind the gates of those before it.
+      // Each sidecar starts after the previous one's startup probe succeeds.
       let events = pod.events.map(\.event)
       #expect(events.filter { $0 == .sidecarStarted }.count == 4)
       #expect(events.prefix { $0 != .gateOpen }.count { $0 == .sidecarStarted } == 4)
@@ -87,7 +87,7 @@ import Testing
     }
   }
 
-  /// What each hook says when it alone refuses.
+  /// Checks each hook's refusal when only that hook refuses.
   private func expectDenials(by kubelet: LocalKubelet) async throws {
     let writer = try await kubelet.refusal(
       of: only("writer") { $0.addLockAnnotations(for: "writer") })

@@ -55,7 +55,7 @@ struct EtcdPermitCommandTests {
     let nobody = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "nobody"])
     #expect(nobody.status == .exited(1) && nobody.text.contains("Pod nobody is not in flight"))
 
-    // The Pod's next heartbeat tells it; a permit is free, so it runs on with another.
+    // The Pod notices at its next heartbeat and acquires a free permit.
     let byPod = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     #expect(byPod.text == "released the permit of Pod robbed")
     try await robbed.log("permit taken\"")
@@ -63,7 +63,7 @@ struct EtcdPermitCommandTests {
     #expect(tokens.count == 1 && tokens.first != robbed.object.sidecarToken)
     #expect(robbed.isAppRunning && robbed.count(.appStopped) == 0)
 
-    // With none left it is fenced. Frozen, so that it hears of it when another has the permit.
+    // With no free permit it is fenced. Freeze it until another Pod has the permit.
     try await robbed.freezeSidecars()
     _ = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     let (rival, _) = try await cluster.kubelet.admit(
@@ -72,7 +72,7 @@ struct EtcdPermitCommandTests {
     try await robbed.wait(for: .sidecarExited(.exited(42)))
     try await robbed.wait(for: .appStopped)
     #expect(try await cluster.etcdTokens("released") == [rival.sidecarToken])
-    // Nobody was taken for dead.
+    // No permit was reclaimed.
     let status = try await cluster.semaphoreStatus("released")
     #expect(status["reclaimed"] == 0 && status["lost"] == 0)
   }
@@ -83,7 +83,7 @@ struct EtcdPermitCommandTests {
       try await run("first", key: "resized", length: 2),
       try await run("second", key: "resized", length: 2),
     ]
-    // By that threshold both would count as dead, had it been theirs.
+    // Both holders would be stale if the command's threshold applied to them.
     for pod in pods { try await pod.nextHeartbeat() }
     let dead = ["--stale-threshold-seconds", "1"]
     let lowered = try await cluster.runSemaphore(["resize", "team-a/resized", "1"] + dead)

@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// The whole life of a permit on etcd, from admission to its end, with real sidecars.
+/// The lifecycle of a permit on etcd, with real sidecars.
 @Suite(.serialized, .cluster { $0.guardWithPermits(etcdMembers: 1) }) struct EtcdPermitLifeTests {
   /// Creates a Pod and waits until its application runs.
   private func run(_ name: String, key: String, length: Int) async throws -> RunningPod {
@@ -59,7 +59,7 @@ import Testing
       #expect(try await cluster.etcdTokens("crash") == [token])
     }
     #expect(pod.isAppRunning && pod.count(.appStopped) == 0 && pod.count(.gateOpen) == 1)
-    // It lives by the heartbeats of the last one.
+    // The restarted sidecar's heartbeats keep the permit.
     try await pod.nextHeartbeat()
     #expect(try await pod.metric("permit_sidecar_crashes_total") == 1)
     let refusal = try await cluster.kubelet.refusal(

@@ -6,7 +6,7 @@ import Testing
 
 private let staleSeconds = 8
 
-/// Holders whose lease runs out in etcd: their permits go to others, and some of them come back.
+/// Permits are reclaimed when their etcd lease expires, and some holders return afterwards.
 @Suite(.serialized, .cluster { $0.guardWithPermits(etcdMembers: 1) })
 struct EtcdStalePermitTests {
   /// Runs a Pod whose lease lasts `staleSeconds`. The other Pods' leases outlast the test.
@@ -29,7 +29,7 @@ struct EtcdStalePermitTests {
     try await dead.killNode()
     let heir = try await cluster.kubelet.apply(Manifest(permitPod("heir", key: "node", length: 2)))
       .pod()
-    // Its first heartbeat, if not a later one, was after it had asked.
+    // Every heartbeat was sent after the admission request.
     #expect(try await heir.wait(for: .admitted).at - requestedAt > .seconds(staleSeconds))
     try await heir.wait(for: .appRunning)
     let tokens = [survivor.object.sidecarToken, heir.object.sidecarToken].compactMap { $0 }
@@ -53,7 +53,7 @@ struct EtcdStalePermitTests {
     try await usurper.wait(for: .appRunning)
     #expect(pod.isAppRunning)
     #expect(try await cluster.etcdTokens("frozen") == [usurper.object.sidecarToken])
-    // Its metrics count from the webhook's first look on.
+    // The metrics count from the webhook's first read.
     try await poll("the webhook has seen the semaphore") {
       try await cluster.metric("at_least_semaphore_length", "frozen") == 1 ? true : nil
     }
@@ -68,7 +68,7 @@ struct EtcdStalePermitTests {
     #expect(usurper.isAppRunning && usurper.count(.sidecarStarted) == 1)
     #expect(try await cluster.etcdTokens("frozen") == [usurper.object.sidecarToken])
 
-    // From when the lease had run out, less its drift, until the old sidecar was told.
+    // From the lease's expiry, minus clock drift, until the old sidecar was notified.
     let status = try await cluster.semaphoreStatus("frozen")
     #expect(status["reclaimed"] == 1 && status["lost"] == 1)
     let milliseconds = status["overLengthMilliseconds"]?.integer ?? 0

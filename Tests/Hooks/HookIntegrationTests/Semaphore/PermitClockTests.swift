@@ -31,7 +31,7 @@ struct PermitClockTests {
     ]
     let start = try await now()
     for (pod, offset) in zip(pods, [3600.0, -3600]) {
-      // Its logs tell that it really has the wrong clock.
+      // The log timestamps confirm that its clock is wrong.
       try await pod.log("permit taken over")
       let line = try #require(pod.sidecarOutput.first { $0.contains("permit taken over") })
       let hours = [hour(of: before + offset), hour(of: start + offset)]

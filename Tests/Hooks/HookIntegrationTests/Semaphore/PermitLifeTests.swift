@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// The whole life of a permit, from admission to its end, with real sidecars.
+/// The lifecycle of a permit from admission to release, with real sidecars.
 @Suite(.serialized, .cluster { $0.guardWithPermits() }) struct PermitLifeTests {
   /// Creates a Pod and waits until its application runs.
   private func run(_ name: String, key: String, length: Int) async throws -> RunningPod {
@@ -13,7 +13,7 @@ import Testing
     return pod
   }
 
-  /// A controller that wants a bare Pod to run.
+  /// Starts a controller that keeps trying to create a bare Pod.
   private func apply(_ name: String, key: String, length: Int) throws -> Workload {
     try cluster().kubelet.apply(Manifest(permitPod(name, key: key, length: length)))
   }

@@ -5,7 +5,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// This hook beside another implementation, on one store without a prefix: a rolling replacement.
+/// This hook shares an unprefixed store with another implementation, as in a rolling migration.
 @Suite(
   .serialized,
   .cluster {
@@ -84,7 +84,7 @@ import Testing
     try await withThrowingTaskGroup(of: Void.self) { group in
       // An admission proves that the webhook is connected to the queue's server.
       _ = try await cluster.kubelet.admit(permitPod("first", key: "connected", length: 1))
-      // The queue's server stands still: whoever has the lock has to wait for it.
+      // Freeze the permit store, so that the lock's holder has to wait for it.
       try await cluster.queue.pause()
       group.addTask {
         _ = try await cluster.kubelet.admit(permitPod("slow", key: "ours", length: 1))

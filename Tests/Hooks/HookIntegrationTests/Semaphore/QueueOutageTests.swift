@@ -20,7 +20,7 @@ struct QueueOutageTests {
     let cluster = try cluster()
     let pod = try await cluster.kubelet.run(permitPod("holder", key: "outage", length: 1))
     let token = try #require(pod.object.sidecarToken)
-    // Its sidecar does not notice when the outage is over.
+    // The frozen sidecar sends no heartbeat after the outage.
     try await cluster.freeze(pod, key: "outage", lastHeartbeatSecondsAgo: Double(staleSeconds))
     let stale = try #require(try await cluster.permits("outage")[token])
     try await cluster.queue.kill()

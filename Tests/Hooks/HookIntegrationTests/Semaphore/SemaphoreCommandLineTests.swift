@@ -2,7 +2,7 @@ import LocalKubelet
 import LocalServers
 import Testing
 
-/// What the semaphore's commands say of themselves and of wrong options.
+/// The help and option errors of the semaphore hook's commands.
 @Suite(.serialized) struct SemaphoreCommandLineTests {
   private func run(
     _ arguments: [String], environment: [String: String] = [:]

@@ -46,7 +46,7 @@ import Testing
       try await run("first", key: "resized", length: 2),
       try await run("second", key: "resized", length: 2),
     ]
-    // With a threshold by which both count as dead, had it been theirs.
+    // Both holders would be stale if the command's threshold applied to them.
     for pod in pods { try await cluster.freeze(pod, key: "resized", lastHeartbeatSecondsAgo: 10) }
     let dead = ["--stale-threshold-seconds", "1"]
     let lowered = try await cluster.runSemaphore(["resize", "team-a/resized", "1"] + dead)
@@ -81,13 +81,13 @@ import Testing
     #expect(nobody.status == .exited(1) && nobody.text.contains("Pod nobody is not in flight"))
     let byPod = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     #expect(byPod.text == "released the permit of Pod robbed")
-    // The Pod's next heartbeat tells it; a permit is free, so it runs on with another.
+    // The Pod notices at its next heartbeat and acquires a free permit.
     try await robbed.log("permit taken\"")
     let permits = try await cluster.permits("released")
     #expect(permits.count == 1 && permits[robbed.object.sidecarToken ?? ""] == nil)
     #expect(robbed.isAppRunning && robbed.count(.appStopped) == 0)
 
-    // With none left it is fenced. Frozen, so that it hears of it when another has the permit.
+    // With no free permit it is fenced. Freeze it until another Pod has the permit.
     try await robbed.freezeSidecars()
     _ = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     _ = try await cluster.kubelet.admit(permitPod("rival", key: "released", length: 1))

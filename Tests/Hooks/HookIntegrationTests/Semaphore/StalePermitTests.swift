@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Holders without a sign of life: their permits go to others, and some of them come back.
+/// Permits are reclaimed when heartbeats stop, and some holders return afterwards.
 @Suite(.serialized, .cluster { $0.guardWithPermits() })
 struct StalePermitTests {
   /// Creates a Pod and waits until its application runs.
@@ -36,7 +36,7 @@ struct StalePermitTests {
   @Test func aFrozenSidecarThatFindsNoPermitStopsItsPodAndTheOverlapIsCounted() async throws {
     let cluster = try cluster()
     let pod = try await run("frozen", key: "frozen", length: 1)
-    // Its metrics count from the webhook's first look on.
+    // The metrics count from the webhook's first read.
     try await poll("the webhook has seen the semaphore") {
       try await cluster.metric("at_least_semaphore_length", "frozen") == 1 ? true : nil
     }
@@ -59,7 +59,7 @@ struct StalePermitTests {
     #expect(!lock.held && pod.count(.gateOpen) == 1 && usurper.isAppRunning)
     #expect(try await Array(cluster.permits("frozen").keys) == its)
 
-    // From after the newcomer asked until the old sidecar was told: between what was seen of both.
+    // The overlap lies between the new Pod's request and the old sidecar's notification.
     let status = try await cluster.semaphoreStatus("frozen")
     #expect(status["reclaimed"] == 1 && status["lost"] == 1)
     let counted = Duration.milliseconds(status["overLengthMilliseconds"]?.integer ?? 0)

@@ -2,7 +2,7 @@ import JSON
 import LocalKubelet
 import LocalServers
 
-/// How a command ended.
+/// The exit status and output of a command.
 struct FinishedCommand: Sendable {
   let status: LocalProcess.ExitStatus
   /// Standard output and standard error.
@@ -35,7 +35,7 @@ extension LocalProcesses {
     }
   }
 
-  /// What `status` says of a lock, on the servers given: nil while they cannot be asked.
+  /// The `status` of a lock on the given servers; `nil` while they are unavailable.
   func status(_ key: String, _ redis: [RedisServer]) async throws -> JSONValue? {
     let command = try await run([
       "status", key, "--output", "json", "--redis-addresses",

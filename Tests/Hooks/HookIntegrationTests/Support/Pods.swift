@@ -12,7 +12,7 @@ func annotation(_ short: String, variant: String? = nil) -> String {
 /// taking the lock, unless it has renewed the lease.
 let shortExpiration = 12
 
-/// A bare Pod that nobody guards.
+/// A bare Pod without hook annotations.
 func plainPod(_ name: String) -> JSONValue {
   [
     "apiVersion": "v1", "kind": "Pod",
@@ -76,7 +76,7 @@ extension JSONValue {
     return arguments[2].string
   }
 
-  /// The fencing token that admission wrote down.
+  /// The fencing token in the Pod's annotation.
   var fencingToken: Int? {
     self["metadata"]?["annotations"]?[annotation("fencing-token")]?.string.flatMap { Int($0) }
   }
@@ -126,10 +126,10 @@ extension LocalKubelet {
 }
 
 extension RunningPod {
-  /// How often something has happened.
+  /// How often an event has occurred.
   func count(_ event: PodEvent) -> Int { events.count { $0.event == event } }
 
-  /// From when until when its application ran, each time; nil: it still does.
+  /// Each interval in which the application ran. The end is `nil` while it is running.
   var appRuns: [(from: ContinuousClock.Instant, until: ContinuousClock.Instant?)] {
     var runs: [(from: ContinuousClock.Instant, until: ContinuousClock.Instant?)] = []
     for event in events {
@@ -142,7 +142,7 @@ extension RunningPod {
     return runs
   }
 
-  /// The lock once the sidecar says that it holds it.
+  /// Waits until the sidecar reports that it holds the lock.
   func heldLock(of container: String? = nil) async throws -> SidecarLock {
     try await eventually("the sidecar of \(name) holds its lock") {
       guard let lock = try? await self.lock(of: container), lock.held else { return nil }

@@ -6,7 +6,7 @@ import NIOSSL
 
 /// A TLS connection on which a test writes its own bytes.
 struct RawConnection: Sendable {
-  /// What the server sent and nobody has read yet.
+  /// Received bytes that have not been read yet.
   private struct Received {
     var text = ""
     var isClosed = false
@@ -54,7 +54,7 @@ struct RawConnection: Sendable {
     return 0
   }
 
-  /// The serial number of the certificate that a new connection to `port` meets.
+  /// The serial number of the certificate that a new connection to `port` receives.
   static func serialNumber(onPort port: Int) async throws -> [UInt8] {
     try await with(port: port) { connection in
       try await connection.write("GET / HTTP/1.1\r\nhost: localhost\r\n\r\n")

@@ -78,7 +78,7 @@ import Testing
     #expect(!webhookFixture.store.calls.contains(.acquire))
   }
 
-  /// What a dry run printed may be kept and sent again.
+  /// A user may save the output of a dry run and apply it later.
   @Test func theOutputOfADryRunGetsALockOfItsOwnWhenItIsCreated() async throws {
     let webhookFixture = AdmissionFixture()
     let rehearsed = try await webhookFixture.admit(Pods.pod(), Self.dry)

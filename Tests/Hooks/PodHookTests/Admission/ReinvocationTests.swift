@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodHook
 
-/// The API server may call twice for one request, with a new uid each time; people copy manifests.
+/// The API server may reinvoke the webhook with a new request UID, and users copy manifests.
 @Suite struct ReinvocationTests {
   private func bind(_ admitted: Admitted, in webhookFixture: AdmissionFixture) async throws {
     let holder = Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 1)
@@ -58,7 +58,7 @@ import Testing
     #expect(try await webhookFixture.create(copy).outcome == .taken)
   }
 
-  /// `app-` as a name is not the start `app-` of a generated one.
+  /// The name `app-` differs from the `generateName` prefix `app-`.
   @Test func nameDoesNotMatchAGenerateNamePrefix() async throws {
     let webhookFixture = AdmissionFixture()
     let first = try await webhookFixture.admit(Pods.pod(name: nil))
@@ -85,7 +85,7 @@ import Testing
     #expect(second.verdict.outcome == .granted && second.token != first.token)
   }
 
-  /// Everything of the copy's sidecar is replaced, where it stands.
+  /// The copy's sidecar is replaced in place.
   @Test func theStaleSidecarOfACopyIsReplacedWhenTheLockIsFree() async throws {
     let webhookFixture = AdmissionFixture()
     var spec: [String: JSONValue] = [:]
@@ -143,8 +143,8 @@ import Testing
     #expect(admitted.pod.names(of: "containers") == ["app"])
   }
 
-  /// A waiting Pod's token is in no store, so its second call cannot be told from a copy: it gets
-  /// another token, or by now the lock, in the same place.
+  /// A waiting Pod's token is not stored, so a reinvocation looks like a copy. Its sidecar is
+  /// replaced in place, with a new token or with the lock.
   @Test func aWaitingPodIsTreatedLikeAnyOtherTheSecondTime() async throws {
     let webhookFixture = AdmissionFixture()
     try await webhookFixture.occupy()

@@ -96,7 +96,7 @@ import Testing
     #expect(deny.outcome == .taken)
   }
 
-  /// It is let in with a token that holds nothing, and its sidecar waits with that.
+  /// It is admitted with a token that the store does not know, and its sidecar waits.
   @Test func waitPolicyAdmitsWithoutTheLock() async throws {
     let webhookFixture = AdmissionFixture()
     let token = try await webhookFixture.occupy()

@@ -2,7 +2,7 @@ import Testing
 
 @testable import PodHook
 
-/// The API server says how long it waits; the answer has to leave a little earlier.
+/// The webhook must respond shortly before the API server's timeout.
 @Suite struct TimeLimitTests {
   @Test(
     arguments: [

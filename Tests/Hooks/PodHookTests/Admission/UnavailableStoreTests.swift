@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodHook
 
-/// A store that cannot decide is no reason to let a Pod in.
+/// The webhook fails closed when the store is unavailable.
 @Suite struct UnavailableStoreTests {
   private func expectFailure(_ verdict: PodAdmission.Verdict) throws {
     #expect(verdict.outcome == .storeUnavailable && !verdict.outcome.isAllowed)
@@ -44,7 +44,7 @@ import Testing
     try expectFailure(try await webhookFixture.create(Pods.pod(), ["dryRun": true]))
   }
 
-  /// What cannot be proved to be a second call for one request is not let through.
+  /// A reinvocation that cannot be verified is refused.
   @Test func reinvocationAlsoFails() async throws {
     let webhookFixture = AdmissionFixture()
     let admitted = try await webhookFixture.admit(Pods.pod())

@@ -4,7 +4,7 @@ import Testing
 
 @testable import PodHook
 
-/// What is none of the hook's business is let through, and the store is not asked.
+/// Requests that do not concern the hook are allowed without using the store.
 @Suite struct UnguardedPodTests {
   private func expectUntouched(_ review: JSONValue) async throws {
     let webhookFixture = AdmissionFixture()
@@ -20,7 +20,7 @@ import Testing
 
   @Test(arguments: [
     "configmap-create", "plain-pod-no-annotations", "pod-update", "pod-delete",
-    // Another hook's.
+    // A Pod of another hook.
     "statefulset-pod-semaphore", "cronjob-pod-semaphore-unicode-args",
   ])
   func recorded(name: String) async throws {
@@ -56,7 +56,7 @@ import Testing
       Reviews.creation(of: Pods.pod(annotations: ["exactly-one-pod": true])))
   }
 
-  /// The kubelet runs a static Pod whatever is said about its image at the API server.
+  /// The kubelet runs a static Pod regardless of its mirror Pod's admission.
   @Test func aMirrorPod() async throws {
     try await expectUntouched(
       Reviews.creation(of: Pods.pod(annotations: ["kubernetes.io/config.mirror": "hash"])))

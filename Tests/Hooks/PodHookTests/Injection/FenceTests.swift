@@ -83,7 +83,7 @@ import Testing
     #expect(second.pod.container("app")?["livenessProbe"] == Self.probe(second.token))
   }
 
-  /// It would end the application of the copy for ever.
+  /// The stale probe would restart the copy's application forever.
   @Test(arguments: [Fence.restartAll, .none])
   func copiedProbeIsRemovedForAnotherFence(fence: Fence) async throws {
     let first = try await webhookFixture(.liveness).admit(Pods.pod())
@@ -100,7 +100,7 @@ import Testing
     #expect(admitted.verdict.response.warnings.count == 1)
   }
 
-  /// Two variants: the probe that the first one gave is not ours to change.
+  /// With two variants, the second leaves the first one's probe unchanged.
   @Test func anotherHooksProbeIsKept() async throws {
     var pod = Pods.pod()
     for (name, value) in ["exactly-one-pod": "true", "key": "k2", "expiration": "60"] {

@@ -38,7 +38,7 @@ import Testing
       hook.rawValue < 2 ? one[hook.rawValue].identity : atLeast[hook.rawValue - 2].identity
     }
 
-    /// Admitted once by each, and nothing but that.
+    /// Expects exactly one claim per hook.
     func expectOneClaimEach(_ tokens: [Hook: Token]) async throws {
       for hook in [Hook.one, .blueOne] {
         let store = one[hook.rawValue].store

@@ -4,7 +4,7 @@ import Testing
 
 @testable import PodHook
 
-/// Probes and the store must go around Istio's proxy.
+/// Probes and store connections must bypass Istio's proxy.
 @Suite struct IstioTests {
   private static let inbound = "traffic.sidecar.istio.io/excludeInboundPorts"
   private static let outbound = "traffic.sidecar.istio.io/excludeOutboundPorts"
@@ -80,7 +80,7 @@ import Testing
     #expect(pod.annotation(Self.outbound) == "6379,6380")
   }
 
-  /// Istio came in between the two calls: its proxy hears of the ports, nothing else changes.
+  /// Istio is injected between the two calls. Only the port exclusions are added.
   @Test func proxyInjectedLaterGetsTheExclusions() async throws {
     let webhookFixture = webhookFixture
     let app = Pods.container("app", ["ports": [["containerPort": 65531]]])

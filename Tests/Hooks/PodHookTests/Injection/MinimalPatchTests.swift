@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodHook
 
-/// What the program does not know must survive, so the patch must not go near it.
+/// The patch must leave unknown fields untouched.
 @Suite struct MinimalPatchTests {
   private static let annotations = """
     "\(Pods.domain)/exactly-one-pod":"true","\(Pods.domain)/key":"k",\
@@ -68,7 +68,7 @@ import Testing
     #expect(admitted.pod["spec"]?["x"] == ["y": []])
   }
 
-  /// Readers disagree about which of two members counts: nothing may be decided on either.
+  /// JSON parsers disagree about duplicate keys, so the webhook must not act on either value.
   @Test(arguments: [
     (#","annotations":{}"#, #""containers":[{"name":"app"}]"#, "annotations"),
     (#","labels":{},"labels":{}"#, #""containers":[{"name":"app"}]"#, "labels"),
@@ -94,7 +94,7 @@ import Testing
   @Test(arguments: [
     ("$(POD_NAME)", "$$(POD_NAME)"), ("a$$b", "a$$$$b"), ("cost$", "cost$$"),
     ("$$(POD_NAME)", "$$$$(POD_NAME)"),
-    // One character to a reader, but a dollar to the kubelet.
+    // One grapheme cluster, in which the kubelet still sees a dollar sign.
     ("\u{0600}$(POD_NAME)", "\u{0600}$$(POD_NAME)"),
     ("$\u{0301}(POD_NAME)", "$$\u{0301}(POD_NAME)"),
   ])

@@ -62,7 +62,7 @@ import Testing
     sidecarName: "at-least-semaphore-pod-sidecar", executable: "/at-least-semaphore-pod-hook",
     variant: nil)
 
-  /// Two hooks in one Pod, by turns, in both orders, each called twice.
+  /// Two hooks are each called twice, alternately and in both orders.
   @Test(arguments: [true, false], ["blue", "at-least"])
   func twoHooksShareAPod(isReversed: Bool, other: String) async throws {
     let first = AdmissionFixture()

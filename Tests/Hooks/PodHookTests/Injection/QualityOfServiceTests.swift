@@ -90,7 +90,7 @@ import Testing
     #expect(found?["limits"] == ["cpu": "50m", "memory": "64Mi"])
   }
 
-  /// What counts is the Pod without us: a stale sidecar in a copied manifest says nothing.
+  /// A stale sidecar in a copied manifest does not affect the QoS class.
   @Test(arguments: ["initContainers", "containers"])
   func aStaleSidecarDoesNotCount(list: String) async throws {
     var spec = spec(Self.guaranteed)

@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodHook
 
-/// The complete Pod after admission, against what was sent plus what is to be added.
+/// Compares the whole admitted Pod with the original plus the expected additions.
 @Suite struct WholePodTests {
   /// The sidecar of a gated Pod with the fence `restart-all`, as Kubernetes sees it.
   static func sidecar(
@@ -116,7 +116,7 @@ import Testing
     #expect(admitted.pod.annotation(Pods.domain + "/fencing-token") == "1")
   }
 
-  /// It names the lock and does not give it away.
+  /// The public ID identifies the lock without revealing the token.
   @Test func publicIDDoesNotRevealTheToken() async throws {
     let admitted = try await AdmissionFixture().admit(Pods.pod())
     #expect(admitted.token.text.utf8.count == 32)

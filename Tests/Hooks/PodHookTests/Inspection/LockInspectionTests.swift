@@ -69,7 +69,7 @@ import Testing
     }
   }
 
-  /// Between the look and the release the lock lapsed, and another took it.
+  /// The lock expires and another Pod acquires it between the read and the release.
   @Test func doesNotReleaseANewHolder() async throws {
     let token = try await hold("a", podUID: "old")
     let report = try await inspection.report(key)
@@ -83,7 +83,7 @@ import Testing
     #expect(try await store.owner(key)?.record.token == other)
   }
 
-  /// A claim that its sidecar takes over between the look and the release is still the one shown.
+  /// A claim that is taken over between the read and the release still has the same holder.
   @Test func releasesAClaimThatIsBoundMeanwhile() async throws {
     let token = try await hold("a", podUID: nil)
     let report = try await inspection.report(key)

@@ -87,7 +87,7 @@ import Testing
     #expect(LockReport.json([], now: 0) == "[]\n")
   }
 
-  /// Whoever knows a token can release the lock.
+  /// The token is a secret, because it allows releasing the lock.
   @Test func theTokenIsNotShown() {
     #expect(!LockReport.table(Self.reports, now: 0).contains("secret-token"))
     #expect(!LockReport.json(Self.reports, now: 0).contains("secret-token"))

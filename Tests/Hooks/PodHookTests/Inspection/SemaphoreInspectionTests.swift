@@ -86,7 +86,7 @@ import Testing
     #expect(queue.calls == [.permit])
   }
 
-  /// Its sidecar takes a claim over between the look and the release: it is still the one named.
+  /// A claim that is taken over between the read and the release is still the named permit.
   @Test func releasesAClaimThatIsBoundMeanwhile() async throws {
     try await queue.settleNow(length: 1)
     let token = try await claim("a")
@@ -111,7 +111,7 @@ import Testing
     #expect(try await inspection.release(key, pod: "a").isEmpty)
   }
 
-  /// A Pod that has only been admitted goes by what `status` shows.
+  /// A Pod without a name yet is selected by the name that `status` shows.
   @Test func unnamedPodIsSelectedByItsDisplayName() async throws {
     try await queue.settleNow(length: 2)
     let token = try await claim("app-", isGenerated: true)

@@ -111,7 +111,7 @@ import Testing
     #expect(SemaphoreReport.json([], now: 0) == "[]\n")
   }
 
-  /// Whoever knows a token can release the permit.
+  /// The token is a secret, because it allows releasing the permit.
   @Test func theTokenIsNotShown() {
     #expect(!SemaphoreReport.table(Self.reports, now: 0).contains("secret-token"))
     #expect(!SemaphoreReport.json(Self.reports, now: 0).contains("secret-token"))

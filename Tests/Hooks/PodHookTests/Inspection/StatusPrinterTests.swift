@@ -6,12 +6,12 @@ import Testing
 @testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct StatusPrinterTests {
-  /// What the store answers, and what was written.
+  /// The store's scripted results and the captured output.
   private final class Script: Sendable {
     struct State {
       var held: [String] = []
       var isUnavailable = false
-      /// How many texts are taken before nobody reads them any more.
+      /// The number of writes before standard output closes.
       var readers = Int.max
       var written: [String] = []
       var warnings: [String] = []
@@ -60,7 +60,7 @@ import Testing
       wallClock: { [time] in Int(time.now.components.seconds) })
   }
 
-  /// Runs `body` beside the watch, which sleeps whenever `body` goes on.
+  /// Runs `body` concurrently with the watch, which is asleep whenever `body` runs.
   private func watching(
     _ printer: StatusPrinter, _ body: () async throws -> Void
   ) async throws {
@@ -132,7 +132,7 @@ import Testing
     }
   }
 
-  /// Others would take what comes behind a line break for another key.
+  /// A script would read the text after a line break as another key.
   @Test func nameOutputOmitsKeysWithControlCharacters() async throws {
     script.change { $0.held = ["a", "b\nother/c", "\u{1B}[2J"] }
     try await printer(.name).run(script.read)
@@ -161,7 +161,7 @@ import Testing
       #expect(written[0].hasPrefix("\u{1B}[J") && written[1].hasPrefix("\u{1B}[2F\u{1B}[J"))
       script.change { $0.held = (1...20).map(String.init) }
       await time.step(2)
-      // What is higher than the terminal is cut.
+      // Output taller than the terminal is clipped.
       #expect(written[2].count { $0 == "\n" } == 9 && written[2].contains("…\n"))
       #expect(written[3].hasPrefix("\u{1B}[9F"))
     }

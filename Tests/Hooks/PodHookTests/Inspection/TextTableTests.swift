@@ -15,7 +15,7 @@ import Testing
         """)
   }
 
-  /// Whoever may annotate a Pod chooses its key.
+  /// Keys come from Pod annotations and are untrusted.
   @Test func keyCannotInjectEscapeSequences() {
     let text = TextTable.text([["A"], ["\u{1B}[2J\r\n\u{9B}1A"]])
     #expect(text == "A\n\u{FFFD}[2J\u{FFFD}\u{FFFD}\u{FFFD}1A\n")

@@ -7,13 +7,13 @@ import Testing
 
 @testable import PodHook
 
-/// The operator's view over HTTP's messages, on stores in memory.
+/// Tests the operator view's routes with in-memory stores.
 @Suite(.timeLimit(.minutes(2))) struct OperatorViewTests {
   private let webhookFixture = AdmissionFixture()
   private var time: ManualTime { webhookFixture.time }
   private var store: ScriptedStore { webhookFixture.store }
 
-  /// Answers to requests while the view runs.
+  /// Runs the view and passes `body` a function that sends it requests.
   private func watch(
     _ viewed: HookStore? = nil, for access: ViewAccess = .all,
     _ body: (@Sendable (MonitorRequest) async -> MonitorResponse) async throws -> Void
@@ -83,7 +83,7 @@ import Testing
     }
   }
 
-  /// People see old data that says so; programs, which may not look, get none.
+  /// The page shows stale data with a notice. The JSON API returns an error instead.
   @Test func unavailableStoreShowsStaleData() async throws {
     try await webhookFixture.occupy()
     try await watch { fetch in
@@ -137,7 +137,7 @@ import Testing
     }
   }
 
-  /// What `kubectl port-forward` brings comes from the Pod itself, and its user opened localhost.
+  /// With `kubectl port-forward`, the connection is local and the Host header is localhost.
   @Test(arguments: [
     (ViewAccess.local, true, "localhost:8081", 200), (.local, true, "[::1]:1", 200),
     (.local, true, "evil.example:8081", 403), (.local, false, "localhost:8081", 403),

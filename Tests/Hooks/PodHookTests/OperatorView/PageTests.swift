@@ -41,7 +41,7 @@ import Testing
     #expect(places.count == 2 && places == places.sorted())
   }
 
-  /// Whoever may create a Pod chooses these.
+  /// These values come from Pods and are untrusted.
   @Test func podTextIsEscaped() {
     let evil = "</script><script>alert('1')</script>\" onfocus=\"alert(2)&\0"
     let plain = page(.locks, [key()])
@@ -74,7 +74,7 @@ import Testing
     #expect(page(.locks, [], matching: 0, total: 3).contains("None of 3 locks matches."))
   }
 
-  /// Nobody may take an outage for a free lock.
+  /// An outage must not look like a free lock.
   @Test func unavailableStoreIsNotShownAsEmpty() {
     #expect(page().contains("No lock is held."))
     let never = page {

@@ -9,7 +9,7 @@ import Testing
   private let begun = Observed(0)
   private let mayEnd = Observed(true)
 
-  /// Counts looks, and holds them up on demand.
+  /// Counts reads and can block them.
   private func snapshot(taking duration: Duration = .zero) -> ThrottledSnapshot<Int> {
     ThrottledSnapshot(0, time: time) { [time, begun, mayEnd] last in
       begun.update { $0 += 1 }
@@ -58,7 +58,7 @@ import Testing
   @Test func slowReadLengthensTheInterval() async throws {
     let snapshot = snapshot(taking: .seconds(2))
     try await run(snapshot) {
-      // That one may have lost patience.
+      // That caller may have timed out.
       _ = await snapshot.current()
       await time.settle()
       time.advance(by: .milliseconds(17_999))

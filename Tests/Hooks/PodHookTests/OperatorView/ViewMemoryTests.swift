@@ -3,7 +3,7 @@ import Testing
 
 @testable import PodHook
 
-/// What the operator's view remembers, and that it has an end.
+/// The operator view's event list and permit history are bounded.
 @Suite struct ViewMemoryTests {
   private func event(_ pod: String) -> OperatorPage.Event {
     OperatorPage.Event(kind: .refused, time: 0, pod: pod, key: "demo/k")

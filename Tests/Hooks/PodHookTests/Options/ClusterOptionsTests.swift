@@ -40,7 +40,7 @@ import Testing
     let flag = try #require(try read(["--kubeconfig", path]).faults.first)
     #expect(flag.option == "--kubeconfig" && flag.value == path)
     #expect(flag.allowed.contains("no such file"))
-    // The variable is kubectl's, too.
+    // KUBECONFIG may have been set for kubectl.
     let variable = try read([], ["KUBECONFIG": path])
     #expect(variable.faults == [])
     #expect(variable.configuration.accessError?.contains("no such file") == true)

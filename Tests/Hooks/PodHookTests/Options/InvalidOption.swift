@@ -1,7 +1,7 @@
 import ServiceKit
 import Testing
 
-/// A value that an option does not take, and a part of what is said about it.
+/// An invalid option value and a part of its expected error message.
 struct InvalidOption: Sendable, CustomStringConvertible {
   let option: String
   let value: String
@@ -17,8 +17,8 @@ struct InvalidOption: Sendable, CustomStringConvertible {
   /// The environment variable of the same option.
   var variable: String { String(option.uppercased().map { $0 == "-" ? "_" : $0 }) }
 
-  /// Such as can be given at once, each option one time: reading a command line takes a while in
-  /// debug builds, where the parser checks its own set-up every time.
+  /// Groups the cases so that each option appears once per group. Parsing is slow in debug builds,
+  /// where ArgumentParser validates its definitions every time.
   static func batches(_ all: [InvalidOption]) -> [[InvalidOption]] {
     var batches: [[InvalidOption]] = []
     for invalid in all {
@@ -32,7 +32,7 @@ struct InvalidOption: Sendable, CustomStringConvertible {
     Dictionary(batch.map { ($0.variable, $0.value) }) { $1 }
   }
 
-  /// There is one fault for each wrong value, and it says what is wrong and what would be right.
+  /// Expects one error per invalid value, which names the value and what is allowed.
   static func expect(
     _ faults: [OptionFault], _ batch: [InvalidOption], areVariables: Bool = false,
     at location: SourceLocation = #_sourceLocation
@@ -45,7 +45,7 @@ struct InvalidOption: Sendable, CustomStringConvertible {
         fault?.allowed.contains(invalid.allowed) == true, "\(invalid): \(fault?.allowed ?? "")",
         sourceLocation: location)
       #expect(fault?.description.contains("\n") == false, sourceLocation: location)
-      // Faults that are found after reading, such as those of addresses, name the option only.
+      // Errors found after parsing, such as invalid addresses, name only the option.
       if let variable = fault?.variable {
         #expect(areVariables && variable == invalid.variable, sourceLocation: location)
       }

@@ -75,7 +75,7 @@ struct SidecarCommand: ParsableArguments {
 }
 
 extension OptionReader {
-  /// What `finish()` would say.
+  /// The errors that `finish()` throws.
   var faults: [OptionFault] {
     do throws(UsageError) {
       try finish()

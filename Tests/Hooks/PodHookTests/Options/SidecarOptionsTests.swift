@@ -56,7 +56,7 @@ import Testing
     #expect(faults.first?.allowed == "<namespace>/<key>")
   }
 
-  /// It would not survive in the store's records. It is a secret, so it is not shown.
+  /// Whitespace would break the store's record format. The token is secret, so it is not echoed.
   @Test(arguments: ["", "to ken", "token\n"])
   func aTokenIsOneWord(token: String) throws {
     let faults = try SidecarCommand.read(["demo/k", token]).faults
@@ -77,7 +77,7 @@ import Testing
     #expect(faults.count == 5)
   }
 
-  /// What the webhook writes, the sidecar reads: both ends of one contract.
+  /// The sidecar parses the arguments that the webhook writes.
   @Test(arguments: [
     ("team a/b~c", true, Fence.restartAll, false), ("k$(POD_NAME)", true, .liveness, true),
     ("k", false, .none, false), ("-x", true, .none, true),

@@ -7,7 +7,7 @@ import Testing
 @testable import PodHook
 
 @Suite struct StoreOptionsTests {
-  /// What the webhook passes on must lead the sidecar to the same store.
+  /// The sidecar's arguments must select the same store.
   @Test(arguments: [
     ["--redis-addresses", "a,b:7000, c:1"],
     ["--redis-addresses", "rediss://a/3,redis://b:1/2,[::1]:5"],

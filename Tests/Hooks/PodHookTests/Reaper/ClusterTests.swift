@@ -7,7 +7,7 @@ import Testing
 
 @Suite("Reaper: with an API server", .timeLimit(.minutes(5)))
 struct ClusterTests {
-  @Test("A Pod that runs without its lock is deleted if it still does when it is looked at again")
+  @Test("A usurped Pod is deleted if a second read confirms it")
   func usurped() async throws {
     try await ReaperCluster.with { cluster in
       var seen: [ManagedPod] = []
@@ -19,7 +19,7 @@ struct ClusterTests {
       for pod in seen.dropFirst() { try await cluster.usurp(pod.reference.name) }
       try await cluster.report("finished", "Succeeded", ["terminated": ["exitCode": 0]])
       var deleted: [Bool] = []
-      // The second time it is on its way out already.
+      // On the second pass it is already terminating.
       for pod in seen + seen { deleted.append(try await cluster.deleter.delete(pod)) }
       #expect(deleted == [false, true, false, false, false, false])
       let ending = try await cluster.client.pod(seen[1].reference)

@@ -7,7 +7,7 @@ import Testing
 
 @testable import PodHook
 
-@Suite("Reaper: one replica", .timeLimit(.minutes(2)))
+@Suite("Reaper: leader election", .timeLimit(.minutes(2)))
 struct LeaderElectionTests {
   private let time = ManualTime()
   private let store: ScriptedStore
@@ -27,7 +27,7 @@ struct LeaderElectionTests {
     }
   }
 
-  @Test("When the one that leads goes, the next one takes over")
+  @Test("Another replica takes over when the leader stops")
   func successor() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
@@ -35,7 +35,7 @@ struct LeaderElectionTests {
         first.addTask { try await self.run("a") }
         _ = try await leading.first { $0 == ["a"] ? true : nil }
         group.addTask { try? await self.run("b") }
-        // The leader's work and its renewals, and the one that waits.
+        // Three sleepers: the leader's work, its renewal, and the other candidate.
         await time.settle(3)
         for _ in 0..<20 {
           time.advance(by: .seconds(1))
@@ -52,7 +52,7 @@ struct LeaderElectionTests {
     }
   }
 
-  @Test("Who cannot renew stops before another can begin")
+  @Test("A leader that cannot renew stops before another can be elected")
   func cutOff() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
@@ -73,7 +73,7 @@ struct LeaderElectionTests {
     }
   }
 
-  @Test("The fence follows the API server's version, and protects while none is known")
+  @Test("The fence follows the API server's version, and is restart-all while that is unknown")
   func fences() async throws {
     let versions = Observed<[Int?]>([nil, 35, 36, nil])
     let fence = FenceDetector(time: time, logger: logger) {

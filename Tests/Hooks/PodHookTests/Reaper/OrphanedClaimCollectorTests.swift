@@ -16,11 +16,11 @@ struct OrphanedClaimCollectorTests {
 
   private struct NoResponse: Error {}
 
-  /// Admits a Pod and lets a minute pass.
+  /// Admits a Pod and advances the clock by a minute.
   ///
   /// - Parameters:
-  ///   - answers: what the API server says about the Pod, each time it is asked; nil: nothing.
-  ///   - body: is given the claim, and the number of questions so far.
+  ///   - responses: Whether the Pod exists, for each API request; `nil` makes the request fail.
+  ///   - body: Receives the claim and the number of API requests so far.
   private func admit(
     _ responses: Bool?..., then body: (Token, Observed<Int>) async throws -> Void
   ) async throws {
@@ -53,7 +53,7 @@ struct OrphanedClaimCollectorTests {
     }
   }
 
-  @Test("A claim whose Pod never came is free after a minute")
+  @Test("A claim whose Pod was never created is released after a minute")
   func refused() async throws {
     try await admit(false) { _, _ in
       time.advance(by: .seconds(59))
@@ -65,7 +65,7 @@ struct OrphanedClaimCollectorTests {
     #expect(try await store.owner(AdmissionFixture.key) == nil)
   }
 
-  @Test("One that has a Pod waits for its sidecar")
+  @Test("A claim with a Pod is kept for its sidecar")
   func starting() async throws {
     try await admit(true) { _, requests in
       time.advance(by: .seconds(60))
@@ -75,7 +75,7 @@ struct OrphanedClaimCollectorTests {
     }
   }
 
-  @Test("One that a sidecar has taken over is not asked about")
+  @Test("A claim that was taken over causes no API request")
   func takenOver() async throws {
     try await admit(false) { token, requests in
       _ = try await store.memory.extend(
@@ -90,7 +90,7 @@ struct OrphanedClaimCollectorTests {
     }
   }
 
-  @Test("Without an answer of the API server the claim stays, and is looked at again")
+  @Test("If the API request fails, the claim is kept and checked again")
   func unavailable() async throws {
     try await admit(nil, false) { _, requests in
       time.advance(by: .seconds(60))

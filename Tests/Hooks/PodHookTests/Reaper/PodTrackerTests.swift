@@ -4,9 +4,9 @@ import Testing
 
 @testable import PodHook
 
-@Suite("Reaper: what follows when a Pod changes")
+@Suite("Reaper: actions for Pod changes")
 struct PodTrackerTests {
-  /// What a ledger says to these changes, which come at once.
+  /// The actions that a tracker returns for these simultaneous changes.
   private func follow(
     _ tracker: inout PodTracker, _ changes: PodWatch.Change..., at now: Duration = .zero
   ) throws -> [PodTracker.Action] {
@@ -15,7 +15,7 @@ struct PodTrackerTests {
 
   private var tracker: PodTracker { PodTracker(WatchedPods.identity) }
 
-  @Test("What a Pod held is freed when the kubelet has ended it, once")
+  @Test("A Pod that the kubelet terminated is released once")
   func stopped() throws {
     var tracker = tracker
     let (running, stopped) = (try WatchedPods.pod(), try WatchedPods.stopped())
@@ -24,12 +24,12 @@ struct PodTrackerTests {
     #expect(
       try follow(&tracker, .present(stopped), .present(stopped), .deleted(stopped)) == [release])
     #expect(tracker.count == 0)
-    // The end may be all that is seen of it.
+    // The deletion may be the only event for the Pod.
     #expect(try follow(&tracker, .deleted(stopped)) == [release])
     #expect(try follow(&tracker, .listing, .present(stopped), .listed) == [release])
   }
 
-  @Test("A Pod that goes before a node has it holds nothing back")
+  @Test("A Pod that is deleted before scheduling is released")
   func unscheduled() throws {
     var tracker = tracker
     let pod = try WatchedPods.unscheduled()
@@ -37,7 +37,7 @@ struct PodTrackerTests {
     #expect(try follow(&tracker, .present(pod), .deleted(pod)) == [release])
   }
 
-  @Test("One that its kubelet did not take holds nothing back either")
+  @Test("A Pod that the kubelet rejected is released")
   func refused() throws {
     var tracker = tracker
     let (refused, stopped) = (try WatchedPods.refused(), try WatchedPods.stopped())
@@ -50,7 +50,7 @@ struct PodTrackerTests {
         == [refused, stopped].map { .release(try WatchedPods.managed($0)) })
   }
 
-  @Test("Forced deletions, lost nodes and the garbage collector free nothing")
+  @Test("Forced deletions, lost nodes and the garbage collector release nothing")
   func unproven() throws {
     let lost = try WatchedPods.pod(phase: "Failed", readiness: "ContainersNotReady")
     for last in [try WatchedPods.pod(), lost, try WatchedPods.pod(sidecar: nil, application: nil)] {
@@ -62,7 +62,7 @@ struct PodTrackerTests {
     }
   }
 
-  @Test("Nor does a Pod whose end nobody saw")
+  @Test("A Pod whose deletion was not observed is not released")
   func vanished() throws {
     var tracker = tracker
     let (kept, gone) = (try WatchedPods.pod("a"), try WatchedPods.unscheduled("b"))
@@ -71,7 +71,7 @@ struct PodTrackerTests {
     #expect(tracker.count == 1)
   }
 
-  @Test("People are told of what happens, not of what had happened")
+  @Test("Events are reported only for observed changes")
   func occurrences() throws {
     var tracker = tracker
     let closed = try WatchedPods.pod(sidecar: .running(started: false), application: .unstarted)
@@ -89,7 +89,7 @@ struct PodTrackerTests {
     #expect(try follow(&other, .listing, .present(open), .listed) == [])
   }
 
-  @Test("A Pod that waits is named once")
+  @Test("A waiting Pod is reported once")
   func waiting() throws {
     var tracker = tracker
     let closed = try WatchedPods.pod(sidecar: .running(started: false), application: .unstarted)
@@ -101,7 +101,7 @@ struct PodTrackerTests {
     #expect(tracker.waiting(now: .seconds(20)) == [])
   }
 
-  @Test("Only applications count that run beside another Pod behind its gate")
+  @Test("Only applications that run beside another started Pod are contenders")
   func contenders() throws {
     var tracker = tracker
     let standby = try WatchedPods.pod(
@@ -116,7 +116,7 @@ struct PodTrackerTests {
     #expect(tracker.contenders().isEmpty)
   }
 
-  @Test("Who runs without its lock for long is found, once")
+  @Test("A Pod that runs without its lock for too long is found once")
   func usurped() async throws {
     let pods = try ["a", "b"].map { try WatchedPods.managed(try WatchedPods.pod($0)) }
     var usurped = UsurpedPodDetector()
@@ -128,11 +128,11 @@ struct PodTrackerTests {
       found.append(pods.map(\.reference.name))
     }
     #expect(found == [[], [], [], ["a"], [], []])
-    // Unless it could not be dealt with.
+    // Unless a recheck was requested.
     usurped.recheck(pods[0], now: .seconds(40))
     let again = await usurped.find([AdmissionFixture.key: pods], now: .seconds(45)) { _ in "uid-b" }
     #expect(again == [pods[0]])
-    // When the store does not say who holds the lock, time starts anew.
+    // The grace period restarts when the holder is unknown.
     usurped = UsurpedPodDetector()
     found = []
     for (second, owner) in [(0, "uid-b"), (10, nil), (20, "uid-b"), (30, "uid-b"), (35, "uid-b")] {

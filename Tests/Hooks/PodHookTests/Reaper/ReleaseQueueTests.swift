@@ -6,7 +6,7 @@ import Testing
 
 @testable import PodHook
 
-@Suite("Reaper: in time, and in spite of failures", .timeLimit(.minutes(2)))
+@Suite("Reaper: release latency and retries", .timeLimit(.minutes(2)))
 struct ReleaseQueueTests {
   private let time = ManualTime()
   private let store: ScriptedStore
@@ -14,7 +14,7 @@ struct ReleaseQueueTests {
 
   init() { store = ScriptedStore(time: time) }
 
-  /// Runs `body` beside what frees locks; `gone` names Pods that the API server does not know.
+  /// Runs `body` while the queue runs. `gone` names the Pods that the API server does not have.
   private func freeing(
     gone: [String] = [], _ body: (ReleaseQueue) async throws -> Void
   ) async throws {
@@ -32,7 +32,7 @@ struct ReleaseQueueTests {
     }
   }
 
-  /// Lets the next pause pass as soon as it has begun.
+  /// Waits for the next sleep and ends it.
   private func wake() async {
     await time.settle()
     if let alarm = time.nextAlarm { time.advance(to: alarm) }
@@ -60,7 +60,7 @@ struct ReleaseQueueTests {
     #expect(try await store.owner(AdmissionFixture.key) == nil)
   }
 
-  @Test("What the store does not answer is tried again")
+  @Test("A failed release is retried")
   func again() async throws {
     let pod = try WatchedPods.managed(try WatchedPods.stopped(claim: try await acquire("app-0")))
     store.script.fail([.inspect])

@@ -4,7 +4,7 @@ import Testing
 
 @testable import PodHook
 
-@Suite("Reaper: freeing what stopped Pods held")
+@Suite("Reaper: releasing for stopped Pods")
 struct ResourceReleaserTests {
   private let time = ManualTime()
   private let key = AdmissionFixture.key
@@ -22,7 +22,7 @@ struct ResourceReleaserTests {
         key, as: holder("a", isBound: isBound), ttl: .seconds(60), deadline: deadline)
       guard case .granted(let lease) = result else { throw Ungranted() }
       let mine = try WatchedPods.managed(try WatchedPods.stopped("a", claim: lease.token))
-      // A copy of the Pod has the same claim; one that is bound is nobody else's.
+      // A copy of the Pod has the same claim, but a bound lock belongs only to its UID.
       let copy = try WatchedPods.managed(try WatchedPods.stopped("b", claim: lease.token))
       let other = try WatchedPods.managed(try WatchedPods.stopped("c"))
       let releaser = LockReleaser(store: store)
@@ -36,7 +36,7 @@ struct ResourceReleaserTests {
     }
   }
 
-  @Test("A Pod that was turned away frees its claim, not what its sidecar has taken over")
+  @Test("A rejected Pod releases its claim, but not a lock that was taken over")
   func rejected() async throws {
     for isBound in [true, false] {
       let holder = holder("a", isBound: isBound)
@@ -60,7 +60,7 @@ struct ResourceReleaserTests {
     }
   }
 
-  @Test("So does one that was last seen without a node: it may have got one since")
+  @Test("An unscheduled Pod releases only its claim, as it may have been scheduled since")
   func unscheduled() throws {
     let claim = Token("t")
     let pod = try WatchedPods.managed(try WatchedPods.unscheduled("a", claim: claim))

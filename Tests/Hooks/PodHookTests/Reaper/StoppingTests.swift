@@ -25,7 +25,7 @@ struct StoppingTests {
     #expect(!pod.hasStopped)
   }
 
-  @Test("The garbage collector's word is none, whatever was reported before the node was lost")
+  @Test("A phase that the Pod garbage collector sets is no proof")
   func garbageCollection() throws {
     for application in [Report.running(started: true), .terminated(1), .crashing, .unstarted] {
       let pod = try WatchedPods.pod(
@@ -35,7 +35,7 @@ struct StoppingTests {
     }
   }
 
-  @Test("A container that is left is one too many")
+  @Test("A remaining container means that the Pod has not stopped")
   func leftovers() throws {
     for left in [Report.running(started: false), .crashing] {
       let pod = try WatchedPods.pod(phase: "Failed", sidecar: .terminated(0), application: left)
@@ -44,7 +44,7 @@ struct StoppingTests {
     #expect(try !WatchedPods.pod(phase: "Failed", sidecar: nil, application: nil).hasStopped)
   }
 
-  @Test("A kubelet that turns a Pod away gives a reason, and knows of no container that ran")
+  @Test("A rejected Pod has a reason and no container that ran")
   func rejected() throws {
     let refused = try WatchedPods.refused()
     #expect(refused.wasRejectedByKubelet && !refused.hasStopped)

@@ -8,7 +8,7 @@ import Testing
   @Test func theClaimIsBoundRecordedAndThenTheGateOpens() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.before { operation in
-      // Nothing may start before the store knows that it will.
+      // The application must not start before the store has recorded the start.
       if operation == .extend { #expect(!fixture.isHeld) }
       if operation == .recordOpened { #expect(fixture.isHeld && !fixture.isReady) }
     }
@@ -21,7 +21,7 @@ import Testing
       #expect(owner?.timeLeft == .seconds(60))
       let holder = owner?.record.holder
       #expect(holder?.podUID == LockSidecarFixture.uid && holder?.node == "node-1")
-      // Who it is for and since when is known since admission.
+      // The owner and start time are kept from admission.
       #expect(holder?.owner == "ReplicaSet/app" && holder?.since == LockSidecarFixture.today - 5)
       #expect(try await fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
       await group.triggerGracefulShutdown()
@@ -64,7 +64,7 @@ import Testing
     }
   }
 
-  /// A copied Pod brings a token that is bound to somebody else.
+  /// A copied Pod has a token that is bound to another Pod.
   @Test func tokenBoundToAnotherPodIsRejected() async throws {
     let original = try await LockSidecarFixture.claimed()
     let copy = LockSidecarFixture(
@@ -110,7 +110,7 @@ import Testing
     }
     _ = try await fixture.run { group async throws in
       await fixture.time.settle()
-      // Refused once, then won anew with another token.
+      // The start is refused once, and the lock is then reacquired with another token.
       #expect(
         store.calls == [.inspect, .extend, .recordOpened, .extend, .acquire, .recordOpened])
       #expect(fixture.isReady)
@@ -119,7 +119,7 @@ import Testing
     }
   }
 
-  /// The lock was taken, the answer got lost: it is not another's, it is ours.
+  /// The acquisition succeeded but its response was lost, so this Pod is the holder.
   @Test func acquisitionWithALostResponseIsRecovered() async throws {
     let fixture = LockSidecarFixture()
     fixture.store.loseResponses(to: .acquire)

@@ -5,7 +5,7 @@ import Testing
 @testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct LossTests {
-  /// 60 s from the last renewal that was answered, less 5 s of margin.
+  /// 60 s after the last successful renewal, minus the 5 s margin.
   @Test func lockIsLostBeforeTheLeaseExpires() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     let ending = try await fixture.run { _ async throws in
@@ -13,7 +13,7 @@ import Testing
       let giveUp = fixture.time.now + .seconds(55)
       fixture.store.fail(.extend)
       while let alarm = fixture.time.nextAlarm, alarm < giveUp { await fixture.time.step() }
-      // Tries go on until then, and the lock counts until then.
+      // Until then, retries continue and the lock counts as held.
       #expect(fixture.time.nextAlarm == giveUp)
       fixture.time.advance(to: giveUp - .nanoseconds(1))
       #expect(fixture.isReady)
@@ -24,7 +24,7 @@ import Testing
     #expect(fixture.store.calls.filter { $0 == .extend }.count > 40)
     #expect(
       fixture.logs.lines.contains { $0.hasPrefix("error: lock lost") && $0.contains("expiring") })
-    // The application may be running still: nobody gets the lock before the margin is over.
+    // The application may still be running, so the lock stays held until the margin ends.
     #expect(!fixture.store.calls.contains(.release))
     #expect(try await fixture.owner()?.timeLeft == .seconds(5))
     #expect(try await fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
@@ -66,7 +66,7 @@ import Testing
     #expect(try await fixture.owner() == nil)
   }
 
-  /// Without a fence by exit code the sidecar says no, and waits for its turn again.
+  /// Without `restart-all`, the sidecar fails its probes and waits for the lock again.
   @Test(arguments: [(Fence.liveness, true), (.none, true), (.restartAll, false)])
   func withoutRestartAllItWaitsAgain(fence: Fence, usesNativeSidecar: Bool) async throws {
     let fixture = try await LockSidecarFixture.claimed(

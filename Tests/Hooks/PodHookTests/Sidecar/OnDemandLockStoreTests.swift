@@ -2,7 +2,7 @@ import Coordination
 import ServiceLifecycle
 import Testing
 
-/// A store that runs only for those who need it.
+/// A store that starts on first use.
 @Suite(.timeLimit(.minutes(2))) struct OnDemandLockStoreTests {
   private struct Running: Service {
     let store: OnDemandLockStore
@@ -39,7 +39,7 @@ import Testing
     let ending = try await ServiceOutcome.of(Running(store: store)) { group async throws in
       try await acquire()
       await inner.called(.run)
-      // Once: later questions find it running.
+      // It starts only once.
       try await acquire()
       await group.triggerGracefulShutdown()
     }

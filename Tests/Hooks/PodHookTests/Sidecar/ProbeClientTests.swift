@@ -50,7 +50,7 @@ import Testing
     await #expect(throws: (any Error).self) { try await check.fetch() }
   }
 
-  /// A sidecar that is stopped: the kernel accepts, and nobody answers.
+  /// As with a frozen sidecar, the kernel accepts the connection but no response comes.
   @Test func failsWithoutAResponse() async throws {
     let silent = socket(AF_INET, Int32(SOCK_STREAM.rawValue), 0)
     defer { close(silent) }

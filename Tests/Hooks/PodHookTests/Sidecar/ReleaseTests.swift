@@ -98,7 +98,7 @@ import Testing
     #expect(try await fixture.owner() == nil)
   }
 
-  /// Told to stop together with the application, the sidecar keeps the lock while that ends.
+  /// The sidecar gets SIGTERM with the application, and keeps the lock while that stops.
   @Test func ungatedTheLockIsKeptUntilTheGracePeriodEnds() async throws {
     let fixture = try await LockSidecarFixture.claimed(
       expiration: .seconds(6), margin: .seconds(2), usesNativeSidecar: false, grace: .seconds(10))
@@ -122,7 +122,7 @@ import Testing
     #expect(fixture.time.now == .seconds(1009))
   }
 
-  /// A process that is killed gives nothing back: it does not know what the application does.
+  /// A killed sidecar releases nothing, because the application may still be running.
   @Test func cancellationReleasesNothing() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     await withTaskGroup(of: Void.self) { group in

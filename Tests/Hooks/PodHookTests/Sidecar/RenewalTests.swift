@@ -46,7 +46,7 @@ import Testing
     }
   }
 
-  /// The renewal was done, but its answer got lost: it is simply done again.
+  /// A renewal whose response was lost is repeated.
   @Test func renewalWithALostResponseIsRetried() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     _ = try await fixture.run { group async throws in

@@ -4,15 +4,15 @@ import Testing
 
 @testable import PodHook
 
-/// A sidecar that starts where one was before.
+/// The lock sidecar restarts in a running Pod.
 @Suite(.timeLimit(.minutes(2))) struct SidecarRestartTests {
-  /// A Pod that has the lock open under a token of its own, and whose sidecar is gone.
+  /// A running Pod that holds the lock under a new token, and whose sidecar has crashed.
   private func crashed(fence: Fence = .restartAll) async throws -> LockSidecarFixture {
     let before = LockSidecarFixture()
     await withTaskGroup(of: Void.self) { group in
       group.addTask { try? await before.sidecar.run() }
       await before.time.settle()
-      // Cancelled, not told to stop: nothing is given back.
+      // Cancellation, unlike a graceful shutdown, releases nothing.
       group.cancelAll()
     }
     #expect(try await before.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
@@ -74,8 +74,8 @@ import Testing
     }
   }
 
-  /// As when somebody changes the image of the sidecar alone: the lock was released, and the
-  /// application runs on.
+  /// As after a change of only the sidecar's image: the lock was released, but the application is
+  /// still running.
   @Test(arguments: [true, false])
   func afterAReleaseItFencesFirst(isTaken: Bool) async throws {
     let fixture = try await LockSidecarFixture.claimed()
@@ -95,7 +95,7 @@ import Testing
     }
   }
 
-  /// The store is back between two questions of a sidecar that is told to stop.
+  /// The store recovers between two release attempts.
   @Test func previousSidecarsLockIsReleasedOnceTheStoreResponds() async throws {
     let fixture = try await crashed()
     fixture.store.fail(.inspect)
@@ -111,13 +111,13 @@ import Testing
     #expect(try await fixture.owner() == nil)
   }
 
-  /// A record that stays costs one more restart; an application that runs on may cost more.
+  /// A leftover record only costs a restart, whereas an unfenced application can corrupt data.
   @Test func theFenceDoesNotWaitForTheRecord() async throws {
     let fixture = try await crashed()
     fixture.time.advance(by: .seconds(60))
     fixture.store.fail(.forgetOpened)
     #expect(try await fixture.run { _ in } == .exited(42))
-    // No note in the Pod any more: now it is the store that knows.
+    // Without the start marker, the store's record decides.
     let next = LockSidecarFixture(beside: fixture)
     #expect(try await next.run { _ in } == .exited(42))
     fixture.store.recover()

@@ -56,7 +56,7 @@ import Testing
     #expect(try await lock(fixture) == Self.nothing)
   }
 
-  /// The kubelet asks an address: another Pod's sidecar must not answer for this one.
+  /// The kubelet probes by address, so another Pod's sidecar must not respond for this one.
   @Test func anotherLocksPathsAreNotFound() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
@@ -89,7 +89,7 @@ import Testing
     }
   }
 
-  /// The paths are in the Pod's manifest: they stay, whatever token the lock was won with.
+  /// The paths are in the Pod spec, so they must not change with the token.
   @Test func thePathsStayWhenTheTokenChanges() async throws {
     let fixture = LockSidecarFixture()
     _ = try await fixture.run { group async throws in

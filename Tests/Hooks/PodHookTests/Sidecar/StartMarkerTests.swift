@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodHook
 
-/// What a sidecar leaves in its Pod for the next one.
+/// The start marker that a sidecar leaves for its replacement.
 @Suite(.timeLimit(.minutes(2))) struct StartMarkerTests {
   @Test func existsWhileTheApplicationMayRun() async throws {
     let fixture = try await LockSidecarFixture.claimed(
@@ -19,7 +19,7 @@ import Testing
       #expect(try #require(fixture.marker.read()) > opened)
       await group.triggerGracefulShutdown()
     }
-    // Over, not forgotten: only the end of the Pod proves that the application has ended.
+    // The marker is expired but not erased, because the application may still be running.
     #expect(fixture.marker.read() == fixture.time.now)
   }
 

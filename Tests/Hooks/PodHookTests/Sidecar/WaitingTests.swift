@@ -5,7 +5,7 @@ import Testing
 @testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct WaitingTests {
-  /// No time passes: a release is what opens the next gate, not the next question.
+  /// The clock does not advance, so a notification opens the gate, not a poll.
   @Test func releaseOpensTheFirstWaitersGate() async throws {
     let first = LockSidecarFixture(token: Token("first"), uid: "uid-1")
     let other = try await first.occupy(ttl: .seconds(300))

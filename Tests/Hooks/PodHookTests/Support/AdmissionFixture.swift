@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodHook
 
-/// A webhook without HTTP, on a store in memory and a clock that stands still.
+/// The lock webhook without HTTP, with an in-memory store and a manual clock.
 struct AdmissionFixture {
   let time = ManualTime()
   let store: ScriptedStore
@@ -49,14 +49,14 @@ struct AdmissionFixture {
     try await review(Reviews.creation(of: pod, fields))
   }
 
-  /// Creates a Pod that must be let in.
+  /// Creates a Pod and expects it to be admitted.
   func admit(_ pod: JSONValue, _ fields: [String: JSONValue] = [:]) async throws -> Admitted {
     let verdict = try await create(pod, fields)
     #expect(verdict.response.refusal == nil)
     return try Admitted(verdict, pod, identity)
   }
 
-  /// Somebody else's lock, bound to a Pod.
+  /// Makes another Pod hold the lock.
   @discardableResult
   func occupy(
     _ key: NamespacedKey = Self.key, owner: String? = nil, ttl: Duration = .seconds(45)
@@ -71,7 +71,7 @@ struct AdmissionFixture {
   struct Occupied: Error {}
 }
 
-/// A Pod as the API server keeps it after the webhook's answer.
+/// A Pod with the webhook's patch applied.
 struct Admitted {
   let verdict: PodAdmission.Verdict
   let pod: JSONValue

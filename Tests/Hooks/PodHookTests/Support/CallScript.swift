@@ -1,15 +1,15 @@
 import Coordination
 import Synchronization
 
-/// What a store in a test is told to do, and what was asked of it.
+/// Scripts the failures of a test store and records its calls.
 final class CallScript<Operation: Hashable & Sendable>: Sendable {
   private typealias Waiter = CheckedContinuation<Void, Never>
 
   private struct State {
     var failing: Set<Operation> = []
-    /// What is done without the caller hearing of it.
+    /// Operations that take effect but whose responses are lost.
     var unheard: Set<Operation> = []
-    /// What does not get on until it is let go.
+    /// Operations that block until they are unblocked.
     var held: Set<Operation> = []
     var parked: [Waiter] = []
     var calls: [Operation] = []
@@ -73,14 +73,14 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
 
   // MARK: - Being called
 
-  /// At the start of every operation.
+  /// Call this at the start of every operation.
   func enter(_ operation: Operation) throws(StoreError) {
     note(operation)
     if state.withLock({ $0.failing.contains(operation) }) { throw ScriptedStore.unavailable }
   }
 
-  /// The same for operations that can be held up. Like an answer that is on its way, the end of
-  /// what is held up does not depend on whether the caller still waits.
+  /// Like `enter`, for operations that can block. As with a request in flight, a blocked operation
+  /// continues even if its caller is cancelled.
   func pass(_ operation: Operation) async throws(StoreError) {
     note(operation)
     await withTaskCancellationHandler {
@@ -105,8 +105,8 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
     if state.withLock({ $0.failing.contains(operation) }) { throw ScriptedStore.unavailable }
   }
 
-  /// At the end of operations whose answers can get lost.
-  func answer(_ operation: Operation) throws(StoreError) {
+  /// Call this at the end of an operation whose response can be lost.
+  func finish(_ operation: Operation) throws(StoreError) {
     if state.withLock({ $0.unheard.contains(operation) }) { throw ScriptedStore.unavailable }
   }
 

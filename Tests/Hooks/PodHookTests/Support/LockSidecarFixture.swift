@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodHook
 
-/// A sidecar on a store in memory and a clock that is moved by hand.
+/// A lock sidecar with an in-memory store and a manual clock.
 struct LockSidecarFixture {
   static let key = NamespacedKey(namespace: "demo", key: "k")
   static let today = 1_795_251_600
@@ -15,14 +15,14 @@ struct LockSidecarFixture {
   let store: ScriptedStore
   let logs = LogCapture()
   let marker: MemoryMarker
-  /// With what the process would have ended at once.
+  /// The exit codes that the sidecar requested.
   let exits = MemoryExits()
   let configuration: SidecarConfiguration
   let sidecar: LockSidecar
 
   /// - Parameters:
-  ///   - token: the claim; nil: one that nobody ever took.
-  ///   - other: whose store and clock to share.
+  ///   - token: The claim; `nil` uses a token that the store does not know.
+  ///   - other: A fixture whose store and clock to share.
   init(
     token: Token? = nil, expiration: Duration = .seconds(60),
     margin: Duration = .seconds(5), fence: Fence = .restartAll, usesNativeSidecar: Bool = true,
@@ -74,14 +74,14 @@ struct LockSidecarFixture {
     try await ServiceOutcome.of(sidecar, during: body)
   }
 
-  // MARK: - What is to be seen
+  // MARK: - Observations
 
   var isHeld: Bool { sidecar.status.lease(at: time.now) != nil }
   var isReady: Bool { isHeld && sidecar.status.isGateOpen }
 
   func owner() async throws -> LockOwnership? { try await store.owner(Self.key) }
 
-  /// Somebody else takes the lock, by force if need be.
+  /// Makes another Pod hold the lock, releasing it first if necessary.
   @discardableResult
   func occupy(ttl: Duration = .seconds(30)) async throws -> Token {
     if let record = try await owner()?.record {

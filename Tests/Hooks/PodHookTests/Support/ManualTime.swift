@@ -1,10 +1,10 @@
 import Coordination
 import Synchronization
 
-/// A clock that a test moves by hand.
+/// A clock that a test advances manually.
 ///
-/// What is under test either works or sleeps: ``settle()`` waits for it to sleep, so that a test
-/// moves the clock only then, and nothing depends on how fast the machine is.
+/// `settle()` waits until the code under test is asleep. Advancing only then makes tests
+/// independent of the machine's speed.
 final class ManualTime: MonotonicTime {
   private struct State {
     var now: Duration
@@ -66,7 +66,7 @@ final class ManualTime: MonotonicTime {
 
   func advance(by duration: Duration) { advance(to: now + duration) }
 
-  /// Wakes everybody whose time has come.
+  /// Wakes every sleeper that is due.
   func advance(to instant: Duration) {
     let due = state.withLock { state in
       state.now = max(state.now, instant)
@@ -77,7 +77,7 @@ final class ManualTime: MonotonicTime {
     for wake in due { wake.resume() }
   }
 
-  /// Lets `steps` sleeps pass, each as soon as it has begun.
+  /// Waits for a sleep and ends it, `steps` times.
   func step(_ steps: Int = 1) async {
     for _ in 0..<steps {
       await settle()

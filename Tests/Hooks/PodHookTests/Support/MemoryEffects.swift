@@ -2,7 +2,7 @@ import Synchronization
 
 @testable import PodHook
 
-/// The Pod's note, kept here.
+/// An in-memory start marker.
 final class MemoryMarker: StartMarker {
   private let giveUpAt = Mutex<Duration?>(nil)
 
@@ -11,7 +11,7 @@ final class MemoryMarker: StartMarker {
   func erase() { giveUpAt.withLock { $0 = nil } }
 }
 
-/// The exit codes that a process would have ended with.
+/// Records exit codes instead of exiting.
 final class MemoryExits: Sendable {
   private let noted = Mutex<[Int32]>([])
 

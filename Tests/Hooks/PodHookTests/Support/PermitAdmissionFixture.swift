@@ -6,7 +6,7 @@ import Testing
 
 @testable import PodHook
 
-/// The webhook of the semaphore without HTTP, on stores in memory and a clock that stands still.
+/// The semaphore webhook without HTTP, with in-memory stores and a manual clock.
 struct PermitAdmissionFixture {
   let time: ManualTime
   let queue: ScriptedQueue
@@ -17,7 +17,7 @@ struct PermitAdmissionFixture {
 
   static let template = SidecarTemplate(image: "hook:1", probePort: 65530)
 
-  /// - Parameter locks: a store that others use too; nil: one of its own.
+  /// - Parameter locks: A shared lock store; `nil` creates one.
   init(
     _ template: SidecarTemplate = Self.template, variant: String? = nil,
     claimTime: Duration = .seconds(120), heartbeatInterval: Duration = .seconds(30),
@@ -48,14 +48,14 @@ struct PermitAdmissionFixture {
     try await review(Reviews.creation(of: pod, fields))
   }
 
-  /// Creates a Pod that must be let in.
+  /// Creates a Pod and expects it to be admitted.
   func admit(_ pod: JSONValue, _ fields: [String: JSONValue] = [:]) async throws -> Admitted {
     let verdict = try await create(pod, fields)
     #expect(verdict.response.refusal == nil)
     return try Admitted(verdict, pod, identity)
   }
 
-  /// Nothing of the lock around the queue is left.
+  /// Expects the lock on the permit queue to be free.
   func expectNoLock(_ key: NamespacedKey = AdmissionFixture.key) async throws {
     #expect(try await locks.owner(key) == nil)
   }

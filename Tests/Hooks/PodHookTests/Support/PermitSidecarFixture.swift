@@ -7,7 +7,7 @@ import Testing
 
 @testable import PodHook
 
-/// The sidecar of a permit, on stores in memory and a clock that is moved by hand.
+/// A permit sidecar with in-memory stores and a manual clock.
 struct PermitSidecarFixture: CustomTestStringConvertible {
   static let key = LockSidecarFixture.key
   static let uid = LockSidecarFixture.uid
@@ -17,15 +17,15 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
   let locks: ScriptedStore
   let logs = LogCapture()
   let marker: MemoryMarker
-  /// With what the process would have ended at once.
+  /// The exit codes that the sidecar requested.
   let exits = MemoryExits()
   let registry = PrometheusRegistry()
   let configuration: SidecarConfiguration
   let sidecar: PermitSidecar
 
   /// - Parameters:
-  ///   - token: the claim; nil: one that nobody ever took.
-  ///   - other: whose stores and clock to share, and whose Pod if the UID is the same.
+  ///   - token: The claim; `nil` uses a token that the store does not know.
+  ///   - other: A fixture whose stores and clock to share, and also its Pod if the UID is the same.
   init(
     token: Token? = nil, length: Int = 2, fence: Fence = .restartAll,
     usesNativeSidecar: Bool = true,
@@ -83,7 +83,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     try await ServiceOutcome.of(sidecar, during: body)
   }
 
-  /// Runs the sidecar until it sleeps, then kills it: nothing is given back.
+  /// Runs the sidecar until it sleeps, then cancels it without a release.
   func crash() async {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { try? await sidecar.run() }
@@ -92,7 +92,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     }
   }
 
-  // MARK: - What is to be seen
+  // MARK: - Observations
 
   var testDescription: String { "the sidecar of \(configuration.podUID)" }
 
@@ -104,7 +104,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
     try await queue.inFlight().filter { $0.holder?.podUID == configuration.podUID }
   }
 
-  /// Whether a line of the metrics reads so.
+  /// Whether the metrics contain this line.
   func exposes(_ line: String) -> Bool {
     String(decoding: registry.expose(), as: UTF8.self).split(separator: "\n")
       .contains { $0 == line }
@@ -117,10 +117,10 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
       .flatMap { Double($0.dropFirst(metric.count + 1)) }
   }
 
-  // MARK: - What happens to it
+  // MARK: - Faults
 
-  /// The store cannot be reached for so long that others reclaim the permit, and take all that are
-  /// free. Then it is back.
+  /// Fails heartbeats until the permit is reclaimed, and then recovers. If `isTaken`, other Pods
+  /// acquire all free permits.
   @discardableResult
   func expirePermit(length: Int = 2, isTaken: Bool) async throws -> [Token] {
     await time.settle()

@@ -8,7 +8,7 @@ import ServiceKit
 @testable import Kubernetes
 @testable import PodHook
 
-/// A real API server and a lock store; the test plays users and kubelets.
+/// A real API server and a lock store. The test acts as the users and kubelets.
 struct ReaperCluster {
   let client: KubernetesClient
   let locks = MemoryLockStore()
@@ -36,7 +36,7 @@ struct ReaperCluster {
 
   // MARK: Users
 
-  /// Takes the lock of a key that is called like the Pod, then creates the Pod.
+  /// Acquires the lock named after the Pod, then creates the Pod.
   func create(_ name: String, node: String) async throws -> PodReference {
     let result = try await locks.acquire(
       key(name), as: Holder(pod: name, since: 0), ttl: .seconds(3600), deadline: deadline)
@@ -58,7 +58,7 @@ struct ReaperCluster {
     pod["spec"]?["nodeName"] = .string(node)
     let answer = try await send(.POST, Self.home, pod)
     guard let uid = answer["metadata"]?["uid"]?.string else { throw Ungranted() }
-    // The hand-over.
+    // The sidecar takes over the claim.
     _ = try await locks.extend(
       key(name), .init(token: lease.token), as: Holder(pod: name, podUID: uid, since: 0),
       ttl: .seconds(3600), deadline: deadline)
@@ -66,7 +66,7 @@ struct ReaperCluster {
     return PodReference(namespace: "default", name: name, uid: uid)
   }
 
-  /// Does what its sidecar does in the end.
+  /// Releases the lock as the Pod's sidecar would.
   func giveBack(_ name: String) async throws {
     let record = try await locks.inspect(key(name), podUID: nil, deadline: deadline).owner?.record
     guard let record else { throw Ungranted() }
@@ -74,7 +74,7 @@ struct ReaperCluster {
       key(name), token: record.token, podUID: record.holder?.podUID, deadline: deadline)
   }
 
-  /// Gives the lock of a Pod to another one, whose sidecar it is then.
+  /// Makes another Pod the holder of this Pod's lock.
   func usurp(_ name: String) async throws {
     try await giveBack(name)
     _ = try await locks.acquire(

@@ -2,7 +2,7 @@ import Foundation
 import JSON
 import Kubernetes
 
-/// AdmissionReviews: recorded ones, and such as tests need.
+/// Recorded and generated AdmissionReviews.
 enum Reviews {
   /// What a real API server sent (Kubernetes 1.36).
   static func recorded(_ name: String) throws -> JSONValue {
@@ -12,7 +12,7 @@ enum Reviews {
     return try JSONValue(parsing: Array(Data(contentsOf: file)))
   }
 
-  /// The creation of `pod`, or what `fields` of the request make of it.
+  /// A review that creates `pod`. `fields` override fields of the request.
   static func creation(of pod: JSONValue, _ fields: [String: JSONValue] = [:]) -> JSONValue {
     var request: JSONValue = [
       "uid": "7ca711dc-de3b-4f06-9fe2-75c33e8420a4",
@@ -31,7 +31,7 @@ enum Reviews {
   }
 }
 
-/// A Pod as it is sent, with the annotations of the hook unless they are taken away.
+/// Builds Pods that have the hook's annotations by default.
 enum Pods {
   static let domain = "exactly-one-pod-hook.kaidotio.github.io"
 
@@ -67,7 +67,7 @@ enum Pods {
     return pod
   }
 
-  /// As another container, with what `fields` say.
+  /// A container with the given additional fields.
   static func container(_ name: String, _ fields: [String: JSONValue] = [:]) -> JSONValue {
     var container: JSONValue = ["image": .string("example.test/\(name):1")]
     container["name"] = .string(name)
@@ -82,7 +82,7 @@ extension JSONValue {
     return array[index]
   }
 
-  /// The places where this value is another than `other`: what a failing test should show.
+  /// The paths at which this value differs from `other`, for failure messages.
   func differences(from other: JSONValue, at path: String = "") -> [String] {
     if self == other { return [] }
     if let mine = object, let theirs = other.object {

@@ -1,7 +1,7 @@
 import Coordination
 import Synchronization
 
-/// Permits in memory, by a script.
+/// An in-memory semaphore store with scripted failures.
 final class ScriptedQueue: SemaphoreStore, Scripted {
   enum Operation: Hashable, Sendable {
     case settle, pop, heartbeat, release, giveBack, counts, permit, permits, keys, check
@@ -20,7 +20,7 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
 
   var memory: MemorySemaphoreStore { present.withLock { $0 } }
 
-  /// As a store does with semaphores that nobody uses.
+  /// Drops all semaphores, as a store does with unused ones.
   func forgetAll() {
     present.withLock { $0 = MemorySemaphoreStore(staleAfter: staleAfter, time: time) }
   }
@@ -40,9 +40,9 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
     let token = try await memory.pop(
       key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
     do throws(StoreError) {
-      try script.answer(.pop)
+      try script.finish(.pop)
     } catch {
-      // As every store does with what a call that fails may have taken.
+      // Real stores also release what a failed call may have acquired.
       if let token { memory.giveBack(key, token: token, podUID: holder.podUID) }
       throw error
     }
@@ -77,7 +77,7 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
   ) async throws(StoreError) -> Heartbeat {
     try await script.pass(.heartbeat)
     let result = try await memory.heartbeat(key, token: token, as: holder, deadline: deadline)
-    try script.answer(.heartbeat)
+    try script.finish(.heartbeat)
     return result
   }
 
@@ -86,7 +86,7 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
   ) async throws(StoreError) -> Bool {
     try await script.pass(.release)
     let result = try await memory.release(key, token: token, podUID: podUID, deadline: deadline)
-    try script.answer(.release)
+    try script.finish(.release)
     return result
   }
 
@@ -125,19 +125,19 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
   func run() async throws { try await memory.run() }
 }
 
-// MARK: - Looking past the script, and acting for others
+// MARK: - Unscripted access
 
 extension ScriptedQueue {
   func numbers(_ key: NamespacedKey = AdmissionFixture.key) async throws -> SemaphoreCounts {
     try await memory.counts(key, deadline: .zero)
   }
 
-  /// What is in flight.
+  /// The permits in flight.
   func inFlight(_ key: NamespacedKey = AdmissionFixture.key) async throws -> [Permit] {
     try await memory.permits(key, deadline: .zero)
   }
 
-  /// Settles the semaphore, as somebody else who asks for a permit.
+  /// Reclaims and refills the semaphore, as another Pod's request would.
   @discardableResult
   func settleNow(
     _ key: NamespacedKey = AdmissionFixture.key, length: Int
@@ -162,7 +162,7 @@ extension ScriptedQueue {
     }
   }
 
-  /// One of those Pods ends.
+  /// Releases the permit of one of those Pods.
   func releaseOccupied(_ token: Token, of number: Int, _ key: NamespacedKey = AdmissionFixture.key)
   {
     memory.giveBack(key, token: token, podUID: "other-uid-\(number)")

@@ -1,6 +1,6 @@
 import Coordination
 
-/// Locks in memory, by a script.
+/// An in-memory lock store with scripted failures.
 final class ScriptedStore: LockStore, Scripted {
   enum Operation: Hashable, Sendable {
     case acquire, extend, recordOpened, forgetOpened, release, giveBack, inspect, keys, check, run
@@ -24,7 +24,7 @@ final class ScriptedStore: LockStore, Scripted {
     try await script.pass(.acquire)
     let result = try await memory.acquire(
       key, as: holder, ttl: ttl, waiter: waiter, deadline: deadline)
-    try script.answer(.acquire)
+    try script.finish(.acquire)
     return result
   }
 
@@ -46,7 +46,7 @@ final class ScriptedStore: LockStore, Scripted {
   ) async throws(StoreError) -> LockExtension {
     try script.enter(.extend)
     let result = try await memory.extend(key, lease, as: holder, ttl: ttl, deadline: deadline)
-    try script.answer(.extend)
+    try script.finish(.extend)
     return result
   }
 
@@ -94,7 +94,7 @@ final class ScriptedStore: LockStore, Scripted {
     try await memory.run()
   }
 
-  // MARK: - Looking past the script
+  // MARK: - Unscripted access
 
   func owner(_ key: NamespacedKey) async throws -> LockOwnership? {
     try await memory.inspect(key, podUID: nil, deadline: .zero).owner

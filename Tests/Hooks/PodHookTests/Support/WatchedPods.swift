@@ -35,9 +35,9 @@ enum WatchedPods {
   }
 
   /// - Parameters:
-  ///   - claim: the token that its sidecar was given.
-  ///   - readiness: the reason in the condition `ContainersReady`.
-  ///   - isGated: whether the sidecar goes before the application.
+  ///   - claim: The token that its sidecar was given.
+  ///   - readiness: The reason of the `ContainersReady` condition.
+  ///   - usesNativeSidecar: Whether the sidecar starts before the application.
   static func pod(
     _ name: String = "app-0", claim: Token = Token("t"), node: String? = "node-1",
     phase: String = "Running", reason: String? = nil, readiness: String? = nil,
@@ -74,14 +74,14 @@ enum WatchedPods {
     return try KubernetesPod(JSONDocument(parsing: pod.encoded).root)
   }
 
-  /// After a kubelet has ended it.
+  /// A Pod that the kubelet has terminated.
   static func stopped(_ name: String = "app-0", claim: Token = Token("t")) throws -> KubernetesPod {
     try pod(
       name, claim: claim, phase: "Succeeded", readiness: "PodCompleted", sidecar: .terminated(0),
       application: .terminated(0))
   }
 
-  /// As a kubelet reports one that it does not take.
+  /// A Pod that the kubelet has rejected.
   static func refused(
     _ name: String = "app-0", claim: Token = Token("t"), usesNativeSidecar: Bool = true
   ) throws -> KubernetesPod {
@@ -90,7 +90,7 @@ enum WatchedPods {
       usesNativeSidecar: usesNativeSidecar)
   }
 
-  /// Gone before a node had it.
+  /// A Pod that was never scheduled.
   static func unscheduled(_ name: String = "app-0", claim: Token = Token("t")) throws
     -> KubernetesPod
   {

@@ -61,7 +61,7 @@ import Testing
     #expect(value("queue") == "0" && value("queue", other) == "4")
   }
 
-  /// The store's sums started long before this process: only what is added counts.
+  /// The store's totals predate this process, so only increases are counted.
   @Test func storeTotalsAreCountedFromTheFirstRead() async throws {
     let holder = Holder(pod: "a", podUID: "a", since: 0)
     func reclaim() async throws -> Token {
@@ -92,7 +92,7 @@ import Testing
     queue.releaseOccupied(others[0], of: 1)
   }
 
-  /// The store forgot a semaphore that nobody used: its sums start at zero again.
+  /// The store expired an unused semaphore, so its totals restart at zero.
   @Test func decreasedTotalAddsNothing() async throws {
     func reclaimAll(of length: Int) async throws {
       try await queue.occupy(length: length)
@@ -151,7 +151,7 @@ import Testing
     #expect(!exposition.contains("overflow"))
   }
 
-  /// A store that is away is not asked for all of them in vain, and the last values stay.
+  /// A round ends early while the store is unavailable, and the last values remain.
   @Test func afterAFewFailuresARoundEnds() async throws {
     try await queue.occupy(length: 2)
     follow()

@@ -4,19 +4,19 @@ import LocalServers
 import LockHistories
 import TestSupport
 
-/// Controllers that each want one Pod to run, all of one key. Their Pods write a register that the
-/// fencing token guards, hold the lock for a moment and end.
+/// Simulates controllers that compete for one lock. Each Pod holds it briefly and writes to a
+/// register that checks fencing tokens.
 final class Contenders: Sendable {
   private struct State {
     var pods: [RunningPod] = []
-    /// The UIDs of those whose sidecars stand still.
+    /// The UIDs of Pods with a frozen sidecar.
     var frozen: Set<String> = []
-    /// What a webhook may not say.
-    var faults: [String] = []
+    /// Unexpected webhook responses.
+    var violations: [String] = []
   }
 
   static let key = "faults"
-  /// A third of it is the fence's margin: the longest stall that a stopping Pod may suffer.
+  /// A third of this is the fence margin, the longest stall that a stopping Pod can tolerate.
   static let expiration = Soak.size(15, soaking: 6)
 
   let cluster: LocalCluster
@@ -32,8 +32,8 @@ final class Contenders: Sendable {
   }
 
   var now: Duration { .now - start }
-  var faults: [String] { state.current.faults }
-  /// Those that are not gone.
+  var violations: [String] { state.current.violations }
+  /// The Pods that have not stopped.
   var livePods: [RunningPod] { state.current.pods.filter { $0.events.last?.event != .stopped } }
   /// Those that a nemesis may harm. That excludes the guardian and, in a normal run, frozen Pods.
   var victims: [RunningPod] {
@@ -53,25 +53,24 @@ final class Contenders: Sendable {
     return history
   }
 
-  /// Has one Pod after the other until the task is cancelled.
+  /// Runs one Pod after another until the task is cancelled.
   func contend(as number: Int, using random: inout SeededRandom) async {
     var round = 0
     while !Task.isCancelled {
       round += 1
       let pause = Duration.milliseconds(
         Int.random(in: 20...Soak.size(2000, soaking: 300), using: &random))
-      // Where there is time, some stay for two leases: they have to renew, or to give up.
+      // In a soak run, some Pods stay for two leases, so that they must renew.
       let stays = Soak.isOn && Int.random(in: 0..<5, using: &random) == 0
       let time: Duration =
         stays
         ? .seconds(2 * Self.expiration)
         : .milliseconds(Int.random(in: Soak.size(1000, soaking: 100)...2000, using: &random))
-      // Refused, killed, or no webhook answered: the next one comes soon. One of them waits in line; with
-      // two the line would never be empty, and the webhook grant nothing.
+      // Errors are expected; the next round follows. Only one contender uses `policy: wait`. With
+      // two, the wait queue would never be empty and the webhook would grant nothing.
       try? await live("pod-\(number)-\(round)", waits: number == 0) { pod in
         try await Task.sleep(for: time)
-        // Nobody hears of a node that stands still, so its Pod is not ended before the fence has
-        // had its chance.
+        // A frozen node cannot be reached, so do not delete its Pod before the fence can act.
         let wasFrozen = self.isFrozen(pod)
         _ = try await self.state.first { $0.frozen.contains(pod.uid) ? nil : true }
         if wasFrozen { try await Task.sleep(for: .seconds(1)) }
@@ -80,7 +79,7 @@ final class Contenders: Sendable {
     }
   }
 
-  /// The life of one Pod: when its application runs it writes, until `hold` is over.
+  /// Runs one Pod, whose application writes until `hold` returns.
   func live(
     _ name: String, waits: Bool, _ hold: (RunningPod) async throws -> Void
   ) async throws {
@@ -108,9 +107,9 @@ final class Contenders: Sendable {
       state.update { $0.pods.append(pod) }
       return pod
     } catch let refusal as PodRefusal {
-      // A store that is away is an error, a lock that is taken is none, and nothing else may be.
+      // Only an unavailable store (500) and a held lock are valid reasons for a refusal.
       if refusal.code != 500, !refusal.message.contains("lock already taken") {
-        state.update { $0.faults.append("\(refusal.code): \(refusal.message)") }
+        state.update { $0.violations.append("\(refusal.code): \(refusal.message)") }
       }
       throw refusal
     }
@@ -130,8 +129,8 @@ final class Contenders: Sendable {
 
   private func isFrozen(_ pod: RunningPod) -> Bool { state.current.frozen.contains(pod.uid) }
 
-  /// The application of a Pod: asks its sidecar for the fencing token now and then, and writes with the
-  /// last one that it knows, whether the sidecar answers or not.
+  /// Simulates a Pod's application: polls the sidecar for the fencing token and writes with the
+  /// last known one, even if the sidecar does not respond.
   func write(as pod: RunningPod) async {
     var token: UInt64?
     while !Task.isCancelled {
@@ -154,15 +153,15 @@ final class Contenders: Sendable {
     }
   }
 
-  /// Loses all data of one Redis server while a Pod that nobody harms has the lock and its number on
-  /// all others: what is guaranteed needs no more.
+  /// Wipes one Redis server while an unharmed "guardian" Pod has its lock and fencing counter on
+  /// all other servers. That is the condition under which the guarantee holds.
   func empty(_ server: RedisServer) async throws {
     try await poll("the guardian is admitted") { () -> Void? in
       do {
         return try await self.live("guardian", waits: true) { pod in
           try await self.waitUntilReplicated(pod)
           try await server.restart(empty: true)
-          // The next renewal puts both back.
+          // The next renewal restores both keys.
           try await self.waitUntilReplicated(pod)
         }
       } catch let refusal as PodRefusal where refusal.code == 500 {

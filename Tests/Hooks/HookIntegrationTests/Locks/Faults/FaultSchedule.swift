@@ -2,7 +2,7 @@ import TestSupport
 
 import func Glibc.getenv
 
-/// Of all schedules of this run: `FAULT_SEED`, or else a new one.
+/// The seed for all schedules in this run: `FAULT_SEED`, or a random one.
 let faultSeed: UInt64 =
   getenv("FAULT_SEED").flatMap { UInt64(String(cString: $0)) } ?? .random(in: 0 ... .max)
 
@@ -12,17 +12,17 @@ let faultSeed: UInt64 =
 struct FaultSchedule<Fault: CaseIterable & Sendable>: Sendable {
   struct Step: Sendable {
     let fault: Fault
-    /// Until then nothing new happens.
+    /// The delay before the fault.
     let pause: Duration
-    /// Whom it hits, counted from the first and around.
+    /// The target's index, modulo the number of targets.
     let victim: Int
-    /// From 0 to 1: how long it lasts, of what it may.
+    /// The fault's duration, as a fraction of its maximum.
     let length: Double
   }
 
   /// What a soak run draws from. A fault that is listed more than once is likelier.
   private let weighted: [Fault]
-  /// What a normal run has yet to do.
+  /// The faults that remain in a normal run.
   private var remaining: [Fault]
   private let end = ContinuousClock.now + .seconds(600)
   private let pauses: ClosedRange<Int>
@@ -51,6 +51,6 @@ struct FaultSchedule<Fault: CaseIterable & Sendable>: Sendable {
 }
 
 extension Array {
-  /// The element at a place that is counted around; nil only if there is none.
+  /// The element at an index modulo the count; `nil` if the collection is empty.
   func around(_ place: Int) -> Element? { isEmpty ? nil : self[place % count] }
 }

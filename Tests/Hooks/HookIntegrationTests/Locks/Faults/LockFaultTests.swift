@@ -42,7 +42,7 @@ private struct LockFaultRun: Sendable {
         $0.etcdCount = store == .threeEtcd ? members : 0
         $0.redis.appendOnly = true
         $0.storePort = { port in relays.first { $0.lead(to: port) }?.port ?? port }
-        // What a Pod that died before its hand-over leaves behind is soon over.
+        // Keeps short the claim of a Pod that dies before its sidecar starts.
         $0.hooks = [.init(.exactlyOne, arguments: ["--claim-seconds", "5"], replicas: 2)]
         // The default timeouts, so that the hooks give up on servers that fail.
         $0.hookEnvironment = [:]
@@ -55,12 +55,13 @@ private struct LockFaultRun: Sendable {
         await #expect(throws: Never.self) { try await expectSuccessor(contenders) }
         let history = contenders.history
         #expect(history.findings(Self.bound).isEmpty, "FAULT_SEED=\(faultSeed)")
-        #expect(contenders.faults.isEmpty, "FAULT_SEED=\(faultSeed)")
+        #expect(contenders.violations.isEmpty, "FAULT_SEED=\(faultSeed)")
       }
     }
   }
 
-  /// Lets Pods contend while things fail; at the end everything is whole, and no Pod is left.
+  /// Runs the contenders under fault injection. Afterwards all faults are healed and no Pod is
+  /// left.
   private func disturb(
     _ contenders: Contenders, _ relays: [ConnectionRelay]
   ) async throws {
@@ -93,17 +94,18 @@ private struct LockFaultRun: Sendable {
     }
   }
 
-  /// Whoever wants the lock now has to get it: the checker looks for its run.
+  /// A new Pod must now get the lock. The checker looks for its run.
   private func expectSuccessor(_ contenders: Contenders) async throws {
     contenders.register.note { [now = contenders.now] in $0.quietFrom = now }
     try await poll("the last Pod runs") { () -> Void? in
       do {
         return try await contenders.live("last", waits: true) { _ in }
       } catch let refusal as PodRefusal where refusal.code == 500 {
-        // After an outage a webhook takes up to two seconds to connect again; a controller asks anew.
+        // After an outage, a webhook needs up to two seconds to reconnect, so retry as a controller
+        // does.
         return nil
       } catch let error as LocalKubeletError where error.kind == .webhook {
-        // The connection was one to a webhook that has since been restarted.
+        // The webhook has restarted since this connection was opened.
         return nil
       }
     }

@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// The holder's node loses the store, which everybody else still reaches.
+/// A network partition separates only the holder's node from the store.
 @Suite(.serialized) struct PartitionTests {
   @Test(arguments: [false, true])
   func partitionedHolderStopsBeforeTheNextStarts(onEtcd: Bool) async throws {
@@ -33,7 +33,7 @@ import Testing
     }
   }
 
-  /// The Pod with a sidecar that reaches each server by way of a relay.
+  /// Changes the Pod so that its sidecar reaches each server through a relay.
   private func reroute(
     _ pod: JSONValue, from ports: [Int], through relays: [ConnectionRelay]
   ) throws -> JSONValue {

@@ -2,11 +2,11 @@ import LocalKubelet
 import LocalServers
 import TestSupport
 
-/// Does to Pods, nodes and webhooks what happens in a cluster.
+/// Injects faults into Pods, nodes and webhooks.
 struct PodNemesis: Sendable {
   enum Fault: CaseIterable, Sendable {
     case nodeDies, sidecarDies
-    /// For less than the fence's margin: no harm may come of it.
+    /// Shorter than the fence margin, so it must be harmless.
     case sidecarFreezes
     case sidecarFreezesPastItsLease
     case webhookRestarts
@@ -15,7 +15,7 @@ struct PodNemesis: Sendable {
   let contenders: Contenders
   let seed: UInt64
 
-  /// - Returns: when nothing is frozen or away any more.
+  /// Returns once all faults have ended.
   func run() async throws {
     var schedule = FaultSchedule<Fault>(
       soaking: [

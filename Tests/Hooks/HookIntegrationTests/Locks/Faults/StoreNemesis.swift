@@ -2,12 +2,12 @@ import LocalKubelet
 import LocalServers
 import TestSupport
 
-/// A server of a store, whichever it is.
+/// A Redis or etcd server.
 protocol StoreMember: Sendable {
   func pause() async throws
   func resume() throws
   func kill() async throws
-  /// With its data.
+  /// Restarts the server with its data.
   func restart() async throws
 }
 
@@ -16,8 +16,8 @@ extension RedisServer: StoreMember {
   func restart() async throws { try await restart(empty: false) }
 }
 
-/// Does to the servers of a store what happens to machines and networks: one thing at a time, and
-/// mostly to as many as the store can do without.
+/// Injects machine and network faults into the store's servers, one at a time and usually into a
+/// minority.
 struct StoreNemesis: Sendable {
   enum Fault: CaseIterable, Sendable {
     case killed, frozen
@@ -29,7 +29,7 @@ struct StoreNemesis: Sendable {
   }
 
   let contenders: Contenders
-  /// In front of each server.
+  /// One relay per server.
   let relays: [ConnectionRelay]
   let seed: UInt64
 
@@ -37,7 +37,7 @@ struct StoreNemesis: Sendable {
     contenders.cluster.redis + contenders.cluster.etcd
   }
 
-  /// - Returns: when everything is whole again.
+  /// Returns once all faults are healed.
   func run() async throws {
     var schedule = FaultSchedule<Fault>(
       soaking: [
@@ -60,7 +60,7 @@ struct StoreNemesis: Sendable {
     case .killed, .outage:
       for victim in victims { try await members[victim].kill() }
       try await Task.sleep(for: time)
-      // Members of etcd are ready when a majority is there: together.
+      // Restart concurrently, because etcd members become ready only with a quorum.
       try await withThrowingDiscardingTaskGroup { group in
         for victim in victims { group.addTask { try await members[victim].restart() } }
       }
@@ -72,7 +72,7 @@ struct StoreNemesis: Sendable {
     case .silent: try await set(.silent, at: victims, for: time)
     case .slow: try await set(.slow(.milliseconds(200)), at: victims, for: time)
     case .emptied:
-      // A member of etcd that lost its data is another member, which a person has to add.
+      // Redis only: an etcd member that lost its data must be re-added by an operator.
       guard let server = contenders.cluster.redis.around(step.victim) else { return }
       try await contenders.empty(server)
     }

@@ -1,10 +1,10 @@
 import LocalKubelet
 
-/// What a crowd's Pods did, held against what the store knew at every moment.
+/// Compares when Pods ran with the store's record of their permits.
 struct Overlaps {
-  /// Pods that ran without a permit that was not taken from them.
+  /// Pods that ran without a permit, other than after a reclaim.
   private(set) var unpermitted: [String] = []
-  /// Moments at which too many ran, those taken for dead not counted.
+  /// Instants at which too many Pods ran, not counting reclaimed ones.
   private(set) var overruns: [String] = []
 
   private struct Run {
@@ -22,7 +22,7 @@ struct Overlaps {
       for run in current {
         switch history.podState(of: run.pod.uid, at: moment) {
         case .holds: alive += 1
-        // Rightly so: see ``PermitHistory/reclaimedAlive(threshold:)``.
+        // `PermitHistory.reclaimedAlive(threshold:)` checks that the reclaim was justified.
         case .reclaimed: break
         case .none:
           alive += 1

@@ -4,20 +4,20 @@ import LocalKubelet
 import LocalServers
 import TestSupport
 
-/// Controllers that each want one Pod to run, all of one semaphore, and the Pods that they made.
+/// Simulates controllers that compete for the permits of one semaphore.
 final class PermitContenders: Sendable {
   private struct State {
     var pods: [RunningPod] = []
-    /// Refusals for want of a permit.
+    /// The number of refusals because no permit was free.
     var refusals = 0
-    /// What a webhook may not say.
-    var faults: [String] = []
+    /// Unexpected webhook responses.
+    var violations: [String] = []
   }
 
   let cluster: LocalCluster
   let key: String
   let length: Int
-  /// Every such contender's Pods wait for a permit instead of being refused; 0: none.
+  /// Every n-th contender uses `policy: wait`; 0 means none.
   let waitingShare: Int
   /// The longest pause between two attempts.
   let pause: Duration
@@ -34,11 +34,11 @@ final class PermitContenders: Sendable {
   }
 
   var pods: [RunningPod] { state.current.pods }
-  /// Those that are not gone.
+  /// The Pods that have not stopped.
   var livePods: [RunningPod] { pods.filter { $0.events.last?.event != .stopped } }
   var running: [RunningPod] { pods.filter(\.isAppRunning) }
   var refusals: Int { state.current.refusals }
-  var faults: [String] { state.current.faults }
+  var violations: [String] { state.current.violations }
 
   func isWaiting(_ number: Int) -> Bool { waitingShare > 0 && number % waitingShare == 0 }
 
@@ -61,7 +61,7 @@ final class PermitContenders: Sendable {
       } catch let refusal as PodRefusal {
         note(refusal)
       } catch {
-        // No webhook answered: it was killed.
+        // The webhook was killed.
         continue
       }
     }
@@ -71,10 +71,10 @@ final class PermitContenders: Sendable {
     state.update { state in
       if refusal.message.contains("no semaphore available") {
         state.refusals += 1
-        if refusal.code != 403 { state.faults.append("\(refusal.code): \(refusal.message)") }
+        if refusal.code != 403 { state.violations.append("\(refusal.code): \(refusal.message)") }
       } else if refusal.code != 500 {
-        // A store that is away is an error, and nothing else may be one.
-        state.faults.append("\(refusal.code): \(refusal.message)")
+        // The only other valid refusal is an unavailable store (500).
+        state.violations.append("\(refusal.code): \(refusal.message)")
       }
     }
   }

@@ -1,9 +1,9 @@
 import Testing
 
-/// The judge of the chaos sees what it has to judge.
+/// Tests the checker that the chaos tests rely on.
 @Suite struct PermitHistoryTests {
-  /// Permits a and b are taken at 100 and 101, a gives a sign of life at 102.5; who is in `dead` is
-  /// reclaimed at 105.
+  /// Permits a and b are acquired at 100 and 101, and a sends a heartbeat at 102.5. The permits in
+  /// `dead` are reclaimed at 105.
   private func history(reclaiming dead: String...) -> PermitHistory {
     var commands = [
       ["RPUSH", "p:queue/ns/key", "1", "2"],

@@ -2,7 +2,7 @@ import LocalKubelet
 import LocalServers
 import TestSupport
 
-/// What may happen to a cluster, drawn from a seed.
+/// Injects seeded random faults into Pods, webhooks and the permit store.
 struct PermitNemesis: Sendable {
   let contenders: PermitContenders
   let staleAfter: Duration
@@ -14,11 +14,10 @@ struct PermitNemesis: Sendable {
     random = SeededRandom(seed: seed)
   }
 
-  /// Does `count` things, some of which last, one soon after the other.
-  /// - Returns: when all are over: nothing is frozen or away any more.
+  /// Injects `count` faults in quick succession, and returns once all have ended.
   mutating func inject(_ count: Int) async throws {
     try await withThrowingDiscardingTaskGroup { group in
-      // Whatever is drawn, one Pod is replaced.
+      // Always replace at least one Pod.
       let pod = try await eventually("a Pod runs") { [contenders] in contenders.running.first }
       group.addTask { try await pod.delete(gracePeriod: .seconds(5)) }
       for _ in 0..<count {
@@ -29,7 +28,7 @@ struct PermitNemesis: Sendable {
   }
 
   private mutating func act(in group: inout ThrowingDiscardingTaskGroup<any Error>) async throws {
-    // Mostly one of those that hold a permit.
+    // Usually pick a permit holder.
     let victims =
       Int.random(in: 0..<4, using: &random) == 0 ? contenders.livePods : contenders.running
     let pod = victims.randomElement(using: &random)

@@ -3,15 +3,15 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Pods, nodes, sidecars, webhooks and the queue's Redis die, freeze and come back at random.
+/// Kills, freezes and restarts Pods, nodes, sidecars, webhooks and the permit store at random.
 ///
-/// Every process is a real one; contenders that are refused are requests to the webhooks, and become
-/// Pods with sidecars as soon as they are admitted.
+/// All processes are real. Each contender retries admission and gets a real sidecar once it is
+/// admitted.
 @Suite struct SemaphoreChaosTests {
   struct Scene: Sendable, CustomTestStringConvertible {
     let permits: Int
     let contenders: Int
-    /// Every such contender waits behind the gate instead of being refused; 0: none.
+    /// Every n-th contender uses `policy: wait`; 0 means none.
     var waitingShare = 0
     let faults: Int
     var staleSeconds = 3
@@ -52,10 +52,10 @@ import Testing
         cluster, key: "chaos", length: scene.permits, waitingShare: scene.waitingShare,
         pause: scene.pause)
       do {
-        try await withThrowingDiscardingTaskGroup { contenders in
-          defer { contenders.cancelAll() }
+        try await withThrowingDiscardingTaskGroup { group in
+          defer { group.cancelAll() }
           for number in 0..<scene.contenders {
-            contenders.addTask {
+            group.addTask {
               var random = SeededRandom(seed: scene.seed &+ UInt64(number) &+ 1)
               await contenders.contend(as: number, using: &random)
             }
@@ -75,7 +75,7 @@ import Testing
     }
   }
 
-  /// Waits until as many run as can, all of them holders, and nothing of the semaphore is missing.
+  /// Waits until the maximum number of Pods run, each holds a permit, and no permit has leaked.
   private func expectAllRun(_ contenders: PermitContenders, _ scene: Scene) async throws {
     let expected = min(scene.permits, scene.contenders)
     try await poll("\(expected) run") { () -> Bool? in
@@ -83,20 +83,20 @@ import Testing
       let counts = try await contenders.cluster.rawCounts(contenders.key)
       let holders = try await contenders.cluster.rawHolders(contenders.key)
       let running = Set(contenders.running.map(\.uid))
-      // As many as can may be others than the holders: one that was taken for dead has not heard of
-      // it yet, and who took its place has not started.
+      // The running Pods may differ from the holders: a reclaimed Pod has not noticed yet, and its
+      // replacement has not started.
       guard running.count == expected, running.isSubset(of: holders),
         counts.queue + counts.inFlight == scene.permits
       else { return nil }
-      // Permits of the dead are reclaimed by whoever asks next.
+      // Stale permits are reclaimed by the next request.
       return scene.contenders < scene.permits || counts.inFlight == expected ? true : nil
     }
   }
 
-  /// Waits for that, and for its being so when all who are left out have asked again.
+  /// Like `expectAllRun`, and checks it again after every refused contender has retried.
   private func expectQuiet(_ contenders: PermitContenders, _ scene: Scene) async throws {
     try await expectAllRun(contenders, scene)
-    // The Pods of the others are there and wait behind their gates.
+    // The other contenders' Pods exist and are waiting.
     let retrying = scene.contenders - contenders.livePods.count
     let requestedAt = contenders.refusals
     try await eventually("\(retrying) ask again") {
@@ -115,15 +115,15 @@ import Testing
       of: "team-a/\(contenders.key)", prefix: LocalCluster.semaphorePrefix,
       in: try AppendOnlyFile.commands(of: contenders.cluster.queue))
     #expect(history.peak == scene.permits && history.peakInFlight <= scene.permits, "\(scene)")
-    // The history lacks none whom the server says it took for dead, and none of them was alive.
+    // The history contains every reclaim that the server counted, and none was premature.
     #expect(history.reclaimed.count >= Int(reclaimed.first ?? "") ?? 0, "\(scene)")
     #expect(
       history.reclaimedAlive(threshold: Double(scene.staleSeconds)).isEmpty, "\(scene)")
     let overlaps = Overlaps(of: contenders.pods, length: scene.permits, history, clock)
     #expect(overlaps.unpermitted.isEmpty, "\(scene)")
     #expect(overlaps.overruns.isEmpty, "\(scene)")
-    #expect(contenders.faults.isEmpty, "\(scene)")
-    // Otherwise nothing was tried.
+    #expect(contenders.violations.isEmpty, "\(scene)")
+    // Otherwise the run tested nothing.
     #expect(contenders.pods.count > min(scene.permits, scene.contenders), "\(scene)")
   }
 }

@@ -1,10 +1,9 @@
 import Glibc
 import LocalServers
 
-/// What a Redis server with `appendonly` has written down: all changes of its data, in order, also
-/// those before it was killed.
+/// Parses a Redis append-only file, which lists every write in order, even across restarts.
 enum AppendOnlyFile {
-  /// Each command as its words.
+  /// Each command as its arguments.
   static func commands(of server: RedisServer) throws -> [[String]] {
     // The first name is that of Redis 7; no test writes enough for a second file.
     for name in ["appendonlydir/appendonly.aof.1.incr.aof", "appendonly.aof"] {
@@ -35,7 +34,7 @@ enum AppendOnlyFile {
 
     init(bytes: [UInt8]) { self.bytes = bytes }
 
-    /// Nil at the end, which may lie within a command.
+    /// Returns `nil` at the end of the file, which may truncate a command.
     mutating func command() -> [String]? {
       guard let count = length(after: "*") else { return nil }
       var words: [String] = []

@@ -4,8 +4,8 @@ import LocalServers
 import Testing
 
 extension LocalCluster {
-  /// What any client of etcd sees of `team-a/<key>` in one part of the layout: each entry with its
-  /// lease and revisions, as `etcdctl` writes them.
+  /// The raw etcd entries of `team-a/<key>` in one part of the key layout, with leases and
+  /// revisions, as `etcdctl` prints them.
   func etcdEntries(
     _ part: String, of key: String, prefix: String = LocalCluster.semaphorePrefix
   ) async throws -> [JSONValue] {

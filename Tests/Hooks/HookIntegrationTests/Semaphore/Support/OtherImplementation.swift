@@ -2,8 +2,8 @@ import LocalKubelet
 import LocalServers
 import Testing
 
-/// Another implementation of the layout, played with the raw commands that it sends: whole seconds,
-/// the value that it took is the value that it puts back, and a lock is a bare token.
+/// Simulates another implementation of the Redis key layout with raw commands. It uses whole
+/// seconds, returns the same value that it popped, and stores a lock as a bare token.
 struct OtherImplementation: Sendable {
   let cluster: LocalCluster
   /// In the namespace `team-a`.
@@ -58,7 +58,7 @@ struct OtherImplementation: Sendable {
     try await cluster.redisCLI(server, "GET", lock) == [token]
   }
 
-  /// Whether anybody has the lock.
+  /// Whether any client holds the lock.
   func isLocked(on server: RedisServer) async throws -> Bool {
     try await cluster.redisCLI(server, "EXISTS", lock) == ["1"]
   }

@@ -1,23 +1,22 @@
-/// The life of one semaphore, from what its Redis server wrote down: who had which permit, when.
+/// Reconstructs which Pod held which permit when, from the Redis append-only file.
 struct PermitHistory: Sendable {
-  /// One permit from being taken to its end. Times are the server's, in seconds since 1970.
+  /// One permit from acquisition to its end. Times are the server's Unix time in seconds.
   struct PermitSpan: Sendable {
     /// The Pod that it was bound to, if it ever was.
     var podUID: String?
     let from: Double
-    /// The last sign of life that the server took; at first that of the taking.
+    /// The last accepted heartbeat; initially the acquisition time.
     var lastHeartbeat: Double
-    /// Nil: in flight. For one that was given back, the first time after that which the server
-    /// wrote down.
+    /// `nil` while in flight. For a released permit, the next timestamp that the server logged.
     var until: Double?
     var isReclaimed = false
   }
 
   enum PodState: Sendable {
     case holds
-    /// Its permit was taken from it, because it was silent.
+    /// Its permit was reclaimed after missed heartbeats.
     case reclaimed
-    /// Has no permit, and none was taken from it.
+    /// It has no permit, and none was reclaimed from it.
     case none
   }
 
@@ -29,7 +28,7 @@ struct PermitHistory: Sendable {
   private(set) var spans: [String: PermitSpan] = [:]
   private var flight: Set<String> = []
   private var free = 0
-  /// Left flight; when is not written yet.
+  /// Permits that have ended, but whose end time is not known yet.
   private var leaving: [String] = []
   private var isInTransaction = false
   /// The most permits that ever were in flight, and in flight or free, after any atomic step.
@@ -54,11 +53,11 @@ struct PermitHistory: Sendable {
   /// The Pods that have a permit at the end.
   var holders: [String?] { flight.map { spans[$0]?.podUID } }
 
-  /// Permits that were taken from their holders, because they were silent.
+  /// The permits that were reclaimed after missed heartbeats.
   var reclaimed: [PermitSpan] { spans.values.filter(\.isReclaimed) }
 
-  /// Those of them whose last heartbeat the server took less than `threshold` seconds before. There
-  /// may be none, for as long as the server keeps its data.
+  /// The permits reclaimed less than `threshold` seconds after their last heartbeat. This must be
+  /// empty unless the server lost data.
   func reclaimedAlive(threshold: Double) -> [PermitSpan] {
     // Written times are rounded to microseconds.
     reclaimed.filter { ($0.until ?? 0) - $0.lastHeartbeat < threshold - 0.001 }
@@ -97,7 +96,8 @@ struct PermitHistory: Sendable {
     }
   }
 
-  /// Scores and tokens: the negated time of the reclaiming, or when another took the slot.
+  /// Takes score and token pairs. A score is the negated reclaim time, or when the slot was
+  /// reissued.
   private mutating func recordReclaims(_ graves: [String]) {
     var time = 0.0
     for place in stride(from: 0, to: graves.count - 1, by: 2) {
@@ -111,13 +111,13 @@ struct PermitHistory: Sendable {
     tick(time)
   }
 
-  /// A time that the server wrote: what was given back before has ended by then.
+  /// Advances to a logged timestamp, which ends the permits that were released before it.
   private mutating func tick(_ time: Double) {
     for token in leaving { spans[token]?.until = time }
     leaving = []
   }
 
-  /// How a Pod stood at a moment. Times of two clocks are equal if they are within `tolerance`.
+  /// A Pod's state at an instant. Times from different clocks are equal within `tolerance`.
   func podState(of podUID: String, at time: Double, tolerance: Double = 0.02) -> PodState {
     let own = spans.values.filter { $0.podUID == podUID && $0.from <= time + tolerance }
     if own.contains(where: { $0.until.map { $0 >= time - tolerance } ?? true }) { return .holds }

@@ -46,7 +46,7 @@ extension RunningPod {
 }
 
 extension RunningPod {
-  /// What the only sidecar of this Pod counts under a name.
+  /// The value of a metric of this Pod's only sidecar.
   func metric(_ name: String) async throws -> Double {
     let port = try #require(probePorts.values.first)
     let page = try await HTTPClient.shared.get("http://127.0.0.1:\(port)/metrics")
@@ -55,7 +55,7 @@ extension RunningPod {
     return metrics.sum(name)
   }
 
-  /// Waits until the store has taken a heartbeat that was sent after now.
+  /// Waits until the store has accepted a heartbeat that was sent after this call.
   func nextHeartbeat() async throws {
     let name = "permit_heartbeats_total"
     let known = try await metric(name)

@@ -6,12 +6,12 @@ import TestSupport
 import Testing
 
 extension LocalCluster.Settings {
-  /// Only the semaphore's webhook, and for locks and permits one Redis server or an etcd cluster.
+  /// Configures only the semaphore webhook, with one Redis server or an etcd cluster.
   ///
   /// - Parameters:
-  ///   - staleAfter: a busy machine may keep a heartbeat for seconds: short only where somebody has
-  ///     to be taken for dead.
-  ///   - etcdMembers: 0: Redis.
+  ///   - staleAfter: A busy machine can delay a heartbeat by seconds, so use a short value only if
+  ///     the test needs a reclaim.
+  ///   - etcdMembers: 0 selects Redis.
   mutating func guardWithPermits(
     heartbeat: Int = 1, staleAfter: Int = 600, replicas: Int = 1, etcdMembers: Int = 0,
     _ arguments: [String] = []
@@ -27,18 +27,17 @@ extension LocalCluster.Settings {
   }
 }
 
-/// The numbers of a semaphore, as any client of its store sees them.
+/// A semaphore's counts, read directly from the store.
 struct RawCounts: Sendable, Hashable {
   let queue: Int
   let inFlight: Int
 }
 
 extension LocalCluster {
-  /// Where permits live.
+  /// The Redis server that stores the permits.
   var queue: RedisServer { redis[0] }
 
-  /// Runs a raw command on a server with `redis-cli`.
-  /// - Returns: a line for each value of the answer; an empty one for nil.
+  /// Runs a command with `redis-cli`. Returns one line per reply value, and an empty line for nil.
   @discardableResult
   func redisCLI(_ server: RedisServer, _ words: String...) async throws -> [String] {
     let process = try await processes.start(
@@ -115,7 +114,7 @@ extension LocalCluster {
       arguments + stores + ["--key-prefix=\(prefix)"], of: .atLeastSemaphore)
   }
 
-  /// How a command finds them.
+  /// The store arguments for a command.
   private var stores: [String] {
     if etcd.isEmpty {
       let addresses = redis.map(\.address).joined(separator: ",")
@@ -128,13 +127,13 @@ extension LocalCluster {
     return ["--lock-mode", "etcd", "--queue-mode", "etcd", "--etcd-addresses", addresses]
   }
 
-  /// What `status` says of `team-a/<key>`.
+  /// The `status` output for `team-a/<key>`.
   func semaphoreStatus(_ key: String) async throws -> JSONValue {
     let command = try await runSemaphore(["status", "team-a/\(key)", "--output", "json"])
     return try #require(command.json?.array?.first, "\(command.text)")
   }
 
-  /// What the first webhook's `/metrics` says of a number of `team-a/<key>`; nil: nothing yet.
+  /// A metric of `team-a/<key>` from the first webhook; `nil` if it is not exported yet.
   func metric(_ name: String, _ key: String) async throws -> Double? {
     let text = try await HTTPClient.shared.get("http://127.0.0.1:\(hook.metricsPort)/metrics").text
     let metrics = try ScrapedMetrics(text)

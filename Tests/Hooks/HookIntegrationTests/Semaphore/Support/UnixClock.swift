@@ -1,6 +1,6 @@
 import Glibc
 
-/// Puts a kubelet's events and a Redis server's times, both of this machine, on one line.
+/// Converts the kubelet's instants to Unix time, for comparison with a local Redis server's times.
 struct UnixClock: Sendable {
   private let anchor: ContinuousClock.Instant
   private let seconds: Double

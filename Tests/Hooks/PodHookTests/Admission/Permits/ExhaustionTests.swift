@@ -15,7 +15,7 @@ import Testing
     #expect(verdict.response.patch == nil && verdict.claim == nil)
     let refusal = try #require(verdict.response.refusal)
     #expect(refusal.code == 403)
-    // Both were last heard of at the same moment.
+    // Both have the same heartbeat time.
     let texts = (1...2).map {
       "no semaphore available: 2 of 2 permits are in flight; the holder longest without a sign of "
         + "life is Pod other-\($0) on node node-7, 42 s ago"
@@ -81,7 +81,7 @@ import Testing
 
   // MARK: - Waiting
 
-  /// It is let in with a token that holds nothing, and its sidecar waits with that.
+  /// It is admitted with a token that the store does not know, and its sidecar waits.
   @Test func waitPolicyAdmitsWithoutAPermit() async throws {
     let webhookFixture = PermitAdmissionFixture()
     let others = try await webhookFixture.queue.occupy(length: 2)

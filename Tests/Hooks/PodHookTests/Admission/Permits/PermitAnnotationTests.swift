@@ -58,7 +58,7 @@ import Testing
       "policy must be \"deny\" or \"wait\"", .invalidPolicy)
   }
 
-  /// With everything wrong, one fault after the other is told in a fixed order.
+  /// If all annotations are invalid, the errors appear one at a time in a fixed order.
   @Test func errorsAreReportedInAFixedOrder() async throws {
     let right = ["key": "k", "length": "2", "expiration": "10", "policy": "deny"]
     let order: [(String, String, AdmissionOutcome)] = [

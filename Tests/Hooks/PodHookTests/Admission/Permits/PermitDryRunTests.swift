@@ -41,7 +41,7 @@ import Testing
     #expect(dry.outcome == .exhausted && dry.response.refusal == real.response.refusal)
   }
 
-  /// What the request itself would reclaim counts as free.
+  /// A permit that the real request would reclaim counts as free.
   @Test func aPermitOfAStaleHolderCountsAsFree() async throws {
     let webhookFixture = PermitAdmissionFixture()
     try await webhookFixture.queue.occupy(length: 2)

@@ -9,7 +9,7 @@ import Testing
 @Suite struct PermitInjectionTests {
   private static let domain = Pods.permitDomain
 
-  /// The sidecar that replaces the terms of a lock by those of a permit.
+  /// The expected sidecar, with permit arguments instead of lock arguments.
   private func sidecar(
     _ token: Token, length: Int = 2, lockSeconds: Int = 10, interval: Int = 30, stale: Int = 120
   ) throws -> JSONValue {
@@ -50,7 +50,7 @@ import Testing
     try await webhookFixture.expectNoLock()
   }
 
-  /// There is none for a permit, so one that the user wrote would be believed.
+  /// Permits have no fencing token, so a user-written one would mislead the application.
   @Test func aFencingTokenIsNeitherSetNorLeft() async throws {
     let plain = try await PermitAdmissionFixture().admit(Pods.permitPod())
     #expect(plain.pod.annotation("\(Self.domain)/fencing-token") == nil)
@@ -84,7 +84,7 @@ import Testing
     #expect(admitted.token.text.count == 36)
   }
 
-  /// A claim that nobody comes for counts as stale after its time, whatever the threshold is.
+  /// A claim that is never taken over expires after the claim time, regardless of the threshold.
   @Test(arguments: [20, 120, 3600])
   func claimExpiresAfterTheClaimTime(seconds: Int) async throws {
     let webhookFixture = PermitAdmissionFixture(claimTime: .seconds(seconds))

@@ -26,7 +26,7 @@ import Testing
     #expect(webhookFixture.queue.calls == [.settle, .pop, .permit])
   }
 
-  /// The same also when no permit is left: its own is not another's.
+  /// The Pod's own claim is recognized even if it is the last permit.
   @Test func theLastPermitIsRecognised() async throws {
     let webhookFixture = PermitAdmissionFixture()
     let first = try await webhookFixture.admit(Pods.permitPod(length: "1"))
@@ -70,7 +70,7 @@ import Testing
     #expect(second.verdict.outcome == .granted && second.sidecar["args"]?[1] == "demo/other")
   }
 
-  /// Reclaimed meanwhile: the token is worth nothing any more.
+  /// The claim has been reclaimed, so its token is invalid.
   @Test func expiredClaimIsReplaced() async throws {
     let webhookFixture = PermitAdmissionFixture()
     let first = try await webhookFixture.admit(Pods.permitPod(length: "1"))
@@ -99,7 +99,7 @@ import Testing
     #expect(try await webhookFixture.create(pod).outcome == .exhausted)
   }
 
-  /// A waiting Pod's token is in no store: its second call is one of many.
+  /// A waiting Pod's token is not stored, so its reinvocation looks like a new request.
   @Test func aWaitingPodIsTreatedLikeAnyOtherTheSecondTime() async throws {
     let webhookFixture = PermitAdmissionFixture()
     let others = try await webhookFixture.queue.occupy(length: 2)

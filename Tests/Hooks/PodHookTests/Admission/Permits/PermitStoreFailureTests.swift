@@ -5,7 +5,7 @@ import Testing
 
 @testable import PodHook
 
-/// Stores that cannot decide are no reason to let a Pod in, and none to lose a permit.
+/// Store failures refuse the Pod (fail closed) and leak no permit.
 @Suite(.timeLimit(.minutes(2))) struct PermitStoreFailureTests {
   private func expectFailure(_ verdict: PodAdmission.Verdict) throws {
     #expect(verdict.outcome == .storeUnavailable && !verdict.outcome.isAllowed)
@@ -42,7 +42,7 @@ import Testing
     try await expectNothingIsTaken(webhookFixture)
   }
 
-  /// The lock is let go of in the background, and the Pod is let in.
+  /// The lock is released in the background, and the Pod is admitted.
   @Test func failedLockReleaseDoesNotLoseThePermit() async throws {
     let webhookFixture = PermitAdmissionFixture()
     webhookFixture.locks.fail(.release)
@@ -84,7 +84,7 @@ import Testing
     #expect(try await webhookFixture.locks.owner(AdmissionFixture.key)?.record.holder == holder)
   }
 
-  /// Another replica is at work: it is waited for, and the Pod is let in on the first try.
+  /// The request waits for another replica's lock and succeeds on the first try.
   @Test func aLockOfAnotherReplicaIsWaitedFor() async throws {
     let webhookFixture = PermitAdmissionFixture()
     let replica = Holder(pod: "", owner: "at-least", since: 1)

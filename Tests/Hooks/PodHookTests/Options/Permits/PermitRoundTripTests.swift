@@ -7,7 +7,7 @@ import Testing
 
 @testable import PodHook
 
-/// What the webhook writes, the sidecar reads: both ends of one contract.
+/// The sidecar parses the arguments that the webhook writes.
 @Suite struct PermitRoundTripTests {
   @Test(arguments: [
     ("team a/b~c", true, Fence.restartAll, false), ("k$(POD_NAME)", true, .liveness, true),

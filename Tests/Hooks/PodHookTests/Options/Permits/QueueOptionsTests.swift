@@ -9,7 +9,7 @@ import Testing
 @testable import PodHook
 
 @Suite struct QueueOptionsTests {
-  /// What the webhook passes on must lead the sidecar to the same stores.
+  /// The sidecar's arguments must select the same stores.
   @Test(arguments: [
     ["--queue-redis-address", "q:7000"], ["--queue-redis-address", "rediss://q/3"],
     ["--queue-redis-address", "[::1]:5", "--redis-addresses", "a,b:1,c"],

@@ -4,7 +4,7 @@ import Testing
 
 @testable import PodHook
 
-/// A copied Pod brings a token that is bound to somebody else.
+/// A copied Pod has a token that is bound to another Pod.
 @Suite(.timeLimit(.minutes(2))) struct CopiedPermitTests {
   private func expectUntouched(_ original: PermitSidecarFixture) async throws {
     #expect(original.isReady)
@@ -53,7 +53,7 @@ import Testing
     #expect(numbers.inFlight == 0 && numbers.queue == 2)
   }
 
-  /// The original's sidecar has not come yet: the copy may be first, once.
+  /// If the original's sidecar has not started yet, the copy can take over the claim.
   @Test func theFirstSidecarBindsTheClaimAndTheSecondGetsAnother() async throws {
     let first = try await PermitSidecarFixture.claimed(length: 2)
     let second = PermitSidecarFixture(

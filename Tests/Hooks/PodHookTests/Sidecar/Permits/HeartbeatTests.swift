@@ -33,7 +33,7 @@ import Testing
     #expect(terms.nextAttempt(after: .seconds(100)) == .seconds(103))
   }
 
-  /// Availability over strictness: only the store's word ends an application, not its silence.
+  /// Permits fail open: an unavailable store never stops the application.
   @Test(arguments: [Fence.restartAll, .liveness])
   func applicationKeepsRunningWithoutTheStore(fence: Fence) async throws {
     let fixture = try await PermitSidecarFixture.claimed(fence: fence)
@@ -78,7 +78,7 @@ import Testing
     }
   }
 
-  /// It says so while its permit is still in flight, and keeps it.
+  /// Its permit is still in flight, so the heartbeat succeeds.
   @Test func frozenSidecarContinuesIfItsPermitWasNotReclaimed() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     _ = try await fixture.run { group async throws in

@@ -4,7 +4,7 @@ import Testing
 
 @testable import PodHook
 
-/// A Pod that is deleted while its sidecar takes a permit: nothing may stay taken.
+/// Deleting a Pod while its sidecar acquires a permit must not leak the permit.
 @Suite(.timeLimit(.minutes(2))) struct PermitAcquisitionTests {
   private func expectNothingIsTaken(_ fixture: PermitSidecarFixture) async throws {
     let numbers = try await fixture.queue.numbers()
@@ -41,7 +41,7 @@ import Testing
     try await expectNothingIsTaken(fixture)
   }
 
-  /// Ends the sidecar once `moment` has come; `then` lets its store go on.
+  /// Stops the sidecar after `moment` returns. `then` unblocks the store.
   private func giveUp(
     _ fixture: PermitSidecarFixture, isGraceful: Bool, at moment: () async -> Void,
     then: () async -> Void
@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  /// The answer was there before the end: it is a permit like any other.
+  /// The response arrived before the shutdown, so the permit is released normally.
   @Test func aPermitThatArrivesInTimeIsReleased() async throws {
     let fixture = PermitSidecarFixture()
     fixture.queue.hold(.pop)
@@ -80,7 +80,7 @@ import Testing
 
   // MARK: - Lengths
 
-  /// Its Pod's own was stated at admission.
+  /// The Pod's own length was already stored at admission.
   @Test func storedLengthTakesPrecedence() async throws {
     let fixture = PermitSidecarFixture(length: 5)
     try await fixture.queue.occupy(length: 2)
@@ -135,7 +135,7 @@ import Testing
     }
   }
 
-  /// Many who wait for few: each freed permit goes to exactly one.
+  /// Each released permit goes to exactly one of many waiters.
   @Test func eachFreePermitAdmitsOneWaiter() async throws {
     let first = PermitSidecarFixture(length: 2, uid: "uid-1")
     let others = try await first.queue.occupy(length: 2)

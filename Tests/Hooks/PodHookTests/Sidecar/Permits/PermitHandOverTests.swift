@@ -14,11 +14,11 @@ import Testing
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(fixture.queue.calls == [.permit, .heartbeat])
-      // The lock around the queue is for those who take a permit.
+      // Taking over a claim does not need the lock on the permit queue.
       #expect(fixture.locks.calls == [])
       let permit = try #require(try await fixture.own().first)
       #expect(permit.token == fixture.configuration.token && permit.silence == .zero)
-      // Who it is for and since when is known since admission.
+      // The owner and start time are kept from admission.
       var holder = Holder(
         pod: "app-0", podUID: PermitSidecarFixture.uid, node: "node-1", owner: "ReplicaSet/app",
         since: LockSidecarFixture.today - 5)
@@ -30,7 +30,7 @@ import Testing
     #expect(ending == .returned)
   }
 
-  /// Its time is over, but nobody has settled the queue since.
+  /// The claim is stale, but no request has reclaimed it.
   @Test func unreclaimedClaimIsStillValid() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     fixture.time.advance(by: .seconds(500))
@@ -73,7 +73,7 @@ import Testing
       #expect(fixture.exits.codes == [] && fixture.marker.read() == nil)
       let lines = fixture.logs.lines.filter { $0.contains("waiting for a permit") }
       #expect(lines.count == 1 && lines[0].contains("inFlight=1 key=demo/k length=1"))
-      // Whether one is free is looked up without the lock that all who wait would take in turns.
+      // Waiters check for a free permit without taking the lock on the permit queue.
       #expect(fixture.locks.calls == [])
       fixture.queue.releaseOccupied(others[0], of: 1)
       await fixture.time.step()

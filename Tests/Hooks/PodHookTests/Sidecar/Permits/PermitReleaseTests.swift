@@ -57,7 +57,7 @@ import Testing
     try await expectAllAreBack(fixture, of: 2)
   }
 
-  /// The permit comes back by itself then.
+  /// The permit is reclaimed later.
   @Test func retriesEndWithTheGracePeriod() async throws {
     let fixture = try await PermitSidecarFixture.claimed(grace: .seconds(10))
     let ending = try await fixture.run { group async throws in
@@ -77,7 +77,7 @@ import Testing
     try await expectAllAreBack(fixture, of: 2)
   }
 
-  /// Told to stop together with the application, the sidecar keeps the permit while that ends.
+  /// The sidecar gets SIGTERM with the application, and keeps the permit while that stops.
   @Test func ungatedThePermitIsKeptUntilTheGracePeriodEnds() async throws {
     let fixture = try await PermitSidecarFixture.claimed(
       usesNativeSidecar: false, grace: .seconds(100))
@@ -122,7 +122,7 @@ import Testing
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned)
-    // Without a UID in the store this is the claim of whoever knows the token.
+    // A claim has no UID, so its token alone releases it.
     let claims = try await fixture.queue.inFlight()
     #expect(claims == [])
   }
@@ -138,7 +138,7 @@ import Testing
     try await expectAllAreBack(fixture, of: 2)
   }
 
-  /// After a restart of the sidecar, and before the store has answered it.
+  /// The sidecar has restarted and the store has not responded yet.
   @Test func previousSidecarsPermitIsReleased() async throws {
     let before = PermitSidecarFixture()
     await before.crash()
@@ -152,7 +152,7 @@ import Testing
     try await expectAllAreBack(fixture, of: 2)
   }
 
-  /// Reclaimed, and gone before it could hear of it: counted all the same.
+  /// The loss is counted even though the Pod stopped before it noticed.
   @Test func reclaimedHolderReleasesNoOtherPermit() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     var others: [Token] = []
@@ -166,7 +166,7 @@ import Testing
     #expect(fixture.exposes("permit_released_total 0"))
   }
 
-  /// A process that is killed gives nothing back: it does not know what the application does.
+  /// A killed sidecar releases nothing, because the application may still be running.
   @Test func cancellationReleasesNothing() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     await fixture.crash()

@@ -4,9 +4,9 @@ import Testing
 
 @testable import PodHook
 
-/// A sidecar that starts where one was before, while the application runs.
+/// The sidecar restarts while the application is running.
 @Suite(.timeLimit(.minutes(2))) struct PermitRestartTests {
-  /// What comes after a sidecar that crashed with the gate open.
+  /// The replacement for a sidecar that crashed after opening the gate.
   private func successor(
     of before: PermitSidecarFixture, length: Int = 2, fence: Fence = .restartAll
   ) -> PermitSidecarFixture {
@@ -124,7 +124,7 @@ import Testing
     }
   }
 
-  /// The application runs, so the store's silence is no reason to stop it.
+  /// The application is running, and an unavailable store must not stop it.
   @Test func waitsForTheStoreWithoutFencing() async throws {
     let before = try await PermitSidecarFixture.claimed()
     await before.crash()
@@ -132,7 +132,7 @@ import Testing
     fixture.queue.fail(.permit, .heartbeat)
     let ending = try await fixture.run { group async throws in
       await fixture.time.step(50)
-      // Held until the store says otherwise, for the liveness probes of the application.
+      // The application's liveness probes succeed until the store reports a loss.
       #expect(fixture.isReady && fixture.exposes("permit_held 1"))
       #expect(fixture.exits.codes == [] && fixture.marker.read() != nil)
       fixture.queue.recover()
@@ -144,7 +144,8 @@ import Testing
     #expect(ending == .returned)
   }
 
-  /// A sidecar whose store or probes end goes too, and leaves all as it is for the next one.
+  /// If its store or probe server stops, the sidecar exits and leaves the permit to its
+  /// replacement.
   @Test func abortNeitherReleasesNorFences() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     _ = try await fixture.run { group async throws in

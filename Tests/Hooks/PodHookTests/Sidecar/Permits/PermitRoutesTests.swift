@@ -58,7 +58,7 @@ import Testing
     #expect(try await lock(fixture) == Self.nothing)
   }
 
-  /// Held beyond that moment: who reads the document sees that it has passed.
+  /// The permit stays held, and the response shows an expiry in the past.
   @Test func permitIsHeldPastItsReportedExpiry() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
@@ -92,7 +92,7 @@ import Testing
     }
   }
 
-  /// The kubelet asks an address: another Pod's sidecar must not answer for this one.
+  /// The kubelet probes by address, so another Pod's sidecar must not respond for this one.
   @Test func anotherPermitsPathsAreNotFound() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID
@@ -109,7 +109,7 @@ import Testing
     }
   }
 
-  /// The paths are in the Pod's manifest: they stay, whatever permit was taken anew.
+  /// The paths are in the Pod spec, so they must not change with the permit.
   @Test func thePathsStayWhenThePermitChanges() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
     let id = fixture.configuration.token.publicID

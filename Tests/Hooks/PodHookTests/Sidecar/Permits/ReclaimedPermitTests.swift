@@ -4,7 +4,7 @@ import Testing
 
 @testable import PodHook
 
-/// A holder that was taken for dead is told so when it comes back.
+/// A holder learns at its next heartbeat that its permit was reclaimed.
 @Suite(.timeLimit(.minutes(2))) struct ReclaimedPermitTests {
   @Test func itTakesAnotherPermitAndIsHeldWithoutAGap() async throws {
     let fixture = try await PermitSidecarFixture.claimed()
@@ -93,7 +93,7 @@ import Testing
     #expect(ending == .returned)
   }
 
-  /// Without a fence by exit code the sidecar says no, and tries on.
+  /// Without `restart-all`, the sidecar fails its probes and keeps trying.
   @Test(arguments: [(Fence.liveness, true), (.none, true), (.restartAll, false)])
   func withoutRestartAllTheProbeFailsUntilAPermitIsFree(fence: Fence, usesNativeSidecar: Bool)
     async throws
@@ -110,7 +110,7 @@ import Testing
       }
       #expect(fixture.logs.lines.count { $0.contains("permit lost, and none is free") } == 1)
       #expect(try await fixture.queue.inFlight().map(\.token) == others)
-      // Asked about every second since it was told.
+      // It has polled about once per second since the loss.
       let seconds = try #require(fixture.value("permit_over_length_seconds_total"))
       #expect((3...8).contains(seconds))
       fixture.queue.releaseOccupied(others[0], of: 1)
@@ -127,7 +127,7 @@ import Testing
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
 
-  /// Told that it is lost, and then the store is away again: still no word that none is free.
+  /// The store fails again after reporting the loss, so it is unknown whether a permit is free.
   @Test(arguments: [ScriptedQueue.Operation.counts, .settle, .pop])
   func applicationKeepsRunningWhileNoPermitCanBeRequested(
     operation: ScriptedQueue.Operation
