@@ -12,7 +12,7 @@ from . import documents
 
 IMAGE = re.compile(r"^ghcr\.io/kaidotio/hippocampus/([\w-]+)[:@]")
 _DECLARATION = re.compile(r"@(?:Option|Flag)\b(?P<details>.*?)\bvar (?P<name>\w+)\s*[:=]", re.DOTALL)
-# Groups of options, and types that read some with a prefix: StoreAccess("redis", …) reads \(store)-ca-file.
+# Groups of options, and types that read some with a prefix: StoreCredentials("redis", …) reads \(store)-ca-file.
 _GROUP = re.compile(r"@OptionGroup\b[^\n]*?\bvar \w+: (\w+)")
 _PREFIXED = re.compile(r'\b([A-Z]\w+)\(\s*"(\w+)",')
 

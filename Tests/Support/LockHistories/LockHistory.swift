@@ -89,20 +89,20 @@ package struct LockHistory: Sendable {
     return findings
   }
 
-  /// Compares each statement with those that completed before it was requested.
+  /// Compares each report with those that completed before it was requested.
   private var contradictions: [LockFinding] {
-    let answers = statements.sorted { $0.answered < $1.answered }
-    var next = answers.startIndex
+    let completed = statements.sorted { $0.answered < $1.answered }
+    var next = completed.startIndex
     // For each holder the first statement of its greatest token.
     var greatest: [String: Statement] = [:]
     var seen: Set<Write> = []
     var findings: [LockFinding] = []
     for statement in statements.sorted(by: { $0.asked < $1.asked }) {
-      while next < answers.endIndex, answers[next].answered < statement.asked {
-        let answer = answers[next]
+      while next < completed.endIndex, completed[next].answered < statement.asked {
+        let earlier = completed[next]
         next += 1
-        if let known = greatest[answer.holder], known.token >= answer.token { continue }
-        greatest[answer.holder] = answer
+        if let known = greatest[earlier.holder], known.token >= earlier.token { continue }
+        greatest[earlier.holder] = earlier
       }
       let greater = greatest.values.filter {
         // A holder may repeat its own token, but two holders must not share one.

@@ -4,7 +4,8 @@ import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Implements `--fence auto`: periodically picks the strongest fence that the API server supports.
+/// Implements `--fence auto`: periodically reads the API server's version and picks the strongest
+/// supported way to stop a Pod that has lost its lock.
 final class FenceDetector: Service {
   /// The first Kubernetes version that accepts `RestartAllContainers`.
   static let firstVersion = KubernetesVersion(major: 1, minor: 36)

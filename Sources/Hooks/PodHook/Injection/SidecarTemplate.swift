@@ -18,6 +18,7 @@ package struct SidecarTemplate: Sendable {
   /// nor stop the application.
   package var usesNativeSidecar = true
   var position = Position.first
+  /// How the application is stopped when its lock or permit is lost.
   var fence = Fence.restartAll
   /// Whether the fence is chosen from the API server's version.
   var isFenceAutomatic = false
@@ -45,7 +46,7 @@ package struct SidecarTemplate: Sendable {
     }
     if !usesNativeSidecar {
       logger.warning(
-        "sidecars are ordinary containers: they neither delay nor stop applications that have no lock"
+        "sidecars are ordinary containers: applications can run without their lock"
       )
     } else if fence == .none {
       logger.warning("there is no fence: nothing stops an application whose lock is lost")

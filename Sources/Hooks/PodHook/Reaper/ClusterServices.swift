@@ -4,7 +4,8 @@ import Logging
 import NIOPosix
 import ServiceLifecycle
 
-/// The webhook's optional services that use the Kubernetes API.
+/// The webhook's optional services that use the Kubernetes API: version detection, and the cleanup
+/// of locks and permits that Pods left behind.
 struct ClusterServices: Sendable {
   /// `nil` unless the fence is `auto`.
   private(set) var fenceDetector: FenceDetector?

@@ -4,8 +4,8 @@ import Logging
 import ServiceLifecycle
 import Synchronization
 
-/// Releases claims whose Pod was never created, for example because a later admission step refused
-/// it.
+/// Releases claims (locks or permits acquired at admission) whose Pod was never created, for
+/// example because a later admission step refused it.
 ///
 /// A Pod creation request ends within a minute. If a consistent list then shows no Pod with the
 /// claim's label, there will never be one. Each replica tracks only the claims that it granted.

@@ -1,6 +1,6 @@
 import Metrics
 
-/// The reaper's Prometheus metrics.
+/// The metrics of `PodReaper`, which releases the locks and permits of stopped Pods.
 struct ReaperMetrics: Sendable {
   /// Why a lock or permit was released before it expired. The raw value is the `cause` label.
   enum Cause: String, CaseIterable, Sendable {

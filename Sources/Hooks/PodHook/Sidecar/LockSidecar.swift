@@ -4,9 +4,10 @@ package import Logging
 import Metrics
 package import ServiceKit
 
-/// Holds one Pod's lock: takes over the webhook's claim, renews it and releases it on shutdown.
+/// Holds one Pod's lock: takes it over from the webhook, renews it and releases it on shutdown.
 ///
-/// It fails closed: a lock that cannot be renewed in time counts as lost.
+/// It fails closed: a lock that cannot be renewed in time counts as lost, and the ``Fence`` stops
+/// the application.
 ///
 /// ```
 ///           held by another          acquired          renewal refused or too late
@@ -177,7 +178,8 @@ package final class LockSidecar: PodSidecar {
 
   // MARK: - Recovering after a restart
 
-  /// Detects whether an earlier sidecar of this Pod let the application start, and resumes its lock.
+  /// Detects whether an earlier sidecar of this Pod let the application start, and resumes its
+  /// lock.
   ///
   /// Updates `token` and `holder` from the store's record if that belongs to this Pod.
   ///

@@ -3,8 +3,9 @@ package import ServiceLifecycle
 
 /// The service that holds a lock or permit for one Pod.
 ///
-/// `run()` takes over the webhook's claim, renews it until graceful shutdown, and then releases
-/// it. If the lock or permit is lost and the fence is `restart-all`, it throws `ExitWithCode(42)`.
+/// `run()` takes over the claim (the lock or permit that the webhook acquired at admission), renews
+/// it until graceful shutdown, and then releases it. After a loss with the `restart-all` ``Fence``,
+/// it throws `ExitWithCode(42)`, which makes the kubelet restart the Pod's containers.
 package protocol PodSidecar: Service {
   /// The HTTP routes for the kubelet's probes, the application and Prometheus.
   func routes(

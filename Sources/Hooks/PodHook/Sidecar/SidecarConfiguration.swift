@@ -3,8 +3,8 @@ package import Coordination
 /// A sidecar's configuration, from the arguments that the webhook wrote and from the downward API.
 package struct SidecarConfiguration: Sendable {
   package var key: NamespacedKey
-  /// The token of the webhook's claim. For a Pod that was admitted to wait, the store does not know
-  /// this token.
+  /// The token of the lock or permit that the webhook acquired. For a Pod that was admitted to
+  /// wait, the store does not know this token.
   var token: Token
   var fence: Fence
   /// Whether the sidecar is a native sidecar, whose startup probe holds back the application.

@@ -8,6 +8,9 @@ import ServiceLifecycle
 
 /// The behavior that `LockSidecar` and `PermitSidecar` share: shutdown, probes, polling in the wait
 /// queue, release and fencing.
+///
+/// The "gate" is the sidecar's startup probe. The kubelet starts the application only after it
+/// succeeds.
 struct SidecarRuntime: Sendable {
   /// The store's operations on the wait queue of the sidecar's key.
   struct WaitQueue: Sendable {

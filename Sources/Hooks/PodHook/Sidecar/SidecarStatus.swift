@@ -26,7 +26,7 @@ final class SidecarStatus: Sendable {
 
   /// The most recently held token. It survives `clear()`, because the release needs it.
   var lastToken: Token? { state.withLock { $0.lastToken } }
-  /// Whether the application has been allowed to start.
+  /// Whether the startup probe may succeed, which lets the application start.
   var isGateOpen: Bool { state.withLock { $0.isGateOpen } }
   /// Why the sidecar is in the wait queue; `nil` if it is not.
   var waitReason: String? { state.withLock { $0.waitReason } }
