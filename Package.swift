@@ -22,14 +22,14 @@ let shared: [Target] = [
   library(
     "Shared/ServiceKit",
     [
-      "Core", "CLinux", "JSON", "Prometheus", .arguments, .lifecycle, .logging, .metrics,
+      "CLinux", "HTTPServer", "JSON", "Prometheus", .arguments, .lifecycle, .logging, .metrics,
       .nioHTTP1, .unixSignals,
     ]),
   library("Shared/TLS", ["ServiceKit", .certificateReloading, .nioSSL]),
-  library("Shared/OTLP", ["ServiceKit", .asyncHTTPClient, .tracing]),
+  library("Shared/OTLP", ["HTTPClient", "ServiceKit", .tracing]),
   library("Shared/HTTPServer", ["Core", .lifecycle, .logging, .nioHTTP1]),
   library("Shared/HTTPClient", ["Core", .nioHTTP1, .nioSSL]),
-  library("Shared/WebSocket", ["HTTPClient", .crypto]),
+  library("Shared/WebSocket", ["HTTPClient", .crypto, .nioWebSocket]),
   library("Shared/Redis", ["Core", .crypto, .lifecycle, .logging, .nioSSL]),
   library("Shared/ChromeDevTools", ["JSON", "WebSocket"]),
 
@@ -109,7 +109,7 @@ let redisProxy: [Target] = [
 ]
 
 let exporterMerger: [Target] = [
-  library("ExporterMerger/ExporterMerger", ["Gzip", "HTTPServer", "ServiceKit", .asyncHTTPClient]),
+  library("ExporterMerger/ExporterMerger", ["Gzip", "HTTPClient", "HTTPServer", "ServiceKit"]),
   executable("ExporterMerger/exporter-merger", ["ExporterMerger"]),
 
   tests("ExporterMerger/ExporterMerger"),
@@ -119,7 +119,7 @@ let exporterMerger: [Target] = [
 let chromiumServer: [Target] = [
   library(
     "ChromiumServer/ChromiumServer",
-    ["ChromeDevTools", "HTTPServer", "ServiceKit", .asyncHTTPClient, .subprocess]),
+    ["ChromeDevTools", "HTTPServer", "ServiceKit", .nioSOCKS, .subprocess]),
   executable("ChromiumServer/chrome-devtools-protocol-server", ["ChromiumServer"]),
 
   tests("ChromiumServer/ChromiumServer"),

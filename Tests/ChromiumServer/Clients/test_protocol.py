@@ -1,4 +1,4 @@
-"""A client that knows nothing but the protocol, and what it finds under each address."""
+"""Each endpoint, tested with a raw CDP client."""
 
 import json
 import unittest
@@ -26,7 +26,7 @@ class Protocol(unittest.TestCase):
         self.addCleanup(client.close)
         return client
 
-    def test_version_is_what_chromium_says(self):
+    def test_version_matches_chromium(self):
         for path in ("/json/version", "/json/version/", "/json/version?t=1"):
             status, fields, body = self.server.get(path)
             self.assertEqual(status, 200, path)
@@ -78,7 +78,7 @@ class Protocol(unittest.TestCase):
         protocol = self.server.discover("/json/protocol")
         self.assertIn("Target", [domain["domain"] for domain in protocol["domains"]])
 
-    def test_a_second_connection_to_a_living_session(self):
+    def test_a_second_connection_to_an_active_session(self):
         url = self.server.browser_url
         first, second = self.client(url), self.client(url)
         page = first.page("data:text/html,<title>shared</title>")
@@ -86,7 +86,7 @@ class Protocol(unittest.TestCase):
         until(lambda: "shared" in [target["title"] for target in second("Target.getTargets")["targetInfos"]],
               "the other sees it")
         first.close()
-        # The session is there as long as somebody is.
+        # The session lasts while any connection is open.
         self.assertIn("shared", [target["title"] for target
                                  in second("Target.getTargets")["targetInfos"]])
         target = next(target for target in second("Target.getTargets")["targetInfos"]
@@ -95,7 +95,7 @@ class Protocol(unittest.TestCase):
         self.assertEqual(third("Runtime.evaluate", expression="document.title")
                          ["result"]["value"], "shared")
 
-    def test_puppeteers_way(self):
+    def test_puppeteer_command_sequence(self):
         # The commands of Puppeteer's connect({browserURL}), in its order.
         client = self.client()
         self.assertEqual(client("Target.getBrowserContexts")["browserContextIds"], [])
@@ -127,7 +127,7 @@ class Protocol(unittest.TestCase):
     def test_frames_pass_as_they_are(self):
         client = self.client()
         command = json.dumps({"id": 77, "method": "Browser.getVersion"})
-        # In pieces, as bytes of text, with a ping in between.
+        # Send the command in fragments, with a ping in between.
         client.socket.send(iter([command[:5], command[5:6], command[6:]]))
         self.assertIn("product", client.answer(77)["result"])
         self.assertTrue(client.socket.ping(b"are you there").wait(TIMEOUT))
@@ -151,7 +151,7 @@ class Protocol(unittest.TestCase):
         self.assertEqual(result["result"]["value"], length)
 
     def test_pages_of_the_web_may_not_connect(self):
-        # A page in somebody's browser can open WebSockets to loopback addresses too, and says so.
+        # Any web page can open a WebSocket to a loopback address, but it sends an Origin header.
         for origin in ("http://evil.example", "https://127.0.0.1.evil.example", "null"):
             with self.assertRaises(InvalidStatus) as raised:
                 self.client(f"ws://{self.server.address}/", origin=origin)

@@ -20,7 +20,7 @@ from pods import Pod, ManifestError, program
 # Warnings about settings that the manifests choose deliberately.
 EXPECTED = {
     "everybody who can connect may do everything",
-    "a page that breaks out of its browser process has all rights of this server",
+    "The sandbox is off: a compromised page has all privileges of this server",
 }
 
 

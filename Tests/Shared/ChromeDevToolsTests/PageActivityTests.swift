@@ -39,14 +39,14 @@ import Testing
     #expect(try activity(events).requests.keys.sorted() == ["1", "2"])
     let end = ("Network.loadingFailed", #"{"requestId":"1"}"#)
     #expect(try activity(events + [end]).requests.keys.sorted() == ["2"])
-    // Those of a document end with it.
+    // A document's requests end with it.
     let next = ("Page.frameNavigated", #"{"frame":{"id":"F","loaderId":"M","url":"http://b/"}}"#)
     #expect(try activity(events + [request("5", "M"), next]).requests.keys.sorted() == ["5"])
   }
 
   @Test func aDocumentThatIsAboutToBeReplacedIsNotReady() throws {
     let load = ("Page.lifecycleEvent", #"{"frameId":"F","loaderId":"L","name":"load"}"#)
-    #expect(try activity([Self.commit]).isReady(.begun))
+    #expect(try activity([Self.commit]).isReady(.committed))
     #expect(try !activity([Self.commit]).isReady(.loaded))
     #expect(try activity([Self.commit, load]).isReady(.loaded))
     let start = (
@@ -54,12 +54,12 @@ import Testing
       #"{"frameId":"F","loaderId":"M","navigationType":"differentDocument"}"#
     )
     #expect(try !activity([Self.commit, load, start]).isReady(.loaded))
-    // It was given up: a download, say.
+    // The navigation was abandoned, for example because it became a download.
     let failed = ("Network.loadingFailed", #"{"requestId":"M"}"#)
     #expect(try activity([Self.commit, load, start, failed]).isReady(.loaded))
     let stopped = ("Page.frameStoppedLoading", #"{"frameId":"F"}"#)
     #expect(try activity([Self.commit, load, start, stopped]).isReady(.loaded))
-    // Those of other frames say nothing.
+    // Events of other frames are ignored.
     let other = ("Page.frameStartedNavigating", #"{"frameId":"G","loaderId":"M"}"#)
     let child = (
       "Page.frameNavigated",
@@ -70,7 +70,7 @@ import Testing
     #expect(framed.document.url == "http://a/")
   }
 
-  @Test func whatIsKeptIsBounded() throws {
+  @Test func retainedStateIsBounded() throws {
     var events: [(String, String)] = []
     for number in 0..<200 {
       events.append(
@@ -93,7 +93,7 @@ import Testing
     #expect((activity.responses["R"]?.redirects.count ?? 0) <= 32)
   }
 
-  @Test func eventsWithoutWhatTheyShouldHaveDoNothing() throws {
+  @Test func incompleteEventsAreIgnored() throws {
     for method in [
       "Network.requestWillBeSent", "Network.responseReceived", "Network.loadingFinished",
       "Page.frameStartedNavigating", "Page.frameNavigated", "Page.navigatedWithinDocument",

@@ -2,9 +2,9 @@ import Core
 import Glibc
 import NIOCore
 import NIOPosix
+import NIOSOCKS
 
-/// Finds the addresses of a destination, asks the rules about each, and connects to the first that
-/// answers of those that may be reached.
+/// Resolves a destination, and connects to the first reachable address that the SSRF rules allow.
 struct Connector {
   private let configuration: FilteringProxy.Configuration
   private let eventLoop: any EventLoop
@@ -14,7 +14,7 @@ struct Connector {
     self.eventLoop = eventLoop
   }
 
-  /// - Returns: a channel that reads nothing yet. Fails within the timeout of the configuration.
+  /// Returns a channel with `autoRead` off, or fails within the configured timeout.
   func connect(to destination: SOCKSDestination) -> EventLoopFuture<any Channel> {
     let deadline = NIODeadline.now() + configuration.timeout
     let (lookup, eventLoop) = (configuration.lookup, eventLoop)
@@ -29,13 +29,14 @@ struct Connector {
     }
   }
 
-  /// Tries one after the other: each gets half of the time that is left, the last one all of it.
+  /// Tries the addresses in order. Each gets half of the remaining time, and the last gets all of
+  /// it.
   private static func connect(
-    to addresses: ArraySlice<IPAddress>, _ port: UInt16, deadline: NIODeadline,
+    to addresses: ArraySlice<IPAddress>, _ port: Int, deadline: NIODeadline,
     on eventLoop: any EventLoop
   ) -> EventLoopFuture<any Channel> {
     guard let address = addresses.first else {
-      return eventLoop.makeFailedFuture(UnknownName(reason: "there is none"))
+      return eventLoop.makeFailedFuture(UnknownName(reason: "the lookup returned nothing"))
     }
     let rest = addresses.dropFirst()
     let left = max(deadline - .now(), .milliseconds(1))
@@ -45,7 +46,7 @@ struct Connector {
       .channelOption(.allowRemoteHalfClosure, value: true)
       .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelOption(.socketOption(.so_keepalive), value: 1)
-      .connect(host: "\(address)", port: Int(port))
+      .connect(host: "\(address)", port: port)
     if rest.isEmpty { return attempt }
     return attempt.flatMapError { _ in
       connect(to: rest, port, deadline: deadline, on: eventLoop)
@@ -53,9 +54,9 @@ struct Connector {
   }
 }
 
-/// Why there is no connection, for the client and for the log.
+/// A connection error, as a SOCKS reply for the client and a reason for the log.
 struct ConnectFailure {
-  let reply: SOCKSReply
+  let reply: SOCKSServerReply
   let reason: String
   let isRefusal: Bool
 
@@ -67,17 +68,19 @@ struct ConnectFailure {
     case let unknown as UnknownName: (reply, reason) = (.hostUnreachable, unknown.description)
     case let failure as NIOConnectionError:
       let first = failure.connectionErrors.first?.error
-      (reply, reason) = Self.words(first ?? failure)
-    default: (reply, reason) = Self.words(error)
+      (reply, reason) = Self.describe(first ?? failure)
+    default: (reply, reason) = Self.describe(error)
     }
   }
 
-  private static func words(_ error: any Error) -> (SOCKSReply, String) {
-    if case ChannelError.connectTimeout = error { return (.hostUnreachable, "no answer in time") }
-    guard let error = error as? IOError else { return (.failed, "\(error)") }
+  private static func describe(_ error: any Error) -> (SOCKSServerReply, String) {
+    if case ChannelError.connectTimeout = error {
+      return (.hostUnreachable, "connection timed out")
+    }
+    guard let error = error as? IOError else { return (.serverFailure, "\(error)") }
     let reason = String(cString: strerror(error.errnoCode)).lowercased()
     return switch error.errnoCode {
-    case ECONNREFUSED: (.connectionRefused, reason)
+    case ECONNREFUSED: (.refused, reason)
     case ENETUNREACH: (.networkUnreachable, reason)
     default: (.hostUnreachable, reason)
     }

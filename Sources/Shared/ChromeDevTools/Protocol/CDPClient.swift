@@ -2,16 +2,16 @@ package import JSON
 package import NIOCore
 package import WebSocket
 
-/// A connection to a browser, or to one of its pages, that speaks the Chrome DevTools Protocol
+/// A Chrome DevTools Protocol connection to a browser or to one of its pages
 /// (https://chromedevtools.github.io/devtools-protocol/).
 ///
-/// Any number of tasks send commands, without waiting for each other's replies. It does not connect
-/// again: what a connection has made, sessions say, ends with it. All that wait are then told why.
+/// Any number of tasks can send commands concurrently. The client does not reconnect: when the
+/// connection ends, its sessions end and all pending commands fail.
 package final class CDPClient: Sendable {
   package let url: WebSocketURL
   let configuration: CDPConfiguration
   private let socket: WebSocketConnection
-  private let calls: CDPCalls
+  private let calls: PendingCalls
   private let hub = CDPEventHub()
 
   private init(
@@ -20,10 +20,10 @@ package final class CDPClient: Sendable {
     self.url = url
     self.configuration = configuration
     self.socket = socket
-    calls = CDPCalls(limit: configuration.maximumPendingCalls)
+    calls = PendingCalls(limit: configuration.maximumPendingCalls)
   }
 
-  /// Connects. Nothing is received before ``run()`` is called.
+  /// Connects to a URL. Replies and events arrive only while ``run()`` is running.
   package static func connect(
     to url: WebSocketURL, configuration: CDPConfiguration = CDPConfiguration(),
     on group: any EventLoopGroup
@@ -41,12 +41,11 @@ package final class CDPClient: Sendable {
 
   /// Sends a command and returns its result.
   ///
-  /// Given up, by time-out or cancellation, the command may be done all the same; its reply is
-  /// dropped.
+  /// After a timeout or cancellation, the browser may still execute the command.
   ///
   /// - Parameters:
-  ///   - session: whose target it is for; nil for what the connection leads to.
-  ///   - timeout: in place of that of the configuration.
+  ///   - session: The session to send it to. Nil sends it to the connection's own target.
+  ///   - timeout: Overrides the configured call timeout.
   package func call(
     _ method: String, _ params: JSONValue? = nil, session: String? = nil,
     timeout: Duration? = nil
@@ -59,7 +58,7 @@ package final class CDPClient: Sendable {
     }
   }
 
-  /// Like ``call(_:_:session:timeout:)``, with a result that is read where it lies: for large ones.
+  /// Like ``call(_:_:session:timeout:)``, but returns the result without copying it.
   package func reply(
     to method: String, _ params: JSONValue? = nil, session: String? = nil,
     timeout: Duration? = nil
@@ -72,28 +71,18 @@ package final class CDPClient: Sendable {
     do throws(WebSocketError) {
       try await socket.send(.text(ByteBuffer(bytes: command)), timeout: timeout)
     } catch {
-      // If the connection has ended, the reader knows more of that.
-      guard error.isEnd else { throw CDPError(sending: method, error) }
+      // If the connection has ended, the receive loop fails the call with a better reason.
+      guard error.isConnectionEnd else { throw CDPError(sending: method, error) }
     }
     return try await call.value(until: deadline, on: socket.eventLoop) { method }
   }
 
-  /// Commands that wait for their replies.
   var pendingCallCount: Int { calls.count }
 
   // MARK: Events
 
-  /// Events from now on. Subscribe before the command that causes them.
-  ///
-  /// - Parameter methods: of these names only; nil for all.
-  package func events(
-    of scope: CDPScope, _ methods: Set<String>? = nil,
-    capacity: CDPSubscription.Capacity = .init()
-  ) -> CDPSubscription {
-    CDPSubscription(scope, methods, capacity, hub, socket.eventLoop)
-  }
-
-  /// Has each event told to `receive` by the reader itself, which waits for it: it has to be short.
+  /// Registers an event listener and returns its ID. It runs in the receive loop, so it must be
+  /// fast.
   func listen(
     to scope: CDPScope, _ receive: @escaping @Sendable (CDPEvent) -> Void,
     onEnd: @escaping @Sendable (CDPError) -> Void
@@ -101,18 +90,17 @@ package final class CDPClient: Sendable {
     hub.add(.init(receive: receive, end: onEnd), to: scope)
   }
 
-  func stopListening(_ number: UInt64, to scope: CDPScope) {
-    hub.remove(number, from: scope)
+  func stopListening(_ id: UInt64, to scope: CDPScope) {
+    hub.remove(id, from: scope)
   }
 
   var eventLoop: any EventLoop { socket.eventLoop }
 
-  // MARK: The connection's life
+  // MARK: Lifecycle
 
-  /// Receives until the connection ends, however it ends, or the task is cancelled: that ends it.
-  /// Call it once.
+  /// Receives messages until the connection ends. Cancellation closes it. Call this once.
   ///
-  /// - Returns: why it has ended, as all that waited were told.
+  /// - Returns: Why the connection ended. Pending commands fail with the same reason.
   @discardableResult
   package func run() async -> CDPError {
     let reason = await receive()
@@ -130,7 +118,7 @@ package final class CDPClient: Sendable {
       let closure = socket.closure
       return CDPError(
         .closed(code: closure?.code),
-        closure.map { "the browser's side has closed: \($0)" } ?? "the connection was closed")
+        closure.map { "the browser closed the connection: \($0)" } ?? "the connection was closed")
     } catch let error as CDPError {
       return error
     } catch {
@@ -149,7 +137,7 @@ package final class CDPClient: Sendable {
     }
   }
 
-  /// Commands to a target that is gone may never be answered.
+  /// Fails the pending commands of a detached or crashed target, which may never get a reply.
   private func endSession(after event: CDPEvent) {
     switch event.method {
     case "Target.detachedFromTarget":
@@ -164,24 +152,8 @@ package final class CDPClient: Sendable {
     }
   }
 
-  /// Says goodbye and waits for the end of the connection.
+  /// Closes the connection and waits for the closing handshake.
   package func close() async {
     await socket.close()
-  }
-}
-
-/// Runs `body` with a client that is connected, and closes it after that.
-package func withCDPClient<Result: Sendable>(
-  to url: WebSocketURL, configuration: CDPConfiguration = CDPConfiguration(),
-  on group: any EventLoopGroup, _ body: (CDPClient) async throws -> Result
-) async throws -> Result {
-  let client = try await CDPClient.connect(to: url, configuration: configuration, on: group)
-  return try await withThrowingTaskGroup(of: Void.self) { group in
-    group.addTask { await client.run() }
-    // However it is left, the reader ends, and the connection with it.
-    defer { group.cancelAll() }
-    let result = try await body(client)
-    await client.close()
-    return result
   }
 }

@@ -1,43 +1,43 @@
 import Synchronization
 
-/// Whose events are wanted.
+/// The source of the events that a listener receives.
 package enum CDPScope: Sendable, Hashable {
-  /// Those of the browser itself.
+  /// The connection's own target.
   case browser
-  /// Those of one session.
+  /// The session with this ID.
   case session(String)
 }
 
-/// Who is told of events.
+/// Dispatches events to the listeners of each scope.
 final class CDPEventHub: Sendable {
-  /// What is told; called by the client's reader, one after the other.
+  /// Callbacks, which the client's receive loop calls one at a time.
   struct Listener: Sendable {
     let receive: @Sendable (CDPEvent) -> Void
     let end: @Sendable (CDPError) -> Void
   }
 
   private struct State {
-    var lastNumber: UInt64 = 0
+    var lastID: UInt64 = 0
     var listeners: [CDPScope: [UInt64: Listener]] = [:]
     var end: CDPError?
   }
 
   private let state = Mutex(State())
 
-  /// - Returns: a number to remove it with.
+  /// Adds a listener and returns the ID for removing it.
   func add(_ listener: Listener, to scope: CDPScope) -> UInt64 {
-    let (number, end) = state.withLock { state in
-      state.lastNumber += 1
-      if state.end == nil { state.listeners[scope, default: [:]][state.lastNumber] = listener }
-      return (state.lastNumber, state.end)
+    let (id, end) = state.withLock { state in
+      state.lastID += 1
+      if state.end == nil { state.listeners[scope, default: [:]][state.lastID] = listener }
+      return (state.lastID, state.end)
     }
     if let end { listener.end(end) }
-    return number
+    return id
   }
 
-  func remove(_ number: UInt64, from scope: CDPScope) {
+  func remove(_ id: UInt64, from scope: CDPScope) {
     state.withLock { state in
-      state.listeners[scope]?[number] = nil
+      state.listeners[scope]?[id] = nil
       if state.listeners[scope]?.isEmpty == true { state.listeners[scope] = nil }
     }
   }

@@ -1,8 +1,9 @@
 import NIOHTTP1
+package import Prometheus
 
-/// Which handler answers which path of a ``MonitorServer``.
+/// Routes the GET and HEAD requests of a ``MonitorServer`` by path. Other methods get 405.
 package struct MonitorRoutes: Sendable {
-  /// Answers a request, or says with `nil` that there is nothing under its path.
+  /// Returns the response, or `nil` for 404.
   package typealias Handler = @Sendable (MonitorRequest) async -> MonitorResponse?
 
   private var exact: [String: Handler] = [:]
@@ -10,11 +11,10 @@ package struct MonitorRoutes: Sendable {
 
   package init() {}
 
-  /// Answers exactly this path; a second handler for a path replaces the first.
+  /// Adds or replaces the handler for an exact path.
   package mutating func add(_ path: String, handler: @escaping Handler) { exact[path] = handler }
 
-  /// Answers every path that starts like this and has no handler of its own; the longest prefix
-  /// wins.
+  /// Adds a handler for paths without an exact match. The longest prefix wins.
   package mutating func add(prefix: String, handler: @escaping Handler) {
     prefixes.removeAll { $0.prefix == prefix }
     prefixes.append((prefix, handler))
@@ -30,5 +30,46 @@ package struct MonitorRoutes: Sendable {
     let handler =
       exact[request.path] ?? prefixes.first { request.path.hasPrefix($0.prefix) }?.handler
     return await handler?(request) ?? .text("not found", status: .notFound)
+  }
+
+  /// Adds `/healthz`: 200 while all checks are healthy, otherwise 503 with the first reason.
+  ///
+  /// - Parameter checks: Only conditions that a restart would fix; often none.
+  package mutating func addHealth(_ checks: [HealthCheck] = []) {
+    add("/healthz") { _ in Self.response(await HealthCheck.all(checks)) }
+  }
+
+  /// Adds `/readyz`: 200 while ready, else 503 and the reason.
+  package mutating func addReadiness(_ readiness: Readiness) {
+    add("/readyz") { _ in Self.response(await readiness.health()) }
+  }
+
+  /// Adds `/metrics` for Prometheus.
+  ///
+  /// - Parameters:
+  ///   - registry: The metrics to expose.
+  ///   - readiness: Exposed as `process_ready`, if not `nil`.
+  ///   - refresh: Runs before each scrape, to update gauges.
+  ///   - families: Returns additional metrics for each scrape.
+  package mutating func addMetrics(
+    _ registry: PrometheusRegistry, readiness: Readiness?,
+    refresh: @escaping @Sendable () async -> Void = {},
+    families: @escaping @Sendable () async -> [MetricFamily] = { [] }
+  ) {
+    add("/metrics") { _ in
+      await refresh()
+      var others = await families()
+      if let readiness { others.append(await readiness.metricFamily()) }
+      return MonitorResponse(
+        contentType: ExpositionEncoder.contentType, body: registry.expose(with: others))
+    }
+  }
+
+  private static func response(_ health: Health) -> MonitorResponse {
+    switch health {
+    case .healthy: .text("ok")
+    case .unhealthy(let reason):
+      .text(OneLine.text(of: reason, limit: 500), status: .serviceUnavailable)
+    }
   }
 }

@@ -1,20 +1,18 @@
 import NIOCore
 import Synchronization
 
-/// The messages that were received, until somebody takes them.
-///
-/// The connection puts them in on its event loop, tasks take them anywhere.
+/// Buffers received messages between the event loop and the tasks that receive them.
 final class WebSocketInbox: Sendable {
-  /// Nil: the connection has ended in order.
+  /// A nil message means that the connection closed normally.
   typealias Item = Result<WebSocketMessage?, WebSocketError>
   private typealias Continuation = CheckedContinuation<Item, Never>
 
   private struct State {
     var messages = CircularBuffer<WebSocketMessage>()
     var bytes = 0
-    var waiters = CircularBuffer<(number: UInt64, continuation: Continuation)>()
-    var nextNumber: UInt64 = 0
-    /// The connection has stopped reading until there is room.
+    var waiters = CircularBuffer<(id: UInt64, continuation: Continuation)>()
+    var lastID: UInt64 = 0
+    /// Whether the connection has stopped reading because the buffer is full.
     var isPaused = false
     var end: Result<Void, WebSocketError>?
     var closure: WebSocketClosure?
@@ -30,13 +28,13 @@ final class WebSocketInbox: Sendable {
     maximumMessages = configuration.receiveBufferMessages
   }
 
-  /// What the other side has said as it closed.
+  /// The code and reason of the peer's close frame.
   var closure: WebSocketClosure? { state.withLock { $0.closure } }
 
-  // MARK: The connection's side
+  // MARK: Producing
 
-  /// - Parameter action: makes the connection read again; runs on any thread.
-  func onRoom(_ action: @escaping @Sendable () -> Void) {
+  /// Sets the action that resumes reading. It may run on any thread.
+  func onResume(_ action: @escaping @Sendable () -> Void) {
     state.withLock { $0.resume = action }
   }
 
@@ -51,7 +49,8 @@ final class WebSocketInbox: Sendable {
     waiter?.resume(returning: .success(message))
   }
 
-  /// Whether the connection is to read on; if not, it is told when there is room.
+  /// Whether the connection should keep reading. If not, the resume action runs once there is
+  /// space.
   func wantsMore() -> Bool {
     state.withLock { state in
       state.isPaused = isFull(state)
@@ -63,7 +62,7 @@ final class WebSocketInbox: Sendable {
     state.bytes >= maximumBytes || state.messages.count >= maximumMessages
   }
 
-  /// Nothing more comes. What was received before can still be taken.
+  /// Ends the stream. Buffered messages can still be taken.
   func end(_ end: Result<Void, WebSocketError>, closure: WebSocketClosure? = nil) {
     let waiters = state.withLock { state -> CircularBuffer<(UInt64, Continuation)> in
       state.resume = nil
@@ -71,17 +70,17 @@ final class WebSocketInbox: Sendable {
       state.end = end
       state.closure = closure
       defer { state.waiters.removeAll() }
-      return CircularBuffer(state.waiters.map { ($0.number, $0.continuation) })
+      return CircularBuffer(state.waiters.map { ($0.id, $0.continuation) })
     }
     for (_, continuation) in waiters { continuation.resume(returning: end.map { nil }) }
   }
 
-  // MARK: The reader's side
+  // MARK: Consuming
 
   func take(address: String) async -> Item {
-    let number = state.withLock { state in
-      state.nextNumber += 1
-      return state.nextNumber
+    let id = state.withLock { state in
+      state.lastID += 1
+      return state.lastID
     }
     return await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
@@ -89,12 +88,12 @@ final class WebSocketInbox: Sendable {
           if Task.isCancelled { return (.failure(Self.cancelled(address)), nil) }
           if let message = state.messages.popFirst() {
             state.bytes -= message.bytes.readableBytes
-            let isRoom = state.isPaused && !isFull(state)
-            if isRoom { state.isPaused = false }
-            return (.success(message), isRoom ? state.resume : nil)
+            let hasSpace = state.isPaused && !isFull(state)
+            if hasSpace { state.isPaused = false }
+            return (.success(message), hasSpace ? state.resume : nil)
           }
           if let end = state.end { return (end.map { nil }, nil) }
-          state.waiters.append((number, continuation))
+          state.waiters.append((id, continuation))
           return (nil, nil)
         }
         resume?()
@@ -102,7 +101,7 @@ final class WebSocketInbox: Sendable {
       }
     } onCancel: {
       let waiter = state.withLock { state -> Continuation? in
-        guard let index = state.waiters.firstIndex(where: { $0.number == number }) else {
+        guard let index = state.waiters.firstIndex(where: { $0.id == id }) else {
           return nil
         }
         return state.waiters.remove(at: index).continuation

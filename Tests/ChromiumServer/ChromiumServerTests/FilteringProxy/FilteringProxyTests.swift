@@ -6,7 +6,7 @@ import TestSupport
 import Testing
 
 @Suite struct FilteringProxyTests {
-  @Test func whatIsAllowedIsReachedByAddressAndByName() async throws {
+  @Test func allowedDestinationsAreReachedByAddressAndByName() async throws {
     try await withEchoServer { port in
       let resolver = ScriptedResolver(["echo.test": [["127.0.0.2"]]])
       try await withProxy(resolver: resolver) { proxy, events in
@@ -21,7 +21,7 @@ import Testing
           #expect(code == 0)
           try await client.write("hello")
           #expect(try await client.text(5) == "hello")
-          // One side has said all; the other answers still.
+          // After a half-close, the other direction still works.
           try await client.closeWriting()
           #expect(String(decoding: try await client.rest(), as: UTF8.self) == "bye")
           try await client.close()
@@ -48,7 +48,7 @@ import Testing
   }
 
   @Test(arguments: ["localhost", "ip6-localhost", "127.0.0.1", "2130706433", "0x7f.1", "::1", "0"])
-  func whateverMeansThisMachineIsRefused(_ name: String) async throws {
+  func everySpellingOfLoopbackIsRefused(_ name: String) async throws {
     try await withEchoServer(host: "127.0.0.1") { port in
       try await withProxy { proxy, events in
         let client = try await SOCKSClient(proxy.port)
@@ -68,7 +68,7 @@ import Testing
     }
   }
 
-  @Test func aNameThatChangesItsAnswerIsCheckedEachTime() async throws {
+  @Test func dnsRebindingIsBlocked() async throws {
     try await withEchoServer { port in
       let resolver = ScriptedResolver(["rebind.test": [["127.0.0.2"], ["127.0.0.1"]]])
       try await withProxy(resolver: resolver) { proxy, events in
@@ -77,7 +77,7 @@ import Testing
           #expect(try await client.connect(to: "rebind.test", port: port) == expected)
           try await client.close()
         }
-        // Looked up once for each connection, which is made to what was found then.
+        // One lookup per connection, which then uses the address that was checked.
         #expect(resolver.asked.current.count == 3)
         #expect(
           events.current.last
@@ -86,9 +86,9 @@ import Testing
     }
   }
 
-  @Test func ofSeveralAddressesOnlyThoseAllowedAreTried() async throws {
+  @Test func onlyAllowedAddressesAreTried() async throws {
     try await withEchoServer { port in
-      // Nobody listens on 127.0.0.2 there: the next address is tried after it.
+      // Only the last address is allowed.
       let resolver = ScriptedResolver([
         "mixed.test": [["127.0.0.1", "10.0.0.1", "127.0.0.2"]], "none.test": [[]],
       ])
@@ -103,7 +103,7 @@ import Testing
     }
   }
 
-  @Test func whyThereIsNoConnectionIsSaid() async throws {
+  @Test func connectionFailuresAreReported() async throws {
     let free = try FreePort.next()
     try await withProxy { proxy, events in
       let client = try await SOCKSClient(proxy.port)
@@ -117,9 +117,9 @@ import Testing
     let resolver = ScriptedResolver([:])
     try await withProxy(resolver: resolver, { $0.timeout = .milliseconds(300) }) { proxy, events in
       let port = proxy.port
-      let silent = try await SOCKSClient(port)
-      #expect(try await silent.rest().isEmpty)
-      try await silent.close()
+      let inactivity = try await SOCKSClient(port)
+      #expect(try await inactivity.rest().isEmpty)
+      try await inactivity.close()
       // The timeout also covers the handshake, so a stalled client is closed without a reply.
       let code: UInt8 = try await eventually("a request arrives before the timeout") {
         let client = try await SOCKSClient(port)
@@ -134,15 +134,15 @@ import Testing
     }
   }
 
-  @Test func whatIsNoSOCKSIsTurnedAway() async throws {
+  @Test func invalidHandshakesAreRejected() async throws {
     try await withProxy { proxy, _ in
-      for (bytes, answer) in [
+      for (bytes, response) in [
         (Array("GET / HTTP/1.1\r\n\r\n".utf8), [5, 1]), ([5, 1, 2], [5, 0xff]),
-        ([5, 1, 0, 5, 2, 0, 1], [5, 0, 5, 7]),
+        ([5, 1, 0, 5, 2, 0, 1, 127, 0, 0, 2, 0, 80], [5, 0, 5, 7]),
       ] as [([UInt8], [UInt8])] {
         let client = try await SOCKSClient(proxy.port)
         try await client.write(bytes)
-        #expect(Array(try await client.rest().prefix(answer.count)) == answer)
+        #expect(Array(try await client.rest().prefix(response.count)) == response)
         try await client.close()
       }
     }
@@ -164,9 +164,9 @@ import Testing
           let next = try await SOCKSClient(proxy.port)
           // Closed at once while the first is still seen as open.
           try? await next.write([5, 1, 0])
-          let answer = try await next.read(2)
+          let response = try await next.read(2)
           try? await next.close()
-          if answer == [5, 0] { return }
+          if response == [5, 0] { return }
         }
       }
       try await second.close()
@@ -174,13 +174,13 @@ import Testing
   }
 
   /// curl leaves names to the proxy, as browsers do.
-  @Test func curlGoesThroughIt() async throws {
+  @Test func curlConnectsThroughTheProxy() async throws {
     let resolver = ScriptedResolver(["web.test": [["127.0.0.2"]]])
-    let answer = "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello"
-    try await withEchoServer(answer: answer) { port in
+    let response = "HTTP/1.1 200 OK\r\ncontent-length: 5\r\n\r\nhello"
+    try await withEchoServer(response: response) { port in
       try await withProxy(resolver: resolver) { proxy, _ in
         try await withLocalProcesses { processes in
-          // 97: the proxy says no.
+          // Exit code 97 is a proxy error.
           for (host, code, output) in [
             ("web.test", Int32(0), "hello"), ("127.0.0.1", 97, "(2)"), ("[::1]", 97, "(2)"),
           ] {

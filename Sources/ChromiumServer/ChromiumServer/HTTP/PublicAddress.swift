@@ -1,0 +1,78 @@
+import Core
+import NIOHTTP1
+
+/// The address at which a client reaches this server, derived from its request headers.
+struct PublicAddress: Hashable {
+  var isSecure = false
+  var authority: String
+  /// The path prefix, without a trailing slash.
+  var prefix = ""
+  /// The client's address according to a trusted proxy.
+  var forwardedClient: String?
+
+  /// - Parameter isForwarded: Whether to trust `Forwarded` (RFC 7239) and `X-Forwarded-*`. Clients
+  ///   can forge them unless a proxy overwrites them.
+  init(_ headers: HTTPHeaders, isForwarded: Bool, fallback: String) {
+    let hostHeader = headers.first(name: "host") ?? ""
+    authority = Self.parseAuthority(hostHeader) == nil ? fallback : hostHeader
+    guard isForwarded else { return }
+    // The first value describes the client's original request.
+    func first(_ name: String) -> String? {
+      headers[canonicalForm: name].first.map { String($0) }
+    }
+    var scheme = first("x-forwarded-proto")
+    var host = first("x-forwarded-host")
+    forwardedClient = first("x-forwarded-for")
+    for (name, value) in Self.pairs(headers.first(name: "forwarded") ?? "") {
+      switch name {
+      case "proto": scheme = value
+      case "host": host = value
+      case "for": forwardedClient = value
+      default: break
+      }
+    }
+    isSecure = ["https", "wss"].contains(scheme?.lowercased())
+    if let host, let parsed = Self.parseAuthority(host) {
+      authority = host
+      if let port = first("x-forwarded-port").flatMap(UInt16.init), parsed.port == nil,
+        port != (isSecure ? 443 : 80)
+      {
+        authority += ":\(port)"
+      }
+    }
+    if let path = first("x-forwarded-prefix"), path.hasPrefix("/"),
+      path.utf8.allSatisfy({ Self.isPathByte($0) })
+    {
+      prefix = String(path.reversed().drop { $0 == "/" }.reversed())
+    }
+  }
+
+  /// Returns the public WebSocket URL of a path.
+  func webSocket(_ path: String) -> String {
+    "\(isSecure ? "wss" : "ws")://\(authority)\(prefix)\(path)"
+  }
+
+  /// Returns the parameters of the first hop in a `Forwarded` header.
+  private static func pairs(_ forwarded: String) -> [(String, String)] {
+    forwarded.prefix { $0 != "," }.split(separator: ";").compactMap { pair in
+      let halves = pair.split(separator: "=", maxSplits: 1)
+      guard halves.count == 2 else { return nil }
+      let name = halves[0].filter { $0 != " " }.lowercased()
+      return (name, halves[1].filter { $0 != "\"" && $0 != " " })
+    }
+  }
+
+  /// Parses `host` or `host:port`. Returns nil for anything else.
+  private static func parseAuthority(_ text: String) -> ServerURL? {
+    text.contains(where: { "/?#@%".contains($0) }) ? nil : try? ServerURL(text)
+  }
+
+  private static func isPathByte(_ byte: UInt8) -> Bool {
+    switch byte {
+    case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "A")...UInt8(ascii: "Z"),
+      UInt8(ascii: "0")...UInt8(ascii: "9"):
+      true
+    default: "-._~/".utf8.contains(byte)
+    }
+  }
+}
