@@ -4,9 +4,9 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Pods that are not like most: on the host's network, with two hooks, without a gate, late.
+/// Special Pods: with `hostNetwork`, two hooks, an ordinary sidecar, or a late start.
 @Suite(.serialized) struct PodKindTests {
-  @Test func aPodOnTheHostsNetworkIsProbedOverASocketWithoutPort() async throws {
+  @Test func hostNetworkPodIsProbedOverAUnixSocket() async throws {
     try await withCluster {
       $0.redisCount = 1
     } _: { cluster in
@@ -34,7 +34,7 @@ import Testing
       #expect(waiting.count(.gateOpen) == 0)
       try await pod.delete()
       try await waiting.wait(for: .appRunning)
-      // Nobody listens any more.
+      // Nothing listens on the socket now.
       let gone = try await cluster.processes.run(Array(words.dropFirst()))
       #expect(gone.status == .exited(1) && gone.lines.count == 1, "\(gone.text)")
     }
@@ -46,7 +46,7 @@ import Testing
       $0.hooks = [.init(.exactlyOne), .init(.exactlyOne, variant: "license")]
     } _: { cluster in
       var object = guardedPod("two", key: "writer")
-      object.ask(for: "seat", variant: "license")
+      object.addLockAnnotations(for: "seat", variant: "license")
       let pod = try await cluster.kubelet.create(object)
       let names = pod.object.sidecars.compactMap { $0["name"]?.string }.sorted()
       #expect(names == ["exactly-one-pod-sidecar", "exactly-one-pod-sidecar-license"])
@@ -91,22 +91,22 @@ import Testing
       // The sidecar has one second to release. If that fails, the lease runs out.
       let admitted = try await next.pod().wait(for: .admitted).at
       #expect(stopped < admitted)
-      // Kept for the application, which may take its whole grace period.
+      // The lock is kept, because the application may use its whole grace period.
       #expect(admitted - deleted > .seconds(2))
       if Soak.isOn { #expect(admitted - deleted < .seconds(5)) }
       #expect(pod.count(.sidecarExited(.exited(0))) == 1)
     }
   }
 
-  @Test func aSidecarThatStartsAfterItsClaimRanOutAcquiresAnew() async throws {
+  @Test func sidecarReacquiresAfterItsClaimExpired() async throws {
     try await withCluster {
       $0.redisCount = 1
       $0.hookArguments = ["--claim-seconds", "600"]
     } _: { cluster in
       let (late, _) = try await cluster.kubelet.admit(guardedPod("late", key: "late"))
-      let timeLeft = try await cluster.ask(cluster.redis[0], "TTL", "team-a/late")
+      let timeLeft = try await cluster.redisCLI(cluster.redis[0], "TTL", "team-a/late")
       #expect((121...600).contains(Int(timeLeft.joined()) ?? 0), "\(timeLeft)")
-      try await cluster.ask(cluster.redis[0], "EXPIRE", "team-a/late", "0")
+      try await cluster.redisCLI(cluster.redis[0], "EXPIRE", "team-a/late", "0")
 
       let pod = try cluster.kubelet.start(admitted: late)
       try await pod.wait(for: .appRunning)

@@ -1,10 +1,10 @@
-"""What the kubelet looks at."""
+"""Runs a container's probes as the kubelet does."""
 
 import socket
 import urllib.error
 import urllib.request
 
-from surroundings import ADDRESS
+from dependencies import ADDRESS
 from testbed import TIMEOUT, eventually
 
 
@@ -23,13 +23,13 @@ def connect(port, address=ADDRESS):
 
 
 def check(spec, container):
-    """Waits until the probes of `spec` succeed, which `container` answers."""
+    """Waits until the probes of `spec` succeed against `container`."""
     for name in ("startupProbe", "readinessProbe", "livenessProbe"):
         if name in spec:
             try:
                 eventually(lambda: succeeds(spec[name], name, container), name)
             except AssertionError:
-                raise container.wrong(f"{name} still fails: {container.end_of_log}") from None
+                raise container.error(f"{name} still fails: {container.log_tail}") from None
 
 
 def succeeds(probe, name, container):
@@ -42,5 +42,5 @@ def succeeds(probe, name, container):
     port, path = container.port(probe["httpGet"]["port"]), probe["httpGet"].get("path", "/")
     status, _ = get(f"http://{ADDRESS}:{port}{path}")
     if status == 404:
-        raise container.wrong(f"{name}: there is no {path} at port {port}")
+        raise container.error(f"{name}: there is no {path} at port {port}")
     return 200 <= status < 400

@@ -6,7 +6,7 @@ import Testing
 
 private let staleSeconds = 8
 
-/// Holders whose lease runs out in etcd: their permits go to others, and some of them come back.
+/// Permits are reclaimed when their etcd lease expires, and some holders return afterwards.
 @Suite(.serialized, .cluster { $0.guardWithPermits(etcdMembers: 1) })
 struct EtcdStalePermitTests {
   /// Runs a Pod whose lease lasts `staleSeconds`. The other Pods' leases outlast the test.
@@ -21,16 +21,16 @@ struct EtcdStalePermitTests {
     return pod
   }
 
-  @Test func thePermitOfADeadNodeIsBackAfterTheThreshold() async throws {
+  @Test func deadNodesPermitIsReclaimedAfterTheThreshold() async throws {
     let cluster = try cluster()
     let survivor = try await cluster.kubelet.run(permitPod("survivor", key: "node", length: 2))
-    let asked = ContinuousClock.now
+    let requestedAt = ContinuousClock.now
     let dead = try await runWithShortLease("dead", key: "node", length: 2)
     try await dead.killNode()
     let heir = try await cluster.kubelet.apply(Manifest(permitPod("heir", key: "node", length: 2)))
       .pod()
-    // Its first heartbeat, if not a later one, was after it had asked.
-    #expect(try await heir.wait(for: .admitted).at - asked > .seconds(staleSeconds))
+    // Every heartbeat was sent after the admission request.
+    #expect(try await heir.wait(for: .admitted).at - requestedAt > .seconds(staleSeconds))
     try await heir.wait(for: .appRunning)
     let tokens = [survivor.object.sidecarToken, heir.object.sidecarToken].compactMap { $0 }
     #expect(try await cluster.etcdTokens("node") == tokens)
@@ -42,25 +42,25 @@ struct EtcdStalePermitTests {
 
   @Test func aFrozenSidecarThatFindsNoPermitStopsItsPodAndTheOverlapIsCounted() async throws {
     let cluster = try cluster()
-    let asked = ContinuousClock.now
+    let requestedAt = ContinuousClock.now
     let pod = try await runWithShortLease("frozen", key: "frozen", length: 1)
     try await pod.freezeSidecars()
     let usurper = try await cluster.kubelet.apply(
       Manifest(permitPod("usurper", key: "frozen", length: 1))
     ).pod()
     let admitted = try await usurper.wait(for: .admitted).at
-    #expect(admitted - asked > .seconds(staleSeconds))
+    #expect(admitted - requestedAt > .seconds(staleSeconds))
     try await usurper.wait(for: .appRunning)
     #expect(pod.isAppRunning)
     #expect(try await cluster.etcdTokens("frozen") == [usurper.object.sidecarToken])
-    // Its metrics count from the webhook's first look on.
+    // The metrics count from the webhook's first read.
     try await poll("the webhook has seen the semaphore") {
       try await cluster.metric("at_least_semaphore_length", "frozen") == 1 ? true : nil
     }
 
     let resumed = ContinuousClock.now
     pod.signalSidecars(.resume)
-    let told = try await pod.wait(for: .sidecarExited(.exited(42))).at
+    let notifiedAt = try await pod.wait(for: .sidecarExited(.exited(42))).at
     try await pod.wait(for: .appStopped)
     try await pod.wait(for: .sidecarStarted, count: 2)
     try await pod.log("waiting for a permit")
@@ -68,13 +68,13 @@ struct EtcdStalePermitTests {
     #expect(usurper.isAppRunning && usurper.count(.sidecarStarted) == 1)
     #expect(try await cluster.etcdTokens("frozen") == [usurper.object.sidecarToken])
 
-    // From when the lease had run out, less its drift, until the old sidecar was told.
+    // From the lease's expiry, minus clock drift, until the old sidecar was notified.
     let status = try await cluster.semaphoreStatus("frozen")
     #expect(status["reclaimed"] == 1 && status["lost"] == 1)
     let milliseconds = status["overLengthMilliseconds"]?.integer ?? 0
     let counted = Duration.milliseconds(milliseconds)
     #expect(counted >= resumed - admitted - .milliseconds(10), "\(counted)")
-    #expect(counted <= told - asked - .seconds(staleSeconds) * 0.98, "\(counted)")
+    #expect(counted <= notifiedAt - requestedAt - .seconds(staleSeconds) * 0.98, "\(counted)")
 
     try await usurper.delete()
     try await pod.wait(for: .gateOpen, count: 2)

@@ -30,7 +30,7 @@ import Testing
       waiting: .init(waiting.map { OperatorPage.Pod(name: $0) }))
   }
 
-  @Test func showsWhoHoldsAndWhoWaits() {
+  @Test func showsHoldersAndWaiters() {
     let html = page(.locks, [key(waiting: ["next-1", "next-2"])])
     for text in [
       "writer-0", "node-3", "for 2 h 5 min", "lease 8 s left", "fencing token 42", "2 waiting",
@@ -41,14 +41,14 @@ import Testing
     #expect(places.count == 2 && places == places.sorted())
   }
 
-  /// Whoever may create a Pod chooses these.
-  @Test func whatPodsSayIsTextAndNothingElse() {
+  /// These values come from Pods and are untrusted.
+  @Test func podTextIsEscaped() {
     let evil = "</script><script>alert('1')</script>\" onfocus=\"alert(2)&\0"
     let plain = page(.locks, [key()])
     let html = page(.locks, [key(evil, pod: evil, waiting: [evil])]) { page in
       page.query.filter = evil
-      page.fault = evil
-      page.servers = [.init(name: evil, fault: evil)]
+      page.error = evil
+      page.servers = [.init(name: evil, error: evil)]
       page.events = [.init(kind: .refused, time: 0, pod: evil, key: evil, reason: evil)]
     }
     for mark in ["<script", "</script", "onfocus=\""] {
@@ -59,13 +59,13 @@ import Testing
     #expect(html.contains("&quot; onfocus=&quot;alert(2)&amp;\u{FFFD}"))
   }
 
-  @Test func aLongTextIsCut() {
+  @Test func longTextIsTruncated() {
     let html = page(.locks, [key(String(repeating: "k", count: 200_000))])
     #expect(html.utf8.count < 20_000)
     #expect(html.contains("kkk…"))
   }
 
-  @Test func saysHowMuchIsNotShown() {
+  @Test func reportsOmittedEntries() {
     let html = page(.locks, [key()], matching: 1200, total: 10_000)
     #expect(html.contains("1,200 locks of 10,000, the first 1 shown."))
     var many = key()
@@ -74,16 +74,16 @@ import Testing
     #expect(page(.locks, [], matching: 0, total: 3).contains("None of 3 locks matches."))
   }
 
-  /// Nobody may take an outage for a free lock.
-  @Test func aStoreThatIsAwayIsNotAnEmptyOne() {
+  /// An outage must not look like a free lock.
+  @Test func unavailableStoreIsNotShownAsEmpty() {
     #expect(page().contains("No lock is held."))
     let never = page {
       $0.contents = nil
-      $0.fault = "redis-1 is away"
+      $0.error = "redis-1 is away"
     }
-    #expect(never.contains("No answer from the store.") && never.contains("redis-1 is away"))
+    #expect(never.contains("The store is unavailable.") && never.contains("redis-1 is away"))
     #expect(!never.contains("No lock is held."))
-    let old = page(.locks, [key()]) { $0.fault = "redis-1 is away" }
+    let old = page(.locks, [key()]) { $0.error = "redis-1 is away" }
     #expect(old.contains("Old data.") && old.contains("4 s ago") && old.contains("writer-0"))
   }
 
@@ -113,5 +113,5 @@ import Testing
     (0, "0 s"), (59, "59 s"), (75, "1 min 15 s"), (600, "10 min"), (3600, "1 h"),
     (7503, "2 h 5 min"), (90_000, "1 d 1 h"), (-3, "0 s"),
   ])
-  func times(seconds: Int, text: String) { #expect(Wording.time(seconds) == text) }
+  func times(seconds: Int, text: String) { #expect(HumanFormat.time(seconds) == text) }
 }

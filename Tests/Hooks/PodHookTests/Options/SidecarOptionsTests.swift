@@ -15,7 +15,7 @@ import Testing
     #expect(configuration.key == NamespacedKey(namespace: "demo", key: "a/b"))
     #expect(configuration.token == Token("token"))
     #expect(read.terms.expiration == .seconds(60) && read.terms.fenceMargin == .seconds(3))
-    #expect(configuration.fence == .restartAll && configuration.isGated)
+    #expect(configuration.fence == .restartAll && configuration.usesNativeSidecar)
     #expect(configuration.gracePeriod == .seconds(10) && read.terms.releaseDelay == .zero)
     #expect(
       configuration.holder == Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 5))
@@ -42,11 +42,11 @@ import Testing
     let faults = try SidecarCommand.read(["demo/k", "token", "--\(option)=\(value)"]).faults
     #expect(faults.map(\.option) == ["--" + option])
     #expect(faults.first?.value == value && faults.first?.allowed.contains(allowed) == true)
-    let twin = String(option.uppercased().map { $0 == "-" ? "_" : $0 })
+    let variable = String(option.uppercased().map { $0 == "-" ? "_" : $0 })
     let again = try SidecarCommand.read(
-      ["demo/k", "token"], SidecarCommand.pod.merging([twin: value]) { $1 }
+      ["demo/k", "token"], SidecarCommand.pod.merging([variable: value]) { $1 }
     ).faults
-    #expect(again.map(\.option) == ["--" + option] && again.first?.variable == twin)
+    #expect(again.map(\.option) == ["--" + option] && again.first?.variable == variable)
   }
 
   @Test(arguments: ["demo", "/k", "demo/", "", "/"])
@@ -56,7 +56,7 @@ import Testing
     #expect(faults.first?.allowed == "<namespace>/<key>")
   }
 
-  /// It would not survive in the store's records. It is a secret, so it is not shown.
+  /// Whitespace would break the store's record format. The token is secret, so it is not echoed.
   @Test(arguments: ["", "to ken", "token\n"])
   func aTokenIsOneWord(token: String) throws {
     let faults = try SidecarCommand.read(["demo/k", token]).faults
@@ -70,30 +70,30 @@ import Testing
     #expect(faults.count == 1 && faults.first?.variable == "POD_UID")
   }
 
-  @Test func allFaultsAreReportedTogether() throws {
+  @Test func allErrorsAreReportedTogether() throws {
     let faults = try SidecarCommand.read(
       ["k", "", "--expiration-seconds", "0", "--lock-mode", "x"], [:]
     ).faults
     #expect(faults.count == 5)
   }
 
-  /// What the webhook writes, the sidecar reads: both ends of one contract.
+  /// The sidecar parses the arguments that the webhook writes.
   @Test(arguments: [
     ("team a/b~c", true, Fence.restartAll, false), ("k$(POD_NAME)", true, .liveness, true),
     ("k", false, .none, false), ("-x", true, .none, true),
   ])
   func readsWhatTheWebhookWrites(
-    key: String, isGated: Bool, fence: Fence, isHostNetwork: Bool
+    key: String, usesNativeSidecar: Bool, fence: Fence, isHostNetwork: Bool
   ) async throws {
-    var template = Admitting.template
-    template.isGated = isGated
+    var template = AdmissionFixture.template
+    template.usesNativeSidecar = usesNativeSidecar
     template.fence = fence
     template.storeArguments = ["--lock-mode", "redlock", "--redis-addresses", "a:1,b:2"]
     let pod = Pods.pod(
       key: key, expiration: "90",
       spec: ["hostNetwork": .bool(isHostNetwork), "terminationGracePeriodSeconds": 77],
       variant: "blue")
-    let admitted = try await Admitting(
+    let admitted = try await AdmissionFixture(
       template, variant: "blue", releaseDelay: .seconds(2)
     ).admit(pod)
     let arguments = (admitted.sidecar["args"]?.array ?? []).compactMap {
@@ -104,7 +104,8 @@ import Testing
     #expect(read.faults == [])
     let configuration = read.configuration
     #expect(configuration.key == NamespacedKey(namespace: "demo", key: key))
-    #expect(configuration.token == admitted.token && configuration.isGated == isGated)
+    #expect(
+      configuration.token == admitted.token && configuration.usesNativeSidecar == usesNativeSidecar)
     #expect(read.terms.expiration == .seconds(90) && read.terms.fenceMargin == .seconds(5))
     #expect(configuration.fence == fence && configuration.gracePeriod == .seconds(77))
     #expect(read.terms.releaseDelay == .seconds(2))

@@ -1,0 +1,62 @@
+import Coordination
+import JSON
+import Kubernetes
+import Logging
+import Testing
+
+@testable import PodHook
+
+/// The semaphore webhook without HTTP, with in-memory stores and a manual clock.
+struct PermitAdmissionFixture {
+  let time: ManualTime
+  let queue: ScriptedQueue
+  let locks: ScriptedStore
+  let gauges: SemaphoreGauges
+  let hook: PodAdmission
+  let identity: HookIdentity
+
+  static let template = SidecarTemplate(image: "hook:1", probePort: 65530)
+
+  /// - Parameter locks: A shared lock store; `nil` creates one.
+  init(
+    _ template: SidecarTemplate = Self.template, variant: String? = nil,
+    claimTime: Duration = .seconds(120), heartbeatInterval: Duration = .seconds(30),
+    staleAfter: Duration = .seconds(120), time: ManualTime = ManualTime(),
+    locks: ScriptedStore? = nil
+  ) {
+    self.time = time
+    self.locks = locks ?? ScriptedStore(time: time)
+    identity = .atLeastSemaphore(variant: variant)
+    queue = ScriptedQueue(staleAfter: staleAfter, time: time)
+    gauges = SemaphoreGauges(
+      store: queue, time: time, logger: Logger(label: "gauges") { _ in SwiftLogNoOpLogHandler() })
+    let claims = PermitClaimProvider(
+      semaphore: Semaphore(store: queue, locks: self.locks, name: "at-least", time: time),
+      locks: self.locks, claimTime: claimTime, heartbeatInterval: heartbeatInterval,
+      gauges: gauges)
+    hook = PodAdmission(
+      identity: identity, template: template, claims: claims, wallClock: { AdmissionFixture.today })
+  }
+
+  func review(_ review: JSONValue) async throws -> PodAdmission.Verdict {
+    await hook.review(try Reviews.request(review), deadline: time.now + .seconds(9))
+  }
+
+  func create(
+    _ pod: JSONValue, _ fields: [String: JSONValue] = [:]
+  ) async throws -> PodAdmission.Verdict {
+    try await review(Reviews.creation(of: pod, fields))
+  }
+
+  /// Creates a Pod and expects it to be admitted.
+  func admit(_ pod: JSONValue, _ fields: [String: JSONValue] = [:]) async throws -> Admitted {
+    let verdict = try await create(pod, fields)
+    #expect(verdict.response.refusal == nil)
+    return try Admitted(verdict, pod, identity)
+  }
+
+  /// Expects the lock on the permit queue to be free.
+  func expectNoLock(_ key: NamespacedKey = AdmissionFixture.key) async throws {
+    #expect(try await locks.owner(key) == nil)
+  }
+}

@@ -1,0 +1,123 @@
+"""Provides what rendered Pods depend on: DNS names, stores and Secrets."""
+
+import functools
+import json
+import pathlib
+import shutil
+import socket
+import sys
+import tempfile
+
+ROOT = pathlib.Path(__file__).resolve().parents[3]
+for folder in ("scripts", "Tests/Support/python", "Tests/ChromiumServer/Clients"):
+    sys.path.append(str(ROOT / folder))
+
+from control_plane import ControlPlane, self_signed_certificate  # noqa: E402
+from local_process import Process  # noqa: E402
+from manifest_checks import documents  # noqa: E402
+from namespaces import Names, Network  # noqa: E402
+from s3_server import MinIO, SeaweedFS  # noqa: E402
+
+# The Pod IP. The kubelet probes this address, so it cannot reach a loopback-only listener.
+ADDRESS = "10.1.2.3"
+# The Secrets that users create, as cluster/manifests/README.md and the components' pages describe.
+USER_SECRETS = {
+    "http-kvs-s3": {"access-key-id": "http-kvs", "secret-access-key": "secret-of-the-store"},
+    "cortex-api": {
+        "openai-api-key": "sk-of-the-server",
+        "api-keys.json": json.dumps({"keys": [{"sha256": "0" * 64, "owner": "me"}]}),
+    },
+    "cortex-api-agent": {
+        name: f"{name}-of-a-test" for name in (
+            "github-token", "slack-bot-token", "google-client-id", "google-client-secret",
+            "google-pre-issued-refresh-token")
+    },
+}
+
+
+class PodDependencies:
+    """The dependencies of one set of rendered objects. Moves this process into a new network
+    namespace.
+    """
+
+    def __init__(self, objects, stack):
+        self.objects, self.stack = objects, stack
+        self.network, self.names = Network(), Names()
+        stack.callback(self.names.stop)
+        stack.callback(shutil.rmtree, self.network.directory, ignore_errors=True)
+        self.addresses = (f"10.9.0.{number}" for number in range(1, 255))
+        for item in objects:
+            if item["kind"] == "StatefulSet":
+                self.start(item)
+
+    def named(self, kind, name):
+        return next((item for item in self.objects
+                     if item["kind"] == kind and item["metadata"]["name"] == name), None)
+
+    # Stores.
+
+    def start(self, item):
+        """Starts a StatefulSet's servers under their DNS names. Service names resolve to the first
+        one.
+        """
+        metadata, spec = documents.pod_template(item)
+        container = spec["containers"][0]
+        serve = self.redis if "/redis:" in container["image"] else self.s3
+        addresses = [serve(spec, container["ports"][0]["containerPort"]) for _ in range(item["spec"]["replicas"])]
+        domain = f"{item['metadata']['namespace']}.svc.cluster.local"
+        for number, address in enumerate(addresses):
+            name = f"{item['metadata']['name']}-{number}.{item['spec']['serviceName']}.{domain}"
+            self.names.answers[name] = [address]
+        for service in self.objects:
+            if service["kind"] == "Service" and service["spec"]["selector"].items() <= metadata["labels"].items():
+                self.names.answers[f"{service['metadata']['name']}.{domain}"] = addresses[:1]
+
+    def redis(self, spec, port):
+        """Starts Redis with the rendered configuration."""
+        address = next(self.addresses)
+        self.network.run("ip", "address", "add", f"{address}/32", "dev", "lo")
+        folder = pathlib.Path(self.stack.enter_context(tempfile.TemporaryDirectory()))
+        (source,) = [volume["configMap"] for volume in spec["volumes"] if "configMap" in volume]
+        (folder / "redis.conf").write_text(
+            self.named("ConfigMap", source["name"])["data"]["redis.conf"].replace("/data", str(folder)))
+        server = self.run("redis-server", folder / "redis.conf", "--port", port, "--bind", address)
+        server.wait_until(lambda: socket.create_connection((address, port)).close() or True, "Redis listens")
+        return address
+
+    def s3(self, spec, port):
+        kind = SeaweedFS if "seaweedfs" in spec["containers"][0]["image"] else MinIO
+        server = kind(port, *USER_SECRETS["http-kvs-s3"].values())
+        self.stack.callback(server.stop)
+        # In the cluster, a Job creates the bucket.
+        server.new_bucket("http-kvs")
+        return "127.0.0.1"
+
+    @functools.cached_property
+    def api(self):
+        """A control plane, started for the first Pod that mounts a service account's token."""
+        return self.stack.enter_context(ControlPlane())
+
+    def run(self, *command, environment=None):
+        process = Process(*command, environment=environment)
+        self.stack.callback(process.stop)
+        return process
+
+    # Secrets.
+
+    def secret(self, name):
+        """Returns a Secret's data, or None if neither the manifests nor the user create it."""
+        for item in self.objects:
+            spec = item.get("spec") or {}
+            if item["kind"] == "Certificate" and spec["secretName"] == name:
+                return certificate(*spec["dnsNames"])
+            if item["kind"] == "ExternalSecret" and spec["target"]["name"] == name and "data" in spec:
+                return {entry["secretKey"]: USER_SECRETS[entry["remoteRef"]["key"]][entry["remoteRef"]["property"]]
+                        for entry in spec["data"]}
+        return USER_SECRETS.get(name)
+
+
+@functools.cache
+def certificate(*names):
+    with tempfile.TemporaryDirectory() as folder:
+        chain = self_signed_certificate(pathlib.Path(folder), *names)
+        return {"tls.key": pathlib.Path(folder, "tls.key").read_text(), "tls.crt": chain, "ca.crt": chain}
