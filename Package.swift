@@ -72,12 +72,13 @@ let hooks: [Target] = [
 ]
 
 let cortex: [Target] = [
+  .systemLibrary(name: "CGumbo", path: "Sources/Cortex/CGumbo"),
   library("Cortex/LLMProtocols", ["JSON"]),
   library("Cortex/ResumableStreams", ["Redis"]),
   library("Cortex/Agent", ["Core", "LLMProtocols", .logging]),
   library(
     "Cortex/WebTools",
-    ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
+    ["Agent", "CGumbo", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
   library("Cortex/Gateway", ["HTTPServer", "OTLP", "ResumableStreams", "WebTools"]),
   library("Cortex/ChatClient", ["HTTPClient", "LLMProtocols", "ServiceKit"]),
   executable("Cortex/cortex-api", ["ChatClient", "Gateway"]),

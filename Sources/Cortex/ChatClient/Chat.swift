@@ -1,3 +1,4 @@
+import Core
 import HTTPClient
 import JSON
 import LLMProtocols
@@ -57,6 +58,7 @@ package struct Chat {
       output.finish()
       upstream.shutDown()
     }
+    let backoff = Backoff(initial: times.pause, maximum: times.longestPause, jitter: 0.5...1)
     var tries = 0
     while true {
       let before = lastID
@@ -76,15 +78,11 @@ package struct Chat {
             + (error.map { ": \(Self.words($0))" } ?? ".")
         )
       }
-      try await Task.sleep(for: pause(tries))
+      try await Task.sleep(for: backoff.delay(forRetry: tries - 1, random: random()))
     }
   }
 
-  private func pause(_ number: Int) -> Duration {
-    let longest = min(times.pause * (1 << min(number - 1, 10)), times.longestPause)
-    // Not all at once who lost the same server.
-    return longest * (0.5 + random() / 2)
-  }
+  
 
   private mutating func attempt(_ output: inout some ChatOutput) async throws -> Outcome {
     let response: HTTPUpstreamResponse

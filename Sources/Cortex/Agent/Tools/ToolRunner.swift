@@ -2,6 +2,7 @@ import Core
 import JSON
 import LLMProtocols
 import Logging
+import Synchronization
 
 /// Runs what a model has called in one round: side by side, each with an end, and every failure as words
 /// for the model.
@@ -140,5 +141,21 @@ struct ToolRunner: Sendable {
       }
       return (ToolResult("Failed: the tool does not work at the moment."), .failed)
     }
+  }
+}
+
+/// What a tool says while it runs, as far as anybody wants to know: some tools are servers of strangers.
+private final class BoundedProgress: Sendable {
+  private static let most = 100
+  private static let longest = 200
+
+  private let count = Atomic(0)
+  private let send: @Sendable (String) -> Void
+
+  init(_ send: @escaping @Sendable (String) -> Void) { self.send = send }
+
+  func say(_ text: String) {
+    guard count.add(1, ordering: .relaxed).newValue <= Self.most else { return }
+    send(text.oneLine(to: Self.longest))
   }
 }

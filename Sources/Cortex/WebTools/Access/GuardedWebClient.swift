@@ -1,4 +1,5 @@
 package import Core
+import Gzip
 package import HTTPClient
 package import NIOCore
 import NIOHTTP1
@@ -115,5 +116,89 @@ extension WebFailure {
       case .closed, .malformed: .malformed
       }
     self.init(kind, "\(error).")
+  }
+}
+
+/// Where an answer sends whoever asked (RFC 9110, section 15.4).
+private struct Redirect {
+  private let address: WebAddress
+
+  /// Nil if the answer is none that is followed.
+  init?(_ response: WebResponse, to request: WebRequest) {
+    let repeatsMethod = [307, 308].contains(response.status)
+    guard [301, 302, 303, 307, 308].contains(response.status),
+      !repeatsMethod || request.method == .GET || request.method == .HEAD,
+      let location = response.header("location"),
+      let address = request.address.resolving(location)
+    else { return nil }
+    self.address = address
+  }
+
+  /// What was meant for one server is not for another, nor for the same one on its way back from there.
+  func apply(to request: inout WebRequest) {
+    if address.origin != request.address.origin { request.credentials = [:] }
+    if request.method != .HEAD { request.method = .GET }
+    request.body = nil
+    request.headers.remove(name: "Content-Type")
+    request.address = address
+    request.redirects -= 1
+  }
+}
+
+/// Reads answers up to their limit, unpacked if they come as gzip.
+private enum BoundedBody {
+  /// Throws only if not even the beginning comes: a page that breaks off is still worth reading.
+  static func read(
+    _ response: HTTPUpstreamResponse, of request: WebRequest, before deadline: NIODeadline
+  ) async throws(HTTPUpstreamError) -> WebResponse {
+    var content = Content(
+      limit: request.limit, isPacked: response.header("content-encoding")?.lowercased() == "gzip")
+    do throws(HTTPUpstreamError) {
+      while !content.isCut, let bytes = try await response.next() {
+        content.add(bytes)
+        // A server may send a little now and then, for ever.
+        if deadline < .now() { content.isCut = true }
+      }
+    } catch {
+      guard error.kind != .cancelled, !content.bytes.isEmpty else { throw error }
+      content.isCut = true
+    }
+    response.close()
+    return WebResponse(
+      status: response.status, headers: response.headers, body: content.bytes,
+      isCut: content.isCut, address: request.address)
+  }
+
+  private struct Content {
+    let limit: Int
+    private let unpacker: GzipReader?
+    private var plain: [UInt8] = []
+    var isCut = false
+
+    init(limit: Int, isPacked: Bool) {
+      self.limit = limit
+      // It takes at most one more of its steps than the limit.
+      unpacker = isPacked ? try? GzipReader(limit: limit + (64 << 10)) : nil
+    }
+
+    var bytes: [UInt8] { Array((unpacker?.bytes ?? plain).prefix(limit)) }
+
+    mutating func add(_ part: ByteBuffer) {
+      guard let unpacker else {
+        plain += part.readableBytesView.prefix(limit + 1 - plain.count)
+        isCut = plain.count > limit
+        return
+      }
+      do throws(GzipError) {
+        var failure: GzipError?
+        part.withUnsafeReadableBytes { bytes in
+          do throws(GzipError) { try unpacker.append(bytes) } catch { failure = error }
+        }
+        if let failure { throw failure }
+        isCut = unpacker.bytes.count > limit
+      } catch {
+        isCut = true
+      }
+    }
   }
 }

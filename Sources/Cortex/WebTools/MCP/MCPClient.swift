@@ -2,13 +2,14 @@ import Core
 package import HTTPClient
 package import JSON
 package import NIOCore
+import NIOHTTP1
 import Synchronization
 
 /// A client of one remote server of the Model Context Protocol, for any number of calls at once.
 ///
 /// It begins a session when it first needs one, and again when the server has forgotten it.
 package final class MCPClient: Sendable {
-  enum Stage: Sendable {
+  private enum Stage: Sendable {
     case absent
     case beginning
     case open(MCPSession)
@@ -17,9 +18,9 @@ package final class MCPClient: Sendable {
   }
 
   package let server: MCPServer
-  let transport: MCPTransport
-  let stage = Observed(Stage.absent)
-  let listing = Mutex(ToolListing())
+  private let transport: MCPTransport
+  private let stage = Observed(Stage.absent)
+  private let listing = Mutex(ToolListing())
   private let lastID = Atomic(0)
 
   /// - Parameter proxy: for a server on `https`.
@@ -72,7 +73,7 @@ package final class MCPClient: Sendable {
   }
 
   /// Sends a request on the session, and once more on a new one if the server has ended that.
-  func request(
+  private func request(
     _ request: RPCRequest, within limit: Duration, progress: (String) -> Void = { _ in }
   ) async throws(MCPError) -> JSONNode {
     let session = try await session()
@@ -98,7 +99,7 @@ package final class MCPClient: Sendable {
     }
   }
 
-  func exchange(
+  private func exchange(
     on session: MCPSession?, at address: WebAddress, within limit: Duration
   ) -> MCPExchange {
     MCPExchange(
@@ -107,5 +108,181 @@ package final class MCPClient: Sendable {
     ) { [weak self] in
       self?.listing.withLock { $0.noteChange() }
     }
+  }
+
+  // MARK: Sessions
+
+  private static let farewellLimit = TimeAmount.seconds(5)
+  private static let maximumRedirects = 3
+
+  /// The session that is open, or a new one.
+  ///
+  /// - Parameter ended: one that does not count any more.
+  private func session(after ended: MCPSession? = nil) async throws(MCPError) -> MCPSession {
+    let begins = stage.update { stage in
+      switch stage {
+      case .open(let session) where session.number == ended?.number: break
+      case .absent, .failed: break
+      case .open, .beginning, .closed: return false
+      }
+      stage = .beginning
+      return true
+    }
+    // Not a part of this task: others wait for the same session when this one is cancelled. It ends by
+    // its own deadlines.
+    if begins { Task { await begin(after: ended) } }
+    let outcome: Result<MCPSession, MCPError>
+    do {
+      outcome = try await stage.first { [server] stage in
+        switch stage {
+        case .absent, .beginning: nil
+        case .open(let session): .success(session)
+        case .failed(let error): .failure(error)
+        case .closed: .failure(MCPError(.closed, server, "is not in use any more"))
+        }
+      }
+    } catch {
+      throw MCPError(.cancelled, server, "nobody waits for the answer any more")
+    }
+    return try outcome.get()
+  }
+
+  private func begin(after ended: MCPSession?) async {
+    let outcome: Stage
+    do throws(MCPError) {
+      outcome = .open(try await handshake(number: (ended?.number ?? 0) + 1))
+    } catch {
+      outcome = .failed(error)
+    }
+    let isWanted = stage.update { stage in
+      if case .closed = stage { return false }
+      stage = outcome
+      return true
+    }
+    if !isWanted, case .open(let session) = outcome { await end(session) }
+  }
+
+  /// Agrees with the server on a revision of the protocol
+  /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/lifecycle).
+  private func handshake(number: Int) async throws(MCPError) -> MCPSession {
+    let request = RPCRequest(
+      method: "initialize",
+      params: [
+        "protocolVersion": .string(MCPSession.revisions[0]), "capabilities": [:],
+        "clientInfo": ["name": "hippocampus", "version": "1"],
+      ])
+    var address = server.address
+    var redirects = 0
+    while true {
+      let exchange = exchange(on: nil, at: address, within: server.choreTimeout)
+      let answer: MCPAnswer
+      do throws(MCPError) {
+        answer = try await exchange.run(request.encoded(id: exchange.id))
+      } catch {
+        // Mostly it is about a slash at the end.
+        guard let next = error.movedTo, next.origin == address.origin,
+          redirects < Self.maximumRedirects
+        else { throw error }
+        redirects += 1
+        address = next
+        continue
+      }
+      let session = try MCPSession(answer, from: server, number: number, address: address)
+      try await transport.notify(
+        RPCRequest.notification("notifications/initialized"), on: session, until: exchange.deadline)
+      return session
+    }
+  }
+
+  /// Tells the server that nobody waits for an answer any more.
+  private func giveUp(_ id: Int, on session: MCPSession) {
+    // Not a part of this task: that is cancelled, and could send nothing. It ends by its own deadline.
+    Task { [transport] in
+      try? await transport.notify(
+        RPCRequest.notification(
+          "notifications/cancelled",
+          ["requestId": .number(String(id)), "reason": "Nobody waits for the answer any more"]),
+        on: session, until: .now() + Self.farewellLimit)
+    }
+  }
+
+  /// Tells the server that the session is over. It need not agree.
+  private func end(_ session: MCPSession) async {
+    guard session.id != nil else { return }
+    // Not a part of this task: that may be cancelled already, and could send nothing. It is waited for,
+    // and ends by its own deadline.
+    await Task { [transport] in
+      let response = try? await transport.send(
+        .DELETE, to: session.address, on: session, until: .now() + Self.farewellLimit)
+      response?.close()
+    }.value
+  }
+
+  // MARK: Tool list
+
+  /// Of one list. A server that gives cursors for ever does not keep anybody.
+  private static let maximumPages = 64
+
+  /// What the server offers: as it was read a short while ago, unless the server has said since that it
+  /// has changed.
+  package func tools() async throws(MCPError) -> MCPToolList {
+    let (known, change) = listing.withLock {
+      ($0.current(lifetime: server.listLifetime), $0.change)
+    }
+    if let known { return known }
+    let list = try await readTools()
+    listing.withLock { $0.keep(list, change: change) }
+    return list
+  }
+
+  /// Reads page after page (https://modelcontextprotocol.io/specification/2025-11-25/server/utilities/pagination).
+  private func readTools() async throws(MCPError) -> MCPToolList {
+    guard try await session().offersTools else {
+      return MCPToolList(leftOut: ["all: the server says that it has no tools"])
+    }
+    var reader = ToolListReader(server)
+    var cursor: String?
+    for _ in 0..<Self.maximumPages {
+      let request = RPCRequest(
+        method: "tools/list", params: cursor.map { ["cursor": .string($0)] })
+      let page = try await self.request(request, within: server.choreTimeout)
+      do throws(JSONError) {
+        for entry in try page.field("tools")?.elements ?? [] { reader.add(entry) }
+        let next = try page.field("nextCursor")?.string
+        guard let next, !next.isEmpty, next != cursor, !reader.isFull else {
+          return reader.list(for: self)
+        }
+        cursor = next
+      } catch {
+        throw MCPError(.malformed, server, "sends a list that cannot be read", cause: error)
+      }
+    }
+    return reader.list(for: self)
+  }
+}
+
+/// The tools of a server that are offered, and why others are not.
+package struct MCPToolList: Sendable {
+  package var tools: [MCPTool] = []
+  /// In words for whoever runs this process.
+  package var leftOut: [String] = []
+}
+
+/// The list of tools as it was last read, and whether it still holds.
+private struct ToolListing: Sendable {
+  private var list: (tools: MCPToolList, readAt: NIODeadline, change: Int)?
+  /// How often the server has said that its tools have changed.
+  private(set) var change = 0
+
+  mutating func noteChange() { change += 1 }
+
+  /// - Parameter change: the count from before it was read, since it may change meanwhile.
+  mutating func keep(_ tools: MCPToolList, change: Int) { list = (tools, .now(), change) }
+
+  func current(lifetime: Duration) -> MCPToolList? {
+    guard let list, list.change == change, .now() - list.readAt < TimeAmount(lifetime) else {
+      return nil
+    }
+    return list.tools
   }
 }

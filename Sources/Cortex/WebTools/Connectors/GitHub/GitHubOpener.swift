@@ -1,12 +1,14 @@
 package import Agent
+package import Core
 package import HTTPClient
+import JSON
 
 /// Reads repositories, files, issues, pull requests, commits, releases and gists.
 ///
 /// With its token it sees whatever the token's owner sees: give it one for what everybody who may ask
 /// the agent may read.
 package struct GitHubOpener: Opener {
-  let api: GitHubAPI
+  private let api: GitHubAPI
   private let site: HTTPOrigin
 
   /// - Parameters:
@@ -18,7 +20,7 @@ package struct GitHubOpener: Opener {
     api: WebAddress = WebAddress(
       origin: HTTPOrigin(usesTLS: true, host: "api.github.com"), path: ""),
     site: HTTPOrigin = HTTPOrigin(usesTLS: true, host: "github.com"),
-    now: @escaping @Sendable () -> Int64 = { SystemTime.now }
+    now: @escaping @Sendable () -> Int64 = { HTTPDate.now }
   ) {
     self.api = GitHubAPI(
       ServiceAPI(name: "GitHub", client: client, base: api), token: token, now: now)
@@ -61,5 +63,365 @@ package struct GitHubOpener: Opener {
       progress("reading a gist on GitHub")
       return ToolResult(try await readGist(id), source: source)
     }
+  }
+
+  // MARK: Files
+
+  /// A path in one state of a repository.
+  private struct Place {
+    let repository: GitHubRepository
+    /// Of a branch, a tag or a commit; nil is the usual branch.
+    var state: String?
+    var path: [String]
+
+    var method: String { "\(repository.path)/contents\(ServiceAPI.escaped(path))" }
+    var query: [(String, String)] { state.map { [("ref", $0)] } ?? [] }
+    var name: String { path.isEmpty ? "\(repository)" : path.joined(separator: "/").oneLine() }
+    var description: String {
+      (path.isEmpty ? "" : "\(name) of ") + "\(repository)" + (state.map { " at \($0)" } ?? "")
+    }
+  }
+
+  private func read(
+    _ location: [String], of repository: GitHubRepository, isFile: Bool, lines: LineRange?
+  ) async throws -> ToolResult {
+    // refs/heads/BRANCH and refs/tags/TAG are names too.
+    let isFull =
+      location.count > 2 && location[0] == "refs" && ["heads", "tags"].contains(location[1])
+    let shortest = isFull ? 3 : 1
+    if let result = try await read(
+      Self.place(repository, location, stateEnds: shortest), isFile: isFile, lines: lines)
+    {
+      return result
+    }
+    for namespace in isFull ? [""] : ["refs/heads/", "refs/tags/"] {
+      guard
+        let end = try await endOfState(
+          in: location, of: repository, namespace: namespace, atLeast: shortest + 1),
+        let result = try await read(
+          Self.place(repository, location, stateEnds: end), isFile: isFile, lines: lines)
+      else { continue }
+      return result
+    }
+    throw GitHubAPI.missing("\(location.joined(separator: "/").oneLine()) of \(repository)")
+  }
+
+  private static func place(
+    _ repository: GitHubRepository, _ location: [String], stateEnds end: Int
+  ) -> Place {
+    Place(
+      repository: repository, state: location[..<end].joined(separator: "/"),
+      path: Array(location[end...]))
+  }
+
+  /// How many parts of the location are the name of a branch or a tag that has a slash.
+  ///
+  /// There is never more than one answer: with a branch `a/b`, Git allows neither `a` nor `a/b/c`.
+  private func endOfState(
+    in location: [String], of repository: GitHubRepository, namespace: String, atLeast count: Int
+  ) async throws -> Int? {
+    guard location.count >= count else { return nil }
+    let start = (namespace + location[..<count].joined(separator: "/")).dropFirst("refs/".count)
+    let path = PercentEncoding.encode(String(start), keepsSlash: true)
+    guard
+      let response = try await api.find("\(repository.path)/git/matching-refs/\(path)")
+    else { return nil }
+    let names = Set(
+      (try api.service.json(response).array ?? []).compactMap { $0["ref"]?.string })
+    return (count...location.count).first { end in
+      names.contains(namespace + location[..<end].joined(separator: "/"))
+    }
+  }
+
+  private func read(_ place: Place, isFile: Bool, lines: LineRange?) async throws -> ToolResult? {
+    if isFile, !place.path.isEmpty { return try await readFile(place, lines) }
+    guard let response = try await api.find(place.method, place.query) else { return nil }
+    let answer = try api.service.json(response)
+    if let entries = answer.array { return ToolResult(try await text(of: entries, in: place)) }
+    switch answer["type"]?.string {
+    case "file"?, "symlink"?: return try await readFile(place, lines)
+    case "submodule"?:
+      let target = answer["submodule_git_url"]?.string?.oneLine() ?? "another repository"
+      return ToolResult("\(place.description) is a submodule: \(target)")
+    default: throw api.service.surprise
+    }
+  }
+
+  private func readFile(_ place: Place, _ lines: LineRange?) async throws -> ToolResult? {
+    guard
+      let response = try await api.find(
+        place.method, place.query, accept: GitHubAPI.raw, limit: FileContents.maximumBytes)
+    else { return nil }
+    // Where a directory is meant for a file, GitHub sends its entries instead.
+    if response.mediaType == "application/json", let entries = Self.entries(response) {
+      return ToolResult(try await text(of: entries, in: place))
+    }
+    return try OpenedFile(place.description, response).result(lines: lines)
+  }
+
+  private static func entries(_ response: WebResponse) -> [JSONValue]? {
+    guard let entries = (try? JSONValue(parsing: response.body))?.array, !entries.isEmpty,
+      entries.allSatisfy({ $0["git_url"] != nil && $0["type"]?.string != nil })
+    else { return nil }
+    return entries
+  }
+
+  // MARK: Directories
+
+  /// What the first page of a repository says.
+  private func read(_ repository: GitHubRepository) async throws -> String {
+    let about = try await api.get(repository.path, [], "The repository \(repository)")
+    var lines = ["# \((about["full_name"]?.string ?? "\(repository)").oneLine())"]
+    if let text = about["description"]?.string, !text.isEmpty { lines.append(text.cut(to: 2000)) }
+    var facts: [String] = []
+    func add(_ label: String, _ value: String?) {
+      if let value, !value.isEmpty { facts.append("\(label): \(value.oneLine())") }
+    }
+    add("Website", about["homepage"]?.string)
+    add("Language", about["language"]?.string)
+    add("License", about["license"]?["name"]?.string)
+    let topics = about["topics"]?.array?.prefix(30).compactMap(\.string) ?? []
+    add("Topics", topics.joined(separator: ", "))
+    add("Usual branch", about["default_branch"]?.string)
+    add("Stars", about["stargazers_count"]?.integer.map(String.init))
+    add("Fork of", about["parent"]?["full_name"]?.string)
+    if about["archived"]?.bool == true { facts.append("Archived: nobody works on it any more.") }
+    lines.append(facts.joined(separator: "\n"))
+    let root = Place(repository: repository, path: [])
+    if let response = try await api.find(root.method) {
+      guard let entries = try api.service.json(response).array else { throw api.service.surprise }
+      lines.append(try await text(of: entries, in: root, isPart: true))
+    } else {
+      lines.append("It is empty.")
+    }
+    return lines.joined(separator: "\n\n")
+  }
+
+  /// - Parameter isPart: the text around it has a title already.
+  private func text(
+    of entries: [JSONValue], in place: Place, isPart: Bool = false
+  ) async throws -> String {
+    // GitHub lists no more.
+    let maximum = 1000
+    var directories: [String] = []
+    var files: [String] = []
+    var readme: String?
+    for entry in entries.prefix(maximum) {
+      guard let name = entry["name"]?.string else { throw api.service.surprise }
+      switch entry["type"]?.string {
+      case "dir"?: directories.append("- \(name.oneLine())/")
+      case "file"?:
+        files.append(
+          "- \(name.oneLine())" + (entry["size"]?.integer.map { " (\(sizeText($0)))" } ?? ""))
+        let isReadme = name.lowercased().split(separator: ".").first == "readme"
+        if isReadme, readme == nil || name.lowercased() == "readme.md" { readme = name }
+      default:
+        files.append("- \(name.oneLine()) (\(entry["type"]?.string?.oneLine(to: 20) ?? "?"))")
+      }
+    }
+    var text = isPart ? "## Files" : "# \(place.description)"
+    text += "\n\n" + (directories + files).joined(separator: "\n")
+    if entries.count >= maximum { text += "\n[cut: GitHub lists only the first \(maximum)]" }
+    if let readme {
+      var place = place
+      place.path.append(readme)
+      if let response = try await api.find(
+        place.method, place.query, accept: GitHubAPI.raw, limit: 64 << 10),
+        case .text(let contents) = FileContents(response.body, isCut: response.isCut)
+      {
+        text += "\n\n## \(readme.oneLine())\n\n\(contents)" + (response.isCut ? "\n[cut]" : "")
+      }
+    }
+    return text
+  }
+
+  // MARK: Issues
+
+  /// The most bytes of one comment, and of a description.
+  private static let maximumComment = 32 << 10
+
+  /// - Parameter fragment: may name a comment: `issuecomment-1`.
+  private func readDiscussion(
+    _ number: Int, of repository: GitHubRepository, fragment: String?
+  ) async throws -> String {
+    let path = "\(repository.path)/issues/\(number)"
+    // Every pull request is an issue too.
+    let issue = try await api.get(path, [], "The issue or pull request \(repository)#\(number)")
+    guard let title = issue["title"]?.string else { throw api.service.surprise }
+    async let comments = api.list("\(path)/comments")
+    let isPullRequest = issue["pull_request"]?.object != nil
+    async let changes = isPullRequest ? readChanges(number, of: repository) : nil
+    let (pull, reviews, files) = try await changes ?? ("", "", "")
+
+    let state = issue["state"]?.string ?? "?"
+    let reason = issue["state_reason"]?.string.map { " (\($0.replacing("_", with: " ")))" } ?? ""
+    var head = isPullRequest ? "Pull request" : "Issue"
+    head += " \(repository)#\(number) by \(Self.author(issue)), \((state + reason).oneLine())"
+    let labels = issue["labels"]?.array?.prefix(50).compactMap { $0["name"]?.string } ?? []
+    let people = issue["assignees"]?.array?.prefix(20).compactMap { $0["login"]?.string } ?? []
+    if !labels.isEmpty { head += "\nLabels: \(labels.joined(separator: ", ").oneLine())" }
+    if !people.isEmpty { head += "\nAssigned to: \(people.joined(separator: ", ").oneLine())" }
+    if let milestone = issue["milestone"]?["title"]?.string {
+      head += "\nMilestone: \(milestone.oneLine())"
+    }
+    let body = issue["body"]?.string ?? ""
+    let parts = [
+      "# \(title.oneLine())", head + pull,
+      body.isEmpty ? "No description." : body.cut(to: Self.maximumComment),
+      try await text(of: comments, in: repository, linked: fragment), reviews, files,
+    ]
+    return parts.filter { !$0.isEmpty }.joined(separator: "\n\n")
+  }
+
+  private func text(
+    of comments: GitHubList, in repository: GitHubRepository, linked fragment: String?
+  ) async throws -> String {
+    guard !comments.first.isEmpty else { return "No comments." }
+    let prefix = "issuecomment-"
+    let linked = fragment.flatMap { $0.hasPrefix(prefix) ? Int($0.dropFirst(prefix.count)) : nil }
+    var parts = ["## Comments"]
+    func add(_ comments: [JSONValue]) {
+      for comment in comments {
+        let note = linked != nil && comment["id"]?.integer == linked ? " (the linked comment)" : ""
+        parts.append("### \(Self.author(comment))\(note)\n\n\(Self.body(comment))")
+      }
+    }
+    add(comments.first)
+    if comments.leftOut > 0 {
+      parts.append("[cut: \(comments.leftOut) comments]")
+      if let linked, !comments.all.contains(where: { $0["id"]?.integer == linked }),
+        let response = try await api.find("\(repository.path)/issues/comments/\(linked)")
+      {
+        add([try api.service.json(response)])
+      }
+    }
+    add(comments.last)
+    return parts.joined(separator: "\n\n")
+  }
+
+  // MARK: Pull requests
+
+  /// - Returns: more lines for the head, what reviewers said, and the changed files.
+  private func readChanges(
+    _ number: Int, of repository: GitHubRepository
+  ) async throws -> (String, String, String) {
+    let path = "\(repository.path)/pulls/\(number)"
+    async let reviews = api.list("\(path)/reviews")
+    async let remarks = api.list("\(path)/comments")
+    async let files = api.list("\(path)/files", pages: 1)
+    let pull = try await api.get(path, [], "The pull request \(repository)#\(number)")
+    let count = pull["changed_files"]?.integer
+    var head = pull["merged"]?.bool == true ? ", merged" : ""
+    if pull["draft"]?.bool == true { head += ", a draft" }
+    let (from, to) = (pull["head"]?["label"]?.string, pull["base"]?["ref"]?.string)
+    head += "\nFrom \((from ?? "?").oneLine()) into \((to ?? "?").oneLine())"
+    if let commits = pull["commits"]?.integer { head += ", \(countText(commits, "commit"))" }
+    return (
+      head, try await Self.text(ofReviews: reviews, remarks: remarks),
+      try await GitHubChanges.text(files.first, count: count)
+    )
+  }
+
+  private static func text(ofReviews reviews: GitHubList, remarks: GitHubList) -> String {
+    var parts: [String] = []
+    for review in reviews.all {
+      let state = (review["state"]?.string ?? "").lowercased().replacing("_", with: " ")
+      let body = body(review)
+      // Remarks on lines come as reviews without words of their own.
+      if state == "commented", body.isEmpty { continue }
+      parts.append("### \(author(review, "submitted_at")): \(state.oneLine())\n\n\(body)")
+    }
+    for remark in remarks.all {
+      let line = remark["line"]?.integer ?? remark["original_line"]?.integer
+      let place = (remark["path"]?.string ?? "?").oneLine() + (line.map { ":\($0)" } ?? "")
+      parts.append("### \(author(remark)) on \(place)\n\n\(body(remark))")
+    }
+    let leftOut = reviews.leftOut + remarks.leftOut
+    if leftOut > 0 { parts.append("[cut: \(leftOut) reviews and remarks]") }
+    return parts.isEmpty ? "" : (["## Reviews"] + parts).joined(separator: "\n\n")
+  }
+
+  // MARK: Parts
+
+  /// `alice, 2027-01-31 12:00 UTC`.
+  private static func author(_ value: JSONValue, _ time: String = "created_at") -> String {
+    let name = (value["user"]?["login"]?.string ?? "somebody").oneLine()
+    return "\(name), \(timeText(value[time]?.string))"
+  }
+
+  private static func body(_ value: JSONValue) -> String {
+    (value["body"]?.string ?? "").cut(to: maximumComment)
+  }
+
+  // MARK: Commits, releases and gists
+
+  private func readCommit(_ hash: String, of repository: GitHubRepository) async throws -> String {
+    let commit = try await api.get(
+      "\(repository.path)/commits/\(hash)", [("per_page", String(GitHubList.pageSize))],
+      "The commit \(hash) of \(repository)")
+    guard let message = commit["commit"]?["message"]?.string else { throw api.service.surprise }
+    let author = commit["commit"]?["author"]
+    let name = (commit["author"]?["login"]?.string ?? author?["name"]?.string ?? "?").oneLine()
+    let parents = commit["parents"]?.array?.prefix(8).compactMap { $0["sha"]?.string?.prefix(12) }
+    let files = commit["files"]?.array ?? []
+    return """
+      # Commit \((commit["sha"]?.string ?? hash).oneLine(to: 64)) of \(repository)
+
+      By \(name), \(timeText(author?["date"]?.string))
+      Parents: \((parents ?? []).joined(separator: ", "))
+
+      \(message.cut(to: 32 << 10))
+
+      \(GitHubChanges.text(Array(files.prefix(GitHubList.pageSize)), count: nil))
+      """ + (files.count >= GitHubList.pageSize ? "\n\n[cut: there may be more files]" : "")
+  }
+
+  private func readReleases(of repository: GitHubRepository) async throws -> String {
+    let answer = try await api.get(
+      "\(repository.path)/releases", [("per_page", "10")], "The repository \(repository)")
+    guard let releases = answer.array else { throw api.service.surprise }
+    if releases.isEmpty { return "\(repository) has no releases." }
+    let texts = releases.prefix(10).map { Self.text(ofRelease: $0, limit: 8 << 10) }
+    return "# The latest releases of \(repository)\n\n" + texts.joined(separator: "\n\n")
+  }
+
+  private func readRelease(_ tag: String?, of repository: GitHubRepository) async throws -> String {
+    let path = tag.map { "tags/" + PercentEncoding.encode($0, keepsSlash: true) } ?? "latest"
+    let release = try await api.get(
+      "\(repository.path)/releases/\(path)", [],
+      "The release \((tag ?? "that is the latest").oneLine()) of \(repository)")
+    return "# A release of \(repository)\n\n" + Self.text(ofRelease: release, limit: 64 << 10)
+  }
+
+  private static func text(ofRelease release: JSONValue, limit: Int) -> String {
+    let tag = (release["tag_name"]?.string ?? "?").oneLine()
+    let name = release["name"]?.string ?? ""
+    var text = "## \(name.isEmpty ? tag : name.oneLine())\n\nTag \(tag)"
+    text += ", \(timeText(release["published_at"]?.string))"
+    if release["prerelease"]?.bool == true { text += ", a prerelease" }
+    if let body = release["body"]?.string, !body.isEmpty { text += "\n\n" + body.cut(to: limit) }
+    let files = release["assets"]?.array ?? []
+    for file in files.prefix(50) {
+      let size = file["size"]?.integer.map { " (\(sizeText($0)))" } ?? ""
+      text += "\n- file \((file["name"]?.string ?? "?").oneLine())\(size)"
+    }
+    if files.count > 50 { text += "\n[cut: \(files.count - 50) more files]" }
+    return text
+  }
+
+  private func readGist(_ id: String) async throws -> String {
+    let gist = try await api.get("/gists/\(id)", [], "The gist \(id)")
+    guard let files = gist["files"]?.object?.members else { throw api.service.surprise }
+    var room = TextRoom(FileContents.maximumText)
+    let owner = (gist["owner"]?["login"]?.string ?? "somebody").oneLine()
+    var parts = ["# A gist of \(owner), \(timeText(gist["updated_at"]?.string))"]
+    if let text = gist["description"]?.string, !text.isEmpty { parts.append(text.cut(to: 2000)) }
+    // GitHub sends 300 at most.
+    for (name, file) in files.prefix(300) {
+      let text = file["content"]?.string.flatMap { room.take($0) }
+      let note = file["truncated"]?.bool == true ? "\n[cut by GitHub]" : ""
+      parts.append("## \(name.oneLine())\n\n" + (text?.fenced() ?? "[cut]") + note)
+    }
+    return parts.joined(separator: "\n\n")
   }
 }

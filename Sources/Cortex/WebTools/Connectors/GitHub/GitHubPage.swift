@@ -96,8 +96,7 @@ enum GitHubPage: Hashable {
     guard parts.count >= 2, !notOwners.contains(parts[0].lowercased()) else { return nil }
     let isName: (String) -> Bool = { name in
       name.utf8.allSatisfy { byte in
-        Character(Unicode.Scalar(byte)).isLetter && byte < 0x80 || (0x30...0x39).contains(byte)
-          || "-_.".utf8.contains(byte)
+        byte.isASCIILetter || byte.isASCIIDigit || "-_.".utf8.contains(byte)
       }
     }
     guard isName(parts[0]), isName(parts[1]) else { return nil }

@@ -37,9 +37,6 @@ struct GooglePage: Hashable {
 
   static func isID(_ text: String) -> Bool {
     !text.isEmpty && text.utf8.count <= 200
-      && text.utf8.allSatisfy { byte in
-        (0x30...0x39).contains(byte) || (0x41...0x5a).contains(byte) || (0x61...0x7a).contains(byte)
-          || byte == UInt8(ascii: "-") || byte == UInt8(ascii: "_")
-      }
+      && text.utf8.allSatisfy { $0.isASCIILetter || $0.isASCIIDigit || "-_".utf8.contains($0) }
   }
 }

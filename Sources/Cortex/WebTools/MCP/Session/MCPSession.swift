@@ -15,33 +15,33 @@ struct MCPSession: Sendable {
   let address: WebAddress
   let offersTools: Bool
 
-  /// Reads the answer to `initialize`.
-  ///
-  /// - Returns: in words what is wrong with it, if something is.
-  static func read(
-    _ answer: MCPAnswer, number: Int, address: WebAddress
-  ) throws(JSONError) -> Result<MCPSession, Fault> {
-    guard let revision = try answer.result.field("protocolVersion")?.string else {
-      return .failure(Fault("does not say which revision of the protocol it speaks"))
+  /// Reads the response to `initialize`.
+  init(
+    _ answer: MCPAnswer, from server: MCPServer, number: Int, address: WebAddress
+  ) throws(MCPError) {
+    let revision: String?
+    do throws(JSONError) {
+      revision = try answer.result.field("protocolVersion")?.string
+      offersTools = try answer.result.field("capabilities", "tools")?.isObject ?? false
+    } catch {
+      throw MCPError(.malformed, server, "sends no JSON that can be read", cause: error)
     }
-    guard revisions.contains(revision) else {
-      return .failure(
-        Fault(
-          "speaks revision \(revision.oneLine(to: 20)) of the protocol; this client knows "
-            + revisions.joined(separator: ", ")))
+    guard let revision else {
+      throw MCPError(.malformed, server, "does not say which revision of the protocol it speaks")
     }
-    if let id = answer.sessionID, !isAllowed(id) {
-      return .failure(Fault("gives its session an id that is no visible ASCII"))
+    guard Self.revisions.contains(revision) else {
+      throw MCPError(
+        .malformed, server,
+        "speaks revision \(revision.oneLine(to: 20)) of the protocol; this client knows "
+          + Self.revisions.joined(separator: ", "))
     }
-    return .success(
-      MCPSession(
-        number: number, revision: revision, id: answer.sessionID, address: address,
-        offersTools: try answer.result.field("capabilities", "tools")?.isObject ?? false))
-  }
-
-  struct Fault: Error {
-    let message: String
-    init(_ message: String) { self.message = message }
+    if let id = answer.sessionID, !Self.isAllowed(id) {
+      throw MCPError(.malformed, server, "gives its session an id that is no visible ASCII")
+    }
+    self.number = number
+    self.revision = revision
+    self.address = address
+    id = answer.sessionID
   }
 
   private static func isAllowed(_ id: String) -> Bool {

@@ -1,6 +1,12 @@
+import CGumbo
+
 /// `&amp;`, `&#38;`, `&#x26;` (https://html.spec.whatwg.org/#character-reference-state).
 struct CharacterReference {
-  let scalar: Unicode.Scalar
+  /// Longer than any name in HTML5.
+  private static let maximumNameLength = 32
+
+  /// The decoded characters.
+  let text: String
   /// Behind it.
   let end: Int
 
@@ -20,52 +26,58 @@ struct CharacterReference {
 
   private init?(number page: ArraySlice<UInt8>, at start: Int) {
     var index = start
-    var radix: UInt32 = 10
+    var radix = 10
     if index < page.endIndex, page[index] | 0x20 == UInt8(ascii: "x") {
       radix = 16
       index += 1
     }
     let firstDigit = index
-    var number: UInt32 = 0
-    while index < page.endIndex, let digit = page[index].hexadecimalDigit, digit < radix {
+    var number = 0
+    while index < page.endIndex, 
+ let digit = Character(Unicode.Scalar(page[index])).hexDigitValue, digit < radix {
       // Stays too large once it is.
       number = min(number, 0x11_0000) * radix + digit
       index += 1
     }
     guard index > firstDigit else { return nil }
     if index < page.endIndex, page[index] == UInt8(ascii: ";") { index += 1 }
-    scalar = Self.scalar(number)
+    text = String(Self.scalar(number))
     end = index
   }
 
   /// As the standard has it: numbers that are none of Unicode are meant as those of Windows.
-  private static func scalar(_ number: UInt32) -> Unicode.Scalar {
+  private static func scalar(_ number: Int) -> Unicode.Scalar {
     if (0x80..<0xa0).contains(number) { return Windows1252.scalar(UInt8(number)) }
     return number == 0 ? "\u{fffd}" : Unicode.Scalar(number) ?? "\u{fffd}"
   }
 
+  /// Decodes a name with gumbo, which has the table of HTML5 and knows which names need no semicolon.
+  ///
+  /// gumbo only ever sees a short run of letters and digits. Text after the name stays in `text`.
   private init?(name page: ArraySlice<UInt8>, at start: Int, isAttribute: Bool) {
-    var end = start
-    let limit = min(page.endIndex, start + NamedCharacters.maximumLength + 1)
-    while end < limit, page[end].isASCIILetter || page[end].isASCIIDigit { end += 1 }
-    if end < page.endIndex, page[end] == UInt8(ascii: ";"),
-      let scalar = NamedCharacters.key(page[start..<end]).flatMap({ NamedCharacters.all[$0] })
-    {
-      self.scalar = scalar
-      self.end = end + 1
-      return
+    let name = page[start...].prefix(Self.maximumNameLength)
+      .prefix { $0.isASCIILetter || $0.isASCIIDigit }
+    guard name.count > 1 else { return nil }
+    let hasTerminator = page[name.endIndex...].first.map { ";=".utf8.contains($0) } ?? false
+    end = name.endIndex + (hasTerminator ? 1 : 0)
+    let source = "&" + String(decoding: page[start..<end], as: UTF8.self)
+    text = Self.decode(source, isAttribute: isAttribute)
+    if text == source { return nil }
+  }
+
+  private static func decode(_ source: String, isAttribute: Bool) -> String {
+    guard let output = gumbo_parse("<body a='\(source)'>\(source)") else { return source }
+    defer { withUnsafePointer(to: kGumboDefaultOptions) { gumbo_destroy_output($0, output) } }
+    func element<T>(_ vector: GumboVector, _ index: Int, as type: T.Type) -> T? {
+      index < vector.length ? vector.data[index]?.load(as: type) : nil
     }
-    // The longest name that it begins with.
-    while end > start + 1 {
-      if let scalar = NamedCharacters.key(page[start..<end]).flatMap({ NamedCharacters.old[$0] }) {
-        if isAttribute, end < page.endIndex, page[end].continuesName { return nil }
-        self.scalar = scalar
-        self.end = end
-        return
-      }
-      end -= 1
-    }
-    return nil
+    let html = output.pointee.root.pointee.v.element
+    guard let body = element(html.children, 1, as: GumboNode.self)?.v.element else { return source }
+    let text: UnsafePointer<CChar>? =
+      isAttribute
+      ? element(body.attributes, 0, as: GumboAttribute.self)?.value
+      : element(body.children, 0, as: GumboNode.self)?.v.text.text
+    return text.map { String(cString: $0) } ?? source
   }
 
   /// - Returns: the text with the characters in place of their references, and without those that
@@ -76,7 +88,7 @@ struct CharacterReference {
     while let ampersand = text[index...].firstIndex(of: UInt8(ascii: "&")) {
       output += text[index..<ampersand]
       if let reference = CharacterReference(text, at: ampersand, isAttribute: isAttribute) {
-        output += UTF8.encode(reference.scalar) ?? UTF8.encodedReplacementCharacter
+        output += reference.text.utf8
         index = reference.end
       } else {
         output.append(UInt8(ascii: "&"))
@@ -87,17 +99,4 @@ struct CharacterReference {
   }
 }
 
-extension UInt8 {
-  fileprivate var hexadecimalDigit: UInt32? {
-    switch self {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"): UInt32(self - UInt8(ascii: "0"))
-    case UInt8(ascii: "a")...UInt8(ascii: "f"): UInt32(self - UInt8(ascii: "a")) + 10
-    case UInt8(ascii: "A")...UInt8(ascii: "F"): UInt32(self - UInt8(ascii: "A")) + 10
-    default: nil
-    }
-  }
 
-  fileprivate var continuesName: Bool {
-    self == UInt8(ascii: "=") || isASCIILetter || isASCIIDigit
-  }
-}

@@ -1,23 +1,11 @@
 /// The attributes that are read; `data` stands for the name of none.
-enum HTMLAttribute: CaseIterable {
+enum HTMLAttribute: String {
   case alt, alttext, charset, checked, `class`, content, disabled, hidden, href, id, label, name,
     open
   case placeholder, readonly, required, role, selected, src, start, style, title, type, value
-  case ariaHidden, ariaLabel, httpEquiv
-
-  private static let byName = NameKey.table { (attribute: HTMLAttribute) in
-    switch attribute {
-    case .ariaHidden: "aria-hidden"
-    case .ariaLabel: "aria-label"
-    case .httpEquiv: "http-equiv"
-    default: "\(attribute)"
-    }
-  }
-
-  init?(_ name: ArraySlice<UInt8>) {
-    guard let attribute = NameKey.of(name).flatMap({ Self.byName[$0] }) else { return nil }
-    self = attribute
-  }
+  case ariaHidden = "aria-hidden"
+  case ariaLabel = "aria-label"
+  case httpEquiv = "http-equiv"
 }
 
 /// A start tag.

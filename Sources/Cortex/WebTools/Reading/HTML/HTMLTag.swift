@@ -12,10 +12,10 @@ enum HTMLTag: Int, CaseIterable {
   /// Any other: it stands in a line, and says nothing.
   case other
 
-  private static let byName = NameKey.table { (tag: HTMLTag) in "\(tag)" }
+  private static let byName = Dictionary(uniqueKeysWithValues: allCases.map { ("\($0)", $0) })
 
   init(_ name: ArraySlice<UInt8>) {
-    self = NameKey.of(name).flatMap { Self.byName[$0] } ?? .other
+    self = Self.byName[name.asciiLowercased] ?? .other
   }
 
   /// Has no content, and no end tag.

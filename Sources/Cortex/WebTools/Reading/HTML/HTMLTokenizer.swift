@@ -10,10 +10,10 @@ struct HTMLTokenizer {
     case end(HTMLTag)
   }
 
-  let page: [UInt8]
+  private let page: [UInt8]
   /// In XML, elements can end themselves, and there is text in CDATA.
   let isXML: Bool
-  var position = 0
+  private var position = 0
 
   /// - Parameter page: in UTF-8, or any other encoding that has ASCII in it.
   init(_ page: [UInt8], isXML: Bool = false) {
@@ -71,16 +71,8 @@ struct HTMLTokenizer {
   }
 
   /// Whether this is next, in any case if it is in lower case.
-  func has(_ text: StaticString) -> Bool {
-    guard position + text.utf8CodeUnitCount <= page.count else { return false }
-    return text.withUTF8Buffer { text in
-      for index in text.indices {
-        let byte = page[position + index]
-        let isSame = byte == text[index] || byte.isASCIILetter && byte | 0x20 == text[index]
-        if !isSame { return false }
-      }
-      return true
-    }
+  private func has(_ text: String) -> Bool {
+    page[position...].starts(with: text.utf8) { $0.asciiLowercased == $1 }
   }
 
   private mutating func endTag() -> HTMLTag? {
@@ -109,5 +101,125 @@ struct HTMLTokenizer {
     let start = position
     while position < page.count, !page[position].endsName { position += 1 }
     return page[start..<position]
+  }
+
+  // MARK: Attributes and raw text
+
+  /// From behind the tag's name to behind its end.
+  ///
+  /// - Returns: false if the page ends in it.
+  private mutating func readAttributes(of element: inout HTMLElement) -> Bool {
+    while position < page.count {
+      let byte = page[position]
+      if byte == UInt8(ascii: ">") {
+        element.isSelfClosing = page[position - 1] == UInt8(ascii: "/")
+        position += 1
+        return true
+      }
+      if byte.isHTMLSpace || byte == UInt8(ascii: "/") {
+        position += 1
+        continue
+      }
+      let start = position
+      // An equals sign in front belongs to the name.
+      position += 1
+      while position < page.count, !page[position].endsName, page[position] != UInt8(ascii: "=") {
+        position += 1
+      }
+      let name = page[start..<position]
+      let value = attributeValue()
+      if let attribute = HTMLAttribute(rawValue: name.asciiLowercased) { element.add(attribute, value) }
+    }
+    return false
+  }
+
+  private mutating func attributeValue() -> Range<Int> {
+    skipSpace()
+    guard position < page.count, page[position] == UInt8(ascii: "=") else {
+      return position..<position
+    }
+    position += 1
+    skipSpace()
+    guard position < page.count else { return position..<position }
+    let quote = page[position]
+    if quote == UInt8(ascii: "\"") || quote == UInt8(ascii: "'") {
+      position += 1
+      let start = position
+      while position < page.count, page[position] != quote { position += 1 }
+      defer { position = min(position + 1, page.count) }
+      return start..<position
+    }
+    let start = position
+    while position < page.count, !page[position].isHTMLSpace, page[position] != UInt8(ascii: ">") {
+      position += 1
+    }
+    return start..<position
+  }
+
+  private mutating func skipSpace() {
+    while position < page.count, page[position].isHTMLSpace { position += 1 }
+  }
+
+  /// Up to its end tag, which is read too; without one it is the rest of the page.
+  private mutating func rawContent(of tag: HTMLTag) -> Range<Int> {
+    let start = position
+    /// A script in a comment in a script: `<!-- <script> </script> -->`. Its end tag is not the one.
+    var isInComment = false
+    var isInScript = false
+    let endTag = "</\(tag)"
+    while position < page.count {
+      if tag == .script, page[position] == UInt8(ascii: "<") || isInComment {
+        if !isInComment, has("<!--") {
+          isInComment = true
+        } else if isInComment, has("-->") {
+          isInComment = false
+          isInScript = false
+        } else if isInComment, !isInScript, hasTag("<script") {
+          isInScript = true
+        } else if isInScript, hasTag("</script") {
+          isInScript = false
+          position += 1
+        }
+      }
+      if !isInScript, page[position] == UInt8(ascii: "<"), hasTag(endTag) {
+        let end = position
+        var element = HTMLElement(tag, at: position, of: page)
+        position += endTag.utf8.count
+        _ = readAttributes(of: &element)
+        return start..<end
+      }
+      position += 1
+    }
+    return start..<position
+  }
+
+  private func hasTag(_ start: String) -> Bool {
+    let end = position + start.utf8.count
+    return has(start) && (end == page.count || page[end].endsName)
+  }
+
+  
+}
+
+
+extension ArraySlice<UInt8> {
+  var asciiLowercased: String {
+    String(unsafeUninitializedCapacity: count) {
+      $0.initialize(fromContentsOf: lazy.map(\.asciiLowercased))
+    }
+  }
+}
+
+extension UInt8 {
+  var asciiLowercased: UInt8 { isASCIILetter ? self | 0x20 : self }
+  var isASCIILetter: Bool { (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(self | 0x20) }
+  var isASCIIDigit: Bool { (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(self) }
+  var isHTMLSpace: Bool {
+    self == 0x20 || self == 0x0a || self == 0x09 || self == 0x0d || self == 0x0c
+  }
+
+  /// Of a tag or an attribute.
+  var endsName: Bool {
+    isHTMLSpace || self == UInt8(ascii: ">") || self == UInt8(ascii: "/")
   }
 }

@@ -1,3 +1,5 @@
+import Core
+
 /// Writes a page as text that is close to Markdown, as `AccessibleText` of a browser's pages is.
 struct PageWriter: PageVisitor {
   /// What was begun with an element.
@@ -13,28 +15,28 @@ struct PageWriter: PageVisitor {
     var brackets: Int?
   }
 
-  let page: [UInt8]
-  var links: PageLinks
+  private let page: [UInt8]
+  private var links: PageLinks
   private let scope: PageScope
   private let dataTables: Set<Int>
 
-  var lines: PageLines
+  private(set) var lines: PageLines
   /// What is around the text, from the outermost.
-  var brackets: [TextBracket] = []
+  private var brackets: [TextBracket] = []
   /// So many of them have text in them.
-  var writtenBrackets = 0
+  private var writtenBrackets = 0
   /// Where something in brackets has ended last.
-  var itemEnd = -1
+  private var itemEnd = -1
   /// In something that is written on one line, if more than 0.
-  var flat = 0
+  private var flat = 0
   /// The numbers of the next items; nil: they have none.
   private var lists: [Int?] = []
   private var preformatted = (depth: 0, start: 0)
-  var isPreformatted: Bool { preformatted.depth > 0 }
+  private var isPreformatted: Bool { preformatted.depth > 0 }
   /// Whether each open table has data.
   private var tables: [Bool] = []
-  var row: TableRow?
-  var choices: Choices?
+  private var row: TableRow?
+  private var choices: Choices?
   private var depths = PageDepths()
   /// Bytes of text that were written or did not matter, but for blanks.
   private(set) var read = 0
@@ -101,7 +103,7 @@ struct PageWriter: PageVisitor {
     if mark.isTable { tables.removeLast() }
   }
 
-  mutating func breakLine() {
+  private mutating func breakLine() {
     if flat > 0 { breakLink() }
     if flat > 0 { lines.space() } else { lines.endLine() }
   }
@@ -174,7 +176,7 @@ struct PageWriter: PageVisitor {
         continue
       }
       if byte == UInt8(ascii: "&"), let reference = CharacterReference(text, at: index) {
-        write(reference.scalar)
+        for scalar in reference.text.unicodeScalars { write(scalar) }
         index = reference.end
       } else if let invisible = text.invisibleScalar(at: index) {
         if invisible.isSpace { lines.space() }
@@ -208,5 +210,265 @@ struct PageWriter: PageVisitor {
     case UInt8(ascii: " "): lines.exactSpace(1)
     default: break
     }
+  }
+
+  // MARK: Links and other inline markup
+
+  /// More than a link has in it: somebody has not ended it.
+  private static let maximumLinkBytes = 1000
+
+  private mutating func beginBracket(_ element: HTMLElement, _ mark: inout Mark) {
+    guard let bracket = bracket(of: element) else { return }
+    mark.brackets = brackets.count
+    brackets.append(bracket)
+    // A link may have a part of the page in it; its line begins with its text.
+    if element.tag == .button {
+      mark.isFlat = true
+      flat += 1
+    }
+  }
+
+  private mutating func bracket(of element: HTMLElement) -> TextBracket? {
+    switch element.tag {
+    case .a: return link(element)
+    case .button:
+      return TextBracket(
+        start: "[button \"", end: "\"\(states(of: element))]", isItem: true,
+        substitute: control("button", element))
+    case .code, .kbd, .samp: return isPreformatted ? nil : TextBracket(start: "`", end: "`")
+    case .q: return TextBracket(start: "“", end: "”")
+    // How Japanese words are read: above them on a page.
+    case .rt: return TextBracket(start: "(", end: ")")
+    case .sup: return TextBracket(start: "^", end: "", needsWord: true)
+    case .sub: return TextBracket(start: "_", end: "", needsWord: true)
+    default: return nil
+    }
+  }
+
+  private mutating func link(_ element: HTMLElement) -> TextBracket? {
+    guard element.has(.href) else { return nil }
+    let name = (element[.ariaLabel] ?? element[.title] ?? "").onOneLine
+    guard let target = element[.href].flatMap({ links.target(of: $0) }) else {
+      return TextBracket(
+        start: "[link \"", end: "\"]", isLink: true, isItem: true,
+        substitute: name.isEmpty ? "" : "[link \"\(name)\"]")
+    }
+    // A place to go to that has no name is no link to read.
+    let isPlace = name.isEmpty && target.hasPrefix("#")
+    return TextBracket(
+      start: "[", end: "](\(target))", isLink: true, isItem: true,
+      substitute: isPlace ? "" : "[\(name)](\(target))")
+  }
+
+  /// Writes what is in front of a text that is about to be written.
+  private mutating func begin(with byte: UInt8) {
+    row?.beginText(&lines)
+    let pending = brackets[writtenBrackets...]
+    if pending.contains(where: \.isItem) { separateItem() }
+    let isInWord = !lines.hasSpace
+    lines.begin()
+    for index in pending.indices {
+      let bracket = brackets[index]
+      let isNeeded = !bracket.needsWord || isInWord && byte.isPartOfWord
+      if isNeeded { lines.write(bracket.start.utf8) }
+      brackets[index].position = lines.bytes.count
+      if bracket.isLink { flat += 1 }
+    }
+    writtenBrackets = brackets.count
+  }
+
+  /// Things that stand beside each other.
+  private mutating func separateItem() {
+    if itemEnd == lines.bytes.count, !lines.hasSpace { lines.space() }
+  }
+
+  /// Writes something that stands for itself.
+  private mutating func write(item: String) {
+    guard !item.isEmpty else { return }
+    separateItem()
+    begin(with: UInt8(ascii: "["))
+    lines.write(item.utf8)
+    itemEnd = lines.bytes.count
+  }
+
+  private mutating func closeBrackets(to count: Int) {
+    while brackets.count > count, let bracket = brackets.popLast() {
+      guard writtenBrackets > brackets.count else {
+        write(item: bracket.substitute)
+        continue
+      }
+      writtenBrackets = brackets.count
+      if bracket.isLink { flat -= 1 }
+      lines.finish(bracket.end)
+      if bracket.isItem { itemEnd = lines.bytes.count }
+      // What is behind a link that is a part of the page of its own begins a line.
+      if bracket.hasLines { breakLine() }
+    }
+  }
+
+  /// Where a line would begin or end in a link.
+  private mutating func breakLink() {
+    guard let link = brackets[..<writtenBrackets].firstIndex(where: \.isLink) else { return }
+    brackets[link].hasLines = true
+    if lines.bytes.count - brackets[link].position > Self.maximumLinkBytes {
+      closeBrackets(to: link)
+    }
+  }
+
+  // MARK: Images, frames and form controls
+
+  private static let maximumNameBytes = 400
+  private static let maximumValueBytes = 2000
+
+  /// Writes what has no text in it.
+  private mutating func write(_ element: HTMLElement) {
+    switch element.tag {
+    case .img:
+      let name = (element[.alt] ?? element[.ariaLabel] ?? "").onOneLine
+      writePicture("image", name)
+    case .svg, .canvas: writePicture("image", (element[.ariaLabel] ?? "").onOneLine)
+    case .video, .audio:
+      writePicture("\(element.tag)", (element[.ariaLabel] ?? element[.title] ?? "").onOneLine)
+    case .math:
+      if let formula = element[.alttext], !formula.isEmpty { write(item: formula.onOneLine) }
+    case .iframe, .frame: writeFrame(element)
+    case .input: write(item: input(element))
+    case .textarea:
+      let content = element.content.map { page[$0.prefix(Self.maximumValueBytes)] } ?? []
+      write(item: control("textbox", element, value: CharacterReference.decoding(content)))
+    case .select: choices = Choices(name: name(of: element), states: states(of: element))
+    case .option: choices?.beginOption(isSelected: element.has(.selected))
+    default: break
+    }
+  }
+
+  private mutating func endChoices() {
+    let text = choices?.text
+    choices = nil
+    if let text { write(item: text) }
+  }
+
+  /// In a link or a button it is their name.
+  private mutating func writePicture(_ kind: String, _ name: String) {
+    guard !name.isEmpty else { return }
+    let short = name.prefix(bytes: Self.maximumNameBytes)
+    if brackets.contains(where: \.isItem) {
+      begin(with: UInt8(ascii: "a"))
+      lines.write(short.utf8)
+    } else {
+      write(item: "[\(kind) \"\(short)\"]")
+    }
+  }
+
+  /// Those without a name are there for other things than reading.
+  private mutating func writeFrame(_ element: HTMLElement) {
+    let name = (element[.title] ?? (element.tag == .frame ? element[.name] : nil) ?? "").onOneLine
+    guard !name.isEmpty, let target = element[.src].flatMap({ links.target(of: $0) }) else {
+      return
+    }
+    breakLine()
+    write(item: "[frame \"\(name)\"](\(target))")
+    breakLine()
+  }
+
+  private func input(_ element: HTMLElement) -> String {
+    let type = element.word(.type)
+    let value = element[.value] ?? ""
+    switch type {
+    case "hidden": return ""
+    case "submit", "reset", "button", "image":
+      let name = (value.isEmpty ? element[.alt] ?? element[.ariaLabel] ?? type : value).onOneLine
+      return "[button \"\(name)\"\(states(of: element))]"
+    case "checkbox", "radio", "file", "color": return control(type, element)
+    case "password": return control("textbox", element)
+    case "range": return control("slider", element, value: value)
+    case "number": return control("spinbutton", element, value: value)
+    case "search": return control("searchbox", element, value: value)
+    default: return control("textbox", element, value: value)
+    }
+  }
+
+  private func control(_ kind: String, _ element: HTMLElement, value: String = "") -> String {
+    let value = value.prefix(bytes: Self.maximumValueBytes).replacing("\n", with: "\\n")
+    return "[\(kind)\(name(of: element))\(value.isEmpty ? "" : " = \"\(value)\"")"
+      + "\(states(of: element))]"
+  }
+
+  /// With a blank in front. What stands beside a field is text already.
+  private func name(of element: HTMLElement) -> String {
+    let name = element[.ariaLabel] ?? element[.placeholder] ?? element[.title] ?? ""
+    return name.isEmpty ? "" : " \"\(name.onOneLine.prefix(bytes: Self.maximumNameBytes))\""
+  }
+
+  private func states(of element: HTMLElement) -> String {
+    var states = ""
+    if element.has(.checked) { states += " checked" }
+    if element.has(.disabled) { states += " disabled" }
+    if element.has(.readonly) { states += " readonly" }
+    if element.has(.required) { states += " required" }
+    return states
+  }
+}
+
+/// Signs around text. They are not there if the text is not.
+private struct TextBracket {
+  let start: String
+  let end: String
+  /// What is in it is on one line from its text on.
+  var isLink = false
+  /// Stands for itself, and not for a part of a word.
+  var isItem = false
+  /// Only in front of what could be taken for a part of the word before.
+  var needsWord = false
+  /// Written if there is no text.
+  var substitute = ""
+  /// Where its text begins.
+  var position = 0
+  /// Lines have begun or ended in it.
+  var hasLines = false
+}
+
+
+extension UInt8 {
+  /// A letter, a digit or a sign in front of one.
+  fileprivate var isPartOfWord: Bool {
+    isASCIILetter || isASCIIDigit || self == UInt8(ascii: "-") || self == UInt8(ascii: "+")
+      || self >= 0x80
+  }
+}
+
+/// What a list has to choose from.
+private struct Choices {
+  private static let maximumOptions = 30
+  private static let maximumOptionBytes = 200
+
+  /// What is written in front.
+  let name: String
+  private let states: String
+  private var options: [[UInt8]] = []
+  private var selected: Int?
+
+  init(name: String, states: String) {
+    self.name = name
+    self.states = states
+  }
+
+  mutating func beginOption(isSelected: Bool) {
+    guard options.count <= Self.maximumOptions else { return }
+    options.append([])
+    if isSelected { selected = options.count - 1 }
+  }
+
+  mutating func add(_ text: ArraySlice<UInt8>) {
+    guard let last = options.indices.last, last < Self.maximumOptions else { return }
+    options[last] += text.prefix(Self.maximumOptionBytes - options[last].count)
+  }
+
+  var text: String {
+    var names = options.map { "\"\(CharacterReference.decoding($0[...]).onOneLine)\"" }
+    let value = names.isEmpty ? "" : " = \(names[selected ?? 0])"
+    if names.count > Self.maximumOptions { names[names.count - 1] = "…" }
+    let all = names.isEmpty ? "" : " of " + names.joined(separator: ", ")
+    return "[combobox\(name)\(value)\(all)\(states)]"
   }
 }

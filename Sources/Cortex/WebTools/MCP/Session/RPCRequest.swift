@@ -8,16 +8,10 @@ struct RPCRequest: Sendable {
   /// Whether the server is asked to say how far it is.
   var wantsProgress = false
 
-  /// - Parameter meta: members of `_meta`, beside the token for progress, which is the id.
-  func encoded(id: Int, meta: [(key: String, value: JSONValue)] = []) -> [UInt8] {
+  /// Encodes the request. Its ID is also the progress token.
+  func encoded(id: Int) -> [UInt8] {
     var params = params
-    var metadata = JSONObject()
-    if wantsProgress { metadata["progressToken"] = .number(String(id)) }
-    for (key, value) in meta { metadata[key] = value }
-    if !metadata.members.isEmpty {
-      if params == nil { params = [:] }
-      params?["_meta"] = .object(metadata)
-    }
+    if wantsProgress { params?["_meta"] = ["progressToken": .number(String(id))] }
     return Self.message(method, params) { $0.field("id", id) }
   }
 

@@ -1,4 +1,5 @@
 import Core
+import FoundationEssentials
 
 extension StringProtocol {
   /// At most `limit` bytes of UTF-8, and a note of how much was left out.
@@ -49,3 +50,15 @@ func sizeText(_ bytes: Int) -> String {
 
 /// `1 file`, `2 files`.
 func countText(_ count: Int, _ one: String) -> String { "\(count) \(one)\(count == 1 ? "" : "s")" }
+
+/// Formats seconds since 1970 as `2027-01-31 12:00 UTC`.
+func timeText(_ seconds: Int64) -> String {
+  guard (0..<253_402_300_800).contains(seconds) else { return timeText(nil) }  // 1970 to 9999
+  return timeText(Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601))
+}
+
+/// Formats an RFC 3339 timestamp in UTC as `2027-01-31 12:00 UTC`.
+func timeText(_ time: String?) -> String {
+  guard let time, !time.isEmpty else { return "at an unknown time" }
+  return time.prefix(16).replacing("T", with: " ").oneLine(to: 16) + " UTC"
+}
