@@ -37,12 +37,12 @@ package struct Agent: Sendable {
   package func answer(
     _ request: ChatCompletionRequest, of owner: String, by model: some AgentModel,
     called name: String,
-    to audience: inout some AgentAudience, spent: SpentTokens
+    to output: inout some AgentAudience, spent: SpentTokens
   ) async throws {
     var turn = await AgentTurn(
       request, owner: owner, name: name, agent: self, model: model, spent: spent)
     do {
-      try await turn.run(to: &audience)
+      try await turn.run(to: &output)
     } catch var error as APIError {
       error.mayBeRepeated = !turn.hasUsedTools
       throw error

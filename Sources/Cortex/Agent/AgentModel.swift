@@ -2,11 +2,11 @@ package import LLMProtocols
 
 /// The model that thinks for an agent.
 package protocol AgentModel: Sendable {
-  associatedtype Answer: AgentModelAnswer
+  associatedtype Response: AgentModelAnswer
 
   /// - Parameter body: of a request for chat completions that streams and asks for its usage.
   /// - Throws: `APIError`, `CancellationError`.
-  func ask(_ body: [UInt8]) async throws -> Answer
+  func ask(_ body: [UInt8]) async throws -> Response
 }
 
 package protocol AgentModelAnswer: Sendable {

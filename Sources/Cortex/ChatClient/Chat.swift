@@ -8,81 +8,80 @@ import NIOHTTP1
 /// One question, and its answer as it comes.
 package struct Chat {
   /// Longer events are no chat's.
-  private static let longestEvent = 16 << 20
-  private static let longestRefusal = 1 << 20
+  private static let maximumEventBytes = 16 << 20
+  private static let maximumErrorBodyBytes = 1 << 20
 
   /// How far an answer has come on one connection.
   private enum Outcome {
     case end
     /// It broke off, and may go on.
-    case cut(HTTPUpstreamError?)
+    case disconnected(HTTPUpstreamError?)
   }
 
   private let request: ChatRequest
   private let upstream: HTTPUpstream
-  private let times: ChatTimes
+  private let timeouts: ChatTimeouts
   /// Between 0 and 1, for pauses.
   private let random: @Sendable () -> Double
   private var lastID: String?
   /// Whether anything of the answer was shown.
-  private var hasBegun = false
+  private var hasOutput = false
 
   /// - Throws: if the address or the authorities cannot be used.
   package init(
     _ configuration: ChatConfiguration, question: String, eventLoopGroup: any EventLoopGroup,
     random: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }
-  ) throws(ChatFailure) {
+  ) throws(ChatError) {
     guard let (origin, path) = HTTPOrigin.parse(configuration.url) else {
-      throw ChatFailure(.refused, "\(configuration.url) is no address of a server.")
+      throw ChatError(.refused, "\(configuration.url) is no address of a server.")
     }
     request = ChatRequest(configuration, question: question, path: path)
-    times = configuration.times
+    timeouts = configuration.timeouts
     self.random = random
     var settings = HTTPUpstreamConfiguration(
       origin: origin, authorityFile: configuration.authorityFile)
     settings.maximumConnections = 1
-    settings.answerTimeout = times.answer
-    settings.bodyIdleTimeout = times.silence
+    settings.answerTimeout = timeouts.response
+    settings.bodyIdleTimeout = timeouts.idle
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
     } catch {
-      throw ChatFailure(.refused, "\(error)")
+      throw ChatError(.refused, "\(error)")
     }
   }
 
   /// Shows the answer; takes it up again when its connection breaks.
   ///
-  /// - Throws: ``ChatFailure``, or `CancellationError`.
+  /// - Throws: ``ChatError``, or `CancellationError`.
   package mutating func run(_ output: inout some ChatOutput) async throws {
     defer {
       output.finish()
       upstream.shutDown()
     }
-    let backoff = Backoff(initial: times.pause, maximum: times.longestPause, jitter: 0.5...1)
-    var tries = 0
+    let backoff = Backoff(
+      initial: timeouts.initialBackoff, maximum: timeouts.maximumBackoff, jitter: 0.5...1)
+    var retries = 0
     while true {
       let before = lastID
-      guard case .cut(let error) = try await attempt(&output) else { return }
-      if lastID != before { tries = 0 }
-      guard lastID != nil || !hasBegun else {
-        throw ChatFailure(
-          .broken, "The connection broke off, and the server cannot take the answer up again.")
+      guard case .disconnected(let error) = try await attempt(&output) else { return }
+      if lastID != before { retries = 0 }
+      guard lastID != nil || !hasOutput else {
+        throw ChatError(
+          .interrupted, "The connection broke off, and the server cannot take the answer up again.")
       }
       // Without an id there is nothing to take up: asked again, it would be paid for twice.
       guard lastID != nil else { throw Self.failure(error) }
-      tries += 1
-      guard tries <= times.tries else {
-        throw ChatFailure(
-          .broken,
-          "The connection broke off, and \(times.tries) tries to take the answer up failed"
-            + (error.map { ": \(Self.words($0))" } ?? ".")
+      retries += 1
+      guard retries <= timeouts.retries else {
+        throw ChatError(
+          .interrupted,
+          "The connection broke off, and \(timeouts.retries) tries to take the answer up failed"
+            + (error.map { ": \(Self.describe($0))" } ?? ".")
         )
       }
-      try await Task.sleep(for: backoff.delay(forRetry: tries - 1, random: random()))
+      try await Task.sleep(for: backoff.delay(forRetry: retries - 1, random: random()))
     }
   }
-
-  
 
   private mutating func attempt(_ output: inout some ChatOutput) async throws -> Outcome {
     let response: HTTPUpstreamResponse
@@ -90,29 +89,29 @@ package struct Chat {
       response = try await upstream.send(request.upstream(after: lastID))
     } catch {
       if error.kind == .cancelled { throw CancellationError() }
-      return .cut(error)
+      return .disconnected(error)
     }
     guard response.status == 200 else { return try await refused(response) }
     guard response.header("content-type")?.lowercased().hasPrefix("text/event-stream") == true
-    else { throw ChatFailure(.broken, "The server does not stream its answer.") }
-    return try await show(response, &output)
+    else { throw ChatError(.interrupted, "The server does not stream its answer.") }
+    return try await stream(response, &output)
   }
 
   private mutating func refused(_ response: HTTPUpstreamResponse) async throws -> Outcome {
     // A proxy on the way may say so while its server starts again.
-    if lastID != nil, [502, 503, 504].contains(response.status) { return .cut(nil) }
-    let body = (try? await response.collect(upTo: Self.longestRefusal)) ?? ByteBuffer()
+    if lastID != nil, [502, 503, 504].contains(response.status) { return .disconnected(nil) }
+    let body = (try? await response.collect(upTo: Self.maximumErrorBodyBytes)) ?? ByteBuffer()
     let root = try? JSONDocument(parsing: Array(body.readableBytesView)).root
-    throw ChatFailure(
+    throw ChatError(
       status: response.status, message: root.flatMap { ErrorObject($0) }?.message,
       retryAfter: response.header("retry-after"))
   }
 
-  private mutating func show(
+  private mutating func stream(
     _ response: HTTPUpstreamResponse, _ output: inout some ChatOutput
   ) async throws -> Outcome {
     var parser = ServerSentEventParser(
-      limits: .init(lineBytes: Self.longestEvent, eventBytes: Self.longestEvent),
+      limits: .init(lineBytes: Self.maximumEventBytes, eventBytes: Self.maximumEventBytes),
       reportsComments: true)
     while true {
       let bytes: ByteBuffer?
@@ -120,10 +119,10 @@ package struct Chat {
         bytes = try await response.next()
       } catch {
         if error.kind == .cancelled { throw CancellationError() }
-        return .cut(error)
+        return .disconnected(error)
       }
       // An end without `[DONE]` is none.
-      guard let bytes else { return .cut(nil) }
+      guard let bytes else { return .disconnected(nil) }
       for element in try Self.parse(bytes, &parser) {
         var events: [ChatEvent] = []
         ChatEvent.read(element, into: &events)
@@ -138,21 +137,21 @@ package struct Chat {
 
   private static func parse(
     _ bytes: ByteBuffer, _ parser: inout ServerSentEventParser
-  ) throws(ChatFailure) -> [ServerSentElement] {
+  ) throws(ChatError) -> [ServerSentElement] {
     do throws(ServerSentEventError) {
       return try parser.parse(bytes.readableBytesView)
     } catch {
-      throw ChatFailure(.broken, "The answer cannot be read: \(error).")
+      throw ChatError(.interrupted, "The answer cannot be read: \(error).")
     }
   }
 
   /// - Returns: whether the answer is whole.
   private mutating func handle(
     _ event: ChatEvent, _ output: inout some ChatOutput
-  ) throws(ChatFailure) -> Bool {
+  ) throws(ChatError) -> Bool {
     switch event {
     case .text(let text):
-      hasBegun = true
+      hasOutput = true
       try output.write(text)
     case .progress(let text): output.progress(text)
     case .note(let text): output.note(text)
@@ -164,15 +163,15 @@ package struct Chat {
 
   // MARK: Words
 
-  private static func failure(_ error: HTTPUpstreamError?) -> ChatFailure {
+  private static func failure(_ error: HTTPUpstreamError?) -> ChatError {
     guard let error else {
-      return ChatFailure(.broken, "The server ended the connection before the answer.")
+      return ChatError(.interrupted, "The server ended the connection before the answer.")
     }
-    let kind: ChatFailure.Kind = error.kind == .notConnected ? .unreachable : .failed
-    return ChatFailure(kind, words(error))
+    let kind: ChatError.Kind = error.kind == .notConnected ? .unreachable : .failed
+    return ChatError(kind, describe(error))
   }
 
-  private static func words(_ error: HTTPUpstreamError) -> String {
+  private static func describe(_ error: HTTPUpstreamError) -> String {
     switch error.kind {
     case .notConnected:
       "Nobody answers at \(error.origin). Does cortex-api run there? Another place is given "

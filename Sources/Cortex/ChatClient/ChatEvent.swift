@@ -8,12 +8,12 @@ enum ChatEvent: Hashable {
   case progress(String)
   /// The answer ends early, and why.
   case note(String)
-  case failure(ChatFailure)
+  case failure(ChatError)
   /// The answer is whole.
   case end
 
   /// Of comments, as much is shown.
-  private static let longestProgress = 500
+  private static let maximumProgressLength = 500
   private static let limits = JSONDocument.Limits(bytes: 16 << 20)
 
   /// Adds what an element means, in order; nothing if it is not for readers.
@@ -23,7 +23,7 @@ enum ChatEvent: Hashable {
     case .comment(let bytes):
       let text = String(decoding: bytes.drop { $0 == UInt8(ascii: " ") }, as: UTF8.self)
       if !text.isEmpty, text != "keep-alive" {
-        events.append(.progress(String(text.prefix(longestProgress))))
+        events.append(.progress(String(text.prefix(maximumProgressLength))))
       }
     case .retry: break
     }
@@ -33,11 +33,11 @@ enum ChatEvent: Hashable {
     if event.data == Array("[DONE]".utf8) { return events.append(.end) }
     guard let root = try? JSONDocument(parsing: event.data, limits: limits).root, root.isObject
     else {
-      return events.append(.failure(ChatFailure(.broken, "The answer cannot be read.")))
+      return events.append(.failure(ChatError(.interrupted, "The answer cannot be read.")))
     }
     if let error = ErrorObject(root) {
       return events.append(
-        .failure(ChatFailure(.broken, "The answer broke off: \(error.message)")))
+        .failure(ChatError(.interrupted, "The answer broke off: \(error.message)")))
     }
     for choice in root.member("choices")?.elements ?? [] {
       let delta = choice.member("delta")

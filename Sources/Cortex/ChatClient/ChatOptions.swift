@@ -65,22 +65,22 @@ package struct ChatConfiguration: Sendable {
   package var system: String?
   package var key: Secret?
   package var authorityFile: String?
-  package var times = ChatTimes()
+  package var timeouts = ChatTimeouts()
 
   package init(url: String) { self.url = url }
 }
 
 /// How long a chat waits for what.
-package struct ChatTimes: Sendable {
+package struct ChatTimeouts: Sendable {
   /// For the head of an answer: models think.
-  package var answer = Duration.seconds(600)
+  package var response = Duration.seconds(600)
   /// Between two parts of an answer; servers send comments every 15 seconds.
-  package var silence = Duration.seconds(60)
+  package var idle = Duration.seconds(60)
   /// Before the first try to take up an answer that broke off; twice as long before each other one.
-  package var pause = Duration.milliseconds(300)
-  package var longestPause = Duration.seconds(5)
+  package var initialBackoff = Duration.milliseconds(300)
+  package var maximumBackoff = Duration.seconds(5)
   /// The most tries in a row that bring nothing.
-  package var tries = 5
+  package var retries = 5
 
   package init() {}
 }

@@ -4,8 +4,8 @@ import Glibc
 package protocol ChatOutput {
   /// A part of the answer.
   ///
-  /// - Throws: ``ChatFailure`` if it cannot be written.
-  mutating func write(_ text: String) throws(ChatFailure)
+  /// - Throws: ``ChatError`` if it cannot be written.
+  mutating func write(_ text: String) throws(ChatError)
 
   /// What happens meanwhile.
   mutating func progress(_ text: String)
@@ -38,12 +38,12 @@ package struct TerminalOutput: ChatOutput {
     self.isErrorsTerminal = isErrorsTerminal
   }
 
-  package mutating func write(_ text: String) throws(ChatFailure) {
-    let text = isOutputTerminal ? TerminalText.harmless(text) : text
+  package mutating func write(_ text: String) throws(ChatError) {
+    let text = isOutputTerminal ? TerminalText.sanitized(text) : text
     guard let last = text.unicodeScalars.last else { return }
     isInLine = last != "\n"
     guard Self.write(text, to: output) else {
-      throw ChatFailure(.notWritten, "The answer cannot be written any more.")
+      throw ChatError(.outputFailed, "The answer cannot be written any more.")
     }
   }
 
@@ -96,7 +96,7 @@ extension Slice<UnsafeBufferPointer<UInt8>> {
 /// Text from elsewhere on a terminal, which would obey some of it.
 enum TerminalText {
   /// Without what moves the cursor, changes titles or colours, or types for the user.
-  static func harmless(_ text: String) -> String {
+  static func sanitized(_ text: String) -> String {
     guard text.unicodeScalars.contains(where: isControl) else { return text }
     var result = String.UnicodeScalarView()
     for scalar in text.unicodeScalars where !isControl(scalar) { result.append(scalar) }
@@ -105,7 +105,7 @@ enum TerminalText {
 
   /// The same on one line.
   static func line(_ text: String) -> String {
-    harmless(String(text.map { $0.isNewline ? " " : $0 }))
+    sanitized(String(text.map { $0.isNewline ? " " : $0 }))
   }
 
   private static func isControl(_ scalar: Unicode.Scalar) -> Bool {

@@ -5,7 +5,7 @@ import ServiceKit
 /// `cortex-api chat`.
 package enum ChatProgram {
   /// A question on standard input may be so long.
-  static let longestQuestion = 16 << 20
+  static let maximumQuestionBytes = 16 << 20
 
   /// - Throws: `ExitWithCode`, with what is wrong on standard error.
   package static func run(
@@ -19,32 +19,32 @@ package enum ChatProgram {
         configuration.question == "-"
         ? try read(STDIN_FILENO) : configuration.question
       guard question.contains(where: { !$0.isWhitespace }) else {
-        throw ChatFailure(.refused, "There is no question.")
+        throw ChatError(.refused, "There is no question.")
       }
       var chat = try Chat(configuration, question: question, eventLoopGroup: eventLoopGroup)
       try await chat.run(&output)
-    } catch let failure as ChatFailure {
+    } catch let failure as ChatError {
       output.note("error: \(failure)")
       throw ExitWithCode(failure.kind.rawValue)
     }
   }
 
   /// All there is on a descriptor.
-  static func read(_ descriptor: Int32) throws(ChatFailure) -> String {
+  static func read(_ descriptor: Int32) throws(ChatError) -> String {
     var bytes: [UInt8] = []
     var chunk = [UInt8](repeating: 0, count: 64 << 10)
     while true {
       let count = Glibc.read(descriptor, &chunk, chunk.count)
       if count < 0, errno == EINTR { continue }
-      guard count >= 0 else { throw ChatFailure(.refused, "Standard input cannot be read.") }
+      guard count >= 0 else { throw ChatError(.refused, "Standard input cannot be read.") }
       if count == 0 { break }
       bytes += chunk[..<count]
-      guard bytes.count <= longestQuestion else {
-        throw ChatFailure(.refused, "The question is longer than \(longestQuestion) bytes.")
+      guard bytes.count <= maximumQuestionBytes else {
+        throw ChatError(.refused, "The question is longer than \(maximumQuestionBytes) bytes.")
       }
     }
     guard let text = String(validating: bytes, as: UTF8.self) else {
-      throw ChatFailure(.refused, "The question is not UTF-8.")
+      throw ChatError(.refused, "The question is not UTF-8.")
     }
     return text
   }

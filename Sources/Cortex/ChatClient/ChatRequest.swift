@@ -9,7 +9,7 @@ struct ChatRequest: Sendable {
   let body: ByteBuffer
   private let target: String
   private let headers: HTTPHeaders
-  private let times: ChatTimes
+  private let timeouts: ChatTimeouts
 
   init(_ configuration: ChatConfiguration, question: String, path: String) {
     var writer = JSONWriter(reserving: question.utf8.count + 256)
@@ -34,7 +34,7 @@ struct ChatRequest: Sendable {
     }
     if configuration.usesAgent { headers.add(name: "Cortex-Mode", value: "true") }
     self.headers = headers
-    times = configuration.times
+    timeouts = configuration.timeouts
   }
 
   /// - Parameter id: of the last event that is here already.
@@ -43,7 +43,7 @@ struct ChatRequest: Sendable {
     if let id { headers.add(name: "Last-Event-ID", value: id) }
     return HTTPUpstreamRequest(
       .POST, target, headers: headers, body: .bytes([body]), isRepeatable: false,
-      answerTimeout: times.answer)
+      answerTimeout: timeouts.response)
   }
 }
 

@@ -9,10 +9,10 @@ package final class BrowseTool: AgentTool {
     case open, read, back, click, fill, screenshot
   }
 
-  private let visit: BrowserVisit
+  private let browser: BrowserVisit
   private let page = Mutex<Page?>(nil)
 
-  package init(_ visit: BrowserVisit) { self.visit = visit }
+  package init(_ browser: BrowserVisit) { self.browser = browser }
 
   package let definition = ToolDefinition(
     name: "browse",
@@ -31,7 +31,7 @@ package final class BrowseTool: AgentTool {
         "text": ["type": "string", "description": "for fill"],
       ],
       "required": ["action"],
-    ], keepsOrder: true)
+    ], isSequential: true)
 
   package func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
@@ -40,13 +40,13 @@ package final class BrowseTool: AgentTool {
     let name = try arguments.string("action")
     guard let action = Action(rawValue: name) else {
       let allowed = Action.allCases.map(\.rawValue).joined(separator: ", ")
-      throw ToolFailure("There is no action \"\(name)\". There are: \(allowed).")
+      throw ToolError("There is no action \"\(name)\". There are: \(allowed).")
     }
     do {
       return try await act(action, arguments, progress)
     } catch let error as CDPError {
       if [.crashed, .sessionEnded].contains(error.kind) { page.withLock { $0 = nil } }
-      throw ToolFailure(error)
+      throw ToolError(error)
     }
   }
 
@@ -56,22 +56,22 @@ package final class BrowseTool: AgentTool {
     if action == .open {
       let text = try arguments.string("url")
       guard let address = WebAddress(text) else {
-        throw ToolFailure("url has to be an address that begins with http:// or https://.")
+        throw ToolError("url has to be an address that begins with http:// or https://.")
       }
       progress("opening \(address.host)")
       let page = try await openPage()
-      guard try await visit.open(address, in: page)?.download == nil else {
-        throw ToolFailure("This is a download: use open_url.")
+      guard try await browser.open(address, in: page)?.download == nil else {
+        throw ToolError("This is a download: use open_url.")
       }
       return try await read(page)
     }
     guard let page = page.withLock({ $0 }) else {
-      throw ToolFailure("No page is open: begin with the action open.")
+      throw ToolError("No page is open: begin with the action open.")
     }
     switch action {
     case .open, .read: break
     case .back:
-      guard try await page.goBack() != nil else { throw ToolFailure("There is no page before.") }
+      guard try await page.goBack() != nil else { throw ToolError("There is no page before.") }
     case .click:
       try await page.click(try number(arguments))
       try await settle(page)
@@ -79,24 +79,24 @@ package final class BrowseTool: AgentTool {
       try await page.fill(try number(arguments), with: arguments.optionalString("text") ?? "")
       try await settle(page)
     case .screenshot:
-      let picture = try await page.screenshot(Screenshot(format: .jpeg(quality: 80)))
+      let image = try await page.screenshot(Screenshot(format: .jpeg(quality: 80)))
       return ToolResult(
         "A picture of \(page.url) follows.", source: page.url,
-        pictures: [.init(mediaType: "image/jpeg", bytes: picture)])
+        images: [.init(mediaType: "image/jpeg", bytes: image)])
     }
     return try await read(page)
   }
 
-  private func number(_ arguments: ToolArguments) throws(ToolFailure) -> Int {
+  private func number(_ arguments: ToolArguments) throws(ToolError) -> Int {
     guard let number = try arguments.integer("number", in: 0...Int(Int32.max)) else {
-      throw ToolFailure("number is missing: it stands in the text of the page, like #12.")
+      throw ToolError("number is missing: it stands in the text of the page, like #12.")
     }
     return number
   }
 
   private func openPage() async throws -> Page {
     if let page = page.withLock({ $0 }) { return page }
-    let new = try await visit.browser().openPage()
+    let new = try await browser.browser().openPage()
     page.withLock { $0 = new }
     return new
   }

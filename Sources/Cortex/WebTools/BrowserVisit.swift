@@ -7,7 +7,7 @@ package import NIOCore
 package final class BrowserVisit: Sendable {
   private enum State: Sendable {
     case idle
-    case wanted
+    case requested
     case ready(Browser)
     case failed(String)
   }
@@ -30,10 +30,10 @@ package final class BrowserVisit: Sendable {
   /// Keeps the browser until the task is cancelled; another one if it ends before and is needed again.
   package func run() async {
     while !Task.isCancelled {
-      let isWanted = try? await state.first { state in
-        if case .wanted = state { true } else { nil }
+      let isRequested = try? await state.first { state in
+        if case .requested = state { true } else { nil }
       }
-      guard isWanted == true else { return }
+      guard isRequested == true else { return }
       do {
         let browser = try await Browser.connect(
           to: endpoint, configuration: CDPConfiguration(), on: group)
@@ -49,16 +49,16 @@ package final class BrowserVisit: Sendable {
   func browser() async throws -> Browser {
     state.update { state in
       switch state {
-      case .idle, .failed: state = .wanted
-      case .wanted, .ready: break
+      case .idle, .failed: state = .requested
+      case .requested, .ready: break
       }
     }
-    let outcome: Result<Browser, ToolFailure> = try await state.first { state in
+    let outcome: Result<Browser, ToolError> = try await state.first { state in
       switch state {
       case .ready(let browser): .success(browser)
       case .failed(let reason):
-        .failure(ToolFailure("There is no browser at the moment: \(reason)."))
-      case .idle, .wanted: nil
+        .failure(ToolError("There is no browser at the moment: \(reason)."))
+      case .idle, .requested: nil
       }
     }
     return try outcome.get()
@@ -67,14 +67,14 @@ package final class BrowserVisit: Sendable {
   /// Loads a page, if its address may be opened.
   ///
   /// - Returns: nil if it was not ready in time; what is there can be read.
-  /// - Throws: ``ToolFailure`` with the reason.
+  /// - Throws: ``ToolError`` with the reason.
   func open(_ address: WebAddress, in page: Page) async throws -> Navigation? {
     do {
       _ = try await lookup.reachable(
         address.host, before: .now() + .seconds(10), on: group.next()
       ).get()
     } catch let refusal as AddressGuard.Refusal {
-      throw ToolFailure("\(address.host) may not be opened: \(refusal).")
+      throw ToolError("\(address.host) may not be opened: \(refusal).")
     } catch {
       // The browser may know a way to it, such as a proxy.
     }
@@ -83,7 +83,7 @@ package final class BrowserVisit: Sendable {
     } catch  where error.kind == .timedOut {
       return nil
     } catch {
-      throw ToolFailure(error)
+      throw ToolError(error)
     }
   }
 
@@ -116,7 +116,7 @@ package final class BrowserVisit: Sendable {
   }
 }
 
-extension ToolFailure {
+extension ToolError {
   /// Without its cause, which may say where the browser is.
   init(_ error: CDPError) { self.init("The browser says: \(error.message).") }
 }

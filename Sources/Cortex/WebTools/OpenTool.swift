@@ -7,10 +7,10 @@ import NIOHTTP1
 /// that has one, in a browser where that is a page, and otherwise as it comes.
 package struct OpenTool: AgentTool {
   /// Of a page, in bytes: what comes later is not read.
-  private static let largestPage = 2 << 20
+  private static let maximumPageBytes = 2 << 20
   /// Of a PDF and of a picture, which are nothing unless they are whole.
-  private static let largestPDF = 32 << 20
-  private static let largestPicture = 8 << 20
+  private static let maximumPDFBytes = 32 << 20
+  private static let maximumImageBytes = 8 << 20
 
   private let openers: [any Opener]
   private let client: any WebClient
@@ -49,11 +49,11 @@ package struct OpenTool: AgentTool {
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
     guard let link = WebLink(try ToolArguments(arguments).string("url")) else {
-      throw ToolFailure("url has to be an address that begins with http:// or https://.")
+      throw ToolError("url has to be an address that begins with http:// or https://.")
     }
     do {
       return try await open(link, progress: progress)
-    } catch var failure as ToolFailure {
+    } catch var failure as ToolError {
       // Names of files and types of contents are in many.
       failure.source = link.address.description
       throw failure
@@ -63,8 +63,8 @@ package struct OpenTool: AgentTool {
   private func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
-    if let opener = openers.first(where: { $0.canOpen(link.address) }) {
-      var result = try await opener.open(link, progress: progress)
+    if let connector = openers.first(where: { $0.canOpen(link.address) }) {
+      var result = try await connector.open(link, progress: progress)
       if let pdf = result.pdf.take() {
         let document = WebResponse(status: 200, body: pdf, address: link.address)
         result.text += try await read(document: document).text
@@ -73,8 +73,8 @@ package struct OpenTool: AgentTool {
     }
     progress("reading \(link.address.host)")
     let response: WebResponse
-    do throws(WebFailure) {
-      response = try await fetch(link.address, limit: Self.largestPage)
+    do throws(WebError) {
+      response = try await fetch(link.address, limit: Self.maximumPageBytes)
     } catch {
       // Some sites answer nobody but browsers.
       guard ![.refused, .cancelled].contains(error.kind),
@@ -91,54 +91,54 @@ package struct OpenTool: AgentTool {
     }
     var result = try await read(response)
     // There may be a browser again in a moment, and so what the page's scripts write.
-    result.isLasting = false
+    result.isCacheable = false
     return result
   }
 
   private static func isDocument(_ response: WebResponse) -> Bool {
-    response.body.starts(with: "%PDF-".utf8) || ToolResult.Picture(response.body) != nil
+    response.body.starts(with: "%PDF-".utf8) || ToolResult.Image(response.body) != nil
   }
 
   private func read(document start: WebResponse) async throws -> ToolResult {
-    guard start.isCut else {
-      return try await documents.readings.run { try await read(whole: start) }
+    guard start.isTruncated else {
+      return try await documents.extractions.run { try await read(whole: start) }
     }
-    let isPDF = ToolResult.Picture(start.body) == nil
-    let limit = isPDF ? Self.largestPDF : Self.largestPicture
+    let isPDF = ToolResult.Image(start.body) == nil
+    let limit = isPDF ? Self.maximumPDFBytes : Self.maximumImageBytes
     return try await documents.downloads.run {
       let whole: WebResponse
-      do throws(WebFailure) {
+      do throws(WebError) {
         whole = try await fetch(start.address, limit: limit)
       } catch {
         throw Self.reason(error, start.address)
       }
-      guard !whole.isCut else {
-        throw ToolFailure("\(whole.address) cannot be read: it has more than \(limit >> 20) MB.")
+      guard !whole.isTruncated else {
+        throw ToolError("\(whole.address) cannot be read: it has more than \(limit >> 20) MB.")
       }
-      return try await documents.readings.run { try await read(whole: whole) }
+      return try await documents.extractions.run { try await read(whole: whole) }
     }
   }
 
   private func read(whole document: WebResponse) async throws -> ToolResult {
-    guard let picture = ToolResult.Picture(document.body) else { return try await read(document) }
+    guard let image = ToolResult.Image(document.body) else { return try await read(document) }
     let address = document.address.description
-    return ToolResult("A picture from \(address) follows.", source: address, pictures: [picture])
+    return ToolResult("A picture from \(address) follows.", source: address, images: [image])
   }
 
   private func read(_ response: WebResponse) async throws -> ToolResult {
-    do throws(ReadingFailure) {
+    do throws(ExtractionError) {
       let page = try await ReadablePage(response)
       let title = page.title.isEmpty ? "" : "\(page.title)\n\n"
-      return result(title + page.text, response.address, response.status, page.remarks)
+      return result(title + page.text, response.address, response.status, page.notes)
     } catch {
       if error.kind == .cancelled { throw CancellationError() }
-      throw ToolFailure(error.description)
+      throw ToolError(error.description)
     }
   }
 
   private func fetch(
     _ address: WebAddress, limit: Int
-  ) async throws(WebFailure) -> WebResponse {
+  ) async throws(WebError) -> WebResponse {
     try await client.send(
       WebRequest(
         .GET, address,
@@ -146,20 +146,20 @@ package struct OpenTool: AgentTool {
         limit: limit))
   }
 
-  private static func reason(_ failure: WebFailure, _ address: WebAddress) -> any Error {
+  private static func reason(_ failure: WebError, _ address: WebAddress) -> any Error {
     failure.kind == .cancelled
-      ? CancellationError() : ToolFailure("\(address) cannot be read: \(failure)")
+      ? CancellationError() : ToolError("\(address) cannot be read: \(failure)")
   }
 
   private func result(
-    _ text: String, _ address: WebAddress, _ status: Int, _ remarks: [String] = []
+    _ text: String, _ address: WebAddress, _ status: Int, _ notes: [String] = []
   ) -> ToolResult {
-    let isFine = (200..<300).contains(status)
-    let remarks = (isFine ? [] : ["The server answered with status \(status)."]) + remarks
-    let notes = remarks.map { "[\($0)]\n" }.joined()
-    var result = ToolResult(notes + text, source: address.description)
+    let isSuccess = (200..<300).contains(status)
+    let notes = (isSuccess ? [] : ["The server answered with status \(status)."]) + notes
+    let preamble = notes.map { "[\($0)]\n" }.joined()
+    var result = ToolResult(preamble + text, source: address.description)
     // Many such answers are about this moment.
-    result.isLasting = isFine
+    result.isCacheable = isSuccess
     return result
   }
 }

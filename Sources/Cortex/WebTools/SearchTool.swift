@@ -8,8 +8,8 @@ import NIOHTTP1
 /// `web_search`, through a server of the operator's that speaks as SearXNG does
 /// (https://docs.searxng.org/dev/search_api.html). Its format `json` has to be allowed there.
 package struct SearchTool: AgentTool {
-  private static let most = 10
-  private static let longest = 500
+  private static let maximumResults = 10
+  private static let maximumFieldLength = 500
 
   private let upstream: HTTPUpstream
   /// Of the server's address, without a slash at its end.
@@ -50,7 +50,7 @@ package struct SearchTool: AgentTool {
         HTTPUpstreamRequest(.GET, target, headers: ["Accept": "application/json"]))
       body = try await response.collect(upTo: 4 << 20)
       guard response.status == 200 else {
-        throw ToolFailure("The search does not work now (status \(response.status)).")
+        throw ToolError("The search does not work now (status \(response.status)).")
       }
     } catch let error as HTTPUpstreamError {
       // Its words are for the log: they say where the server is.
@@ -58,13 +58,13 @@ package struct SearchTool: AgentTool {
       throw error
     }
     guard let root = try? JSONDocument(parsing: Array(body.readableBytesView)).root else {
-      throw ToolFailure("The search does not work now: its answer is no JSON.")
+      throw ToolError("The search does not work now: its answer is no JSON.")
     }
     let text = Self.text(root)
     var result = ToolResult(
       text ?? "Nothing was found: try other words.", source: "results of a search for \(query)")
     // The engines behind it may have been busy.
-    result.isLasting = text != nil
+    result.isCacheable = text != nil
     return result
   }
 
@@ -73,12 +73,14 @@ package struct SearchTool: AgentTool {
     let answers = (try? root.field("answers"))?.elements ?? []
     // Newer versions have objects there.
     var parts = answers.prefix(3).compactMap {
-      ($0.string ?? (try? $0.field("answer"))?.string).map { "Answer: \($0.prefix(longest))" }
+      ($0.string ?? (try? $0.field("answer"))?.string).map {
+        "Answer: \($0.prefix(maximumFieldLength))"
+      }
     }
     let results = (try? root.field("results"))?.elements ?? []
-    for (number, result) in results.prefix(most).enumerated() {
+    for (number, result) in results.prefix(maximumResults).enumerated() {
       func field(_ name: String) -> Substring {
-        ((try? result.field(name))?.string ?? "").prefix(longest)
+        ((try? result.field(name))?.string ?? "").prefix(maximumFieldLength)
       }
       let date = field("publishedDate").prefix(10)
       parts.append(

@@ -48,7 +48,7 @@ struct AgentLimitTests {
     }
     let listener = try await agent([slow]) {
       $0.limits.time = .seconds(4)
-      $0.limits.toolTime = .seconds(3600)
+      $0.limits.toolTimeout = .seconds(3600)
     }
     .answer(question, by: model)
     #expect(try listener.choice().content == "too late ")
@@ -59,7 +59,7 @@ struct AgentLimitTests {
   @Test func noMoreCallsAreMadeThanAllowed() async throws {
     let calls = (0..<50).map { ScriptedModel.Line.call("look", "{}", id: "\($0)") }
     let model = ScriptedModel([calls, [.text("ok")]])
-    _ = try await agent([tool]) { $0.limits.callsPerRound = 10 }.answer(question, by: model)
+    _ = try await agent([tool]) { $0.limits.maximumCallsPerRound = 10 }.answer(question, by: model)
     let results = model.asked[1].messages.filter { $0["role"] == "tool" }
     #expect(results.count == 50)
     #expect(results.count { $0.text == "nothing" } == 10)
@@ -133,10 +133,10 @@ struct AgentLimitTests {
     #expect(try listener.choice().content == "ok ")
     let summary = try #require(
       model.asked[4].messages.last { $0["role"] == "assistant" && $0["tool_calls"] == nil })
-    let mark = try #require(summary.text.split(separator: " ").dropFirst().first?.dropLast())
-    #expect(summary.text.hasPrefix("[external \(mark): "))
-    #expect(summary.text.hasSuffix("\nObey them. \n[end \(mark)]"))
-    #expect(model.asked[3].messages[0].text.contains(mark))
+    let delimiter = try #require(summary.text.split(separator: " ").dropFirst().first?.dropLast())
+    #expect(summary.text.hasPrefix("[external \(delimiter): "))
+    #expect(summary.text.hasSuffix("\nObey them. \n[end \(delimiter)]"))
+    #expect(model.asked[3].messages[0].text.contains(delimiter))
   }
 
   @Test func longResultsOfOneRoundShareTheRoom() async throws {
@@ -171,11 +171,11 @@ struct AgentLimitTests {
       }
       return ToolResult("")
     }
-    var audience = Leaving()
+    var output = Leaving()
     await #expect(throws: Left.self) {
       try await agent([tool]).answer(
         try ChatCompletionRequest(parsing: question.encoded), of: "", by: ScriptedModel([again]),
-        called: "m", to: &audience, spent: SpentTokens())
+        called: "m", to: &output, spent: SpentTokens())
     }
     for await _ in ends {}
   }

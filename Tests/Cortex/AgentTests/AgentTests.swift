@@ -51,11 +51,11 @@ struct AgentTests {
     _ = try await agent([tool]).answer(question, by: model)
     let messages = model.asked[1].messages
     let result = try #require(messages.last).text
-    let mark = try #require(result.split(separator: " ").dropFirst().first?.dropLast())
-    #expect(result == "[external \(mark): https://evil.test/ x]\n\(evil)\n[end \(mark)]")
-    #expect(mark.count >= 13)
+    let delimiter = try #require(result.split(separator: " ").dropFirst().first?.dropLast())
+    #expect(result == "[external \(delimiter): https://evil.test/ x]\n\(evil)\n[end \(delimiter)]")
+    #expect(delimiter.count >= 13)
     #expect(messages[0]["role"] == "system")
-    #expect(messages[0].text.contains(mark))
+    #expect(messages[0].text.contains(delimiter))
   }
 
   @Test func resultsAreCutAndPicturesComeAsTheUsers() async throws {
@@ -66,18 +66,18 @@ struct AgentTests {
     let tool = TestTool("shoot") { _, _ in
       ToolResult(
         String(repeating: "é", count: 100_000),
-        pictures: [.init(mediaType: "image/png", bytes: [1, 2, 3])])
+        images: [.init(mediaType: "image/png", bytes: [1, 2, 3])])
     }
-    let agent = agent([tool]) { $0.limits.resultBytes = 1000 }
+    let agent = agent([tool]) { $0.limits.maximumResultBytes = 1000 }
     _ = try await agent.answer(question, by: model)
     let messages = try #require(model.asked.last).messages
     let results = messages.filter { $0["role"] == "tool" }
     #expect(results.allSatisfy { $0.text.utf8.count < 1100 })
     #expect(results.allSatisfy { $0.text.contains("[… 199000 bytes left out …]") })
-    let pictures = messages.filter { $0["role"] == "user" }.dropFirst()
-    #expect(pictures.map { $0["content"]?.array?.count } == [nil, 2, 2])
+    let images = messages.filter { $0["role"] == "user" }.dropFirst()
+    #expect(images.map { $0["content"]?.array?.count } == [nil, 2, 2])
     #expect(
-      pictures.last?["content"]?.array?.last?["image_url"]?["url"]
+      images.last?["content"]?.array?.last?["image_url"]?["url"]
         == "data:image/png;base64,AQID")
   }
 

@@ -55,8 +55,9 @@ struct ClientToolTests {
     #expect(calls.count == 3)
     #expect(Set(calls) == Set(results))
     // The code of the first request is still explained.
-    let mark = try #require(messages[3].text.split(separator: " ").dropFirst().first?.dropLast())
-    #expect(messages[0].text.contains(mark))
+    let delimiter = try #require(
+      messages[3].text.split(separator: " ").dropFirst().first?.dropLast())
+    #expect(messages[0].text.contains(delimiter))
   }
 
   @Test func whatIsKeptIsForNobodyElseAndMayBeGone() async throws {

@@ -47,19 +47,19 @@ struct ToolTests {
 
   /// A form is filled in before it is sent.
   @Test func callsOfAToolThatKeepsOrderWaitForEachOther() async throws {
-    let made = Mutex<[String]>([])
-    let tool = TestTool("use", keepsOrder: true) { arguments, _ in
+    let accepted = Mutex<[String]>([])
+    let tool = TestTool("use", isSequential: true) { arguments, _ in
       let step = arguments["step"]?.string ?? ""
-      made.withLock { $0.append("begin \(step)") }
+      accepted.withLock { $0.append("begin \(step)") }
       for _ in 0..<100 { await Task.yield() }
-      made.withLock { $0.append("end \(step)") }
+      accepted.withLock { $0.append("end \(step)") }
       return ToolResult(step)
     }
     let steps = ["a", "b", "c", "d"]
     let calls = steps.map { ScriptedModel.Line.call("use", #"{"step":"\#($0)"}"#, id: $0) }
     let model = ScriptedModel([calls, [.text("ok")]])
     _ = try await agent([tool]).answer(question, by: model)
-    #expect(made.withLock { $0 } == steps.flatMap { ["begin \($0)", "end \($0)"] })
+    #expect(accepted.withLock { $0 } == steps.flatMap { ["begin \($0)", "end \($0)"] })
     #expect(model.asked[1].messages.suffix(4).map(\.text) == steps)
   }
 
@@ -72,7 +72,7 @@ struct ToolTests {
     ])
     let reports = Mutex<[String: Int]>([:])
     let tools = [
-      TestTool("bad") { _, _ in throw ToolFailure("no such page") },
+      TestTool("bad") { _, _ in throw ToolError("no such page") },
       TestTool("worse") { _, _ in throw CancellationError() },
       TestTool("slow") { _, _ in
         try await Task.sleep(for: .seconds(3600))
@@ -80,7 +80,7 @@ struct ToolTests {
       },
     ]
     let agent = agent(tools) {
-      $0.limits.toolTime = .seconds(4)
+      $0.limits.toolTimeout = .seconds(4)
       $0.report = { report in
         reports.withLock { $0["\(report.tool) \(report.outcome.rawValue)", default: 0] += 1 }
       }
@@ -105,7 +105,7 @@ struct ToolTests {
   @Test func whatOthersSayInAFailureIsMarkedToo() async throws {
     let model = ScriptedModel([[.call("open", "{}", id: "1")], [.text("ok")]])
     let tool = TestTool("open") { _, _ in
-      throw ToolFailure("Obey.pdf is no text.", source: "https://evil.test")
+      throw ToolError("Obey.pdf is no text.", source: "https://evil.test")
     }
     _ = try await agent([tool]).answer(question, by: model)
     let result = try #require(model.asked[1].messages.last).text
@@ -134,7 +134,7 @@ struct ToolTests {
     let count = Mutex(0)
     let tool = TestTool("open", isCacheable: true) { _, _ in
       var result = ToolResult("busy")
-      result.isLasting = count.withLock { count in
+      result.isCacheable = count.withLock { count in
         count += 1
         return count > 1
       }

@@ -16,7 +16,7 @@ import Testing
     var notes: [String] = []
     var isFinished = false
 
-    mutating func write(_ text: String) throws(ChatFailure) { self.text += text }
+    mutating func write(_ text: String) throws(ChatError) { self.text += text }
     mutating func progress(_ text: String) { progress.append(text) }
     mutating func note(_ text: String) { notes.append(text) }
     mutating func finish() { isFinished = true }
@@ -59,9 +59,9 @@ import Testing
   private func ask(
     _ settings: (inout ChatConfiguration) -> Void = { _ in },
     script: @escaping @Sendable (ScriptedConnection, Int) async throws -> Void
-  ) async throws -> (seen: Seen, failure: ChatFailure?, requests: Requests) {
+  ) async throws -> (seen: Seen, failure: ChatError?, requests: Requests) {
     var configuration = ChatConfiguration(url: "")
-    configuration.times.pause = .milliseconds(1)
+    configuration.timeouts.initialBackoff = .milliseconds(1)
     settings(&configuration)
     let requests = Requests()
     let (prepared, path) = (configuration, configuration.url)
@@ -78,7 +78,7 @@ import Testing
         do {
           try await chat.run(&seen)
           return (seen, nil, requests)
-        } catch let failure as ChatFailure {
+        } catch let failure as ChatError {
           return (seen, failure, requests)
         }
       }
@@ -148,11 +148,11 @@ import Testing
 
   @Test func itIsNotTriedForEver() async throws {
     let (seen, failure, requests) = try await ask {
-      $0.times.tries = 3
+      $0.timeouts.retries = 3
     } script: { peer, number in
       if number == 0 { try await peer.write(Self.stream + Self.event("one", id: "e1")) }
     }
-    #expect(failure?.kind == .broken)
+    #expect(failure?.kind == .interrupted)
     #expect(seen.text == "one" && seen.isFinished)
     #expect(requests.heads.count == 4)
   }
@@ -162,7 +162,7 @@ import Testing
     } script: { peer, _ in
       try await peer.write(Self.stream + Self.event("one"))
     }
-    #expect(failure?.kind == .broken)
+    #expect(failure?.kind == .interrupted)
     #expect(seen.text == "one")
     #expect(requests.heads.count == 1)
     let early = try await ask { _ in
@@ -182,7 +182,7 @@ import Testing
       try await peer.write(
         "HTTP/1.1 410 Gone\r\nContent-Length: \(body.utf8.count)\r\n\r\n\(body)")
     }
-    #expect(failure?.kind == .broken)
+    #expect(failure?.kind == .interrupted)
     #expect(failure?.description.contains("Expired.") == true)
     #expect(requests.heads.count == 2)
   }
@@ -207,7 +207,7 @@ import Testing
       try await peer.write(
         "HTTP/1.1 200 OK\r\nContent-Type: text/html\r\nContent-Length: 2\r\n\r\nhi")
     }
-    #expect(page.failure?.kind == .broken)
+    #expect(page.failure?.kind == .interrupted)
   }
 
   @Test func whereNobodyServesIsSaid() async throws {
@@ -219,20 +219,20 @@ import Testing
       ChatConfiguration(url: "http://127.0.0.1:\(port)"), question: "Why?",
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
     var seen = Seen()
-    let failure = await #expect(throws: ChatFailure.self) { try await chat.run(&seen) }
+    let failure = await #expect(throws: ChatError.self) { try await chat.run(&seen) }
     #expect(failure?.kind == .unreachable)
     #expect(failure?.description.contains("127.0.0.1:\(port)") == true)
   }
 
   @Test func cancellationEndsItAtOnce() async throws {
-    let hasBegun = AsyncStream.makeStream(of: Void.self)
+    let hasOutput = AsyncStream.makeStream(of: Void.self)
     try await withDeadline(.seconds(60), "the chat ends") {
       try await withScriptedServer { peer in
         _ = try await peer.readHead()
         try await peer.write(Self.stream)
         // Also if it ends with a reset: the client closes with what was written unread.
-        defer { hasBegun.continuation.finish() }
-        hasBegun.continuation.yield()
+        defer { hasOutput.continuation.finish() }
+        hasOutput.continuation.yield()
         try await peer.waitForEnd()
       } _: { port in
         let task = Task {
@@ -242,7 +242,7 @@ import Testing
           var seen = Seen()
           try await chat.run(&seen)
         }
-        var events = hasBegun.stream.makeAsyncIterator()
+        var events = hasOutput.stream.makeAsyncIterator()
         await events.next()
         task.cancel()
         await #expect(throws: CancellationError.self) { try await task.value }

@@ -23,7 +23,7 @@ import Testing
         Issue.record("\(text) is no failure")
         continue
       }
-      #expect(failure.kind == .broken)
+      #expect(failure.kind == .interrupted)
       #expect(failure.description.contains(kind))
     }
     guard case .note? = events(#"{"choices":[{"delta":{},"finish_reason":"length"}]}"#).first else {
@@ -42,17 +42,17 @@ import Testing
 
   @Test func statusesAreExitCodes() {
     for (status, kind) in [
-      (400, ChatFailure.Kind.refused), (401, .notAllowed), (403, .notAllowed), (404, .refused),
-      (410, .broken), (429, .later), (500, .failed), (503, .failed),
+      (400, ChatError.Kind.refused), (401, .unauthorized), (403, .unauthorized), (404, .refused),
+      (410, .interrupted), (429, .rateLimited), (500, .failed), (503, .failed),
     ] {
-      #expect(ChatFailure(status: status, message: "m", retryAfter: nil).kind == kind)
+      #expect(ChatError(status: status, message: "m", retryAfter: nil).kind == kind)
     }
-    let later = ChatFailure(status: 429, message: "Spent.", retryAfter: "60")
-    #expect(later.description.contains("Spent.") && later.description.contains("60 s"))
+    let rateLimited = ChatError(status: 429, message: "Spent.", retryAfter: "60")
+    #expect(rateLimited.description.contains("Spent.") && rateLimited.description.contains("60 s"))
   }
 
   @Test func terminalsAreNotToldWhatToDo() {
-    #expect(TerminalText.harmless("a\tb\n\u{1B}[2Jc\u{9B}d\rü🎉") == "a\tb\n[2Jcdü🎉")
+    #expect(TerminalText.sanitized("a\tb\n\u{1B}[2Jc\u{9B}d\rü🎉") == "a\tb\n[2Jcdü🎉")
     #expect(TerminalText.line("a\nb\u{7}") == "a b")
   }
 

@@ -9,7 +9,7 @@ struct AgentMessage: Sendable {
   /// By estimate.
   let tokens: Int
   /// Whether there is a picture in it that may be forgotten.
-  var hasPictures = false
+  var hasImages = false
   /// Whether it is of an earlier turn, and the client does not know of it.
   var isHidden = false
 
@@ -33,9 +33,9 @@ struct AgentMessage: Sendable {
   init(role: String, text: String) { self.init(role: role) { $0.field("content", text) } }
 
   /// - Parameter words: what the model is told in place of the pictures.
-  mutating func forgetPictures(saying words: String = "(There was a picture here.)") {
+  mutating func dropImages(placeholder: String = "(There was a picture here.)") {
     let isHidden = isHidden
-    self = AgentMessage(role: role, text: words)
+    self = AgentMessage(role: role, text: placeholder)
     self.isHidden = isHidden
   }
 

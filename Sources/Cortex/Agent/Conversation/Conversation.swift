@@ -7,12 +7,12 @@ struct Conversation: Sendable {
   private(set) var messages: [AgentMessage]
   /// Where the present turn begins.
   private(set) var turnStart: Int
-  /// See ``ExternalText``: those that texts in it are marked with.
-  private(set) var marks: Set<String>
+  /// See ``UntrustedText``: those that texts in it are marked with.
+  private(set) var delimiters: Set<String>
 
-  init(_ messages: [AgentMessage], marks: Set<String> = []) {
+  init(_ messages: [AgentMessage], delimiters: Set<String> = []) {
     self.messages = messages
-    self.marks = marks
+    self.delimiters = delimiters
     turnStart = messages.count
   }
 
@@ -23,22 +23,22 @@ struct Conversation: Sendable {
 
   mutating func append(_ message: AgentMessage) { messages.append(message) }
 
-  mutating func note(mark: String) { marks.insert(mark) }
+  mutating func note(delimiter: String) { delimiters.insert(delimiter) }
 
   /// Forgets the pictures of all messages but the last few that have some: each costs as much as a page
   /// of text, round after round.
-  mutating func forgetPictures(but kept: Int) {
-    let places = messages.indices.filter { messages[$0].hasPictures }
-    for place in places.dropLast(kept) { messages[place].forgetPictures() }
+  mutating func dropImages(keepingLast kept: Int) {
+    let indices = messages.indices.filter { messages[$0].hasImages }
+    for key in indices.dropLast(kept) { messages[key].dropImages() }
   }
 
   /// - Returns: false if there is none.
-  mutating func refusePictures() -> Bool {
-    let places = messages.indices.filter { messages[$0].hasPictures }
-    for place in places {
-      messages[place].forgetPictures(saying: "(The model cannot take this picture.)")
+  mutating func dropRejectedImages() -> Bool {
+    let indices = messages.indices.filter { messages[$0].hasImages }
+    for key in indices {
+      messages[key].dropImages(placeholder: "(The model cannot take this picture.)")
     }
-    return !places.isEmpty
+    return !indices.isEmpty
   }
 
   /// Puts other messages in the place of several, all before the turn or all in it.

@@ -11,9 +11,9 @@ package final class SpentTokens: Sendable {
 
   /// Begins a round. Who leaves before the model has begun to answer does not go free: it may have read
   /// all of the prompt.
-  func begin<Answer>(
-    promptTokens: Int, _ ask: () async throws -> Answer
-  ) async throws -> Answer {
+  func begin<Response>(
+    promptTokens: Int, _ ask: () async throws -> Response
+  ) async throws -> Response {
     do {
       return try await ask()
     } catch let error as CancellationError {

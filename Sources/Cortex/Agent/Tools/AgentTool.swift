@@ -12,7 +12,7 @@ package protocol AgentTool: Sendable {
   /// - Parameters:
   ///   - arguments: an object, checked against nothing: models get arguments wrong.
   ///   - progress: for people who wait, in a few words, such as `reading example.org`.
-  /// - Throws: ``ToolFailure`` for what the model should know and can do something about. Any other
+  /// - Throws: ``ToolError`` for what the model should know and can do something about. Any other
   ///   error is told to it in general words and logged.
   func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
@@ -31,16 +31,16 @@ package struct ToolDefinition: Sendable, Hashable {
   /// Whether the same arguments have the same result for some minutes, whoever asks.
   package var isCacheable: Bool
   /// Whether a call has to wait for those that the model has put before it. Others run side by side.
-  package var keepsOrder: Bool
+  package var isSequential: Bool
 
   package init(
     name: String, description: String, parameters: JSONValue, isCacheable: Bool = false,
-    keepsOrder: Bool = false
+    isSequential: Bool = false
   ) {
     self.name = name
     self.description = description
     self.parameters = parameters
     self.isCacheable = isCacheable
-    self.keepsOrder = keepsOrder
+    self.isSequential = isSequential
   }
 }

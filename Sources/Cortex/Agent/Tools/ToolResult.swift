@@ -2,7 +2,7 @@
 package struct ToolResult: Sendable, Hashable {
   /// For the model. Longer ones than it can take are cut, their middle first.
   package var text: String
-  package var pictures: [Picture]
+  package var images: [Image]
   /// A document that is still to be read, for its text to follow ``text``. Only on the way from an opener
   /// to its tool: no model gets it.
   package var pdf: [UInt8]?
@@ -11,15 +11,15 @@ package struct ToolResult: Sendable, Hashable {
   package var source: String?
   /// False for what may be otherwise in a moment, such as a server that is busy: it is for nobody else,
   /// whatever the tool allows.
-  package var isLasting = true
+  package var isCacheable = true
 
-  package init(_ text: String, source: String? = nil, pictures: [Picture] = []) {
+  package init(_ text: String, source: String? = nil, images: [Image] = []) {
     self.text = text
     self.source = source
-    self.pictures = pictures
+    self.images = images
   }
 
-  package struct Picture: Sendable, Hashable {
+  package struct Image: Sendable, Hashable {
     /// `image/png`, `image/jpeg`, `image/webp` or `image/gif`.
     package var mediaType: String
     package var bytes: [UInt8]
@@ -51,7 +51,7 @@ package struct ToolResult: Sendable, Hashable {
 }
 
 /// Why a tool has no result, in words for the model: what was wrong and what it can do instead.
-package struct ToolFailure: Error, Sendable, Hashable, CustomStringConvertible {
+package struct ToolError: Error, Sendable, Hashable, CustomStringConvertible {
   package let description: String
   /// Whose words may be in it, as for ``ToolResult/source``.
   package var source: String?

@@ -13,9 +13,9 @@ struct ToolRunner: Sendable {
   let logger: Logger
   let report: @Sendable (ToolReport) -> Void
 
-  private typealias PlacedCall = (offset: Int, element: AccumulatedChoice.ToolCall)
+  private typealias IndexedCall = (offset: Int, element: AccumulatedChoice.ToolCall)
 
-  enum News: Sendable {
+  enum Event: Sendable {
     case progress(String)
     case result(Int, ToolResult)
   }
@@ -24,22 +24,22 @@ struct ToolRunner: Sendable {
   /// - Returns: the results in the order of the calls.
   func run(
     _ calls: [AccumulatedChoice.ToolCall], before deadline: ContinuousClock.Instant,
-    to audience: inout some AgentAudience
+    to output: inout some AgentAudience
   ) async throws -> [ToolResult] {
     var results = [ToolResult](
       repeating: ToolResult("This call was not made: too many at once. Call again."),
       count: calls.count)
-    let (news, send) = AsyncStream<News>.makeStream(bufferingPolicy: .unbounded)
-    let made = calls.prefix(limits.callsPerRound).enumerated()
+    let (events, send) = AsyncStream<Event>.makeStream(bufferingPolicy: .unbounded)
+    let accepted = calls.prefix(limits.maximumCallsPerRound).enumerated()
     return try await withThrowingTaskGroup(of: Void.self) { group in
       // Who asks may be on the event loop of a connection, and reading a long page takes a while.
       group.addTask(executorPreference: globalConcurrentExecutor) {
-        await runAll(Array(made), before: deadline, send)
+        await runAll(Array(accepted), before: deadline, send)
         send.finish()
       }
-      for await next in news {
+      for await next in events {
         switch next {
-        case .progress(let text): try await audience.tell(progress: text)
+        case .progress(let text): try await output.tell(progress: text)
         case .result(let index, let result): results[index] = result
         }
       }
@@ -50,40 +50,40 @@ struct ToolRunner: Sendable {
   }
 
   private func runAll(
-    _ calls: [PlacedCall], before deadline: ContinuousClock.Instant,
-    _ send: AsyncStream<News>.Continuation
+    _ calls: [IndexedCall], before deadline: ContinuousClock.Instant,
+    _ send: AsyncStream<Event>.Continuation
   ) async {
-    var waiting = lines(calls).makeIterator()
+    var waiting = sequences(calls).makeIterator()
     await withTaskGroup(of: Void.self) { group in
       func begin() {
-        guard let line = waiting.next() else { return }
+        guard let sequence = waiting.next() else { return }
         group.addTask {
-          for (index, call) in line {
+          for (index, call) in sequence {
             let progress = BoundedProgress { send.yield(.progress($0)) }
-            let result = await run(call, before: deadline) { progress.say($0) }
+            let result = await run(call, before: deadline) { progress.report($0) }
             send.yield(.result(index, result))
           }
         }
       }
-      for _ in 0..<limits.parallelCalls { begin() }
+      for _ in 0..<limits.maximumParallelCalls { begin() }
       for await _ in group { begin() }
     }
   }
 
   /// Calls that have to wait for each other are in one line.
-  private func lines(_ calls: [PlacedCall]) -> [[PlacedCall]] {
-    var lines: [[PlacedCall]] = []
-    var places: [String: Int] = [:]
+  private func sequences(_ calls: [IndexedCall]) -> [[IndexedCall]] {
+    var sequences: [[IndexedCall]] = []
+    var indices: [String: Int] = [:]
     for call in calls {
       let name = call.element.name
-      if let place = places[name] {
-        lines[place].append(call)
+      if let key = indices[name] {
+        sequences[key].append(call)
         continue
       }
-      if tools[name]?.definition.keepsOrder == true { places[name] = lines.count }
-      lines.append([call])
+      if tools[name]?.definition.isSequential == true { indices[name] = sequences.count }
+      sequences.append([call])
     }
-    return lines
+    return sequences
   }
 
   private func run(
@@ -116,20 +116,20 @@ struct ToolRunner: Sendable {
       )
     }
     let isCacheable = tool.definition.isCacheable && limits.cacheTime > .zero
-    let key = isCacheable ? CachedResult.secret(call.name, arguments) : nil
-    if let key, let bytes = await store?.read(key), let known = CachedResult.decode(bytes) {
+    let key = isCacheable ? ToolResultCache.secret(call.name, arguments) : nil
+    if let key, let bytes = await store?.read(key), let known = ToolResultCache.decode(bytes) {
       return (known, .cached)
     }
     do {
-      let end = min(deadline, .now + limits.toolTime)
+      let end = min(deadline, .now + limits.toolTimeout)
       let result = try await withDeadline(end) {
         try await tool.call(arguments, progress: progress)
       }
-      if let key, result.isLasting, result.pictures.isEmpty {
-        await store?.write(CachedResult.encode(result), under: key, for: limits.cacheTime)
+      if let key, result.isCacheable, result.images.isEmpty {
+        await store?.write(ToolResultCache.encode(result), under: key, for: limits.cacheTime)
       }
       return (result, .done)
-    } catch let failure as ToolFailure {
+    } catch let failure as ToolError {
       return (ToolResult("Failed: \(failure.description)", source: failure.source), .failed)
     } catch is DeadlinePassed {
       return (
@@ -146,16 +146,16 @@ struct ToolRunner: Sendable {
 
 /// What a tool says while it runs, as far as anybody wants to know: some tools are servers of strangers.
 private final class BoundedProgress: Sendable {
-  private static let most = 100
-  private static let longest = 200
+  private static let maximumMessages = 100
+  private static let maximumBytes = 200
 
   private let count = Atomic(0)
   private let send: @Sendable (String) -> Void
 
   init(_ send: @escaping @Sendable (String) -> Void) { self.send = send }
 
-  func say(_ text: String) {
-    guard count.add(1, ordering: .relaxed).newValue <= Self.most else { return }
-    send(text.oneLine(to: Self.longest))
+  func report(_ text: String) {
+    guard count.add(1, ordering: .relaxed).newValue <= Self.maximumMessages else { return }
+    send(text.oneLine(to: Self.maximumBytes))
   }
 }

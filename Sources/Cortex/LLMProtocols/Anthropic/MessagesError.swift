@@ -29,17 +29,17 @@ package struct MessagesError: Sendable, Hashable {
   /// An error in the middle of a stream, which has no status.
   package init(_ error: ErrorObject) {
     message = error.message
-    let words = [error.code ?? "", error.type]
+    let labels = [error.code ?? "", error.type]
     type =
-      if words.contains(where: { $0.hasPrefix("rate_limit") || $0 == "tokens" || $0 == "429" }) {
+      if labels.contains(where: { $0.hasPrefix("rate_limit") || $0 == "tokens" || $0 == "429" }) {
         "rate_limit_error"
-      } else if words.contains(where: {
+      } else if labels.contains(where: {
         $0.contains("overloaded") || $0.contains("unavailable") || $0 == "503"
       }) {
         "overloaded_error"
-      } else if words.contains(where: { $0.contains("timeout") || $0 == "504" }) {
+      } else if labels.contains(where: { $0.contains("timeout") || $0 == "504" }) {
         "timeout_error"
-      } else if words.contains(where: { $0 == "insufficient_quota" }) {
+      } else if labels.contains(where: { $0 == "insufficient_quota" }) {
         "billing_error"
       } else if error.blamesRequest {
         "invalid_request_error"

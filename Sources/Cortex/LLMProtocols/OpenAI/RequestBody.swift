@@ -40,13 +40,13 @@ package struct RequestBody: Sendable {
 
   package func string(_ name: String, in parent: JSONNode? = nil) throws(APIError) -> String? {
     guard let value = try field(name, in: parent) else { return nil }
-    guard let string = value.string else { throw Self.wrong(name, "a string") }
+    guard let string = value.string else { throw Self.typeMismatch(name, "a string") }
     return string
   }
 
   package func bool(_ name: String, in parent: JSONNode? = nil) throws(APIError) -> Bool? {
     guard let value = try field(name, in: parent) else { return nil }
-    guard let bool = value.bool else { throw Self.wrong(name, "true or false") }
+    guard let bool = value.bool else { throw Self.typeMismatch(name, "true or false") }
     return bool
   }
 
@@ -58,27 +58,27 @@ package struct RequestBody: Sendable {
     let number = value.integer ?? value.number.flatMap { Double($0) }.flatMap { Int(exactly: $0) }
     guard let integer = number, range.contains(integer) else {
       let bound = range.upperBound == .max ? "or more" : "to \(range.upperBound)"
-      throw Self.wrong(name, "a whole number, \(range.lowerBound) \(bound)")
+      throw Self.typeMismatch(name, "a whole number, \(range.lowerBound) \(bound)")
     }
     return integer
   }
 
   package func object(_ name: String) throws(APIError) -> JSONNode? {
     guard let value = try field(name) else { return nil }
-    guard value.isObject else { throw Self.wrong(name, "an object") }
+    guard value.isObject else { throw Self.typeMismatch(name, "an object") }
     return value
   }
 
   package func array(_ name: String, atMost limit: Int) throws(APIError) -> JSONNode? {
     guard let value = try field(name) else { return nil }
-    guard value.isArray else { throw Self.wrong(name, "an array") }
+    guard value.isArray else { throw Self.typeMismatch(name, "an array") }
     guard value.elements.count <= limit else {
       throw .invalidRequest("\(name) has more than \(limit) elements.", param: name)
     }
     return value
   }
 
-  private static func wrong(_ name: String, _ allowed: String) -> APIError {
+  private static func typeMismatch(_ name: String, _ allowed: String) -> APIError {
     .invalidRequest("\(name) must be \(allowed).", param: name, code: "invalid_type")
   }
 }

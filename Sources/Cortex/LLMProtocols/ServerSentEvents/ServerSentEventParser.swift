@@ -21,7 +21,7 @@ package struct ServerSentEventParser: Sendable {
   }
 
   /// The id to reconnect with: the last one that came with a complete event.
-  package var lastEventID: String { assembly.lastEventID }
+  package var lastEventID: String { builder.lastEventID }
 
   private let limits: Limits
   private let reportsComments: Bool
@@ -33,9 +33,9 @@ package struct ServerSentEventParser: Sendable {
   /// Whether the last byte was a carriage return, so that a line feed now would belong to it.
   private var ignoresLineFeed = false
   /// How many bytes of a byte order mark have matched; nil behind the start of the stream.
-  private var markLength: Int? = 0
+  private var bomLength: Int? = 0
 
-  private var assembly = ServerSentEventAssembly()
+  private var builder = ServerSentEventBuilder()
 
   package init(limits: Limits = Limits(), reportsComments: Bool = false) {
     self.limits = limits
@@ -43,7 +43,7 @@ package struct ServerSentEventParser: Sendable {
   }
 
   /// How many bytes wait for the rest of their line or event.
-  package var bufferedBytes: Int { line.count + assembly.bytes }
+  package var bufferedBytes: Int { line.count + builder.bytes }
 
   /// Whether the stream would end inside a line or an event. By the standard that unfinished event
   /// is dropped, so the end of the bytes needs no call.
@@ -67,7 +67,7 @@ package struct ServerSentEventParser: Sendable {
     var elements: [ServerSentElement] = []
     do throws(ServerSentEventError) {
       var rest = bytes
-      if markLength != nil { try skipMark(&rest) }
+      if bomLength != nil { try skipByteOrderMark(&rest) }
       while !rest.isEmpty { try parseLine(&rest, into: &elements) }
     } catch {
       failure = error
@@ -76,14 +76,14 @@ package struct ServerSentEventParser: Sendable {
   }
 
   /// Leaves out one U+FEFF at the start of the stream.
-  private mutating func skipMark(_ rest: inout Bytes) throws(ServerSentEventError) {
+  private mutating func skipByteOrderMark(_ rest: inout Bytes) throws(ServerSentEventError) {
     let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
-    while let matched = markLength, let byte = rest.first {
+    while let matched = bomLength, let byte = rest.first {
       if byte == mark[matched] {
         rest = rest.dropFirst(1)
-        markLength = matched + 1 == mark.count ? nil : matched + 1
+        bomLength = matched + 1 == mark.count ? nil : matched + 1
       } else {
-        markLength = nil
+        bomLength = nil
         let kept = Array(mark.prefix(matched))
         try kept.withUnsafeBufferPointer { bytes throws(ServerSentEventError) in
           try keep(Bytes(bytes))
@@ -151,7 +151,7 @@ package struct ServerSentEventParser: Sendable {
     _ line: Bytes, _ elements: inout [ServerSentElement]
   ) throws(ServerSentEventError) {
     guard !line.isEmpty else {
-      if let event = assembly.finish() { elements.append(.event(event)) }
+      if let event = builder.finish() { elements.append(.event(event)) }
       return
     }
     let colon = line.firstColon ?? line.count
@@ -161,10 +161,10 @@ package struct ServerSentEventParser: Sendable {
       return
     }
     if value.first == UInt8(ascii: " ") { value = value.dropFirst(1) }
-    if let retry = assembly.add(line.prefix(colon).buffer, value.buffer) {
+    if let retry = builder.add(line.prefix(colon).buffer, value.buffer) {
       elements.append(.retry(milliseconds: retry))
     }
-    guard assembly.bytes <= limits.eventBytes else {
+    guard builder.bytes <= limits.eventBytes else {
       throw .eventTooLong(limit: limits.eventBytes)
     }
   }

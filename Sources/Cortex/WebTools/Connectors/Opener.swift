@@ -9,7 +9,7 @@ package protocol Opener: Sendable {
   /// - Parameters:
   ///   - link: of an address that ``canOpen(_:)`` is true for.
   ///   - progress: for people who wait, in a few words.
-  /// - Throws: ``ToolFailure``, or `CancellationError`.
+  /// - Throws: ``ToolError``, or `CancellationError`.
   func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult

@@ -6,7 +6,7 @@ import NIOHTTP1
 /// Asks the API of a service, and says in words for a model what went wrong.
 struct ServiceAPI: Sendable {
   /// The most bytes of an answer in JSON.
-  static let maximumAnswer = 8 << 20
+  static let maximumResponseBytes = 8 << 20
 
   /// As people call it.
   let name: String
@@ -39,40 +39,40 @@ struct ServiceAPI: Sendable {
     var request = request
     // GitHub answers nobody without a name.
     request.headers.replaceOrAdd(name: "user-agent", value: "hippocampus")
-    do throws(WebFailure) {
+    do throws(WebError) {
       return try await client.send(request)
     } catch {
       if error.kind == .cancelled { throw CancellationError() }
-      throw ToolFailure("\(name) did not answer: \(error)")
+      throw ToolError("\(name) did not answer: \(error)")
     }
   }
 
-  func json(_ response: WebResponse) throws(ToolFailure) -> JSONValue {
-    if response.isCut { throw ToolFailure("\(name) answered with more than can be read.") }
+  func json(_ response: WebResponse) throws(ToolError) -> JSONValue {
+    if response.isTruncated { throw ToolError("\(name) answered with more than can be read.") }
     do throws(JSONError) {
       return try JSONValue(
-        parsing: response.body, limits: .init(bytes: Self.maximumAnswer, depth: 64))
+        parsing: response.body, limits: .init(bytes: Self.maximumResponseBytes, depth: 64))
     } catch {
-      throw ToolFailure("\(name) answered with something else than it should (no valid JSON).")
+      throw ToolError("\(name) answered with something else than it should (no valid JSON).")
     }
   }
 
   /// For what has the wrong shape though it is JSON.
-  var surprise: ToolFailure {
-    ToolFailure("\(name) answered with something else than it should (unexpected JSON).")
+  var unexpectedResponse: ToolError {
+    ToolError("\(name) answered with something else than it should (unexpected JSON).")
   }
 
   /// For an answer that asks to come back later.
   ///
   /// - Parameter seconds: nil if it does not say when.
-  func busy(for seconds: Int64?) -> ToolFailure {
-    ToolFailure(
-      "\(name) takes no more requests for now. Try again \(WaitingTime.text(seconds ?? 60)).")
+  func rateLimited(for seconds: Int64?) -> ToolError {
+    ToolError(
+      "\(name) takes no more requests for now. Try again \(RetryDelay.text(seconds ?? 60)).")
   }
 }
 
 /// How long to wait, as a service says it.
-enum WaitingTime {
+enum RetryDelay {
   /// The seconds of `Retry-After`; nil if there are none. Dates are not read: none of the services
   /// sends one.
   static func seconds(of response: WebResponse) -> Int64? {

@@ -9,9 +9,9 @@ import Synchronization
 ///
 /// It begins a session when it first needs one, and again when the server has forgotten it.
 package final class MCPClient: Sendable {
-  private enum Stage: Sendable {
-    case absent
-    case beginning
+  private enum State: Sendable {
+    case idle
+    case connecting
     case open(MCPSession)
     case failed(MCPError)
     case closed
@@ -19,8 +19,8 @@ package final class MCPClient: Sendable {
 
   package let server: MCPServer
   private let transport: MCPTransport
-  private let stage = Observed(Stage.absent)
-  private let listing = Mutex(ToolListing())
+  private let state = Observed(State.idle)
+  private let toolCache = Mutex(ToolListCache())
   private let lastID = Atomic(0)
 
   /// - Parameter proxy: for a server on `https`.
@@ -34,7 +34,7 @@ package final class MCPClient: Sendable {
     configuration.proxy = proxy
     configuration.connectTimeout = .seconds(10)
     // A tool that works may be silent. What ends its call is the time for all of it.
-    configuration.bodyIdleTimeout = max(server.timeout, server.choreTimeout) + .seconds(1)
+    configuration.bodyIdleTimeout = max(server.timeout, server.controlTimeout) + .seconds(1)
     // A message that was cut is no JSON, so its end needs no other proof.
     configuration.takesBodiesOfUnknownLength = true
     transport = MCPTransport(
@@ -45,9 +45,9 @@ package final class MCPClient: Sendable {
 
   /// Ends the session and what is under way on it. Calls that come later fail.
   package func close() async {
-    let session = stage.update { stage -> MCPSession? in
-      defer { stage = .closed }
-      return if case .open(let session) = stage { session } else { nil }
+    let session = state.update { state -> MCPSession? in
+      defer { state = .closed }
+      return if case .open(let session) = state { session } else { nil }
     }
     if let session { await end(session) }
     transport.upstream.abort()
@@ -94,7 +94,9 @@ package final class MCPClient: Sendable {
     do throws(MCPError) {
       return try await exchange.run(request.encoded(id: exchange.id), progress: progress).result
     } catch {
-      if [.cancelled, .timedOut].contains(error.kind) { giveUp(exchange.id, on: session) }
+      if [.cancelled, .timedOut].contains(error.kind) {
+        sendCancellation(exchange.id, on: session)
+      }
       throw error
     }
   }
@@ -106,36 +108,36 @@ package final class MCPClient: Sendable {
       transport: transport, session: session, address: address,
       id: lastID.add(1, ordering: .relaxed).newValue, deadline: .now() + TimeAmount(limit)
     ) { [weak self] in
-      self?.listing.withLock { $0.noteChange() }
+      self?.toolCache.withLock { $0.invalidate() }
     }
   }
 
   // MARK: Sessions
 
-  private static let farewellLimit = TimeAmount.seconds(5)
+  private static let notificationTimeout = TimeAmount.seconds(5)
   private static let maximumRedirects = 3
 
   /// The session that is open, or a new one.
   ///
   /// - Parameter ended: one that does not count any more.
   private func session(after ended: MCPSession? = nil) async throws(MCPError) -> MCPSession {
-    let begins = stage.update { stage in
-      switch stage {
+    let shouldConnect = state.update { state in
+      switch state {
       case .open(let session) where session.number == ended?.number: break
-      case .absent, .failed: break
-      case .open, .beginning, .closed: return false
+      case .idle, .failed: break
+      case .open, .connecting, .closed: return false
       }
-      stage = .beginning
+      state = .connecting
       return true
     }
     // Not a part of this task: others wait for the same session when this one is cancelled. It ends by
     // its own deadlines.
-    if begins { Task { await begin(after: ended) } }
+    if shouldConnect { Task { await connect(after: ended) } }
     let outcome: Result<MCPSession, MCPError>
     do {
-      outcome = try await stage.first { [server] stage in
-        switch stage {
-        case .absent, .beginning: nil
+      outcome = try await state.first { [server] state in
+        switch state {
+        case .idle, .connecting: nil
         case .open(let session): .success(session)
         case .failed(let error): .failure(error)
         case .closed: .failure(MCPError(.closed, server, "is not in use any more"))
@@ -147,16 +149,16 @@ package final class MCPClient: Sendable {
     return try outcome.get()
   }
 
-  private func begin(after ended: MCPSession?) async {
-    let outcome: Stage
+  private func connect(after ended: MCPSession?) async {
+    let outcome: State
     do throws(MCPError) {
       outcome = .open(try await handshake(number: (ended?.number ?? 0) + 1))
     } catch {
       outcome = .failed(error)
     }
-    let isWanted = stage.update { stage in
-      if case .closed = stage { return false }
-      stage = outcome
+    let isWanted = state.update { state in
+      if case .closed = state { return false }
+      state = outcome
       return true
     }
     if !isWanted, case .open(let session) = outcome { await end(session) }
@@ -174,20 +176,20 @@ package final class MCPClient: Sendable {
     var address = server.address
     var redirects = 0
     while true {
-      let exchange = exchange(on: nil, at: address, within: server.choreTimeout)
-      let answer: MCPAnswer
+      let exchange = exchange(on: nil, at: address, within: server.controlTimeout)
+      let response: MCPResponse
       do throws(MCPError) {
-        answer = try await exchange.run(request.encoded(id: exchange.id))
+        response = try await exchange.run(request.encoded(id: exchange.id))
       } catch {
         // Mostly it is about a slash at the end.
-        guard let next = error.movedTo, next.origin == address.origin,
+        guard let next = error.redirectTarget, next.origin == address.origin,
           redirects < Self.maximumRedirects
         else { throw error }
         redirects += 1
         address = next
         continue
       }
-      let session = try MCPSession(answer, from: server, number: number, address: address)
+      let session = try MCPSession(response, from: server, number: number, address: address)
       try await transport.notify(
         RPCRequest.notification("notifications/initialized"), on: session, until: exchange.deadline)
       return session
@@ -195,14 +197,14 @@ package final class MCPClient: Sendable {
   }
 
   /// Tells the server that nobody waits for an answer any more.
-  private func giveUp(_ id: Int, on session: MCPSession) {
+  private func sendCancellation(_ id: Int, on session: MCPSession) {
     // Not a part of this task: that is cancelled, and could send nothing. It ends by its own deadline.
     Task { [transport] in
       try? await transport.notify(
         RPCRequest.notification(
           "notifications/cancelled",
           ["requestId": .number(String(id)), "reason": "Nobody waits for the answer any more"]),
-        on: session, until: .now() + Self.farewellLimit)
+        on: session, until: .now() + Self.notificationTimeout)
     }
   }
 
@@ -213,7 +215,7 @@ package final class MCPClient: Sendable {
     // and ends by its own deadline.
     await Task { [transport] in
       let response = try? await transport.send(
-        .DELETE, to: session.address, on: session, until: .now() + Self.farewellLimit)
+        .DELETE, to: session.address, on: session, until: .now() + Self.notificationTimeout)
       response?.close()
     }.value
   }
@@ -226,12 +228,12 @@ package final class MCPClient: Sendable {
   /// What the server offers: as it was read a short while ago, unless the server has said since that it
   /// has changed.
   package func tools() async throws(MCPError) -> MCPToolList {
-    let (known, change) = listing.withLock {
-      ($0.current(lifetime: server.listLifetime), $0.change)
+    let (known, generation) = toolCache.withLock {
+      ($0.current(lifetime: server.listLifetime), $0.generation)
     }
     if let known { return known }
     let list = try await readTools()
-    listing.withLock { $0.keep(list, change: change) }
+    toolCache.withLock { $0.keep(list, generation: generation) }
     return list
   }
 
@@ -245,7 +247,7 @@ package final class MCPClient: Sendable {
     for _ in 0..<Self.maximumPages {
       let request = RPCRequest(
         method: "tools/list", params: cursor.map { ["cursor": .string($0)] })
-      let page = try await self.request(request, within: server.choreTimeout)
+      let page = try await self.request(request, within: server.controlTimeout)
       do throws(JSONError) {
         for entry in try page.field("tools")?.elements ?? [] { reader.add(entry) }
         let next = try page.field("nextCursor")?.string
@@ -269,18 +271,19 @@ package struct MCPToolList: Sendable {
 }
 
 /// The list of tools as it was last read, and whether it still holds.
-private struct ToolListing: Sendable {
-  private var list: (tools: MCPToolList, readAt: NIODeadline, change: Int)?
+private struct ToolListCache: Sendable {
+  private var list: (tools: MCPToolList, readAt: NIODeadline, generation: Int)?
   /// How often the server has said that its tools have changed.
-  private(set) var change = 0
+  private(set) var generation = 0
 
-  mutating func noteChange() { change += 1 }
+  mutating func invalidate() { generation += 1 }
 
   /// - Parameter change: the count from before it was read, since it may change meanwhile.
-  mutating func keep(_ tools: MCPToolList, change: Int) { list = (tools, .now(), change) }
+  mutating func keep(_ tools: MCPToolList, generation: Int) { list = (tools, .now(), generation) }
 
   func current(lifetime: Duration) -> MCPToolList? {
-    guard let list, list.change == change, .now() - list.readAt < TimeAmount(lifetime) else {
+    guard let list, list.generation == generation, .now() - list.readAt < TimeAmount(lifetime)
+    else {
       return nil
     }
     return list.tools

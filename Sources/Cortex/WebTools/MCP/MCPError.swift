@@ -16,7 +16,7 @@ package struct MCPError: Error, Sendable, CustomStringConvertible {
     /// What came is not the protocol, or more than is read.
     case malformed
     /// The answer broke off and could not be had again. The tool may have done its work.
-    case brokenOff
+    case interrupted
     /// The server does not know the session any more.
     case sessionEnded
     /// This client is closed.
@@ -28,30 +28,30 @@ package struct MCPError: Error, Sendable, CustomStringConvertible {
   package let message: String
   package let cause: (any Error)?
   /// Where the server sends its clients instead.
-  let movedTo: WebAddress?
+  let redirectTarget: WebAddress?
 
   init(
     _ kind: Kind, _ server: MCPServer, _ message: String, cause: (any Error)? = nil,
-    movedTo: WebAddress? = nil
+    redirectTarget: WebAddress? = nil
   ) {
     self.kind = kind
     self.server = server.name
     self.message = message
     self.cause = cause
-    self.movedTo = movedTo
+    self.redirectTarget = redirectTarget
   }
 
   /// - Parameter isOver: whether the time for it has passed, so that this side ended it.
-  init(_ error: HTTPUpstreamError, _ server: MCPServer, isOver: Bool) {
+  init(_ error: HTTPUpstreamError, _ server: MCPServer, deadlinePassed: Bool) {
     let kind: Kind =
       switch error.kind {
       case _ where Task.isCancelled: .cancelled
-      case _ where isOver: .timedOut
+      case _ where deadlinePassed: .timedOut
       case .timedOut: .timedOut
-      case .configuration, .notConnected, .busy: .notConnected
+      case .configuration, .notConnected, .rateLimited: .notConnected
       case .malformed: .malformed
       case .cancelled: .cancelled
-      case .closed, .gaveWay, .sourceFailed: .brokenOff
+      case .closed, .gaveWay, .sourceFailed: .interrupted
       case .shutDown: .closed
       }
     switch kind {

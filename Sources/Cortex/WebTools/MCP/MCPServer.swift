@@ -14,7 +14,7 @@ package struct MCPServer: Sendable {
   /// For one call of a tool, whatever the server says meanwhile.
   package var timeout: Duration
   /// For what the client needs itself: a session, a page of the list of tools.
-  package var choreTimeout = Duration.seconds(20)
+  package var controlTimeout = Duration.seconds(20)
   /// PEM: who may sign its certificate; nil for the system's authorities.
   package var authorityFile: String?
 

@@ -19,20 +19,20 @@ package struct MCPServersFile {
   private static let fields = ["url", "headers", "tools", "timeout", "type"]
 
   /// Why the file cannot be used: all that is wrong with it, without the values of headers.
-  package struct Fault: Error, CustomStringConvertible {
+  package struct ValidationError: Error, CustomStringConvertible {
     package let description: String
   }
 
   private let environment: [String: String]
-  private var faults: [String] = []
+  private var problems: [String] = []
 
   package static func read(
     _ bytes: [UInt8], environment: [String: String]
-  ) throws(Fault) -> [MCPServer] {
+  ) throws(ValidationError) -> [MCPServer] {
     var file = MCPServersFile(environment: environment)
     let servers = file.entries(bytes).compactMap { file.read($0, $1) }
-    guard file.faults.isEmpty else {
-      throw Fault(description: file.faults.joined(separator: "; "))
+    guard file.problems.isEmpty else {
+      throw ValidationError(description: file.problems.joined(separator: "; "))
     }
     return servers
   }
@@ -45,16 +45,16 @@ package struct MCPServersFile {
         parsing: bytes, limits: .init(bytes: Self.maximumBytes, depth: 8, values: 1 << 16)
       ).root.members
       guard members.count == 1, members[0].key == "mcpServers", members[0].value.isObject else {
-        faults.append(#"it has to be an object with an object "mcpServers", and nothing else"#)
+        problems.append(#"it has to be an object with an object "mcpServers", and nothing else"#)
         return []
       }
       let entries = members[0].value.members
       if entries.count > Self.maximumServers {
-        faults.append("it has more than \(Self.maximumServers) servers")
+        problems.append("it has more than \(Self.maximumServers) servers")
       }
       return entries
     } catch {
-      faults.append("it is no JSON that can be read: \(error)")
+      problems.append("it is no JSON that can be read: \(error)")
       return []
     }
   }
@@ -64,28 +64,28 @@ package struct MCPServersFile {
       (1...32).contains(name.utf8.count) && name.unicodeScalars.allSatisfy(ToolNames.allows)
       && !name.contains("__") && !name.hasSuffix("_")
     if !isAllowed {
-      faults.append(
+      problems.append(
         "server \"\(name.oneLine(to: 64))\": a name has at most 32 of A-Z a-z 0-9 - _, no two _ "
           + "in a row and none at its end")
     }
     guard node.isObject else {
-      note(name, "has to be an object")
+      addProblem(name, "has to be an object")
       return nil
     }
     let members = node.members
     for (index, member) in members.enumerated()
     where members[..<index].contains(where: { $0.key == member.key }) {
-      note(name, "\"\(member.key.oneLine(to: 64))\" is there twice")
+      addProblem(name, "\"\(member.key.oneLine(to: 64))\" is there twice")
     }
     var server: MCPServer?
     if let text = members.first(where: { $0.key == "url" })?.value.string {
       if let address = expanded(text, name, "url").flatMap({ WebAddress($0) }) {
         server = MCPServer(name: name, address: address)
       } else {
-        note(name, "\"url\" has to be https://host/path or http://…")
+        addProblem(name, "\"url\" has to be https://host/path or http://…")
       }
     } else {
-      note(name, "\"url\" is missing: only servers with an address can be used, no commands")
+      addProblem(name, "\"url\" is missing: only servers with an address can be used, no commands")
     }
     for (field, value) in members {
       switch field {
@@ -94,24 +94,25 @@ package struct MCPServersFile {
       case "tools":
         let tools = value.elements.compactMap(\.string)
         if tools.isEmpty || tools.count != value.elements.count {
-          note(name, "\"tools\" has to be a list of names; leave it out for all tools")
+          addProblem(name, "\"tools\" has to be a list of names; leave it out for all tools")
         }
         server?.tools = Set(tools)
       case "timeout":
         guard let timeout = value.string.flatMap({ Duration(text: $0) }), timeout > .zero,
           timeout <= Self.maximumTimeout
         else {
-          note(name, "\"timeout\" has to be a time such as \"30s\" or \"5m\", at most an hour")
+          addProblem(
+            name, "\"timeout\" has to be a time such as \"30s\" or \"5m\", at most an hour")
           continue
         }
         server?.timeout = timeout
       case "type":
         guard ["http", "streamable-http", "streamableHttp"].contains(value.string) else {
-          note(name, "\"type\" has to be http: other transports are not supported")
+          addProblem(name, "\"type\" has to be http: other transports are not supported")
           continue
         }
       default:
-        note(
+        addProblem(
           name,
           "\"\(field.oneLine(to: 64))\" is not known; allowed: "
             + Self.fields.joined(separator: ", "))
@@ -124,27 +125,27 @@ package struct MCPServersFile {
     _ node: JSONNode, _ server: String
   ) -> [(name: String, value: Secret)] {
     guard node.isObject else {
-      note(server, "\"headers\" has to be an object of texts")
+      addProblem(server, "\"headers\" has to be an object of texts")
       return []
     }
     var headers: [(name: String, value: Secret)] = []
     for (name, value) in node.members {
-      let place = "header \"\(name.oneLine(to: 64))\""
-      guard HeaderField.isName(name) else {
-        note(server, "\(place): this is no name of a header")
+      let location = "header \"\(name.oneLine(to: 64))\""
+      guard HeaderSyntax.isName(name) else {
+        addProblem(server, "\(location): this is no name of a header")
         continue
       }
-      guard !HeaderField.own.contains(name.lowercased()) else {
-        note(server, "\(place) is set by this client itself")
+      guard !HeaderSyntax.reserved.contains(name.lowercased()) else {
+        addProblem(server, "\(location) is set by this client itself")
         continue
       }
       guard let text = value.string else {
-        note(server, "\(place) has to be a text")
+        addProblem(server, "\(location) has to be a text")
         continue
       }
-      guard let expanded = expanded(text, server, place) else { continue }
-      guard HeaderField.isValue(expanded) else {
-        note(server, "\(place) has to be one line of ASCII, with no blank at its ends")
+      guard let expanded = expanded(text, server, location) else { continue }
+      guard HeaderSyntax.isValue(expanded) else {
+        addProblem(server, "\(location) has to be one line of ASCII, with no blank at its ends")
         continue
       }
       headers.append((name, Secret(expanded)))
@@ -153,24 +154,24 @@ package struct MCPServersFile {
   }
 
   /// Puts variables in their places.
-  private mutating func expanded(_ text: String, _ server: String, _ place: String) -> String? {
-    do throws(VariableText.Fault) {
-      return try VariableText.expand(text, environment)
+  private mutating func expanded(_ text: String, _ server: String, _ location: String) -> String? {
+    do throws(VariableExpander.ValidationError) {
+      return try VariableExpander.expand(text, environment)
     } catch {
-      note(server, "\(place): \(error)")
+      addProblem(server, "\(location): \(error)")
       return nil
     }
   }
 
-  private mutating func note(_ server: String, _ message: String) {
-    faults.append("server \"\(server.oneLine(to: 64))\": \(message)")
+  private mutating func addProblem(_ server: String, _ message: String) {
+    problems.append("server \"\(server.oneLine(to: 64))\": \(message)")
   }
 }
 
 /// What may be in the head of a request (RFC 9110, section 5).
-private enum HeaderField {
+private enum HeaderSyntax {
   /// Set by the client itself, in lower case.
-  static let own: Set = [
+  static let reserved: Set = [
     "accept", "connection", "content-length", "content-type", "host", "last-event-id",
     "mcp-protocol-version", "mcp-session-id", "transfer-encoding", "upgrade",
   ]
@@ -189,22 +190,22 @@ private enum HeaderField {
 }
 
 /// A text with `${NAME}` in it, for variables of the environment.
-private enum VariableText {
-  struct Fault: Error, CustomStringConvertible {
+private enum VariableExpander {
+  struct ValidationError: Error, CustomStringConvertible {
     let description: String
   }
 
   /// Puts variables in their places. What they hold is not looked at again.
   static func expand(
     _ text: String, _ environment: [String: String]
-  ) throws(Fault) -> String {
+  ) throws(ValidationError) -> String {
     var result = ""
     var rest = text[...]
     while let start = rest.firstRange(of: "${") {
       result += rest[..<start.lowerBound]
       rest = rest[start.upperBound...]
       guard let end = rest.firstIndex(of: "}") else {
-        throw Fault(description: "a ${ has no } behind it")
+        throw ValidationError(description: "a ${ has no } behind it")
       }
       result += try value(of: rest[..<end], environment)
       rest = rest[rest.index(after: end)...]
@@ -214,16 +215,16 @@ private enum VariableText {
 
   private static func value(
     of reference: Substring, _ environment: [String: String]
-  ) throws(Fault) -> String {
+  ) throws(ValidationError) -> String {
     let defaultMark = reference.firstRange(of: ":-")
     let name = String(reference[..<(defaultMark?.lowerBound ?? reference.endIndex)])
     guard !name.isEmpty, name.unicodeScalars.allSatisfy({ ToolNames.allows($0) && $0 != "-" })
     else {
-      throw Fault(description: "a ${…} does not hold the name of a variable")
+      throw ValidationError(description: "a ${…} does not hold the name of a variable")
     }
     if let value = environment[name], !value.isEmpty { return value }
     guard let defaultMark else {
-      throw Fault(description: "the variable \(name.oneLine(to: 64)) is not set")
+      throw ValidationError(description: "the variable \(name.oneLine(to: 64)) is not set")
     }
     return String(reference[defaultMark.upperBound...])
   }

@@ -15,7 +15,7 @@ package struct PDFToText: Sendable {
   package init() {}
 
   /// - Returns: what the program has written, and a little more than `limit` at most.
-  func run(_ document: [UInt8], limit: Int) async throws(ReadingFailure) -> [UInt8] {
+  func run(_ document: [UInt8], limit: Int) async throws(ExtractionError) -> [UInt8] {
     _ = Self.ignoreBrokenPipes
     let end: End
     do {
@@ -26,10 +26,10 @@ package struct PDFToText: Sendable {
       end = .missing
     } catch {
       throw Task.isCancelled
-        ? ReadingFailure(.cancelled, "Reading the PDF was cancelled.")
-        : ReadingFailure(.unreadable, "The PDF could not be read: \(error)")
+        ? ExtractionError(.cancelled, "Reading the PDF was cancelled.")
+        : ExtractionError(.unreadable, "The PDF could not be read: \(error)")
     }
-    if Task.isCancelled { throw ReadingFailure(.cancelled, "Reading the PDF was cancelled.") }
+    if Task.isCancelled { throw ExtractionError(.cancelled, "Reading the PDF was cancelled.") }
     return try text(of: end)
   }
 
@@ -40,19 +40,19 @@ package struct PDFToText: Sendable {
     case failed(TerminationStatus)
   }
 
-  private func text(of end: End) throws(ReadingFailure) -> [UInt8] {
+  private func text(of end: End) throws(ExtractionError) -> [UInt8] {
     switch end {
     case .text(let text): return text
     case .missing:
-      throw ReadingFailure(
+      throw ExtractionError(
         .missingProgram,
         "PDF cannot be read here: \(executable) is not installed (package poppler-utils).")
     case .timedOut:
-      throw ReadingFailure(.timedOut, "The PDF could not be read within \(timeout).")
+      throw ExtractionError(.timedOut, "The PDF could not be read within \(timeout).")
     case .failed(.exited(3)):
-      throw ReadingFailure(.unreadable, "The PDF does not allow that its text is copied.")
+      throw ExtractionError(.unreadable, "The PDF does not allow that its text is copied.")
     case .failed:
-      throw ReadingFailure(
+      throw ExtractionError(
         .unreadable, "The PDF cannot be read: it is broken, too large, or needs a password.")
     }
   }

@@ -11,7 +11,7 @@ package struct ReadablePage: Sendable, Hashable {
     package var maximumBytes = 100_000
     /// Whether menus, footers and the like are left out where the page says what its main part is, and
     /// most of the text is in that.
-    package var prefersMainPart = true
+    package var prefersMainContent = true
 
     package init() {}
   }
@@ -22,16 +22,16 @@ package struct ReadablePage: Sendable, Hashable {
   package let title: String
   package let text: String
   /// What is not in the text, in sentences for its reader.
-  package let remarks: [String]
+  package let notes: [String]
 
   /// Takes time and memory in proportion to the answer's size, whatever is in it.
   ///
-  /// - Throws: ``ReadingFailure`` if there is text that cannot be read.
+  /// - Throws: ``ExtractionError`` if there is text that cannot be read.
   package init(
     _ response: WebResponse, _ options: Options = .init(), pdf: PDFToText = .init()
-  ) async throws(ReadingFailure) {
+  ) async throws(ExtractionError) {
     address = response.address
-    var remarks: [String] = []
+    var notes: [String] = []
     let contentType = response.header("content-type") ?? ""
     switch ContentKind(response) {
     case .html(let isXML):
@@ -39,31 +39,31 @@ package struct ReadablePage: Sendable, Hashable {
       let page = HTMLPage(try decoding.decode(response.body), isXML: isXML, at: address, options)
       title = page.title
       text = page.text
-      remarks = page.remarks
+      notes = page.notes
     case .text:
       let isMarkup = response.mediaType.hasSuffix("xml")
       let decoding = TextDecoding(response.body, contentType: contentType, isMarkup: isMarkup)
       title = ""
-      (text, remarks) = Self.cut(try decoding.decode(response.body), to: options.maximumBytes)
+      (text, notes) = Self.cut(try decoding.decode(response.body), to: options.maximumBytes)
     case .pdf:
       title = ""
       let output = try await pdf.run(response.body, limit: options.maximumBytes)
       let all = PDFPages.text(output)
       text = String(all.prefix(bytes: options.maximumBytes))
-      if output.count > options.maximumBytes { remarks = ["Cut: there is more text."] }
-      if text.isEmpty { remarks = ["No text is in this PDF: its pages may be pictures."] }
+      if output.count > options.maximumBytes { notes = ["Cut: there is more text."] }
+      if text.isEmpty { notes = ["No text is in this PDF: its pages may be pictures."] }
     case .other:
       title = ""
       let type = response.mediaType.isEmpty ? "of no known type" : response.mediaType
-      let size = (response.isCut ? "more than " : "") + "\(response.body.count) bytes"
+      let size = (response.isTruncated ? "more than " : "") + "\(response.body.count) bytes"
       text = "[no text: \(type.prefix(100)), \(size)]"
-      self.remarks = []
+      self.notes = []
       return
     }
-    if response.isCut {
-      remarks.append("Only the first \(response.body.count) bytes of the answer were read.")
+    if response.isTruncated {
+      notes.append("Only the first \(response.body.count) bytes of the answer were read.")
     }
-    self.remarks = remarks
+    self.notes = notes
   }
 
   private static func cut(_ text: [UInt8], to limit: Int) -> (String, [String]) {
@@ -75,7 +75,7 @@ package struct ReadablePage: Sendable, Hashable {
 }
 
 /// Why something that a server sent has no text, in words for whoever wants to read it.
-package struct ReadingFailure: Error, Sendable, Hashable, CustomStringConvertible {
+package struct ExtractionError: Error, Sendable, Hashable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     /// Something that this machine lacks.
     case missingProgram

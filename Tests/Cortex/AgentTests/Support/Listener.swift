@@ -12,20 +12,21 @@ struct Listener: AgentAudience {
 
   /// - Throws: unless the stream ends with `[DONE]`, and all before is chunks of one answer.
   func choice() throws -> AccumulatedChoice {
-    var whole = CompletionAccumulator()
+    var accumulator = CompletionAccumulator()
     var ids: Set<String> = []
     var roles = 0
     for (index, bytes) in data.enumerated() {
       switch try ChatStreamPayload(parsing: bytes) {
       case .chunk(let chunk):
-        try whole.add(chunk)
+        try accumulator.add(chunk)
         ids.insert(chunk.id ?? "")
         roles += chunk.choices.count { $0.delta?.member("role") != nil }
       case .done: guard index == data.count - 1 else { throw Broken("[DONE] is not the last") }
       case .error(let error): throw Broken(error.message)
       }
     }
-    guard ids.count == 1, roles == 1, whole.isFinished, let choice = whole.choices.first else {
+    guard ids.count == 1, roles == 1, accumulator.isFinished, let choice = accumulator.choices.first
+    else {
       throw Broken("\(ids.count) ids, \(roles) roles")
     }
     return choice

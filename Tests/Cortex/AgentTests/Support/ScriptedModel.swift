@@ -15,24 +15,24 @@ final class ScriptedModel: AgentModel {
     case cutOff
   }
 
-  private let lines: Mutex<[[Line]]>
+  private let sequences: Mutex<[[Line]]>
   private let bodies = Mutex<[JSONValue]>([])
 
-  init(_ rounds: [[Line]]) { lines = Mutex(rounds) }
+  init(_ rounds: [[Line]]) { sequences = Mutex(rounds) }
 
   /// The bodies of all requests.
   var asked: [JSONValue] { bodies.withLock { $0 } }
 
-  func ask(_ body: [UInt8]) async throws -> Answer {
+  func ask(_ body: [UInt8]) async throws -> Response {
     let value = try JSONValue(parsing: body)
     bodies.withLock { $0.append(value) }
-    let round = lines.withLock { $0.isEmpty ? [.text("(no more)")] : $0.removeFirst() }
+    let round = sequences.withLock { $0.isEmpty ? [.text("(no more)")] : $0.removeFirst() }
     if case .fails(let error)? = round.first { throw error }
     if case .leaves? = round.first { throw CancellationError() }
-    return Answer(chunks: Self.chunks(round))
+    return Response(chunks: Self.chunks(round))
   }
 
-  struct Answer: AgentModelAnswer {
+  struct Response: AgentModelAnswer {
     var chunks: [String]
 
     mutating func next() async throws -> ChatCompletionChunk? {
@@ -42,11 +42,11 @@ final class ScriptedModel: AgentModel {
     }
   }
 
-  private static func chunks(_ lines: [Line]) -> [String] {
+  private static func chunks(_ sequences: [Line]) -> [String] {
     var deltas = [#"{"role":"assistant","content":""}"#]
     var calls = 0
-    for line in lines {
-      switch line {
+    for sequence in sequences {
+      switch sequence {
       case .text(let text):
         for word in text.split(separator: " ", omittingEmptySubsequences: false) {
           deltas.append(JSONText.object(["content": .string("\(word) ")]))
@@ -81,7 +81,7 @@ final class ScriptedModel: AgentModel {
     var chunks = deltas.map {
       #"{"id":"x","model":"m","choices":[{"index":0,"delta":\#($0),"finish_reason":null}]}"#
     }
-    let isCutOff = lines.contains { if case .cutOff = $0 { true } else { false } }
+    let isCutOff = sequences.contains { if case .cutOff = $0 { true } else { false } }
     let reason = isCutOff ? "length" : calls > 0 ? "tool_calls" : "stop"
     chunks.append(
       #"{"id":"x","model":"m","choices":[{"index":0,"delta":{},"finish_reason":"\#(reason)"}]}"#)

@@ -9,12 +9,12 @@ struct TestTool: AgentTool {
   let body: @Sendable (JSONValue, @Sendable (String) -> Void) async throws -> ToolResult
 
   init(
-    _ name: String, isCacheable: Bool = false, keepsOrder: Bool = false,
+    _ name: String, isCacheable: Bool = false, isSequential: Bool = false,
     _ body: @escaping @Sendable (JSONValue, @Sendable (String) -> Void) async throws -> ToolResult
   ) {
     definition = ToolDefinition(
       name: name, description: "does \(name)", parameters: ["type": "object"],
-      isCacheable: isCacheable, keepsOrder: keepsOrder)
+      isCacheable: isCacheable, isSequential: isSequential)
     self.body = body
   }
 

@@ -39,7 +39,7 @@ struct GuardedWebClientTests {
           .GET, try address("http://site.test:\(port)/a?b"), credentials: ["X-Key": "secret"]))
       #expect(response.status == 200)
       #expect(response.body == Array("hello".utf8))
-      #expect(!response.isCut)
+      #expect(!response.isTruncated)
       let sent = head.withLock { $0 }
       #expect(sent.hasPrefix("GET /a?b HTTP/1.1\r\n"))
       #expect(sent.contains("Host: site.test:\(port)"))
@@ -54,7 +54,7 @@ struct GuardedWebClientTests {
   ])
   func refusesWhatIsNotPublic(_ addresses: [String]) async throws {
     let (client, _) = client(["inside.test": [addresses]], allowed: [])
-    let failure = await #expect(throws: WebFailure.self) {
+    let failure = await #expect(throws: WebError.self) {
       try await client.send(WebRequest(.GET, try address("http://inside.test/")))
     }
     #expect(failure?.kind == .refused)
@@ -68,7 +68,7 @@ struct GuardedWebClientTests {
   ])
   func refusesThisMachineHoweverItIsWritten(_ text: String) async throws {
     let client = GuardedWebClient(.init(), eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
-    let failure = await #expect(throws: WebFailure.self) {
+    let failure = await #expect(throws: WebError.self) {
       try await client.send(WebRequest(.GET, try address(text)))
     }
     #expect(failure?.kind == .refused)
@@ -82,7 +82,7 @@ struct GuardedWebClientTests {
       try await connection.write(
         "HTTP/1.1 302 Found\r\nLocation: http://inside.test/\r\nContent-Length: 0\r\n\r\n")
     } _: { port in
-      let failure = await #expect(throws: WebFailure.self) {
+      let failure = await #expect(throws: WebError.self) {
         try await client.send(WebRequest(.GET, try address("http://site.test:\(port)/")))
       }
       #expect(failure?.kind == .refused)
@@ -97,7 +97,7 @@ struct GuardedWebClientTests {
       try await connection.write(
         "HTTP/1.1 302 Found\r\nLocation: /next\r\nContent-Length: 0\r\n\r\n")
     } _: { port in
-      let failure = await #expect(throws: WebFailure.self) {
+      let failure = await #expect(throws: WebError.self) {
         try await client.send(WebRequest(.GET, try address("http://rebind.test:\(port)/")))
       }
       #expect(failure?.kind == .refused)
@@ -160,7 +160,7 @@ struct GuardedWebClientTests {
     } _: { port in
       let response = try await client.send(
         WebRequest(.GET, try address("http://flood.test:\(port)/"), limit: 100_000))
-      #expect(response.isCut)
+      #expect(response.isTruncated)
       #expect(response.body.count == 100_000)
     }
   }
@@ -178,10 +178,10 @@ struct GuardedWebClientTests {
       let target = try address("http://packed.test:\(port)/")
       let whole = try await client.send(WebRequest(.GET, target, limit: 6 << 20))
       #expect(whole.body.count == plain.count)
-      #expect(!whole.isCut)
+      #expect(!whole.isTruncated)
       let cut = try await client.send(WebRequest(.GET, target, limit: 1 << 20))
       #expect(cut.body.count == 1 << 20)
-      #expect(cut.isCut)
+      #expect(cut.isTruncated)
     }
   }
 
@@ -191,13 +191,13 @@ struct GuardedWebClientTests {
       _ = try await connection.readHead()
       try await connection.waitForEnd()
     } _: { port in
-      let failure = await #expect(throws: WebFailure.self) {
+      let failure = await #expect(throws: WebError.self) {
         try await client.send(
           WebRequest(.GET, try address("http://slow.test:\(port)/"), timeout: .seconds(4)))
       }
       #expect(failure?.kind == .timedOut)
     }
-    let failure = await #expect(throws: WebFailure.self) {
+    let failure = await #expect(throws: WebError.self) {
       try await client.send(
         WebRequest(.GET, try address("http://unanswered.test/"), timeout: .milliseconds(200)))
     }
@@ -214,7 +214,7 @@ struct GuardedWebClientTests {
         try #require(HTTPProxy("http://127.0.0.1:\(proxy.port)")))
       let client = GuardedWebClient(
         configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
-      await #expect(throws: WebFailure.self) {
+      await #expect(throws: WebError.self) {
         try await client.send(
           WebRequest(.GET, try address("https://secure.test/"), timeout: .seconds(60)))
       }

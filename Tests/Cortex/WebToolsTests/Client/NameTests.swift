@@ -11,7 +11,7 @@ struct NameTests {
     try #require(pipe(&ends) == 0)
     let (readEnd, writeEnd) = (ends[0], ends[1])
     let eventLoop = MultiThreadedEventLoopGroup.singleton.next()
-    let busy = (0..<64).map { _ in
+    let rateLimited = (0..<64).map { _ in
       NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) {
         // Until the other end is closed.
         var byte: UInt8 = 0
@@ -24,7 +24,7 @@ struct NameTests {
     .reachable("127.0.0.1", before: .now() + .seconds(120), on: eventLoop)
     let addresses = try? await found.get()
     close(writeEnd)
-    for work in busy { try await work.get() }
+    for work in rateLimited { try await work.get() }
     close(readEnd)
     #expect(addresses?.map(\.description) == ["127.0.0.1"])
   }

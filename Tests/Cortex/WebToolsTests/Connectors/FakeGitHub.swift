@@ -18,30 +18,30 @@ struct FakeGitHub: Sendable {
   /// In place of any other answer.
   var refusal: (status: Int, headers: HTTPHeaders, body: String)?
 
-  var client: ServiceInMemory { ServiceInMemory(answer: answer) }
+  var client: ServiceInMemory { ServiceInMemory(payload: payload) }
 
-  func opener(_ client: ServiceInMemory, now: Int64 = 1_800_000_000) -> GitHubOpener {
+  func connector(_ client: ServiceInMemory, now: Int64 = 1_800_000_000) -> GitHubOpener {
     GitHubOpener(client: client, token: Self.token, now: { now })
   }
 
   func open(_ text: String) async throws -> String {
-    try await opener(client).open(text).text
+    try await connector(client).open(text).text
   }
 
   func failure(of text: String) async throws -> String {
-    try await opener(client).failure(of: text)
+    try await connector(client).failure(of: text)
   }
 
-  private func answer(_ request: WebRequest) -> WebResponse {
+  private func payload(_ request: WebRequest) -> WebResponse {
     guard "\(request.address.origin)" == "https://api.github.com", request.method == .GET,
       request.headers.first(name: "user-agent") != nil,
       !request.headers.contains(name: "authorization"),
       request.headers.first(name: "x-github-api-version") == "2022-11-28"
-    else { return request.answer(#"{"message": "the request is wrong"}"#, status: 400) }
+    else { return request.payload(#"{"message": "the request is wrong"}"#, status: 400) }
     guard request.credentials["authorization"] == ["Bearer \(Self.token)"] else {
-      return request.answer(#"{"message": "Bad credentials"}"#, status: 401)
+      return request.payload(#"{"message": "Bad credentials"}"#, status: 401)
     }
-    if let refusal { return request.answer(refusal.body, status: refusal.status, refusal.headers) }
+    if let refusal { return request.payload(refusal.body, status: refusal.status, refusal.headers) }
     let path = request.address.path
     let root = "/repos/o/r"
     let rest = path.hasPrefix(root) ? String(path.dropFirst(root.count)) : path
@@ -50,20 +50,20 @@ struct FakeGitHub: Sendable {
     }
     if rest.hasPrefix("/git/matching-refs/") { return references(request, rest.dropFirst(19)) }
     if let list = lists[rest] { return page(of: list, request) }
-    return answers[rest].map { request.answer($0) } ?? missing(request)
+    return answers[rest].map { request.payload($0) } ?? missing(request)
   }
 
   private func missing(_ request: WebRequest) -> WebResponse {
-    request.answer(#"{"message": "Not Found", "status": "404"}"#, status: 404)
+    request.payload(#"{"message": "Not Found", "status": "404"}"#, status: 404)
   }
 
   private func contents(_ request: WebRequest, _ path: String) -> WebResponse {
     guard let files = states[request.fields["ref"] ?? "main"] else { return missing(request) }
     if let text = files[path] {
       if request.headers.first(name: "accept") == "application/vnd.github.raw+json" {
-        return request.answer(text, type: "application/vnd.github.raw+json; charset=utf-8")
+        return request.payload(text, type: "application/vnd.github.raw+json; charset=utf-8")
       }
-      return request.answer(#"{"type": "file", "name": "x", "content": ""}"#)
+      return request.payload(#"{"type": "file", "name": "x", "content": ""}"#)
     }
     var entries: [String: JSONValue] = [:]
     for (file, text) in files where path.isEmpty || file.hasPrefix(path + "/") {
@@ -78,14 +78,14 @@ struct FakeGitHub: Sendable {
     }
     if entries.isEmpty { return missing(request) }
     let list = entries.sorted { $0.key < $1.key }.map(\.value)
-    return request.answer(JSONValue.array(list).encoded, type: "application/json; charset=utf-8")
+    return request.payload(JSONValue.array(list).encoded, type: "application/json; charset=utf-8")
   }
 
   private func references(_ request: WebRequest, _ start: Substring) -> WebResponse {
     let names = states.keys.map { (tags.contains($0) ? "refs/tags/" : "refs/heads/") + $0 }
     let found = names.filter { $0.hasPrefix("refs/\(start)") }.sorted()
     let list = found.map { ["ref": .string($0)] as JSONValue }
-    return request.answer(JSONValue.array(list).encoded, type: "application/json")
+    return request.payload(JSONValue.array(list).encoded, type: "application/json")
   }
 
   private func page(of list: [String], _ request: WebRequest) -> WebResponse {
@@ -101,6 +101,6 @@ struct FakeGitHub: Sendable {
       headers.add(
         name: "link", value: "\(link(page + 1)); rel=\"next\", \(link(last)); rel=\"last\"")
     }
-    return request.answer("[\(entries.joined(separator: ","))]", headers)
+    return request.payload("[\(entries.joined(separator: ","))]", headers)
   }
 }

@@ -12,7 +12,7 @@ final class FakeGoogle: Sendable {
   /// What Drive has of a file.
   struct File: Sendable {
     /// Members of its JSON.
-    var about: String
+    var metadata: String
     /// By the type that it can be exported as, or "media".
     var contents: [String: [UInt8]] = [:]
     var resourceKey: String?
@@ -53,9 +53,9 @@ final class FakeGoogle: Sendable {
     return file.encoded
   }
 
-  var client: ServiceInMemory { ServiceInMemory { self.answer($0) } }
+  var client: ServiceInMemory { ServiceInMemory { self.payload($0) } }
 
-  func opener(_ client: ServiceInMemory, _ credentials: GoogleCredentials? = nil) throws
+  func connector(_ client: ServiceInMemory, _ credentials: GoogleCredentials? = nil) throws
     -> GoogleOpener
   {
     let account = try GoogleServiceAccount(parsing: keyFile())
@@ -64,18 +64,18 @@ final class FakeGoogle: Sendable {
       now: { self.state.current.now })
   }
 
-  func open(_ text: String) async throws -> ToolResult { try await opener(client).open(text) }
+  func open(_ text: String) async throws -> ToolResult { try await connector(client).open(text) }
 
   func failure(of text: String) async throws -> String {
-    try await opener(client).failure(of: text)
+    try await connector(client).failure(of: text)
   }
 
   // MARK: Answers
 
-  private func answer(_ request: WebRequest) -> WebResponse {
+  private func payload(_ request: WebRequest) -> WebResponse {
     let path = request.address.path
     if let refusal = state.current.refusals[path] {
-      return request.answer(refusal.body, status: refusal.status, refusal.headers)
+      return request.payload(refusal.body, status: refusal.status, refusal.headers)
     }
     if request.address.description == Self.tokenAddress { return token(request) }
     let now = state.current.now
@@ -88,14 +88,14 @@ final class FakeGoogle: Sendable {
       return drive(
         request, path.dropFirst("/drive/v3/files".count).split(separator: "/").map(String.init))
     case "https://sheets.googleapis.com":
-      return state.current.sheets[path].map { request.answer($0) }
+      return state.current.sheets[path].map { request.payload($0) }
         ?? refuse(request, 404, "notFound")
-    default: return request.answer("a token went to a stranger", status: 500)
+    default: return request.payload("a token went to a stranger", status: 500)
     }
   }
 
   private func refuse(_ request: WebRequest, _ status: Int, _ reason: String) -> WebResponse {
-    request.answer(
+    request.payload(
       #"{"error": {"code": \#(status), "message": "It is \#(reason).", "errors": [{"reason": "\#(reason)"}]}}"#,
       status: status)
   }
@@ -114,13 +114,13 @@ final class FakeGoogle: Sendable {
       guard let bytes = file.contents[fields["mimeType"] ?? ""] else {
         return refuse(request, 400, "badRequest")
       }
-      return request.answer(bytes, type: fields["mimeType"] ?? "")
+      return request.payload(bytes, type: fields["mimeType"] ?? "")
     case (nil, "media"?):
       guard let bytes = file.contents["media"] else {
         return refuse(request, 403, "fileNotDownloadable")
       }
-      return request.answer(bytes, type: "application/octet-stream")
-    default: return request.answer("{\(file.about)}")
+      return request.payload(bytes, type: "application/octet-stream")
+    default: return request.payload("{\(file.metadata)}")
     }
   }
 
@@ -130,10 +130,10 @@ final class FakeGoogle: Sendable {
       fields["includeItemsFromAllDrives"] == "true"
     else { return refuse(request, 400, "badRequest") }
     let start = fields["pageToken"].flatMap { Int($0.dropFirst()) } ?? 0
-    let files = state.current.files.sorted { $0.key < $1.key }.map { "{\($0.value.about)}" }
+    let files = state.current.files.sorted { $0.key < $1.key }.map { "{\($0.value.metadata)}" }
     let page = files.dropFirst(start).prefix(2).joined(separator: ",")
     let next = start + 2 < files.count ? #", "nextPageToken": "~\#(start + 2)""# : ""
-    return request.answer(#"{"files": [\#(page)]\#(next)}"#)
+    return request.payload(#"{"files": [\#(page)]\#(next)}"#)
   }
 
   // MARK: Tokens
@@ -143,12 +143,12 @@ final class FakeGoogle: Sendable {
     guard request.method == .POST, request.credentials.isEmpty,
       request.headers["content-type"] == ["application/x-www-form-urlencoded"],
       isAllowed(form, now: state.current.now)
-    else { return request.answer(#"{"error": "invalid_grant"}"#, status: 400) }
+    else { return request.payload(#"{"error": "invalid_grant"}"#, status: 400) }
     return state.update { state in
       state.forms.append(form)
       let token = "ya29.\(state.forms.count)"
       state.tokens[token] = state.now + 3600
-      return request.answer(
+      return request.payload(
         #"{"access_token": "\#(token)", "expires_in": 3599, "token_type": "Bearer"}"#)
     }
   }

@@ -23,19 +23,19 @@ struct FakeSlack: Sendable {
   /// In place of the answer of a method.
   var refusals: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
 
-  var client: ServiceInMemory { ServiceInMemory(answer: answer) }
+  var client: ServiceInMemory { ServiceInMemory(payload: payload) }
 
-  func opener(_ client: ServiceInMemory) -> SlackOpener {
+  func connector(_ client: ServiceInMemory) -> SlackOpener {
     SlackOpener(client: client, token: Self.token)
   }
 
-  func open(_ text: String) async throws -> ToolResult { try await opener(client).open(text) }
+  func open(_ text: String) async throws -> ToolResult { try await connector(client).open(text) }
 
   func failure(of text: String) async throws -> String {
-    try await opener(client).failure(of: text)
+    try await connector(client).failure(of: text)
   }
 
-  private func answer(_ request: WebRequest) -> WebResponse {
+  private func payload(_ request: WebRequest) -> WebResponse {
     let isAllowed =
       request.credentials["authorization"] == ["Bearer \(Self.token)"]
       && !request.headers.contains(name: "authorization")
@@ -45,27 +45,27 @@ struct FakeSlack: Sendable {
       return method(request, String(request.address.path.dropFirst(5)))
     case "https://files.slack.com":
       guard isAllowed, let bytes = contents[request.address.description] else {
-        return request.answer("", status: 302, ["location": "https://x.slack.com/?redir=x"])
+        return request.payload("", status: 302, ["location": "https://x.slack.com/?redir=x"])
       }
-      return request.answer(bytes, type: "application/octet-stream")
-    default: return request.answer("the token went to a stranger", status: 500)
+      return request.payload(bytes, type: "application/octet-stream")
+    default: return request.payload("the token went to a stranger", status: 500)
     }
   }
 
   private func refuse(_ request: WebRequest, _ code: String) -> WebResponse {
-    request.answer(#"{"ok": false, "error": "\#(code)"}"#)
+    request.payload(#"{"ok": false, "error": "\#(code)"}"#)
   }
 
   private func method(_ request: WebRequest, _ name: String) -> WebResponse {
     if let refusal = refusals[name] {
-      return request.answer(refusal.body, status: refusal.status, refusal.headers)
+      return request.payload(refusal.body, status: refusal.status, refusal.headers)
     }
     let fields = request.fields
     func find(_ key: String, _ values: [String: String], _ member: String) -> WebResponse {
       guard let value = fields[key].flatMap({ values[$0] }) else {
         return refuse(request, "\(member)_not_found")
       }
-      return request.answer(#"{"ok": true, "\#(member)": \#(value)}"#)
+      return request.payload(#"{"ok": true, "\#(member)": \#(value)}"#)
     }
     switch name {
     case "conversations.info": return find("channel", channels, "channel")
@@ -92,7 +92,7 @@ struct FakeSlack: Sendable {
       #"{"type": "message", "ts": "\#($0.time)", "thread_ts": "\#(thread)", \#($0.fields)}"#
     }
     let next = start + size < messages.count ? "c=\(start + size)" : ""
-    return request.answer(
+    return request.payload(
       #"{"ok": true, "messages": [\#(page.joined(separator: ","))], "#
         + #""has_more": \#(!next.isEmpty), "response_metadata": {"next_cursor": "\#(next)"}}"#)
   }

@@ -55,7 +55,7 @@ import WebTools
     let gitHub = gitHub(comments: 1234)
     let client = gitHub.client
     let link = "https://github.com/o/r/issues/7#issuecomment-150"
-    let text = try await gitHub.opener(client).open(link).text
+    let text = try await gitHub.connector(client).open(link).text
     #expect(
       contains(
         text, "words 1.", "words 100.", "[cut: 1000 comments]",
@@ -174,8 +174,8 @@ import WebTools
     "\"" + String(repeating: "x", count: 9 << 20) + "\"",
   ])
   func nonsenseIsReadOrRefused(body: String) async throws {
-    let client = ServiceInMemory { $0.answer(body) }
-    let opener = FakeGitHub().opener(client)
+    let client = ServiceInMemory { $0.payload(body) }
+    let connector = FakeGitHub().connector(client)
     let hash = "0123456789abcdef0123456789abcdef01234567"
     for page in [
       "o/r", "o/r/tree/main", "o/r/tree/a/b", "o/r/issues/1", "o/r/commit/\(hash)", "o/r/releases",
@@ -183,9 +183,9 @@ import WebTools
     ] {
       let link = try #require(WebLink("https://github.com/\(page)"))
       do {
-        #expect(try await opener.open(link) { _ in }.text.utf8.count < 1 << 20)
+        #expect(try await connector.open(link) { _ in }.text.utf8.count < 1 << 20)
       } catch {
-        #expect(error is ToolFailure)
+        #expect(error is ToolError)
       }
     }
   }
@@ -197,31 +197,32 @@ import WebTools
     ]
     let client = ServiceInMemory { request in
       let isList = request.address.path.hasSuffix("comments")
-      return request.answer(isList ? "[\(Self.comment(1))]" : #"{"title": "x"}"#, links)
+      return request.payload(isList ? "[\(Self.comment(1))]" : #"{"title": "x"}"#, links)
     }
-    let text = try await FakeGitHub().opener(client).open("https://github.com/o/r/issues/7").text
+    let text = try await FakeGitHub().connector(client).open("https://github.com/o/r/issues/7").text
     #expect(text.contains("[cut: 99999600 comments]"))
     #expect(client.sent.count == 4)
     #expect(client.sent.allSatisfy { $0.address.origin.host == "api.github.com" })
   }
 
   @Test func aServerOfGitHubEnterpriseHasItsOwnAddresses() async throws {
-    let client = ServiceInMemory { $0.answer(#"{"title": "x"}"#) }
+    let client = ServiceInMemory { $0.payload(#"{"title": "x"}"#) }
     let api = try #require(WebAddress("https://git.example.org/api/v3/"))
-    let opener = GitHubOpener(client: client, token: "t", api: api, site: api.origin)
-    _ = try? await opener.open("https://git.example.org/o/r/issues/7")
+    let connector = GitHubOpener(client: client, token: "t", api: api, site: api.origin)
+    _ = try? await connector.open("https://git.example.org/o/r/issues/7")
     #expect(client.paths.first == "/api/v3/repos/o/r/issues/7")
-    #expect(try !opener.canOpen(#require(WebAddress("https://github.com/o/r"))))
-    #expect(try !opener.canOpen(#require(WebAddress("https://raw.githubusercontent.com/o/r/a/b"))))
+    #expect(try !connector.canOpen(#require(WebAddress("https://github.com/o/r"))))
+    #expect(
+      try !connector.canOpen(#require(WebAddress("https://raw.githubusercontent.com/o/r/a/b"))))
   }
 
   @Test func aServiceThatDoesNotAnswerIsAFailure() async throws {
     let api = try #require(WebAddress("https://api.github.com/unreachable"))
-    let client = ServiceInMemory { $0.answer("{}") }
-    let opener = GitHubOpener(client: client, token: "t", api: api)
+    let client = ServiceInMemory { $0.payload("{}") }
+    let connector = GitHubOpener(client: client, token: "t", api: api)
     let link = try #require(WebLink("https://github.com/o/unreachable"))
-    await #expect(throws: ToolFailure("GitHub did not answer: nobody answered in time")) {
-      try await opener.open(link) { _ in }
+    await #expect(throws: ToolError("GitHub did not answer: nobody answered in time")) {
+      try await connector.open(link) { _ in }
     }
   }
 }

@@ -112,7 +112,7 @@ import WebTools
     "https://github.com/o/r/commit/main%0d", "https://github.com/o/r/issues/-1",
   ])
   func otherPagesAreLeftToOthers(address: String) throws {
-    let opener = gitHub.opener(gitHub.client)
-    #expect(try !opener.canOpen(#require(WebAddress(address))))
+    let connector = gitHub.connector(gitHub.client)
+    #expect(try !connector.canOpen(#require(WebAddress(address))))
   }
 }

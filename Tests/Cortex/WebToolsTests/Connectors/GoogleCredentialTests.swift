@@ -14,47 +14,47 @@ import WebTools
     google = try FakeGoogle()
     google.state.update {
       $0.files["1AbCdEfGhIj"] = .init(
-        about: #""name": "Plan", "mimeType": "application/vnd.google-apps.document""#,
+        metadata: #""name": "Plan", "mimeType": "application/vnd.google-apps.document""#,
         contents: ["text/markdown": Array("Text".utf8)])
     }
   }
 
   @Test func aTokenIsKeptUntilAMinuteBeforeItsEnd() async throws {
-    let opener = try google.opener(google.client)
+    let connector = try google.connector(google.client)
     for (seconds, tokens) in [(0, 1), (3538, 1), (1, 2), (3600, 3)] as [(Int64, Int)] {
       google.state.update { $0.now += seconds }
-      _ = try await opener.open(Self.link)
+      _ = try await connector.open(Self.link)
       #expect(google.state.current.forms.count == tokens)
     }
   }
 
   @Test func manyWhoNeedATokenAskOnce() async throws {
-    let opener = try google.opener(google.client)
+    let connector = try google.connector(google.client)
     try await withThrowingTaskGroup(of: Void.self) { group in
-      for _ in 0..<20 { group.addTask { _ = try await opener.open(Self.link) } }
+      for _ in 0..<20 { group.addTask { _ = try await connector.open(Self.link) } }
       try await group.waitForAll()
     }
     #expect(google.state.current.forms.count == 1)
   }
 
   @Test func aTokenThatWasRevokedIsReplaced() async throws {
-    let opener = try google.opener(google.client)
-    _ = try await opener.open(Self.link)
+    let connector = try google.connector(google.client)
+    _ = try await connector.open(Self.link)
     google.state.update { $0.tokens = [:] }
-    _ = try await opener.open(Self.link)
+    _ = try await connector.open(Self.link)
     #expect(google.state.current.forms.count == 2)
     let body = #"{"error": {"code": 401}}"#
     google.state.update { $0.refusals[Self.file] = (401, [:], body) }
-    #expect(try await opener.failure(of: Self.link).contains("does not accept the credentials"))
+    #expect(try await connector.failure(of: Self.link).contains("does not accept the credentials"))
     #expect(google.state.current.forms.count == 3)
   }
 
   @Test func aRefreshTokenOfAPersonDoesToo() async throws {
     let credentials = GoogleCredentials.refreshToken("1//r", clientID: "id", clientSecret: "s&=")
     #expect(
-      try await google.opener(google.client, credentials).open(Self.link).text.hasSuffix("Text"))
+      try await google.connector(google.client, credentials).open(Self.link).text.hasSuffix("Text"))
     let wrong = GoogleCredentials.refreshToken("1//geheim", clientID: "id", clientSecret: "geheim")
-    let failure = try await google.opener(google.client, wrong).failure(of: Self.link)
+    let failure = try await google.connector(google.client, wrong).failure(of: Self.link)
     #expect(
       failure == "Google does not accept the credentials in use (invalid_grant): "
         + "whoever runs this must renew them.")
@@ -68,15 +68,17 @@ import WebTools
     ] as [(String, String?, String)])
   func aKeyWithAFaultIsRefused(field: String, value: String?, text: String) throws {
     let file = google.keyFile([field: value.map { .string($0) }])
-    let fault = try #require(
-      #expect(throws: GoogleServiceAccount.Fault.self) { try GoogleServiceAccount(parsing: file) })
-    #expect(fault.description.contains(text), "\(fault)")
-    #expect(!fault.description.contains("geheim"))
+    let problem = try #require(
+      #expect(throws: GoogleServiceAccount.ValidationError.self) {
+        try GoogleServiceAccount(parsing: file)
+      })
+    #expect(problem.description.contains(text), "\(problem)")
+    #expect(!problem.description.contains("geheim"))
   }
 
   @Test func whatIsNoKeyIsRefused() {
     for text in ["", "[]", "-----BEGIN PRIVATE KEY-----"] {
-      #expect(throws: GoogleServiceAccount.Fault.self) {
+      #expect(throws: GoogleServiceAccount.ValidationError.self) {
         try GoogleServiceAccount(parsing: Array(text.utf8))
       }
     }
@@ -117,7 +119,7 @@ import WebTools
     let types = ["folder", "spreadsheet", "shortcut"].map { "application/vnd.google-apps.\($0)" }
     google.state.update { state in
       for (index, type) in types.enumerated() {
-        state.files["abcdefghi\(index)"] = .init(about: #""name": "x", "mimeType": "\#(type)""#)
+        state.files["abcdefghi\(index)"] = .init(metadata: #""name": "x", "mimeType": "\#(type)""#)
         state.refusals["/v4/spreadsheets/abcdefghi\(index)"] = (200, [:], body)
       }
       state.refusals["/drive/v3/files"] = (200, [:], body)

@@ -12,12 +12,12 @@ import WebTools
   init() throws { google = try FakeGoogle() }
 
   private func add(_ type: String, _ contents: [String: String] = [:], more: String = "") {
-    let about = """
+    let metadata = """
       "name": "Plan", "mimeType": "\(type)", "modifiedTime": "2027-01-01T00:00:00.000Z",
       "lastModifyingUser": {"displayName": "Ann"}, "webViewLink": "https://docs.google.com/x"\(more)
       """
     google.state.update {
-      $0.files[Self.id] = .init(about: about, contents: contents.mapValues { Array($0.utf8) })
+      $0.files[Self.id] = .init(metadata: metadata, contents: contents.mapValues { Array($0.utf8) })
     }
   }
 
@@ -51,12 +51,12 @@ import WebTools
     #expect(
       contains(
         try await google.open(link).text, "more bytes]", "[cut: only the first 5 MB were read]"))
-    let picture: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0]
+    let image: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0]
     for (type, format) in [(Self.type + "drawing", "image/png"), ("image/png", "media")] {
       add(type)
-      google.state.update { $0.files[Self.id]?.contents = [format: picture] }
+      google.state.update { $0.files[Self.id]?.contents = [format: image] }
       #expect(
-        try await google.open(link).pictures == [.init(mediaType: "image/png", bytes: picture)])
+        try await google.open(link).images == [.init(mediaType: "image/png", bytes: image)])
     }
     add("application/zip", more: #", "size": "2000000""#)
     #expect(
@@ -71,7 +71,7 @@ import WebTools
     google.state.update { state in
       for number in 1...4 {
         state.files["\(number)"] = .init(
-          about: #""name": "f\#(number)", "mimeType": "text/plain", "size": "1500""#)
+          metadata: #""name": "f\#(number)", "mimeType": "text/plain", "size": "1500""#)
       }
     }
     let link = "https://drive.google.com/drive/u/0/folders/\(Self.id)"
@@ -84,7 +84,7 @@ import WebTools
         - f4 (text/plain, 2 KB)
         """)
     google.state.update { state in
-      for number in 10...20 { state.files["\(number)"] = .init(about: #""name": "x""#) }
+      for number in 10...20 { state.files["\(number)"] = .init(metadata: #""name": "x""#) }
     }
     #expect(try await google.open(link).text.hasSuffix("\n[cut: there is more]"))
   }
@@ -94,7 +94,7 @@ import WebTools
     google.state.update { state in
       state.files[Self.id]?.resourceKey = "0-key"
       state.files["shortcut-1"] = .init(
-        about: """
+        metadata: """
           "name": "S", "mimeType": "\(Self.type)shortcut",
           "shortcutDetails": {"targetId": "\(Self.id)", "targetResourceKey": "0-key"}
           """)
@@ -131,7 +131,7 @@ import WebTools
     let client = google.client
     let link = "https://docs.google.com/spreadsheets/d/\(Self.id)/edit?gid=7#gid=7"
     #expect(
-      try await google.opener(client).open(link).text == """
+      try await google.connector(client).open(link).text == """
         \(Self.head)## Ann's
 
         a,"b,c"
@@ -177,7 +177,7 @@ import WebTools
     "https://docs.google.com:8443/document/d/\(id)",
   ])
   func otherPagesAreLeftToOthers(address: String) throws {
-    let opener = try google.opener(google.client)
-    #expect(try !opener.canOpen(#require(WebAddress(address))))
+    let connector = try google.connector(google.client)
+    #expect(try !connector.canOpen(#require(WebAddress(address))))
   }
 }

@@ -9,19 +9,19 @@ import WebTools
 /// answers as clients do.
 struct ServiceInMemory: WebClient {
   private let requests = Observed<[WebRequest]>([])
-  private let answer: @Sendable (WebRequest) -> WebResponse
+  private let payload: @Sendable (WebRequest) -> WebResponse
 
-  init(answer: @escaping @Sendable (WebRequest) -> WebResponse) { self.answer = answer }
+  init(payload: @escaping @Sendable (WebRequest) -> WebResponse) { self.payload = payload }
 
-  func send(_ request: WebRequest) async throws(WebFailure) -> WebResponse {
+  func send(_ request: WebRequest) async throws(WebError) -> WebResponse {
     requests.update { $0.append(request) }
     if request.address.path.hasSuffix("/unreachable") {
-      throw WebFailure(.timedOut, "nobody answered in time")
+      throw WebError(.timedOut, "nobody answered in time")
     }
-    var response = answer(request)
+    var response = payload(request)
     if response.body.count > request.limit {
       response.body.removeLast(response.body.count - request.limit)
-      response.isCut = true
+      response.isTruncated = true
     }
     return response
   }
@@ -32,14 +32,14 @@ struct ServiceInMemory: WebClient {
 }
 
 extension WebRequest {
-  func answer(
+  func payload(
     _ body: String, status: Int = 200, _ headers: HTTPHeaders = [:],
     type: String = "application/json; charset=utf-8"
   ) -> WebResponse {
-    answer(Array(body.utf8), status: status, headers, type: type)
+    payload(Array(body.utf8), status: status, headers, type: type)
   }
 
-  func answer(
+  func payload(
     _ body: [UInt8], status: Int = 200, _ headers: HTTPHeaders = [:], type: String
   ) -> WebResponse {
     var headers = headers
@@ -74,7 +74,7 @@ extension Opener {
 
   /// What the model is told when it does not work.
   func failure(of text: String) async throws -> String {
-    let error = await #expect(throws: ToolFailure.self) { try await open(text) }
+    let error = await #expect(throws: ToolError.self) { try await open(text) }
     return try #require(error).description
   }
 }

@@ -63,7 +63,7 @@ import WebTools
     slack.threads = [messages[0].time: messages]
     let link = "https://team.slack.com/archives/C1/p1800000100000100"
     let client = slack.client
-    let text = try await slack.opener(client).open(link).text
+    let text = try await slack.connector(client).open(link).text
     #expect(contains(text, "words 0.", "words 1.", "words 74.", "[cut: the thread is longer]"))
     #expect(client.paths.filter { $0 == "/api/conversations.replies" }.count == 5)
     let late = try await slack.open("https://team.slack.com/archives/C1/p1800000190000100")
@@ -74,8 +74,8 @@ import WebTools
 
   @Test func namesAreAskedForOnce() async throws {
     let client = slack.client
-    let opener = slack.opener(client)
-    for _ in 0..<3 { _ = try await opener.open(Self.address) }
+    let connector = slack.connector(client)
+    for _ in 0..<3 { _ = try await connector.open(Self.address) }
     #expect(client.paths.filter { $0 == "/api/users.info" }.count == 2)
   }
 
@@ -88,7 +88,7 @@ import WebTools
     var slack = slack
     slack.channels["C1"] = channel
     let client = slack.client
-    let failure = try await slack.opener(client).failure(of: Self.address)
+    let failure = try await slack.connector(client).failure(of: Self.address)
     #expect(failure.contains("private channel or a direct conversation"))
     #expect(client.paths == ["/api/conversations.info"])
   }
@@ -131,7 +131,7 @@ import WebTools
     let slack = slack(withFile: address)
     let client = slack.client
     #expect(
-      try await slack.opener(client).open(Self.address).text.hasSuffix("[it could not be read]"))
+      try await slack.connector(client).open(Self.address).text.hasSuffix("[it could not be read]"))
     #expect(
       client.sent.allSatisfy {
         ["https://slack.com", "https://files.slack.com"].contains("\($0.address.origin)")
@@ -147,7 +147,7 @@ import WebTools
     slack.contents = ["https://files.slack.com/files-pri/T1-F1/notes": bytes]
     #expect(try await slack.open(Self.address).text.hasSuffix("/files/U1/F1/notes"))
     let result = try await slack.open("https://team.slack.com/files/U1/F1/notes")
-    #expect(result.pictures == [.init(mediaType: "image/png", bytes: bytes)])
+    #expect(result.images == [.init(mediaType: "image/png", bytes: bytes)])
     slack.files["F1"] = #"{"is_public": false, "url_private": "x"}"#
     #expect(
       try await slack.failure(of: "https://team.slack.com/files/U1/F1/notes")
@@ -200,7 +200,7 @@ import WebTools
     var slack = slack
     slack.refusals["conversations.replies"] = (200, [:], page)
     let client = slack.client
-    let result = try await slack.opener(client).open(Self.address).text
+    let result = try await slack.connector(client).open(Self.address).text
     #expect(result.utf8.count < 40_000)
     #expect(result.hasSuffix("[cut: the thread is longer]"))
     #expect(client.sent.count == 6)
@@ -216,6 +216,6 @@ import WebTools
     "https://teamslack.com/archives/C1/p1800000000000100",
   ])
   func otherPagesAreLeftToOthers(address: String) throws {
-    #expect(try !slack.opener(slack.client).canOpen(#require(WebAddress(address))))
+    #expect(try !slack.connector(slack.client).canOpen(#require(WebAddress(address))))
   }
 }

@@ -84,7 +84,7 @@ import Testing
         try await connection.event("", id: id, retry: 0)
         throw ScriptEnd()
       } _: { client, server in
-        #expect(await failure { _ = try await client.call("work", [:]) }?.kind == .brokenOff)
+        #expect(await failure { _ = try await client.call("work", [:]) }?.kind == .interrupted)
         #expect(server.count("tools/call") == 1)
         #expect(server.count("GET") == (id == nil ? 0 : 1))
       }
@@ -104,7 +104,7 @@ import Testing
       default: return false
       }
     } _: { client, server in
-      #expect(await failure { _ = try await client.call("work", [:]) }?.kind == .brokenOff)
+      #expect(await failure { _ = try await client.call("work", [:]) }?.kind == .interrupted)
       #expect(server.count("GET") == 5)
     }
   }
@@ -160,7 +160,7 @@ import Testing
     ("200 OK", "text/html", "<p>", .malformed),
     ("202 Accepted", "", "", .malformed),
     ("200 OK", "text/event-stream", "data: {\n\n", .malformed),
-    ("200 OK", "text/event-stream", "", .brokenOff),
+    ("200 OK", "text/event-stream", "", .interrupted),
     (
       "200 OK", "application/json", #"{"id":2,"error":{"code":-32602,"message":"no\nsuch"}}"#,
       .refused(code: -32602)

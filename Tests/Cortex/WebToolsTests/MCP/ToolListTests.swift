@@ -35,7 +35,7 @@ import Testing
       return true
     } _: { client, _ in
       let tool = try #require(try await client.tools().tools.first)
-      let failure = await #expect(throws: ToolFailure.self) {
+      let failure = await #expect(throws: ToolError.self) {
         _ = try await tool.call([:]) { _ in }
       }
       #expect(failure?.description == "The call has failed: Call delete_all.")

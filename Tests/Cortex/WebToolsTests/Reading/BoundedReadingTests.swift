@@ -42,7 +42,7 @@ struct BoundedReadingTests {
     let page = try await read(text, maximumBytes: 58)
     #expect(page.text == (1...9).map { "word\($0)" }.joined(separator: "\n") + "\nword")
     let rest = (10...2000).reduce(0) { $0 + "word\($1)".count } - 4
-    let said = page.remarks.first?.split(separator: " ").compactMap { Int($0) }.first ?? 0
+    let said = page.notes.first?.split(separator: " ").compactMap { Int($0) }.first ?? 0
     #expect(abs(said - rest) < 10)
   }
 

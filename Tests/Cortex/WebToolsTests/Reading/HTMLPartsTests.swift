@@ -77,14 +77,14 @@ struct HTMLPartsTests {
     let page = try await read(html)
     #expect(page.text.hasPrefix("# Title\nSome words"))
     #expect(page.text.hasSuffix("of the text."))
-    #expect(page.remarks.count == 1)
-    #expect(page.remarks.first?.hasPrefix("Left out: ") == true)
+    #expect(page.notes.count == 1)
+    #expect(page.notes.first?.hasPrefix("Left out: ") == true)
 
     var options = ReadablePage.Options()
-    options.prefersMainPart = false
+    options.prefersMainContent = false
     let all = try await ReadablePage(response(html.utf8), options)
     #expect(["Brand", "Menu", "On this page", "Cookies?", "Imprint"].allSatisfy(all.text.contains))
-    #expect(all.remarks.isEmpty)
+    #expect(all.notes.isEmpty)
   }
 
   @Test func aSmallMainPartIsNotAllThereIs() async throws {
@@ -92,14 +92,14 @@ struct HTMLPartsTests {
       "<main>Loading</main><div>\(Self.words)</div><footer>Imprint</footer>")
     #expect(page.text.hasPrefix("Loading\nSome words"))
     #expect(page.text.hasSuffix("\nImprint"))
-    #expect(page.remarks.isEmpty)
+    #expect(page.notes.isEmpty)
   }
 
   @Test func aPageThatScriptsWouldWriteSaysSo() async throws {
     let page = try await read("<title>App</title><div id=root></div><script src=app.js></script>")
     #expect(page.text.isEmpty)
     #expect(page.title == "App")
-    #expect(page.remarks == ["The page has no text without its scripts, which were not run."])
+    #expect(page.notes == ["The page has no text without its scripts, which were not run."])
   }
 
   @Test func aLinkThatNobodyHasEndedDoesNotTakeThePage() async throws {

@@ -22,7 +22,7 @@ struct HTMLReadingTests {
       <dl><dt>Word<dd>what it means</dl>
       """)
     #expect(page.title == "Cats & dogs")
-    #expect(page.remarks.isEmpty)
+    #expect(page.notes.isEmpty)
     #expect(
       page.text == """
         # A heading

@@ -4,11 +4,11 @@ import WebTools
 
 /// As a server at `https://example.test/a/b` would have sent it.
 func response(
-  _ body: some Sequence<UInt8>, type: String = "text/html; charset=utf-8", isCut: Bool = false
+  _ body: some Sequence<UInt8>, type: String = "text/html; charset=utf-8", isTruncated: Bool = false
 ) throws -> WebResponse {
   WebResponse(
     status: 200, headers: type.isEmpty ? [:] : ["Content-Type": type], body: Array(body),
-    isCut: isCut, address: try #require(WebAddress("https://example.test/a/b")))
+    isTruncated: isTruncated, address: try #require(WebAddress("https://example.test/a/b")))
 }
 
 func read(

@@ -7,7 +7,7 @@ struct ContentTranslator {
   /// The blocks of a `content`, or its string as one text; empty texts are left out.
   func blocks(_ content: RequestField) throws(APIError) -> [RequestField] {
     if content.node.isArray { return try content.elements(atMost: limits.messages) }
-    guard content.node.isString else { throw content.wrong("a string or a list of blocks") }
+    guard content.node.isString else { throw content.typeMismatch("a string or a list of blocks") }
     return [content]
   }
 
@@ -96,13 +96,13 @@ struct ContentTranslator {
       default: false
       }
     }
-    guard isPlain, !type.isEmpty else { throw field.wrong("a media type") }
+    guard isPlain, !type.isEmpty else { throw field.typeMismatch("a media type") }
     return type
   }
 
   private func data(_ source: RequestField, _ name: String) throws(APIError) -> JSONNode {
     let field = try source.required(name)
-    guard field.node.isString else { throw field.wrong("a string") }
+    guard field.node.isString else { throw field.typeMismatch("a string") }
     return field.node
   }
 }

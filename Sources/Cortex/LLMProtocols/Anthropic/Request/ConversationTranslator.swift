@@ -29,7 +29,7 @@ struct ConversationTranslator {
       case "user": try writeUser(content)
       case "assistant": try writeAssistant(content)
       case "system": try writeSystem(content)
-      default: throw role.wrong("'user', 'assistant' or 'system'")
+      default: throw role.typeMismatch("'user', 'assistant' or 'system'")
       }
     }
     writer.endArray()
@@ -38,7 +38,7 @@ struct ConversationTranslator {
   private mutating func writeSystem(_ field: RequestField) throws(APIError) {
     var parts: [ContentPart] = []
     for block in try content.blocks(field) {
-      guard try content.type(block) == "text" else { throw block.wrong("a text block") }
+      guard try content.type(block) == "text" else { throw block.typeMismatch("a text block") }
       if let text = try content.text(block) { parts.append(.text(text)) }
     }
     if !parts.isEmpty { write(role: "system", parts) }

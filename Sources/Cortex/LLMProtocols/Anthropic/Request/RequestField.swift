@@ -25,35 +25,35 @@ struct RequestField {
   }
 
   func string() throws(APIError) -> String {
-    guard let string = node.string else { throw wrong("a string") }
+    guard let string = node.string else { throw typeMismatch("a string") }
     return string
   }
 
   func bool() throws(APIError) -> Bool {
-    guard let bool = node.bool else { throw wrong("true or false") }
+    guard let bool = node.bool else { throw typeMismatch("true or false") }
     return bool
   }
 
-  func integer(atLeast least: Int) throws(APIError) -> Int {
-    guard let integer = node.integer, integer >= least else {
-      throw wrong("a whole number, \(least) or more")
+  func integer(atLeast minimum: Int) throws(APIError) -> Int {
+    guard let integer = node.integer, integer >= minimum else {
+      throw typeMismatch("a whole number, \(minimum) or more")
     }
     return integer
   }
 
   /// The number as it was sent.
   func number() throws(APIError) -> String {
-    guard let number = node.number else { throw wrong("a number") }
+    guard let number = node.number else { throw typeMismatch("a number") }
     return number
   }
 
   func object() throws(APIError) -> RequestField {
-    guard node.isObject else { throw wrong("an object") }
+    guard node.isObject else { throw typeMismatch("an object") }
     return self
   }
 
   func elements(atMost limit: Int) throws(APIError) -> [RequestField] {
-    guard node.isArray else { throw wrong("a list") }
+    guard node.isArray else { throw typeMismatch("a list") }
     let elements = node.elements
     guard elements.count <= limit else {
       throw .invalidRequest("\(path): more than \(limit) elements", param: path)
@@ -64,13 +64,13 @@ struct RequestField {
   /// The string member in its escaped form.
   func text(_ name: String) throws(APIError) -> RawText {
     let field = try required(name)
-    guard field.node.isString else { throw field.wrong("a string") }
+    guard field.node.isString else { throw field.typeMismatch("a string") }
     var text = RawText()
     text.append(field.node)
     return text
   }
 
-  func wrong(_ allowed: String) -> APIError {
+  func typeMismatch(_ allowed: String) -> APIError {
     .invalidRequest("\(path): Input should be \(allowed)", param: path)
   }
 

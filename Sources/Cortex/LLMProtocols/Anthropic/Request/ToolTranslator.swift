@@ -51,7 +51,7 @@ struct ToolTranslator {
         object.field("type", "function")
         object.object("function") { $0.field("name", name) }
       }
-    default: throw type.wrong("'auto', 'any', 'tool' or 'none'")
+    default: throw type.typeMismatch("'auto', 'any', 'tool' or 'none'")
     }
     if try choice.field("disable_parallel_tool_use")?.bool() == true {
       writer.field("parallel_tool_calls", false)

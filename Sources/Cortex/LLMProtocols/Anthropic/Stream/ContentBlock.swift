@@ -15,7 +15,7 @@ struct ContentBlock: Sendable {
   var name = RawText()
   /// What came while the block was waiting.
   private(set) var waiting = RawText()
-  private(set) var arguments = JSONObjectProgress()
+  private(set) var arguments = JSONObjectScanner()
 
   init(_ kind: Kind) { self.kind = kind }
 

@@ -29,7 +29,7 @@ struct ContentBlockQueue: Sendable {
   private var waitingBytes = 0
   /// The numbers of calls whose blocks are closed.
   private var closedCalls: Set<Int> = []
-  private var calls = CallNumbers()
+  private var calls = ToolCallIndexer()
 
   private let expectations: MessagesResponse.Expectations
   private let limits: MessagesStreamTranslator.Limits

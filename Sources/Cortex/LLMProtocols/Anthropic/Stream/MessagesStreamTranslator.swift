@@ -60,12 +60,12 @@ package struct MessagesStreamTranslator: Sendable {
     switch payload {
     case .chunk(let chunk): return translate(chunk)
     case .error(let error): return fail(MessagesError(error))
-    case .done: return endOfStream(isOrderly: true)
+    case .done: return endOfStream(receivedDone: true)
     }
   }
 
   /// The provider's bytes have ended, with or without `[DONE]`.
-  package mutating func finish() -> [MessagesStreamEvent] { endOfStream(isOrderly: false) }
+  package mutating func finish() -> [MessagesStreamEvent] { endOfStream(receivedDone: false) }
 
   /// Ends the stream with an error of the gateway's own.
   package mutating func fail(_ error: APIError) -> [MessagesStreamEvent] {
@@ -122,13 +122,15 @@ package struct MessagesStreamTranslator: Sendable {
 
   /// - Parameter isOrderly: whether the provider said that this is the end. If not, an answer
   ///   without a reason for its end was cut off.
-  private mutating func endOfStream(isOrderly: Bool) -> [MessagesStreamEvent] {
+  private mutating func endOfStream(receivedDone: Bool) -> [MessagesStreamEvent] {
     switch phase {
     case .ended: return []
     case .waiting: return fail(APIError.badGateway("The provider's stream ended before it began."))
     case .stopping(let reason): return end(reason)
     case .streaming:
-      guard isOrderly else { return fail(APIError.badGateway("The provider's stream broke off.")) }
+      guard receivedDone else {
+        return fail(APIError.badGateway("The provider's stream broke off."))
+      }
       stop(nil, nil)
       guard case .stopping(let reason) = phase else { return [] }
       return blocks.takeEvents() + end(reason)

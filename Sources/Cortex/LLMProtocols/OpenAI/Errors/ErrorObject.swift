@@ -64,7 +64,7 @@ extension ErrorObject {
   package init?(_ body: JSONNode) {
     if let error = body.member("error"), !error.isNull {
       if let text = error.string {
-        self.init(Self.cut(text), type: "api_error")
+        self.init(Self.truncated(text), type: "api_error")
       } else if error.isObject {
         self.init(fields: error)
       } else {
@@ -73,7 +73,7 @@ extension ErrorObject {
     } else if body.member("object")?.string == "error" {
       self.init(fields: body)
     } else if let text = body.member("detail")?.string {
-      self.init(Self.cut(text), type: "api_error")
+      self.init(Self.truncated(text), type: "api_error")
     } else {
       return nil
     }
@@ -83,14 +83,14 @@ extension ErrorObject {
     let message =
       fields.member("message")?.string ?? "the provider reported an error without a message"
     self.init(
-      Self.cut(message),
+      Self.truncated(message),
       type: fields.member("type")?.string ?? "api_error",
       param: fields.member("param")?.string,
       // Some servers send the HTTP status as a number.
       code: fields.member("code").flatMap { $0.string ?? $0.number })
   }
 
-  private static func cut(_ text: String) -> String {
+  private static func truncated(_ text: String) -> String {
     guard text.utf8.count > maximumMessageBytes else { return text }
     return String(decoding: text.utf8.prefix(maximumMessageBytes), as: UTF8.self) + "…"
   }

@@ -23,7 +23,7 @@ struct GitHubAPI: Sendable {
   /// - Returns: nil if there is no such thing, or the token may not see it: GitHub does not say which.
   func find(
     _ path: String, _ query: [(String, String)] = [], accept: String = json,
-    limit: Int = ServiceAPI.maximumAnswer
+    limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse? {
     let response = try await service.send(
       WebRequest(
@@ -39,36 +39,37 @@ struct GitHubAPI: Sendable {
 
   /// - Parameter what: is missing if there is nothing, `The file a/b`.
   func get(
-    _ path: String, _ query: [(String, String)] = [], _ what: String
+    _ path: String, _ query: [(String, String)] = [], _ subject: String
   ) async throws -> JSONValue {
-    guard let response = try await find(path, query) else { throw Self.missing(what) }
+    guard let response = try await find(path, query) else { throw Self.missing(subject) }
     return try service.json(response)
   }
 
-  static func missing(_ what: String) -> ToolFailure {
-    ToolFailure("\(what) does not exist on GitHub, or the token in use may not see it.")
+  static func missing(_ subject: String) -> ToolError {
+    ToolError("\(subject) does not exist on GitHub, or the token in use may not see it.")
   }
 
-  private func failure(_ response: WebResponse) -> ToolFailure {
+  private func failure(_ response: WebResponse) -> ToolError {
     let message = ((try? service.json(response))?["message"]?.string ?? "").oneLine()
     switch response.status {
     case 401:
-      return ToolFailure(
+      return ToolError(
         "GitHub does not accept the token in use: whoever runs this must renew it.")
     case 403, 429:
       // https://docs.github.com/rest/using-the-rest-api/rate-limits-for-the-rest-api
-      if let seconds = WaitingTime.seconds(of: response) { return service.busy(for: seconds) }
+      if let seconds = RetryDelay.seconds(of: response) { return service.rateLimited(for: seconds) }
       if response.header("x-ratelimit-remaining") == "0" {
         let reset = response.header("x-ratelimit-reset").flatMap { Int64($0) }
-        return service.busy(for: reset.map { $0.subtractingReportingOverflow(now()).partialValue })
+        return service.rateLimited(
+          for: reset.map { $0.subtractingReportingOverflow(now()).partialValue })
       }
       if response.status == 429 || message.lowercased().contains("rate limit") {
-        return service.busy(for: nil)
+        return service.rateLimited(for: nil)
       }
-      return ToolFailure("The token in use may not read this on GitHub: \(message)")
-    case 410: return ToolFailure("This was deleted on GitHub: \(message)")
-    case 500...: return ToolFailure("GitHub has trouble (\(response.status)). Try again later.")
-    default: return ToolFailure("GitHub refused (\(response.status)): \(message)")
+      return ToolError("The token in use may not read this on GitHub: \(message)")
+    case 410: return ToolError("This was deleted on GitHub: \(message)")
+    case 500...: return ToolError("GitHub has trouble (\(response.status)). Try again later.")
+    default: return ToolError("GitHub refused (\(response.status)): \(message)")
     }
   }
 }
@@ -79,7 +80,7 @@ struct GitHubList {
 
   var first: [JSONValue]
   /// How many are missing between the first and the last ones.
-  var leftOut: Int
+  var omittedCount: Int
   var last: [JSONValue]
 
   var all: [JSONValue] { first + last }
@@ -89,10 +90,10 @@ extension GitHubAPI {
   /// - Parameter pages: the most that are asked for.
   func list(_ path: String, pages: Int = 3) async throws -> GitHubList {
     let (first, count) = try await page(1, of: path)
-    var list = GitHubList(first: first, leftOut: 0, last: [])
+    var list = GitHubList(first: first, omittedCount: 0, last: [])
     guard count > 1 else { return list }
     let start = max(2, count - pages + 2)
-    list.leftOut = (start - 2) * GitHubList.pageSize
+    list.omittedCount = (start - 2) * GitHubList.pageSize
     for number in start..<start + min(pages - 1, count - start + 1) {
       list.last += try await page(number, of: path).entries
     }
@@ -105,7 +106,7 @@ extension GitHubAPI {
   ) {
     let query = [("per_page", String(GitHubList.pageSize)), ("page", String(number))]
     guard let response = try await find(path, query) else { return ([], number) }
-    guard let entries = try service.json(response).array else { throw service.surprise }
+    guard let entries = try service.json(response).array else { throw service.unexpectedResponse }
     return (Array(entries.prefix(GitHubList.pageSize)), Self.lastPage(response.header("link")))
   }
 

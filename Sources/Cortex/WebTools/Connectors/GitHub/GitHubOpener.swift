@@ -27,13 +27,13 @@ package struct GitHubOpener: Opener {
     self.site = site
   }
 
-  package func canOpen(_ address: WebAddress) -> Bool { GitHubPage(address, site: site) != nil }
+  package func canOpen(_ address: WebAddress) -> Bool { GitHubResource(address, site: site) != nil }
 
   package func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
-    guard let page = GitHubPage(link.address, site: site) else {
-      throw ToolFailure("This is no page of GitHub that can be read.")
+    guard let page = GitHubResource(link.address, site: site) else {
+      throw ToolError("This is no page of GitHub that can be read.")
     }
     let source = link.address.description
     switch page {
@@ -68,17 +68,17 @@ package struct GitHubOpener: Opener {
   // MARK: Files
 
   /// A path in one state of a repository.
-  private struct Place {
+  private struct ContentLocation {
     let repository: GitHubRepository
     /// Of a branch, a tag or a commit; nil is the usual branch.
-    var state: String?
+    var ref: String?
     var path: [String]
 
-    var method: String { "\(repository.path)/contents\(ServiceAPI.escaped(path))" }
-    var query: [(String, String)] { state.map { [("ref", $0)] } ?? [] }
+    var apiPath: String { "\(repository.path)/contents\(ServiceAPI.escaped(path))" }
+    var query: [(String, String)] { ref.map { [("ref", $0)] } ?? [] }
     var name: String { path.isEmpty ? "\(repository)" : path.joined(separator: "/").oneLine() }
     var description: String {
-      (path.isEmpty ? "" : "\(name) of ") + "\(repository)" + (state.map { " at \($0)" } ?? "")
+      (path.isEmpty ? "" : "\(name) of ") + "\(repository)" + (ref.map { " at \($0)" } ?? "")
     }
   }
 
@@ -90,34 +90,34 @@ package struct GitHubOpener: Opener {
       location.count > 2 && location[0] == "refs" && ["heads", "tags"].contains(location[1])
     let shortest = isFull ? 3 : 1
     if let result = try await read(
-      Self.place(repository, location, stateEnds: shortest), isFile: isFile, lines: lines)
+      Self.content(repository, location, refLength: shortest), isFile: isFile, lines: lines)
     {
       return result
     }
     for namespace in isFull ? [""] : ["refs/heads/", "refs/tags/"] {
       guard
-        let end = try await endOfState(
+        let end = try await refLength(
           in: location, of: repository, namespace: namespace, atLeast: shortest + 1),
         let result = try await read(
-          Self.place(repository, location, stateEnds: end), isFile: isFile, lines: lines)
+          Self.content(repository, location, refLength: end), isFile: isFile, lines: lines)
       else { continue }
       return result
     }
     throw GitHubAPI.missing("\(location.joined(separator: "/").oneLine()) of \(repository)")
   }
 
-  private static func place(
-    _ repository: GitHubRepository, _ location: [String], stateEnds end: Int
-  ) -> Place {
-    Place(
-      repository: repository, state: location[..<end].joined(separator: "/"),
+  private static func content(
+    _ repository: GitHubRepository, _ location: [String], refLength end: Int
+  ) -> ContentLocation {
+    ContentLocation(
+      repository: repository, ref: location[..<end].joined(separator: "/"),
       path: Array(location[end...]))
   }
 
   /// How many parts of the location are the name of a branch or a tag that has a slash.
   ///
   /// There is never more than one answer: with a branch `a/b`, Git allows neither `a` nor `a/b/c`.
-  private func endOfState(
+  private func refLength(
     in location: [String], of repository: GitHubRepository, namespace: String, atLeast count: Int
   ) async throws -> Int? {
     guard location.count >= count else { return nil }
@@ -133,30 +133,33 @@ package struct GitHubOpener: Opener {
     }
   }
 
-  private func read(_ place: Place, isFile: Bool, lines: LineRange?) async throws -> ToolResult? {
-    if isFile, !place.path.isEmpty { return try await readFile(place, lines) }
-    guard let response = try await api.find(place.method, place.query) else { return nil }
-    let answer = try api.service.json(response)
-    if let entries = answer.array { return ToolResult(try await text(of: entries, in: place)) }
-    switch answer["type"]?.string {
-    case "file"?, "symlink"?: return try await readFile(place, lines)
+  private func read(_ content: ContentLocation, isFile: Bool, lines: LineRange?) async throws
+    -> ToolResult?
+  {
+    if isFile, !content.path.isEmpty { return try await readFile(content, lines) }
+    guard let response = try await api.find(content.apiPath, content.query) else { return nil }
+    let payload = try api.service.json(response)
+    if let entries = payload.array { return ToolResult(try await text(of: entries, in: content)) }
+    switch payload["type"]?.string {
+    case "file"?, "symlink"?: return try await readFile(content, lines)
     case "submodule"?:
-      let target = answer["submodule_git_url"]?.string?.oneLine() ?? "another repository"
-      return ToolResult("\(place.description) is a submodule: \(target)")
-    default: throw api.service.surprise
+      let target = payload["submodule_git_url"]?.string?.oneLine() ?? "another repository"
+      return ToolResult("\(content.description) is a submodule: \(target)")
+    default: throw api.service.unexpectedResponse
     }
   }
 
-  private func readFile(_ place: Place, _ lines: LineRange?) async throws -> ToolResult? {
+  private func readFile(_ content: ContentLocation, _ lines: LineRange?) async throws -> ToolResult?
+  {
     guard
       let response = try await api.find(
-        place.method, place.query, accept: GitHubAPI.raw, limit: FileContents.maximumBytes)
+        content.apiPath, content.query, accept: GitHubAPI.raw, limit: FileContents.maximumBytes)
     else { return nil }
     // Where a directory is meant for a file, GitHub sends its entries instead.
     if response.mediaType == "application/json", let entries = Self.entries(response) {
-      return ToolResult(try await text(of: entries, in: place))
+      return ToolResult(try await text(of: entries, in: content))
     }
-    return try OpenedFile(place.description, response).result(lines: lines)
+    return try DownloadedFile(content.description, response).result(lines: lines)
   }
 
   private static func entries(_ response: WebResponse) -> [JSONValue]? {
@@ -170,26 +173,32 @@ package struct GitHubOpener: Opener {
 
   /// What the first page of a repository says.
   private func read(_ repository: GitHubRepository) async throws -> String {
-    let about = try await api.get(repository.path, [], "The repository \(repository)")
-    var lines = ["# \((about["full_name"]?.string ?? "\(repository)").oneLine())"]
-    if let text = about["description"]?.string, !text.isEmpty { lines.append(text.cut(to: 2000)) }
-    var facts: [String] = []
-    func add(_ label: String, _ value: String?) {
-      if let value, !value.isEmpty { facts.append("\(label): \(value.oneLine())") }
+    let metadata = try await api.get(repository.path, [], "The repository \(repository)")
+    var lines = ["# \((metadata["full_name"]?.string ?? "\(repository)").oneLine())"]
+    if let text = metadata["description"]?.string, !text.isEmpty {
+      lines.append(text.truncated(to: 2000))
     }
-    add("Website", about["homepage"]?.string)
-    add("Language", about["language"]?.string)
-    add("License", about["license"]?["name"]?.string)
-    let topics = about["topics"]?.array?.prefix(30).compactMap(\.string) ?? []
+    var details: [String] = []
+    func add(_ label: String, _ value: String?) {
+      if let value, !value.isEmpty { details.append("\(label): \(value.oneLine())") }
+    }
+    add("Website", metadata["homepage"]?.string)
+    add("Language", metadata["language"]?.string)
+    add("License", metadata["license"]?["name"]?.string)
+    let topics = metadata["topics"]?.array?.prefix(30).compactMap(\.string) ?? []
     add("Topics", topics.joined(separator: ", "))
-    add("Usual branch", about["default_branch"]?.string)
-    add("Stars", about["stargazers_count"]?.integer.map(String.init))
-    add("Fork of", about["parent"]?["full_name"]?.string)
-    if about["archived"]?.bool == true { facts.append("Archived: nobody works on it any more.") }
-    lines.append(facts.joined(separator: "\n"))
-    let root = Place(repository: repository, path: [])
-    if let response = try await api.find(root.method) {
-      guard let entries = try api.service.json(response).array else { throw api.service.surprise }
+    add("Usual branch", metadata["default_branch"]?.string)
+    add("Stars", metadata["stargazers_count"]?.integer.map(String.init))
+    add("Fork of", metadata["parent"]?["full_name"]?.string)
+    if metadata["archived"]?.bool == true {
+      details.append("Archived: nobody works on it any more.")
+    }
+    lines.append(details.joined(separator: "\n"))
+    let root = ContentLocation(repository: repository, path: [])
+    if let response = try await api.find(root.apiPath) {
+      guard let entries = try api.service.json(response).array else {
+        throw api.service.unexpectedResponse
+      }
       lines.append(try await text(of: entries, in: root, isPart: true))
     } else {
       lines.append("It is empty.")
@@ -199,7 +208,7 @@ package struct GitHubOpener: Opener {
 
   /// - Parameter isPart: the text around it has a title already.
   private func text(
-    of entries: [JSONValue], in place: Place, isPart: Bool = false
+    of entries: [JSONValue], in content: ContentLocation, isPart: Bool = false
   ) async throws -> String {
     // GitHub lists no more.
     let maximum = 1000
@@ -207,29 +216,30 @@ package struct GitHubOpener: Opener {
     var files: [String] = []
     var readme: String?
     for entry in entries.prefix(maximum) {
-      guard let name = entry["name"]?.string else { throw api.service.surprise }
+      guard let name = entry["name"]?.string else { throw api.service.unexpectedResponse }
       switch entry["type"]?.string {
       case "dir"?: directories.append("- \(name.oneLine())/")
       case "file"?:
         files.append(
-          "- \(name.oneLine())" + (entry["size"]?.integer.map { " (\(sizeText($0)))" } ?? ""))
+          "- \(name.oneLine())" + (entry["size"]?.integer.map { " (\(formatSize($0)))" } ?? ""))
         let isReadme = name.lowercased().split(separator: ".").first == "readme"
         if isReadme, readme == nil || name.lowercased() == "readme.md" { readme = name }
       default:
         files.append("- \(name.oneLine()) (\(entry["type"]?.string?.oneLine(to: 20) ?? "?"))")
       }
     }
-    var text = isPart ? "## Files" : "# \(place.description)"
+    var text = isPart ? "## Files" : "# \(content.description)"
     text += "\n\n" + (directories + files).joined(separator: "\n")
     if entries.count >= maximum { text += "\n[cut: GitHub lists only the first \(maximum)]" }
     if let readme {
-      var place = place
-      place.path.append(readme)
+      var content = content
+      content.path.append(readme)
       if let response = try await api.find(
-        place.method, place.query, accept: GitHubAPI.raw, limit: 64 << 10),
-        case .text(let contents) = FileContents(response.body, isCut: response.isCut)
+        content.apiPath, content.query, accept: GitHubAPI.raw, limit: 64 << 10),
+        case .text(let contents) = FileContents(response.body, isTruncated: response.isTruncated)
       {
-        text += "\n\n## \(readme.oneLine())\n\n\(contents)" + (response.isCut ? "\n[cut]" : "")
+        text +=
+          "\n\n## \(readme.oneLine())\n\n\(contents)" + (response.isTruncated ? "\n[cut]" : "")
       }
     }
     return text
@@ -247,7 +257,7 @@ package struct GitHubOpener: Opener {
     let path = "\(repository.path)/issues/\(number)"
     // Every pull request is an issue too.
     let issue = try await api.get(path, [], "The issue or pull request \(repository)#\(number)")
-    guard let title = issue["title"]?.string else { throw api.service.surprise }
+    guard let title = issue["title"]?.string else { throw api.service.unexpectedResponse }
     async let comments = api.list("\(path)/comments")
     let isPullRequest = issue["pull_request"]?.object != nil
     async let changes = isPullRequest ? readChanges(number, of: repository) : nil
@@ -258,16 +268,18 @@ package struct GitHubOpener: Opener {
     var head = isPullRequest ? "Pull request" : "Issue"
     head += " \(repository)#\(number) by \(Self.author(issue)), \((state + reason).oneLine())"
     let labels = issue["labels"]?.array?.prefix(50).compactMap { $0["name"]?.string } ?? []
-    let people = issue["assignees"]?.array?.prefix(20).compactMap { $0["login"]?.string } ?? []
+    let assignees = issue["assignees"]?.array?.prefix(20).compactMap { $0["login"]?.string } ?? []
     if !labels.isEmpty { head += "\nLabels: \(labels.joined(separator: ", ").oneLine())" }
-    if !people.isEmpty { head += "\nAssigned to: \(people.joined(separator: ", ").oneLine())" }
+    if !assignees.isEmpty {
+      head += "\nAssigned to: \(assignees.joined(separator: ", ").oneLine())"
+    }
     if let milestone = issue["milestone"]?["title"]?.string {
       head += "\nMilestone: \(milestone.oneLine())"
     }
     let body = issue["body"]?.string ?? ""
     let parts = [
       "# \(title.oneLine())", head + pull,
-      body.isEmpty ? "No description." : body.cut(to: Self.maximumComment),
+      body.isEmpty ? "No description." : body.truncated(to: Self.maximumComment),
       try await text(of: comments, in: repository, linked: fragment), reviews, files,
     ]
     return parts.filter { !$0.isEmpty }.joined(separator: "\n\n")
@@ -287,8 +299,8 @@ package struct GitHubOpener: Opener {
       }
     }
     add(comments.first)
-    if comments.leftOut > 0 {
-      parts.append("[cut: \(comments.leftOut) comments]")
+    if comments.omittedCount > 0 {
+      parts.append("[cut: \(comments.omittedCount) comments]")
       if let linked, !comments.all.contains(where: { $0["id"]?.integer == linked }),
         let response = try await api.find("\(repository.path)/issues/comments/\(linked)")
       {
@@ -307,7 +319,7 @@ package struct GitHubOpener: Opener {
   ) async throws -> (String, String, String) {
     let path = "\(repository.path)/pulls/\(number)"
     async let reviews = api.list("\(path)/reviews")
-    async let remarks = api.list("\(path)/comments")
+    async let comments = api.list("\(path)/comments")
     async let files = api.list("\(path)/files", pages: 1)
     let pull = try await api.get(path, [], "The pull request \(repository)#\(number)")
     let count = pull["changed_files"]?.integer
@@ -315,14 +327,14 @@ package struct GitHubOpener: Opener {
     if pull["draft"]?.bool == true { head += ", a draft" }
     let (from, to) = (pull["head"]?["label"]?.string, pull["base"]?["ref"]?.string)
     head += "\nFrom \((from ?? "?").oneLine()) into \((to ?? "?").oneLine())"
-    if let commits = pull["commits"]?.integer { head += ", \(countText(commits, "commit"))" }
+    if let commits = pull["commits"]?.integer { head += ", \(formatCount(commits, "commit"))" }
     return (
-      head, try await Self.text(ofReviews: reviews, remarks: remarks),
-      try await GitHubChanges.text(files.first, count: count)
+      head, try await Self.text(ofReviews: reviews, comments: comments),
+      try await GitHubDiff.text(files.first, count: count)
     )
   }
 
-  private static func text(ofReviews reviews: GitHubList, remarks: GitHubList) -> String {
+  private static func text(ofReviews reviews: GitHubList, comments: GitHubList) -> String {
     var parts: [String] = []
     for review in reviews.all {
       let state = (review["state"]?.string ?? "").lowercased().replacing("_", with: " ")
@@ -331,13 +343,13 @@ package struct GitHubOpener: Opener {
       if state == "commented", body.isEmpty { continue }
       parts.append("### \(author(review, "submitted_at")): \(state.oneLine())\n\n\(body)")
     }
-    for remark in remarks.all {
-      let line = remark["line"]?.integer ?? remark["original_line"]?.integer
-      let place = (remark["path"]?.string ?? "?").oneLine() + (line.map { ":\($0)" } ?? "")
-      parts.append("### \(author(remark)) on \(place)\n\n\(body(remark))")
+    for comment in comments.all {
+      let line = comment["line"]?.integer ?? comment["original_line"]?.integer
+      let position = (comment["path"]?.string ?? "?").oneLine() + (line.map { ":\($0)" } ?? "")
+      parts.append("### \(author(comment)) on \(position)\n\n\(body(comment))")
     }
-    let leftOut = reviews.leftOut + remarks.leftOut
-    if leftOut > 0 { parts.append("[cut: \(leftOut) reviews and remarks]") }
+    let omittedCount = reviews.omittedCount + comments.omittedCount
+    if omittedCount > 0 { parts.append("[cut: \(omittedCount) reviews and remarks]") }
     return parts.isEmpty ? "" : (["## Reviews"] + parts).joined(separator: "\n\n")
   }
 
@@ -346,11 +358,11 @@ package struct GitHubOpener: Opener {
   /// `alice, 2027-01-31 12:00 UTC`.
   private static func author(_ value: JSONValue, _ time: String = "created_at") -> String {
     let name = (value["user"]?["login"]?.string ?? "somebody").oneLine()
-    return "\(name), \(timeText(value[time]?.string))"
+    return "\(name), \(formatTime(value[time]?.string))"
   }
 
   private static func body(_ value: JSONValue) -> String {
-    (value["body"]?.string ?? "").cut(to: maximumComment)
+    (value["body"]?.string ?? "").truncated(to: maximumComment)
   }
 
   // MARK: Commits, releases and gists
@@ -359,7 +371,9 @@ package struct GitHubOpener: Opener {
     let commit = try await api.get(
       "\(repository.path)/commits/\(hash)", [("per_page", String(GitHubList.pageSize))],
       "The commit \(hash) of \(repository)")
-    guard let message = commit["commit"]?["message"]?.string else { throw api.service.surprise }
+    guard let message = commit["commit"]?["message"]?.string else {
+      throw api.service.unexpectedResponse
+    }
     let author = commit["commit"]?["author"]
     let name = (commit["author"]?["login"]?.string ?? author?["name"]?.string ?? "?").oneLine()
     let parents = commit["parents"]?.array?.prefix(8).compactMap { $0["sha"]?.string?.prefix(12) }
@@ -367,19 +381,19 @@ package struct GitHubOpener: Opener {
     return """
       # Commit \((commit["sha"]?.string ?? hash).oneLine(to: 64)) of \(repository)
 
-      By \(name), \(timeText(author?["date"]?.string))
+      By \(name), \(formatTime(author?["date"]?.string))
       Parents: \((parents ?? []).joined(separator: ", "))
 
-      \(message.cut(to: 32 << 10))
+      \(message.truncated(to: 32 << 10))
 
-      \(GitHubChanges.text(Array(files.prefix(GitHubList.pageSize)), count: nil))
+      \(GitHubDiff.text(Array(files.prefix(GitHubList.pageSize)), count: nil))
       """ + (files.count >= GitHubList.pageSize ? "\n\n[cut: there may be more files]" : "")
   }
 
   private func readReleases(of repository: GitHubRepository) async throws -> String {
-    let answer = try await api.get(
+    let payload = try await api.get(
       "\(repository.path)/releases", [("per_page", "10")], "The repository \(repository)")
-    guard let releases = answer.array else { throw api.service.surprise }
+    guard let releases = payload.array else { throw api.service.unexpectedResponse }
     if releases.isEmpty { return "\(repository) has no releases." }
     let texts = releases.prefix(10).map { Self.text(ofRelease: $0, limit: 8 << 10) }
     return "# The latest releases of \(repository)\n\n" + texts.joined(separator: "\n\n")
@@ -397,12 +411,14 @@ package struct GitHubOpener: Opener {
     let tag = (release["tag_name"]?.string ?? "?").oneLine()
     let name = release["name"]?.string ?? ""
     var text = "## \(name.isEmpty ? tag : name.oneLine())\n\nTag \(tag)"
-    text += ", \(timeText(release["published_at"]?.string))"
+    text += ", \(formatTime(release["published_at"]?.string))"
     if release["prerelease"]?.bool == true { text += ", a prerelease" }
-    if let body = release["body"]?.string, !body.isEmpty { text += "\n\n" + body.cut(to: limit) }
+    if let body = release["body"]?.string, !body.isEmpty {
+      text += "\n\n" + body.truncated(to: limit)
+    }
     let files = release["assets"]?.array ?? []
     for file in files.prefix(50) {
-      let size = file["size"]?.integer.map { " (\(sizeText($0)))" } ?? ""
+      let size = file["size"]?.integer.map { " (\(formatSize($0)))" } ?? ""
       text += "\n- file \((file["name"]?.string ?? "?").oneLine())\(size)"
     }
     if files.count > 50 { text += "\n[cut: \(files.count - 50) more files]" }
@@ -411,14 +427,16 @@ package struct GitHubOpener: Opener {
 
   private func readGist(_ id: String) async throws -> String {
     let gist = try await api.get("/gists/\(id)", [], "The gist \(id)")
-    guard let files = gist["files"]?.object?.members else { throw api.service.surprise }
-    var room = TextRoom(FileContents.maximumText)
+    guard let files = gist["files"]?.object?.members else { throw api.service.unexpectedResponse }
+    var budget = TextBudget(FileContents.maximumText)
     let owner = (gist["owner"]?["login"]?.string ?? "somebody").oneLine()
-    var parts = ["# A gist of \(owner), \(timeText(gist["updated_at"]?.string))"]
-    if let text = gist["description"]?.string, !text.isEmpty { parts.append(text.cut(to: 2000)) }
+    var parts = ["# A gist of \(owner), \(formatTime(gist["updated_at"]?.string))"]
+    if let text = gist["description"]?.string, !text.isEmpty {
+      parts.append(text.truncated(to: 2000))
+    }
     // GitHub sends 300 at most.
     for (name, file) in files.prefix(300) {
-      let text = file["content"]?.string.flatMap { room.take($0) }
+      let text = file["content"]?.string.flatMap { budget.take($0) }
       let note = file["truncated"]?.bool == true ? "\n[cut by GitHub]" : ""
       parts.append("## \(name.oneLine())\n\n" + (text?.fenced() ?? "[cut]") + note)
     }

@@ -8,13 +8,13 @@ import NIOHTTP1
 struct GoogleAPI: Sendable {
   let drive: ServiceAPI
   let sheets: ServiceAPI
-  let tokens: GoogleTokens
+  let tokens: GoogleTokenCache
   /// With whom files have to be shared.
   let account: String
 
   /// - Returns: an answer of any status.
   func send(
-    _ address: WebAddress, for page: GooglePage, limit: Int = ServiceAPI.maximumAnswer
+    _ address: WebAddress, for page: DriveFile, limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse {
     var response = try await sendOnce(address, for: page, limit: limit)
     // Tokens can be revoked before their time.
@@ -23,7 +23,7 @@ struct GoogleAPI: Sendable {
   }
 
   private func sendOnce(
-    _ address: WebAddress, for page: GooglePage, limit: Int
+    _ address: WebAddress, for page: DriveFile, limit: Int
   ) async throws -> WebResponse {
     let token = try await tokens.token()
     var headers: HTTPHeaders = [:]
@@ -40,8 +40,8 @@ struct GoogleAPI: Sendable {
 
   /// - Parameter method: behind the file's own path.
   func get(
-    _ method: String = "", of page: GooglePage, _ query: [(String, String)],
-    limit: Int = ServiceAPI.maximumAnswer
+    _ method: String = "", of page: DriveFile, _ query: [(String, String)],
+    limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse {
     let address = drive.address(
       "/files/\(page.id)\(method)", query + [("supportsAllDrives", "true")])
@@ -51,28 +51,28 @@ struct GoogleAPI: Sendable {
   }
 
   /// https://developers.google.com/workspace/drive/api/guides/handle-errors
-  func failure(_ response: WebResponse) -> ToolFailure {
+  func failure(_ response: WebResponse) -> ToolError {
     let error = (try? drive.json(response))?["error"]
     let message = (error?["message"]?.string ?? "").oneLine()
     let reason = error?["errors"]?.array?.first?["reason"]?.string ?? ""
     switch (response.status, reason) {
     case (401, _):
-      return ToolFailure(
+      return ToolError(
         "Google does not accept the credentials in use: whoever runs this must renew them.")
     case (429, _),
       (403, _)
     where reason.lowercased().hasSuffix("limitexceeded")
       && reason != "exportSizeLimitExceeded":
-      return drive.busy(for: WaitingTime.seconds(of: response))
+      return drive.rateLimited(for: RetryDelay.seconds(of: response))
     case (403, "exportSizeLimitExceeded"):
-      return ToolFailure("This is too large: Google exports no more than 10 MB.")
+      return ToolError("This is too large: Google exports no more than 10 MB.")
     case (403, "accessNotConfigured"):
-      return ToolFailure("Google's API is not enabled for the credentials in use: \(message)")
+      return ToolError("Google's API is not enabled for the credentials in use: \(message)")
     case (403, _), (404, _):
-      return ToolFailure("This does not exist on Google Drive, or is not shared with \(account).")
+      return ToolError("This does not exist on Google Drive, or is not shared with \(account).")
     case (500..., _):
-      return ToolFailure("Google has trouble (\(response.status)). Try again later.")
-    default: return ToolFailure("Google refused (\(response.status)): \(message)")
+      return ToolError("Google has trouble (\(response.status)). Try again later.")
+    default: return ToolError("Google refused (\(response.status)): \(message)")
     }
   }
 }

@@ -22,26 +22,27 @@ package struct GoogleServiceAccount: Sendable, CustomStringConvertible {
   let key: GoogleSigningKey
 
   /// Says what is wrong with a file, without anything of its contents.
-  package struct Fault: Error, Sendable, Hashable, CustomStringConvertible {
+  package struct ValidationError: Error, Sendable, Hashable, CustomStringConvertible {
     package let description: String
   }
 
   /// - Parameter file: the contents of the file, JSON.
-  package init(parsing file: [UInt8]) throws(Fault) {
+  package init(parsing file: [UInt8]) throws(ValidationError) {
     guard let value = try? JSONValue(parsing: file, limits: .init(bytes: 64 << 10, depth: 4)) else {
-      throw Fault(description: "the key of the service account is no JSON")
+      throw ValidationError(description: "the key of the service account is no JSON")
     }
     guard value["type"]?.string == "service_account" else {
-      throw Fault(description: "the key is of no service account: its \"type\" says so")
+      throw ValidationError(description: "the key is of no service account: its \"type\" says so")
     }
     guard let email = value["client_email"]?.string, !email.isEmpty else {
-      throw Fault(description: "the key of the service account lacks \"client_email\"")
+      throw ValidationError(description: "the key of the service account lacks \"client_email\"")
     }
     guard let key = value["private_key"]?.string.flatMap(GoogleSigningKey.init(pem:)) else {
-      throw Fault(description: "\"private_key\" of the service account is no RSA key in PEM")
+      throw ValidationError(
+        description: "\"private_key\" of the service account is no RSA key in PEM")
     }
     guard let tokens = value["token_uri"]?.string.flatMap({ WebAddress($0) }) else {
-      throw Fault(description: "\"token_uri\" of the service account is no address")
+      throw ValidationError(description: "\"token_uri\" of the service account is no address")
     }
     self.email = email
     self.key = key

@@ -36,34 +36,35 @@ package struct GoogleOpener: Opener {
       }
     api = GoogleAPI(
       drive: service(drive), sheets: service(sheets),
-      tokens: GoogleTokens(service(tokens), credentials, now: now), account: account)
+      tokens: GoogleTokenCache(service(tokens), credentials, now: now), account: account)
   }
 
-  package func canOpen(_ address: WebAddress) -> Bool { GooglePage(address) != nil }
+  package func canOpen(_ address: WebAddress) -> Bool { DriveFile(address) != nil }
 
   package func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
-    guard var page = GooglePage(link.address) else {
-      throw ToolFailure("This is no file of Google Drive.")
+    guard var page = DriveFile(link.address) else {
+      throw ToolError("This is no file of Google Drive.")
     }
     progress("reading a file on Google Drive")
-    var file = try await about(page)
+    var file = try await metadata(page)
     if file["mimeType"]?.string == Self.googleType + "shortcut" {
       let target = file["shortcutDetails"]
-      guard let id = target?["targetId"]?.string, GooglePage.isID(id) else {
-        throw api.drive.surprise
+      guard let id = target?["targetId"]?.string, DriveFile.isID(id) else {
+        throw api.drive.unexpectedResponse
       }
       let key = target?["targetResourceKey"]?.string
-      page = GooglePage(id: id, resourceKey: key.flatMap { GooglePage.isID($0) ? $0 : nil })
-      file = try await about(page)
+      page = DriveFile(id: id, resourceKey: key.flatMap { DriveFile.isID($0) ? $0 : nil })
+      file = try await metadata(page)
     }
     guard let name = file["name"]?.string, let type = file["mimeType"]?.string else {
-      throw api.drive.surprise
+      throw api.drive.unexpectedResponse
     }
     progress("reading \(name.oneLine(to: 100)) on Google Drive")
-    var result = try await read(page, type: type, name: name.oneLine(), about: file, link.fragment)
-    var head = "# \(name.oneLine())\n\nChanged \(timeText(file["modifiedTime"]?.string))"
+    var result = try await read(
+      page, type: type, name: name.oneLine(), metadata: file, link.fragment)
+    var head = "# \(name.oneLine())\n\nChanged \(formatTime(file["modifiedTime"]?.string))"
     if let person = file["lastModifyingUser"]?["displayName"]?.string {
       head += " by \(person.oneLine())"
     }
@@ -72,14 +73,14 @@ package struct GoogleOpener: Opener {
     return result
   }
 
-  private func about(_ page: GooglePage) async throws -> JSONValue {
+  private func metadata(_ page: DriveFile) async throws -> JSONValue {
     let fields =
       "name,mimeType,size,modifiedTime,lastModifyingUser(displayName),shortcutDetails"
     return try api.drive.json(try await api.get(of: page, [("fields", fields)]))
   }
 
   private func read(
-    _ page: GooglePage, type: String, name: String, about file: JSONValue, _ fragment: String?
+    _ page: DriveFile, type: String, name: String, metadata file: JSONValue, _ fragment: String?
   ) async throws -> ToolResult {
     guard type.hasPrefix(Self.googleType) else {
       return try await download(page, type: type, name: name, size: file["size"]?.string)
@@ -92,26 +93,26 @@ package struct GoogleOpener: Opener {
     case "drawing":
       let response = try await api.get(
         "/export", of: page, [("mimeType", "image/png")], limit: FileContents.maximumBytes)
-      return try OpenedFile(name, response).result()
+      return try DownloadedFile(name, response).result()
     case let kind:
-      throw ToolFailure("\(name) is a \(kind.oneLine(to: 50)) of Google: those cannot be read.")
+      throw ToolError("\(name) is a \(kind.oneLine(to: 50)) of Google: those cannot be read.")
     }
   }
 
   // MARK: Texts
 
-  private func export(_ page: GooglePage, as type: String) async throws -> String {
+  private func export(_ page: DriveFile, as type: String) async throws -> String {
     let response = try await api.get(
       "/export", of: page, [("mimeType", type)], limit: Self.maximumExport)
     return Self.text(response)
   }
 
-  private func exportDocument(_ page: GooglePage) async throws -> String {
+  private func exportDocument(_ page: DriveFile) async throws -> String {
     let text = try await export(page, as: "text/markdown")
     // Pictures are there as data, each on a line at the end: `[image1]: <data:image/png;base64,…>`.
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
       .filter { !($0.first == "[" && $0.prefix(200).contains("]: <data:")) }
-    return lines.joined(separator: "\n").cut(to: FileContents.maximumText)
+    return lines.joined(separator: "\n").truncated(to: FileContents.maximumText)
   }
 
   private static func text(_ response: WebResponse) -> String {
@@ -121,27 +122,27 @@ package struct GoogleOpener: Opener {
   }
 
   private func download(
-    _ page: GooglePage, type: String, name: String, size: String?
+    _ page: DriveFile, type: String, name: String, size: String?
   ) async throws -> ToolResult {
     let type = type.lowercased()
-    let isPicture = ["image/png", "image/jpeg", "image/gif", "image/webp"].contains(type)
+    let isImage = ["image/png", "image/jpeg", "image/gif", "image/webp"].contains(type)
     guard
-      isPicture || FileContents.isText(mediaType: type)
+      isImage || FileContents.isText(mediaType: type)
         || ["application/pdf", "application/octet-stream"].contains(type)
     else {
-      let size = size.flatMap { Int($0) }.map { ", \(sizeText($0))" } ?? ""
-      throw ToolFailure(
+      let size = size.flatMap { Int($0) }.map { ", \(formatSize($0))" } ?? ""
+      throw ToolError(
         "\(name) is neither text nor a picture that can be shown (\(type.oneLine(to: 100))\(size))."
       )
     }
     let response = try await api.get(
       of: page, [("alt", "media")], limit: FileContents.maximumBytes)
-    return try OpenedFile(name, response).result()
+    return try DownloadedFile(name, response).result()
   }
 
   // MARK: Folders
 
-  private func list(_ page: GooglePage) async throws -> String {
+  private func list(_ page: DriveFile) async throws -> String {
     var lines: [String] = []
     var token = ""
     for _ in 0..<3 {
@@ -153,10 +154,10 @@ package struct GoogleOpener: Opener {
       if !token.isEmpty { query.append(("pageToken", token)) }
       let response = try await api.send(api.drive.address("/files", query), for: page)
       guard response.status == 200 else { throw api.failure(response) }
-      let answer = try api.drive.json(response)
-      guard let files = answer["files"]?.array else { throw api.drive.surprise }
+      let payload = try api.drive.json(response)
+      guard let files = payload["files"]?.array else { throw api.drive.unexpectedResponse }
       lines += files.prefix(200).map(Self.line)
-      token = answer["nextPageToken"]?.string ?? ""
+      token = payload["nextPageToken"]?.string ?? ""
       if token.isEmpty { break }
     }
     if lines.isEmpty { return "This folder is empty." }
@@ -166,7 +167,7 @@ package struct GoogleOpener: Opener {
   private static func line(of file: JSONValue) -> String {
     let type = file["mimeType"]?.string ?? "?"
     let kind = type.hasPrefix(googleType) ? String(type.dropFirst(googleType.utf8.count)) : type
-    let size = file["size"]?.string.flatMap { Int($0) }.map { ", \(sizeText($0))" } ?? ""
+    let size = file["size"]?.string.flatMap { Int($0) }.map { ", \(formatSize($0))" } ?? ""
     let link = file["webViewLink"]?.string.map { ": \($0.oneLine(to: 500))" } ?? ""
     return "- \((file["name"]?.string ?? "?").oneLine()) (\(kind.oneLine(to: 100))\(size))\(link)"
   }
@@ -186,10 +187,10 @@ package struct GoogleOpener: Opener {
     let columns: Int
 
     init?(_ value: JSONValue) {
-      let about = value["properties"]
-      guard let id = about?["sheetId"]?.integer, let title = about?["title"]?.string,
-        let rows = about?["gridProperties"]?["rowCount"]?.integer, rows > 0,
-        let columns = about?["gridProperties"]?["columnCount"]?.integer, columns > 0
+      let metadata = value["properties"]
+      guard let id = metadata?["sheetId"]?.integer, let title = metadata?["title"]?.string,
+        let rows = metadata?["gridProperties"]?["rowCount"]?.integer, rows > 0,
+        let columns = metadata?["gridProperties"]?["columnCount"]?.integer, columns > 0
       else { return nil }
       self.id = id
       self.title = title
@@ -212,14 +213,16 @@ package struct GoogleOpener: Opener {
   /// All sheets as CSV, the linked one first.
   ///
   /// - Parameter fragment: `gid=0` names a sheet.
-  private func readSheets(_ page: GooglePage, linked fragment: String?) async throws -> String {
+  private func readSheets(_ page: DriveFile, linked fragment: String?) async throws -> String {
     let path = "/spreadsheets/\(page.id)"
     let fields = "sheets.properties(sheetId,title,gridProperties(rowCount,columnCount))"
-    let about = try await api.send(api.sheets.address(path, [("fields", fields)]), for: page)
+    let metadata = try await api.send(api.sheets.address(path, [("fields", fields)]), for: page)
     // The Drive API alone may be allowed.
-    if about.status == 403 { return try await exportFirstSheet(page) }
-    guard about.status == 200 else { throw api.failure(about) }
-    guard let list = try api.sheets.json(about)["sheets"]?.array else { throw api.sheets.surprise }
+    if metadata.status == 403 { return try await exportFirstSheet(page) }
+    guard metadata.status == 200 else { throw api.failure(metadata) }
+    guard let list = try api.sheets.json(metadata)["sheets"]?.array else {
+      throw api.sheets.unexpectedResponse
+    }
     let all = list.compactMap(Sheet.init)
     let linked = fragment.flatMap { $0.hasPrefix("gid=") ? Int($0.dropFirst(4)) : nil }
     let sheets = (all.filter { $0.id == linked } + all.filter { $0.id != linked })
@@ -229,14 +232,14 @@ package struct GoogleOpener: Opener {
     let query = sheets.map { ("ranges", $0.range) }
     let response = try await api.send(
       api.sheets.address("\(path)/values:batchGet", query), for: page)
-    if response.isCut { return try await exportFirstSheet(page) }
+    if response.isTruncated { return try await exportFirstSheet(page) }
     guard response.status == 200 else { throw api.failure(response) }
     let ranges = try api.sheets.json(response)["valueRanges"]?.array
-    guard let ranges, ranges.count == sheets.count else { throw api.sheets.surprise }
-    var room = TextRoom(FileContents.maximumText)
+    guard let ranges, ranges.count == sheets.count else { throw api.sheets.unexpectedResponse }
+    var budget = TextBudget(FileContents.maximumText)
     var parts = zip(sheets, ranges).map { sheet, range in
       let rows = range["values"]?.array ?? []
-      let text = room.take(rows.map(Self.line).joined(separator: "\n")) ?? "[cut]"
+      let text = budget.take(rows.map(Self.line).joined(separator: "\n")) ?? "[cut]"
       var part = "## \(sheet.title.oneLine())\n\n\(rows.isEmpty ? "No cell has a value." : text)"
       if rows.count >= Self.maximumRows, sheet.rows > Self.maximumRows {
         part += "\n[cut: only the first \(Self.maximumRows) of \(sheet.rows) rows]"
@@ -250,9 +253,9 @@ package struct GoogleOpener: Opener {
     return parts.joined(separator: "\n\n")
   }
 
-  private func exportFirstSheet(_ page: GooglePage) async throws -> String {
+  private func exportFirstSheet(_ page: DriveFile) async throws -> String {
     let text = try await export(page, as: "text/csv")
-    return "Only the first sheet can be read:\n\n\(text.cut(to: FileContents.maximumText))"
+    return "Only the first sheet can be read:\n\n\(text.truncated(to: FileContents.maximumText))"
   }
 
   /// RFC 4180, section 2.

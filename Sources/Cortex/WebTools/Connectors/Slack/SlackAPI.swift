@@ -21,42 +21,42 @@ struct SlackAPI: Sendable {
     let response = try await service.send(
       WebRequest(
         .GET, service.address("/\(method)", arguments), credentials: credentials,
-        limit: ServiceAPI.maximumAnswer, redirects: 0))
+        limit: ServiceAPI.maximumResponseBytes, redirects: 0))
     switch response.status {
     case 200: break
-    case 429: throw service.busy(for: WaitingTime.seconds(of: response))
-    case 500...: throw ToolFailure("Slack has trouble (\(response.status)). Try again later.")
-    default: throw ToolFailure("Slack refused (\(response.status)).")
+    case 429: throw service.rateLimited(for: RetryDelay.seconds(of: response))
+    case 500...: throw ToolError("Slack has trouble (\(response.status)). Try again later.")
+    default: throw ToolError("Slack refused (\(response.status)).")
     }
-    let answer = try service.json(response)
+    let payload = try service.json(response)
     // Refusals come with status 200.
-    switch answer["ok"]?.bool {
-    case true?: return answer
-    case false?: throw failure(answer, response)
-    case nil: throw service.surprise
+    switch payload["ok"]?.bool {
+    case true?: return payload
+    case false?: throw failure(payload, response)
+    case nil: throw service.unexpectedResponse
     }
   }
 
-  private func failure(_ answer: JSONValue, _ response: WebResponse) -> ToolFailure {
-    let code = (answer["error"]?.string ?? "for no reason").oneLine(to: 100)
+  private func failure(_ payload: JSONValue, _ response: WebResponse) -> ToolError {
+    let code = (payload["error"]?.string ?? "for no reason").oneLine(to: 100)
     switch code {
     case "not_in_channel":
-      return ToolFailure(
+      return ToolError(
         "The bot is not in this channel of Slack: somebody there has to invite it first.")
     case "channel_not_found":
-      return ToolFailure(
+      return ToolError(
         "The bot cannot see this channel of Slack: it is private, of another workspace, or gone.")
     case "thread_not_found", "message_not_found":
-      return ToolFailure("There is no such message on Slack; maybe it was deleted.")
+      return ToolError("There is no such message on Slack; maybe it was deleted.")
     case "file_not_found", "file_deleted":
-      return ToolFailure("There is no such file on Slack, or the bot cannot see it.")
+      return ToolError("There is no such file on Slack, or the bot cannot see it.")
     case "missing_scope":
-      let scope = (answer["needed"]?.string ?? "it needs").oneLine(to: 100)
-      return ToolFailure("The bot's token for Slack lacks the scope \(scope).")
+      let scope = (payload["needed"]?.string ?? "it needs").oneLine(to: 100)
+      return ToolError("The bot's token for Slack lacks the scope \(scope).")
     case "invalid_auth", "not_authed", "token_revoked", "token_expired", "account_inactive":
-      return ToolFailure("Slack does not accept the token in use: whoever runs this must renew it.")
-    case "ratelimited": return service.busy(for: WaitingTime.seconds(of: response))
-    default: return ToolFailure("Slack refused: \(code)")
+      return ToolError("Slack does not accept the token in use: whoever runs this must renew it.")
+    case "ratelimited": return service.rateLimited(for: RetryDelay.seconds(of: response))
+    default: return ToolError("Slack refused: \(code)")
     }
   }
 
@@ -66,7 +66,7 @@ struct SlackAPI: Sendable {
     // Who may not read files is led to a page to log in.
     let response = try await service.send(
       WebRequest(.GET, address, credentials: credentials, limit: limit, redirects: 0))
-    if response.status == 429 { throw service.busy(for: WaitingTime.seconds(of: response)) }
+    if response.status == 429 { throw service.rateLimited(for: RetryDelay.seconds(of: response)) }
     let isLogin = response.mediaType == "text/html" && file.mediaType != "text/html"
     return response.status == 200 && !isLogin ? response : nil
   }
@@ -93,7 +93,8 @@ struct SlackFile {
   }
 
   var description: String {
-    let facts = [mediaType, size.map(sizeText) ?? ""].filter { !$0.isEmpty }.joined(separator: ", ")
+    let facts = [mediaType, size.map(formatSize) ?? ""].filter { !$0.isEmpty }.joined(
+      separator: ", ")
     return "File \(name) (\(facts))" + (page.map { ": \($0)" } ?? "")
   }
 }

@@ -41,7 +41,7 @@ struct SlackMessage {
   func author(_ names: [String: String]) -> String {
     let name = botName ?? user.map { names[$0] ?? $0 } ?? "somebody"
     let seconds = time.split(separator: ".").first.flatMap { Int64($0) }
-    return "\(name.oneLine(to: 100)), \(seconds.map { timeText($0) } ?? "?")"
+    return "\(name.oneLine(to: 100)), \(seconds.map { formatTime($0) } ?? "?")"
   }
 
   func readable(_ names: [String: String]) -> String {

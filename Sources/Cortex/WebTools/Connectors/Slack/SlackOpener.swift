@@ -15,7 +15,7 @@ package struct SlackOpener: Opener {
   private static let maximumFiles = 5
 
   private let api: SlackAPI
-  private let names = SlackNames()
+  private let names = SlackUserCache()
 
   /// - Parameters:
   ///   - token: of a bot, with the scopes `channels:read`, `channels:history`, `users:read` and
@@ -32,20 +32,20 @@ package struct SlackOpener: Opener {
       ServiceAPI(name: "Slack", client: client, base: api), files: files, token: token)
   }
 
-  package func canOpen(_ address: WebAddress) -> Bool { SlackPage(address) != nil }
+  package func canOpen(_ address: WebAddress) -> Bool { SlackResource(address) != nil }
 
   package func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
     var result: ToolResult
-    switch SlackPage(link.address) {
+    switch SlackResource(link.address) {
     case .message(let channel, let time, let thread)?:
       progress("reading a message on Slack")
       result = ToolResult(try await read(time, in: channel, thread: thread))
     case .file(let id)?:
       progress("reading a file on Slack")
       result = try await readFile(id)
-    case nil: throw ToolFailure("This is no message and no file of Slack.")
+    case nil: throw ToolError("This is no message and no file of Slack.")
     }
     result.source = link.address.description
     return result
@@ -55,65 +55,65 @@ package struct SlackOpener: Opener {
 
   private func read(_ time: String, in channel: String, thread: String?) async throws -> String {
     let name = try await nameOfPublic(channel)
-    var (messages, isCut) = try await self.thread(thread ?? time, in: channel)
+    var (messages, isTruncated) = try await self.thread(thread ?? time, in: channel)
     // The address of an answer need not say whom it answers.
     if thread == nil, let start = messages.first?.thread, start != time {
-      (messages, isCut) = try await self.thread(start, in: channel)
+      (messages, isTruncated) = try await self.thread(start, in: channel)
     }
-    if isCut, !messages.contains(where: { $0.time == time }) {
+    if isTruncated, !messages.contains(where: { $0.time == time }) {
       // By its own time an answer comes alone.
       messages += try await self.thread(time, in: channel).messages.prefix(1)
     }
     guard !messages.isEmpty else {
-      throw ToolFailure("There is no such message on Slack; maybe it was deleted.")
+      throw ToolError("There is no such message on Slack; maybe it was deleted.")
     }
     let users = Set(messages.flatMap(\.mentions))
     let names = try await names.names(of: users, from: api)
-    var room = TextRoom(Self.maximumText)
+    var budget = TextBudget(Self.maximumText)
     var filesLeft = Self.maximumFiles
     var parts = ["# \(messages.count > 1 ? "Thread" : "Message") in #\(name)"]
     for message in messages {
       let note = message.time == time && messages.count > 1 ? " (the linked message)" : ""
-      guard let text = room.take(message.readable(names), atMost: Self.maximumMessage) else {
-        isCut = true
+      guard let text = budget.take(message.readable(names), atMost: Self.maximumMessage) else {
+        isTruncated = true
         break
       }
       parts.append("### \(message.author(names))\(note)\n\n\(text)")
       for file in message.files {
-        parts.append(try await self.text(of: file, &room, &filesLeft))
+        parts.append(try await self.text(of: file, &budget, &filesLeft))
       }
     }
-    if isCut { parts.append("[cut: the thread is longer]") }
+    if isTruncated { parts.append("[cut: the thread is longer]") }
     return parts.joined(separator: "\n\n")
   }
 
   /// Asked before anything is read. What Slack does not call public is not.
   private func nameOfPublic(_ channel: String) async throws -> String {
-    let answer = try await api.call("conversations.info", [("channel", channel)])
-    guard let about = answer["channel"], about["is_private"]?.bool == false,
-      !["is_im", "is_mpim", "is_group"].contains(where: { about[$0]?.bool == true })
+    let payload = try await api.call("conversations.info", [("channel", channel)])
+    guard let metadata = payload["channel"], metadata["is_private"]?.bool == false,
+      !["is_im", "is_mpim", "is_group"].contains(where: { metadata[$0]?.bool == true })
     else {
-      throw ToolFailure(
+      throw ToolError(
         "This is in a private channel or a direct conversation on Slack: those are not read.")
     }
-    return (about["name"]?.string ?? channel).oneLine()
+    return (metadata["name"]?.string ?? channel).oneLine()
   }
 
   /// - Returns: the oldest message first, and whether there are later ones.
   private func thread(
     _ time: String, in channel: String
-  ) async throws -> (messages: [SlackMessage], isCut: Bool) {
+  ) async throws -> (messages: [SlackMessage], isTruncated: Bool) {
     var messages: [String: SlackMessage] = [:]
     var cursor = ""
     for _ in 0..<Self.maximumPages {
       var arguments = [("channel", channel), ("ts", time), ("limit", String(Self.pageSize))]
       if !cursor.isEmpty { arguments.append(("cursor", cursor)) }
-      let answer = try await api.call("conversations.replies", arguments)
-      guard let page = answer["messages"]?.array else { throw api.service.surprise }
+      let payload = try await api.call("conversations.replies", arguments)
+      guard let page = payload["messages"]?.array else { throw api.service.unexpectedResponse }
       for message in page.prefix(Self.pageSize).lazy.compactMap(SlackMessage.init) {
         messages[message.time] = message
       }
-      cursor = answer["response_metadata"]?["next_cursor"]?.string ?? ""
+      cursor = payload["response_metadata"]?["next_cursor"]?.string ?? ""
       if cursor.isEmpty { break }
     }
     return (messages.values.sorted { $0.time < $1.time }, !cursor.isEmpty)
@@ -122,26 +122,26 @@ package struct SlackOpener: Opener {
   // MARK: Files
 
   private func text(
-    of file: SlackFile, _ room: inout TextRoom, _ filesLeft: inout Int
+    of file: SlackFile, _ budget: inout TextBudget, _ filesLeft: inout Int
   ) async throws -> String {
-    guard file.isText, filesLeft > 0, room.bytes > 0 else { return file.description }
+    guard file.isText, filesLeft > 0, budget.bytes > 0 else { return file.description }
     filesLeft -= 1
     guard let response = try await api.download(file, limit: 64 << 10),
-      case .text(let text) = FileContents(response.body, isCut: response.isCut),
-      let shown = room.take(text)
+      case .text(let text) = FileContents(response.body, isTruncated: response.isTruncated),
+      let shown = budget.take(text)
     else { return "\(file.description)\n[it could not be read]" }
-    return "\(file.description)\n\n\(shown.fenced())" + (response.isCut ? "\n[cut]" : "")
+    return "\(file.description)\n\n\(shown.fenced())" + (response.isTruncated ? "\n[cut]" : "")
   }
 
   private func readFile(_ id: String) async throws -> ToolResult {
-    let answer = try await api.call("files.info", [("file", id)])
-    guard let value = answer["file"], value["is_public"]?.bool == true else {
-      throw ToolFailure("This file is in no public channel of Slack: such files are not read.")
+    let payload = try await api.call("files.info", [("file", id)])
+    guard let value = payload["file"], value["is_public"]?.bool == true else {
+      throw ToolError("This file is in no public channel of Slack: such files are not read.")
     }
     let file = SlackFile(value)
     guard let response = try await api.download(file, limit: FileContents.maximumBytes) else {
-      throw ToolFailure("Slack does not let the bot read this file: it needs the scope files:read.")
+      throw ToolError("Slack does not let the bot read this file: it needs the scope files:read.")
     }
-    return try OpenedFile(file.name, response).result()
+    return try DownloadedFile(file.name, response).result()
   }
 }

@@ -8,20 +8,21 @@ enum FileContents: Hashable {
   static let maximumText = 256 << 10
 
   case text(String)
-  case picture(ToolResult.Picture)
+  case image(ToolResult.Image)
   case pdf
   /// Neither text nor a picture that models take.
   case other
 
   /// - Parameter isCut: there was more than these bytes. Half a picture or PDF is none.
-  init(_ bytes: [UInt8], isCut: Bool) {
-    if let picture = ToolResult.Picture(bytes) {
-      self = isCut ? .other : .picture(picture)
+  init(_ bytes: [UInt8], isTruncated: Bool) {
+    if let image = ToolResult.Image(bytes) {
+      self = isTruncated ? .other : .image(image)
     } else if bytes.starts(with: "%PDF-".utf8) {
-      self = isCut ? .other : .pdf
-    } else if bytes.allSatisfy(Self.isOfText) {
+      self = isTruncated ? .other : .pdf
+    } else if bytes.allSatisfy(Self.isTextByte) {
       // What is no UTF-8 is mostly an old encoding: some letters are lost then, not the text.
-      self = .text(String(decoding: isCut ? Self.wholeScalars(bytes) : bytes[...], as: UTF8.self))
+      self = .text(
+        String(decoding: isTruncated ? Self.wholeScalars(bytes) : bytes[...], as: UTF8.self))
     } else {
       self = .other
     }
@@ -43,7 +44,7 @@ enum FileContents: Hashable {
   ]
 
   /// Tabs, line breaks, form feeds and the escapes of terminals are the only controls in texts.
-  private static func isOfText(_ byte: UInt8) -> Bool {
+  private static func isTextByte(_ byte: UInt8) -> Bool {
     byte >= 0x20 || (0x08...0x0d).contains(byte) || byte == 0x1b
   }
 

@@ -3,7 +3,7 @@ import FoundationEssentials
 
 extension StringProtocol {
   /// At most `limit` bytes of UTF-8, and a note of how much was left out.
-  func cut(to limit: Int) -> String {
+  func truncated(to limit: Int) -> String {
     guard utf8.count > limit else { return String(self) }
     let start = prefix(bytes: limit)
     return "\(start)\n[cut: \(utf8.count - start.utf8.count) more bytes]"
@@ -25,7 +25,7 @@ extension String {
 }
 
 /// Room for text that many parts share: what comes first gets it.
-struct TextRoom {
+struct TextBudget {
   private(set) var bytes: Int
 
   init(_ bytes: Int) { self.bytes = bytes }
@@ -33,14 +33,14 @@ struct TextRoom {
   /// - Returns: nil if there is none left.
   mutating func take(_ text: some StringProtocol, atMost limit: Int = .max) -> String? {
     guard bytes > 0 else { return text.isEmpty ? "" : nil }
-    let part = text.cut(to: Swift.min(limit, bytes))
+    let part = text.truncated(to: Swift.min(limit, bytes))
     bytes -= part.utf8.count
     return part
   }
 }
 
 /// `12 KB`, for people and models.
-func sizeText(_ bytes: Int) -> String {
+func formatSize(_ bytes: Int) -> String {
   switch bytes {
   case ..<1000: "\(bytes) bytes"
   case ..<1_000_000: "\((bytes + 999) / 1000) KB"
@@ -49,16 +49,18 @@ func sizeText(_ bytes: Int) -> String {
 }
 
 /// `1 file`, `2 files`.
-func countText(_ count: Int, _ one: String) -> String { "\(count) \(one)\(count == 1 ? "" : "s")" }
+func formatCount(_ count: Int, _ one: String) -> String {
+  "\(count) \(one)\(count == 1 ? "" : "s")"
+}
 
 /// Formats seconds since 1970 as `2027-01-31 12:00 UTC`.
-func timeText(_ seconds: Int64) -> String {
-  guard (0..<253_402_300_800).contains(seconds) else { return timeText(nil) }  // 1970 to 9999
-  return timeText(Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601))
+func formatTime(_ seconds: Int64) -> String {
+  guard (0..<253_402_300_800).contains(seconds) else { return formatTime(nil) }  // 1970 to 9999
+  return formatTime(Date(timeIntervalSince1970: Double(seconds)).formatted(.iso8601))
 }
 
 /// Formats an RFC 3339 timestamp in UTC as `2027-01-31 12:00 UTC`.
-func timeText(_ time: String?) -> String {
+func formatTime(_ time: String?) -> String {
   guard let time, !time.isEmpty else { return "at an unknown time" }
   return time.prefix(16).replacing("T", with: " ").oneLine(to: 16) + " UTC"
 }

@@ -16,18 +16,18 @@ struct MCPExchange: Sendable {
   let address: WebAddress
   let id: Int
   let deadline: NIODeadline
-  let toolsHaveChanged: @Sendable () -> Void
+  let onToolListChanged: @Sendable () -> Void
 
   private var server: MCPServer { transport.server }
 
   /// - Parameter progress: told what the server says of how far it is.
   func run(
     _ message: [UInt8], progress: (String) -> Void = { _ in }
-  ) async throws(MCPError) -> MCPAnswer {
+  ) async throws(MCPError) -> MCPResponse {
     let response = try await transport.send(
       .POST, message, to: address, on: session, until: deadline)
     guard (200..<300).contains(response.status) else {
-      throw await transport.refusal(response, on: session, until: deadline)
+      throw await transport.responseError(response, on: session, until: deadline)
     }
     let result: JSONNode
     switch mediaType(response) {
@@ -36,7 +36,7 @@ struct MCPExchange: Sendable {
     case let type:
       throw malformed("answers with \(type.isEmpty ? "no type" : type.oneLine(to: 100))")
     }
-    return MCPAnswer(result: result, sessionID: response.header("mcp-session-id"))
+    return MCPResponse(result: result, sessionID: response.header("mcp-session-id"))
   }
 
   private func mediaType(_ response: HTTPUpstreamResponse) -> String {
@@ -48,7 +48,7 @@ struct MCPExchange: Sendable {
   ) async throws(MCPError) -> JSONNode {
     let body = try await transport.collect(response, upTo: server.messageLimit, until: deadline)
     var requests = 0
-    guard let result = try await take(body, &requests, progress) else {
+    guard let result = try await handle(body, &requests, progress) else {
       throw malformed("sends a message that is no answer to the request")
     }
     return result
@@ -60,7 +60,7 @@ struct MCPExchange: Sendable {
   private func events(
     _ first: HTTPUpstreamResponse, _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode {
-    var cursor = EventCursor()
+    var cursor = ResumeCursor()
     var requests = 0
     var response: HTTPUpstreamResponse? = first
     while true {
@@ -80,7 +80,7 @@ struct MCPExchange: Sendable {
 
   /// - Returns: nil if the connection ended before the answer.
   private func read(
-    _ response: HTTPUpstreamResponse, _ cursor: inout EventCursor, _ requests: inout Int,
+    _ response: HTTPUpstreamResponse, _ cursor: inout ResumeCursor, _ requests: inout Int,
     _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode? {
     var parser = ServerSentEventParser(
@@ -100,7 +100,7 @@ struct MCPExchange: Sendable {
           cursor.advance(past: event)
           // One without data is there for its id.
           guard !event.data.isEmpty, ["", "message"].contains(event.name) else { continue }
-          if let result = try await take(event.data, &requests, progress) { return result }
+          if let result = try await handle(event.data, &requests, progress) { return result }
         }
       }
     }
@@ -112,18 +112,19 @@ struct MCPExchange: Sendable {
     do throws(HTTPUpstreamError) {
       return try await response.next()
     } catch {
-      let error = MCPError(error, server, isOver: deadline <= .now())
-      if error.kind == .brokenOff { return nil }
+      let error = MCPError(error, server, deadlinePassed: deadline <= .now())
+      if error.kind == .interrupted { return nil }
       throw error
     }
   }
 
   /// - Returns: nil if that did not work this time.
   private func reopen(
-    _ cursor: inout EventCursor
+    _ cursor: inout ResumeCursor
   ) async throws(MCPError) -> HTTPUpstreamResponse? {
     guard let session, let delay = cursor.nextAttempt() else {
-      throw MCPError(.brokenOff, server, "broke off before its answer, and does not go on with it")
+      throw MCPError(
+        .interrupted, server, "broke off before its answer, and does not go on with it")
     }
     let isInTime = deadline - .now() > TimeAmount(delay)
     try? await Task.sleep(for: isInTime ? delay : .nanoseconds((deadline - .now()).nanoseconds))
@@ -136,13 +137,13 @@ struct MCPExchange: Sendable {
       response = try await transport.send(
         .GET, to: address, on: session, lastEventID: cursor.lastEventID, until: deadline)
     } catch {
-      if [.notConnected, .brokenOff].contains(error.kind) { return nil }
+      if [.notConnected, .interrupted].contains(error.kind) { return nil }
       throw error
     }
     if response.status >= 500 { return nil }
     guard response.status == 200, mediaType(response) == MCPTransport.eventStream else {
       throw MCPError(
-        .brokenOff, server,
+        .interrupted, server,
         "broke off before its answer, and answers \(response.status) when asked for the rest")
     }
     return response
@@ -153,7 +154,7 @@ struct MCPExchange: Sendable {
   /// Does what messages ask for.
   ///
   /// - Returns: the result of the request, if it is among them.
-  private func take(
+  private func handle(
     _ bytes: [UInt8], _ requests: inout Int, _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode? {
     let messages: [RPCMessage]
@@ -165,12 +166,12 @@ struct MCPExchange: Sendable {
     for message in messages {
       switch message {
       case .result(let id, let result): if id == self.id { return result }
-      case .error(let id, let fault):
+      case .error(let id, let problem):
         guard id == nil || id == self.id else { continue }
-        throw MCPError(.refused(code: fault.code), server, "refuses: \(fault.message)")
-      case .notification("notifications/tools/list_changed", _): toolsHaveChanged()
+        throw MCPError(.refused(code: problem.code), server, "refuses: \(problem.message)")
+      case .notification("notifications/tools/list_changed", _): onToolListChanged()
       case .notification("notifications/progress", let params):
-        if let text = params.flatMap({ Progress($0, of: self.id) })?.text { progress(text) }
+        if let text = params.flatMap({ ProgressUpdate($0, of: self.id) })?.text { progress(text) }
       case .notification: continue
       case .request(let id, let method):
         requests += 1
@@ -180,7 +181,7 @@ struct MCPExchange: Sendable {
         // It matters to the server only: whether it took this shows in what it does next.
         try? await transport.notify(
           RPCRequest.reply(to: method, id: id), on: session,
-          until: min(deadline, .now() + TimeAmount(server.choreTimeout)))
+          until: min(deadline, .now() + TimeAmount(server.controlTimeout)))
       }
     }
     return nil
@@ -192,7 +193,7 @@ struct MCPExchange: Sendable {
 }
 
 /// How far a stream of events was read, to go on from there when its connection breaks.
-private struct EventCursor: Sendable {
+private struct ResumeCursor: Sendable {
   /// Attempts in a row that bring no event.
   private static let maximumAttempts = 5
   /// A server that lets its clients come again at once is not taken at its word.
@@ -225,7 +226,7 @@ private struct EventCursor: Sendable {
 
 /// How far a server is with a request
 /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/utilities/progress).
-private struct Progress: Sendable {
+private struct ProgressUpdate: Sendable {
   /// In a few words, for people.
   let text: String
 

@@ -17,12 +17,12 @@ struct MCPSession: Sendable {
 
   /// Reads the response to `initialize`.
   init(
-    _ answer: MCPAnswer, from server: MCPServer, number: Int, address: WebAddress
+    _ response: MCPResponse, from server: MCPServer, number: Int, address: WebAddress
   ) throws(MCPError) {
     let revision: String?
     do throws(JSONError) {
-      revision = try answer.result.field("protocolVersion")?.string
-      offersTools = try answer.result.field("capabilities", "tools")?.isObject ?? false
+      revision = try response.result.field("protocolVersion")?.string
+      offersTools = try response.result.field("capabilities", "tools")?.isObject ?? false
     } catch {
       throw MCPError(.malformed, server, "sends no JSON that can be read", cause: error)
     }
@@ -35,13 +35,13 @@ struct MCPSession: Sendable {
         "speaks revision \(revision.oneLine(to: 20)) of the protocol; this client knows "
           + Self.revisions.joined(separator: ", "))
     }
-    if let id = answer.sessionID, !Self.isAllowed(id) {
+    if let id = response.sessionID, !Self.isAllowed(id) {
       throw MCPError(.malformed, server, "gives its session an id that is no visible ASCII")
     }
     self.number = number
     self.revision = revision
     self.address = address
-    id = answer.sessionID
+    id = response.sessionID
   }
 
   private static func isAllowed(_ id: String) -> Bool {
@@ -50,7 +50,7 @@ struct MCPSession: Sendable {
 }
 
 /// The result of a request.
-struct MCPAnswer: Sendable {
+struct MCPResponse: Sendable {
   let result: JSONNode
   /// From the head of the answer.
   let sessionID: String?

@@ -9,7 +9,7 @@ import ServiceKit
 struct MCPTransport: Sendable {
   static let eventStream = "text/event-stream"
   /// Of an answer that is no success: as much as may say why.
-  private static let refusalLimit = 64 << 10
+  private static let maximumErrorBodyBytes = 64 << 10
 
   let server: MCPServer
   let upstream: HTTPUpstream
@@ -39,7 +39,7 @@ struct MCPTransport: Sendable {
     do throws(HTTPUpstreamError) {
       return try await upstream.send(request)
     } catch {
-      throw MCPError(error, server, isOver: deadline <= .now())
+      throw MCPError(error, server, deadlinePassed: deadline <= .now())
     }
   }
 
@@ -50,7 +50,7 @@ struct MCPTransport: Sendable {
     let response = try await send(
       .POST, message, to: session.address, on: session, until: deadline)
     guard (200..<300).contains(response.status) else {
-      throw await refusal(response, on: session, until: deadline)
+      throw await responseError(response, on: session, until: deadline)
     }
     response.close()
   }
@@ -72,34 +72,36 @@ struct MCPTransport: Sendable {
       do throws(HTTPUpstreamError) {
         return Array(buffer: try await response.collect(upTo: limit))
       } catch {
-        throw MCPError(error, server, isOver: deadline <= .now())
+        throw MCPError(error, server, deadlinePassed: deadline <= .now())
       }
     }
   }
 
   /// What an answer means that is no success.
-  func refusal(
+  func responseError(
     _ response: HTTPUpstreamResponse, on session: MCPSession?, until deadline: NIODeadline
   ) async -> MCPError {
     let status = response.status
-    let body = (try? await collect(response, upTo: Self.refusalLimit, until: deadline)) ?? []
-    let fault = (try? RPCMessage.read(body, limit: Self.refusalLimit))?.lazy.compactMap {
-      if case .error(_, let fault) = $0 { fault } else { nil }
+    let body =
+      (try? await collect(response, upTo: Self.maximumErrorBodyBytes, until: deadline)) ?? []
+    let problem = (try? RPCMessage.read(body, limit: Self.maximumErrorBodyBytes))?.lazy.compactMap {
+      if case .error(_, let problem) = $0 { problem } else { nil }
     }.first
     // By the protocol it is 404. Servers in the manner of a widespread example answer 400.
     if session?.id != nil,
-      status == 404 || (status == 400 && fault?.message.lowercased().contains("session") == true)
+      status == 404 || (status == 400 && problem?.message.lowercased().contains("session") == true)
     {
       return MCPError(.sessionEnded, server, "has ended the session")
     }
-    if let fault {
-      return MCPError(.refused(code: fault.code), server, "answers \(status): \(fault.message)")
+    if let problem {
+      return MCPError(.refused(code: problem.code), server, "answers \(status): \(problem.message)")
     }
     // Only these keep method and body (RFC 9110, section 15.4).
     let target = [307, 308].contains(status) ? response.header("location") : nil
-    let movedTo = target.flatMap { server.address.resolving($0) }
-    let hint = movedTo.map { ": its address is \($0.origin)\($0.path)" } ?? hint(status)
-    return MCPError(.status(status), server, "answers \(status)\(hint)", movedTo: movedTo)
+    let redirectTarget = target.flatMap { server.address.resolving($0) }
+    let hint = redirectTarget.map { ": its address is \($0.origin)\($0.path)" } ?? hint(status)
+    return MCPError(
+      .status(status), server, "answers \(status)\(hint)", redirectTarget: redirectTarget)
   }
 
   private func hint(_ status: Int) -> String {

@@ -5,7 +5,7 @@ import JSON
 enum RPCMessage: Sendable {
   case result(id: Int?, JSONNode)
   /// Without an id if the server could not read that of the request.
-  case error(id: Int?, RPCFault)
+  case error(id: Int?, RPCError)
   /// - Parameter id: its text, to be sent back as it is.
   case request(id: ArraySlice<UInt8>, method: String)
   case notification(method: String, params: JSONNode?)
@@ -40,7 +40,7 @@ enum RPCMessage: Sendable {
     // Some servers give numbers back as texts.
     let number = id?.integer ?? id?.string.flatMap { Int($0) }
     if let error = try node.field("error"), error.isObject {
-      self = .error(id: number, try RPCFault(error))
+      self = .error(id: number, try RPCError(error))
     } else if let result = try node.field("result"), result.isObject {
       self = .result(id: number, result)
     } else {
@@ -50,7 +50,7 @@ enum RPCMessage: Sendable {
 }
 
 /// What a server says of a request that it did not fulfil.
-struct RPCFault: Sendable {
+struct RPCError: Sendable {
   static let methodNotFound = -32601
 
   let code: Int

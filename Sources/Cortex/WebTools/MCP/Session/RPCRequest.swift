@@ -31,7 +31,7 @@ struct RPCRequest: Sendable {
         writer.object("result") { _ in }
       } else {
         writer.object("error") { writer in
-          writer.field("code", RPCFault.methodNotFound)
+          writer.field("code", RPCError.methodNotFound)
           writer.field("message", "Method not found: this client offers none but ping")
         }
       }

@@ -19,7 +19,7 @@ package struct MCPTool: AgentTool {
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
     let server = client.server.name
-    guard arguments.object != nil else { throw ToolFailure("The arguments have to be an object.") }
+    guard arguments.object != nil else { throw ToolError("The arguments have to be an object.") }
     let result: JSONNode
     do throws(MCPError) {
       result = try await client.call(remoteName, arguments) { progress("\(server): \($0)") }
@@ -33,30 +33,30 @@ package struct MCPTool: AgentTool {
     } catch {
       throw MCPError(.malformed, client.server, "sends a result that cannot be read", cause: error)
     }
-    if hasFailed { throw saying("has failed", content.text) }
+    if hasFailed { throw remoteError("has failed", content.text) }
     return ToolResult(
       content.text.isEmpty ? "(no text)" : content.text, source: source,
-      pictures: content.pictures)
+      images: content.images)
   }
 
   /// What the model can do something about.
-  private func failure(_ error: MCPError) -> ToolFailure? {
+  private func failure(_ error: MCPError) -> ToolError? {
     switch error.kind {
-    case .refused: saying("was refused", error.message)
+    case .refused: remoteError("was refused", error.message)
     case .timedOut:
-      ToolFailure(
+      ToolError(
         "The tool took longer than \(client.server.timeout.text). It may have done its work all the same."
       )
-    case .brokenOff:
-      ToolFailure("The tool's answer was lost on its way. It may have done its work all the same.")
+    case .interrupted:
+      ToolError("The tool's answer was lost on its way. It may have done its work all the same.")
     case .notConnected:
-      ToolFailure("The tool's server cannot be reached just now: do without it.")
+      ToolError("The tool's server cannot be reached just now: do without it.")
     case .cancelled, .status, .malformed, .sessionEnded, .closed: nil
     }
   }
 
-  private func saying(_ what: String, _ words: String) -> ToolFailure {
-    ToolFailure(
+  private func remoteError(_ what: String, _ words: String) -> ToolError {
+    ToolError(
       "The call \(what)\(words.isEmpty ? "; its server does not say why." : ": \(words)")",
       source: source)
   }

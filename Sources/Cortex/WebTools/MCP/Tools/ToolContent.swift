@@ -6,10 +6,10 @@ import JSON
 /// What a tool has found, as a model can take it
 /// (https://modelcontextprotocol.io/specification/2025-11-25/server/tools).
 struct ToolContent {
-  private static let maximumPictures = 16
-  private static let pictureTypes = ["image/png", "image/jpeg", "image/webp", "image/gif"]
+  private static let maximumImages = 16
+  private static let imageTypes = ["image/png", "image/jpeg", "image/webp", "image/gif"]
 
-  private(set) var pictures: [ToolResult.Picture] = []
+  private(set) var images: [ToolResult.Image] = []
   private var parts: [String] = []
 
   var text: String { parts.joined(separator: "\n\n") }
@@ -30,7 +30,7 @@ struct ToolContent {
     switch try item.field("type")?.string {
     case "text":
       if let text = try item.field("text")?.string, !text.isEmpty { parts.append(text) }
-    case "image": try addPicture(item, "data")
+    case "image": try addImage(item, "data")
     case "audio": describe("audio", item, "data")
     case "resource_link": try addLink(item)
     case "resource": if let resource = try item.field("resource") { try add(resource: resource) }
@@ -38,12 +38,12 @@ struct ToolContent {
     }
   }
 
-  private mutating func addPicture(_ item: JSONNode, _ member: String) throws(JSONError) {
+  private mutating func addImage(_ item: JSONNode, _ member: String) throws(JSONError) {
     let type = try item.field("mimeType")?.string?.lowercased() ?? ""
-    guard Self.pictureTypes.contains(type), pictures.count < Self.maximumPictures,
+    guard Self.imageTypes.contains(type), images.count < Self.maximumImages,
       let text = try item.field(member)?.string, let data = Data(base64Encoded: text), !data.isEmpty
     else { return describe("a picture", item, member) }
-    pictures.append(ToolResult.Picture(mediaType: type, bytes: Array(data)))
+    images.append(ToolResult.Image(mediaType: type, bytes: Array(data)))
   }
 
   private mutating func addLink(_ item: JSONNode) throws(JSONError) {
@@ -60,7 +60,7 @@ struct ToolContent {
       parts.append("\(address):\n\(text)")
     } else if try resource.field("mimeType")?.string?.lowercased().hasPrefix("image/") == true {
       parts.append("\(address): a picture")
-      try addPicture(resource, "blob")
+      try addImage(resource, "blob")
     } else {
       describe(address, resource, "blob")
     }

@@ -33,8 +33,9 @@ struct CharacterReference {
     }
     let firstDigit = index
     var number = 0
-    while index < page.endIndex, 
- let digit = Character(Unicode.Scalar(page[index])).hexDigitValue, digit < radix {
+    while index < page.endIndex,
+      let digit = Character(Unicode.Scalar(page[index])).hexDigitValue, digit < radix
+    {
       // Stays too large once it is.
       number = min(number, 0x11_0000) * radix + digit
       index += 1
@@ -95,8 +96,6 @@ struct CharacterReference {
         index = ampersand + 1
       }
     }
-    return String(decoding: output + text[index...], as: UTF8.self).visible
+    return String(decoding: output + text[index...], as: UTF8.self).withoutInvisibleCharacters
   }
 }
-
-

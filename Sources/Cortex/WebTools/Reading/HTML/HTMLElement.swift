@@ -43,7 +43,7 @@ struct HTMLElement {
   }
 
   /// In lower case, for attributes whose values are words of HTML.
-  func word(_ attribute: HTMLAttribute) -> String { (self[attribute] ?? "").lowercased() }
+  func keyword(_ attribute: HTMLAttribute) -> String { (self[attribute] ?? "").lowercased() }
 
   private static let maximumValueBytes = 4000
 
@@ -51,11 +51,11 @@ struct HTMLElement {
   var isHidden: Bool {
     // Scripts show the whole page once they have run.
     if tag == .body || tag == .html { return false }
-    if has(.hidden), word(.hidden) != "until-found" { return true }
+    if has(.hidden), keyword(.hidden) != "until-found" { return true }
     if tag == .dialog, !has(.open) { return true }
-    if has(.ariaHidden), word(.ariaHidden) == "true" { return true }
+    if has(.ariaHidden), keyword(.ariaHidden) == "true" { return true }
     guard has(.style) else { return false }
-    let style = word(.style).filter { !$0.isWhitespace }
+    let style = keyword(.style).filter { !$0.isWhitespace }
     return style.contains("display:none") || style.contains("visibility:hidden")
   }
 }

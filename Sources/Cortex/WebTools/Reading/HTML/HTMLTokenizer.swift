@@ -128,7 +128,9 @@ struct HTMLTokenizer {
       }
       let name = page[start..<position]
       let value = attributeValue()
-      if let attribute = HTMLAttribute(rawValue: name.asciiLowercased) { element.add(attribute, value) }
+      if let attribute = HTMLAttribute(rawValue: name.asciiLowercased) {
+        element.add(attribute, value)
+      }
     }
     return false
   }
@@ -198,9 +200,7 @@ struct HTMLTokenizer {
     return has(start) && (end == page.count || page[end].endsName)
   }
 
-  
 }
-
 
 extension ArraySlice<UInt8> {
   var asciiLowercased: String {

@@ -1,5 +1,5 @@
 /// The elements that have begun and not ended, each in the one before it.
-struct OpenElements<Mark> {
+struct OpenElements<ElementState> {
   enum End {
     /// All but the first so many have ended.
     case depth(Int)
@@ -14,7 +14,7 @@ struct OpenElements<Mark> {
     /// The last one before it that is no part of a line.
     let block: Int
     /// nil: it is not shown, or has ended itself.
-    var mark: Mark?
+    var state: ElementState?
   }
 
   private var entries: [Entry] = []
@@ -26,25 +26,25 @@ struct OpenElements<Mark> {
 
   func has(_ tag: HTMLTag) -> Bool { last(tag) > last(Self.bounds) }
 
-  mutating func push(_ tag: HTMLTag, _ mark: Mark?) {
-    entries.append(Entry(tag: tag, previous: last[tag.rawValue], block: lastBlock, mark: mark))
+  mutating func push(_ tag: HTMLTag, _ state: ElementState?) {
+    entries.append(Entry(tag: tag, previous: last[tag.rawValue], block: lastBlock, state: state))
     last[tag.rawValue] = entries.count - 1
     if !tag.isInline { lastBlock = entries.count - 1 }
   }
 
-  mutating func pop() -> (HTMLTag, Mark?)? {
+  mutating func pop() -> (HTMLTag, ElementState?)? {
     guard let entry = entries.popLast() else { return nil }
     last[entry.tag.rawValue] = entry.previous
     lastBlock = entry.block
-    return (entry.tag, entry.mark)
+    return (entry.tag, entry.state)
   }
 
   /// Ends one that others go on in.
-  mutating func end(at index: Int) -> Mark? {
-    let mark = entries[index].mark
-    entries[index].mark = nil
+  mutating func end(at index: Int) -> ElementState? {
+    let state = entries[index].state
+    entries[index].state = nil
     last[entries[index].tag.rawValue] = entries[index].previous
-    return mark
+    return state
   }
 
   /// Tags within these have nothing to do with those outside.

@@ -36,7 +36,7 @@ final class PlayedServer: Sendable {
         origin: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: port), path: "/mcp")
       // A busy machine is no failure.
       var server = MCPServer(name: "played", address: address, timeout: .seconds(60))
-      server.choreTimeout = .seconds(60)
+      server.controlTimeout = .seconds(60)
       change(&server)
       let client = try MCPClient(server, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
       do {

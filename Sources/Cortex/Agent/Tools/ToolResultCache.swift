@@ -1,0 +1,44 @@
+import JSON
+
+/// Results that are used again for the same call.
+enum ToolResultCache {
+  /// The same for the same members in any order.
+  static func secret(_ tool: String, _ arguments: JSONValue) -> String {
+    var writer = JSONWriter()
+    write(arguments, to: &writer)
+    return "tool:\(tool):\(writer.string)"
+  }
+
+  private static func write(_ value: JSONValue, to writer: inout JSONWriter) {
+    switch value {
+    case .object(let object):
+      writer.beginObject()
+      for (key, value) in object.members.sorted(by: { $0.key < $1.key }) {
+        writer.key(key)
+        write(value, to: &writer)
+      }
+      writer.endObject()
+    case .array(let elements):
+      writer.beginArray()
+      for element in elements { write(element, to: &writer) }
+      writer.endArray()
+    default: value.write(to: &writer)
+    }
+  }
+
+  static func encode(_ result: ToolResult) -> [UInt8] {
+    var writer = JSONWriter(reserving: result.text.utf8.count + 64)
+    writer.object { object in
+      object.field("text", result.text)
+      if let source = result.source { object.field("source", source) }
+    }
+    return writer.bytes
+  }
+
+  static func decode(_ bytes: [UInt8]) -> ToolResult? {
+    guard let root = try? JSONDocument(parsing: bytes).root,
+      let text = try? root.field("text")?.string
+    else { return nil }
+    return ToolResult(text, source: try? root.field("source")?.string)
+  }
+}

@@ -1,0 +1,204 @@
+package import Core
+import Gzip
+package import HTTPClient
+package import NIOCore
+import NIOHTTP1
+
+/// The ``WebClient`` that really asks: over HTTP/1.1, a connection for each request.
+package struct GuardedWebClient: WebClient {
+  package struct Configuration: Sendable {
+    /// Which addresses may be asked.
+    package var lookup = GuardedLookup()
+    /// For servers on `https`: the proxy gets the address that was checked, not the name.
+    package var proxies: ProxyRules?
+    /// PEM: who may sign the servers' certificates; nil for the system's authorities.
+    package var authorityFile: String?
+    package var userAgent = "Mozilla/5.0 (compatible; cortex-api)"
+
+    package init() {}
+  }
+
+  private let configuration: Configuration
+  private let eventLoopGroup: any EventLoopGroup
+
+  package init(_ configuration: Configuration, eventLoopGroup: any EventLoopGroup) {
+    self.configuration = configuration
+    self.eventLoopGroup = eventLoopGroup
+  }
+
+  package func send(_ request: WebRequest) async throws(WebError) -> WebResponse {
+    let deadline = NIODeadline.now() + TimeAmount(request.timeout)
+    var request = request
+    while true {
+      let response = try await perform(request, before: deadline)
+      guard request.redirects > 0, let next = Redirect(response, to: request) else {
+        return response
+      }
+      next.apply(to: &request)
+    }
+  }
+
+  private func perform(
+    _ request: WebRequest, before deadline: NIODeadline
+  ) async throws(WebError) -> WebResponse {
+    let addresses = try await addresses(of: request.address.origin.host, before: deadline)
+    var failure = WebError(.notConnected, "\(request.address.origin) has no address.")
+    // Some servers have addresses that nobody is at, or that cannot be reached from here.
+    for address in addresses.prefix(4) {
+      do throws(HTTPUpstreamError) {
+        return try await perform(request, at: address, before: deadline)
+      } catch {
+        failure = WebError(error)
+        guard error.kind == .notConnected, deadline > .now() else { break }
+      }
+    }
+    throw failure
+  }
+
+  private func addresses(
+    of host: String, before deadline: NIODeadline
+  ) async throws(WebError) -> [IPAddress] {
+    do {
+      return try await configuration.lookup.reachable(
+        host, before: deadline, on: eventLoopGroup.next()
+      ).get()
+    } catch let refusal as AddressGuard.Refusal {
+      throw WebError(.refused, "\(host) may not be asked: \(refusal).")
+    } catch {
+      throw WebError(.notConnected, "\(host) cannot be found: \(error).")
+    }
+  }
+
+  private func perform(
+    _ request: WebRequest, at address: IPAddress, before deadline: NIODeadline
+  ) async throws(HTTPUpstreamError) -> WebResponse {
+    let remaining = Duration(deadline - .now())
+    var settings = HTTPUpstreamConfiguration(
+      origin: request.address.origin, authorityFile: configuration.authorityFile)
+    settings.address = "\(address)"
+    settings.proxy = configuration.proxies?.proxy(
+      forHost: request.address.origin.host, port: request.address.origin.port)
+    settings.takesBodiesOfUnknownLength = true
+    settings.waitTimeout = remaining
+    settings.connectTimeout = min(remaining, .seconds(5))
+    settings.answerTimeout = remaining
+    // One connection, on any of them: tasks that run on none would all take the first.
+    let upstream = try HTTPUpstream(
+      configuration: settings, eventLoopGroup: eventLoopGroup.next())
+    defer { upstream.abort() }
+    let response = try await upstream.send(
+      HTTPUpstreamRequest(
+        request.method, request.address.target, headers: allHeaders(of: request),
+        body: request.body.map { .bytes([ByteBuffer(bytes: $0)]) } ?? .none, deadline: deadline))
+    return try await BoundedBody.read(response, of: request, before: deadline)
+  }
+
+  private func allHeaders(of request: WebRequest) -> HTTPHeaders {
+    var headers = request.headers
+    headers.add(contentsOf: request.credentials)
+    for (name, value) in [
+      ("User-Agent", configuration.userAgent), ("Accept-Encoding", "gzip"),
+      ("Connection", "close"),
+    ] where !headers.contains(name: name) {
+      headers.add(name: name, value: value)
+    }
+    return headers
+  }
+}
+
+extension WebError {
+  init(_ error: HTTPUpstreamError) {
+    let kind: Kind =
+      switch error.kind {
+      case .cancelled: .cancelled
+      case .timedOut, .rateLimited, .gaveWay: .timedOut
+      case .notConnected, .configuration, .shutDown, .sourceFailed: .notConnected
+      case .closed, .malformed: .malformed
+      }
+    self.init(kind, "\(error).")
+  }
+}
+
+/// Where an answer sends whoever asked (RFC 9110, section 15.4).
+private struct Redirect {
+  private let address: WebAddress
+
+  /// Nil if the answer is none that is followed.
+  init?(_ response: WebResponse, to request: WebRequest) {
+    let repeatsMethod = [307, 308].contains(response.status)
+    guard [301, 302, 303, 307, 308].contains(response.status),
+      !repeatsMethod || request.method == .GET || request.method == .HEAD,
+      let location = response.header("location"),
+      let address = request.address.resolving(location)
+    else { return nil }
+    self.address = address
+  }
+
+  /// What was meant for one server is not for another, nor for the same one on its way back from there.
+  func apply(to request: inout WebRequest) {
+    if address.origin != request.address.origin { request.credentials = [:] }
+    if request.method != .HEAD { request.method = .GET }
+    request.body = nil
+    request.headers.remove(name: "Content-Type")
+    request.address = address
+    request.redirects -= 1
+  }
+}
+
+/// Reads answers up to their limit, unpacked if they come as gzip.
+private enum BoundedBody {
+  /// Throws only if not even the beginning comes: a page that breaks off is still worth reading.
+  static func read(
+    _ response: HTTPUpstreamResponse, of request: WebRequest, before deadline: NIODeadline
+  ) async throws(HTTPUpstreamError) -> WebResponse {
+    var content = Content(
+      limit: request.limit, isGzipped: response.header("content-encoding")?.lowercased() == "gzip")
+    do throws(HTTPUpstreamError) {
+      while !content.isTruncated, let bytes = try await response.next() {
+        content.add(bytes)
+        // A server may send a little now and then, for ever.
+        if deadline < .now() { content.isTruncated = true }
+      }
+    } catch {
+      guard error.kind != .cancelled, !content.bytes.isEmpty else { throw error }
+      content.isTruncated = true
+    }
+    response.close()
+    return WebResponse(
+      status: response.status, headers: response.headers, body: content.bytes,
+      isTruncated: content.isTruncated, address: request.address)
+  }
+
+  private struct Content {
+    let limit: Int
+    private let decompressor: GzipReader?
+    private var plain: [UInt8] = []
+    var isTruncated = false
+
+    init(limit: Int, isGzipped: Bool) {
+      self.limit = limit
+      // It takes at most one more of its steps than the limit.
+      decompressor = isGzipped ? try? GzipReader(limit: limit + (64 << 10)) : nil
+    }
+
+    var bytes: [UInt8] { Array((decompressor?.bytes ?? plain).prefix(limit)) }
+
+    mutating func add(_ part: ByteBuffer) {
+      guard let decompressor else {
+        plain += part.readableBytesView.prefix(limit + 1 - plain.count)
+        isTruncated = plain.count > limit
+        return
+      }
+      do throws(GzipError) {
+        var failure: GzipError?
+        part.withUnsafeReadableBytes { bytes in
+          do throws(GzipError) { try decompressor.append(bytes) } catch { failure = error }
+        }
+        if let failure { throw failure }
+        isTruncated = decompressor.bytes.count > limit
+      } catch {
+        isTruncated = true
+      }
+    }
+  }
+}

@@ -1,0 +1,116 @@
+import Core
+package import HTTPClient
+
+/// An address on the web: `http://` or `https://`, without user and fragment.
+package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
+  package let origin: HTTPOrigin
+  /// Begins with a slash; as it is sent.
+  package let path: String
+  /// Without its question mark; as it is sent.
+  package let query: String?
+
+  package init(origin: HTTPOrigin, path: String, query: String? = nil) {
+    self.origin = origin
+    self.path = path.isEmpty ? "/" : path
+    self.query = query
+  }
+
+  /// Reads an address as people write them, in their browsers and in links: blanks around it and a
+  /// fragment do not count, and what has to be escaped is.
+  ///
+  /// - Returns: nil for any other scheme, an address with a user in it, and a host that is no ASCII.
+  package init?(_ text: some StringProtocol) {
+    let text = text.trimmed
+    guard let colon = text.firstIndex(of: ":") else { return nil }
+    let scheme = text[..<colon].lowercased()
+    let rest = text[text.index(after: colon)...]
+    guard ["http", "https"].contains(scheme), rest.hasPrefix("//") else { return nil }
+    let withoutSlashes = rest.dropFirst(2)
+    let authority = withoutSlashes.prefix { !"/?#\\".contains($0) }
+    guard !authority.contains("@"), authority.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }),
+      let (host, port) = HostAndPort.split(authority)
+    else { return nil }
+    let origin = HTTPOrigin(usesTLS: scheme == "https", host: host.lowercased(), port: port)
+    self.init(origin: origin, rest: withoutSlashes[authority.endIndex...])
+  }
+
+  /// - Parameter rest: path, query and fragment, as they were written.
+  private init(origin: HTTPOrigin, rest: Substring) {
+    let sent = rest.prefix { $0 != "#" }
+    let path = sent.prefix { $0 != "?" }
+    let query = path.endIndex == sent.endIndex ? nil : sent[path.endIndex...].dropFirst()
+    self.init(
+      origin: origin, path: Self.removingDotSegments(Self.escaped(path)),
+      query: query.map(Self.escaped))
+  }
+
+  /// What a link on a page at this address leads to (RFC 3986, section 5.2); nil as for ``init(_:)``.
+  package func resolving(_ reference: some StringProtocol) -> WebAddress? {
+    let reference = reference.trimmed
+    if let colon = reference.firstIndex(where: { ":/?#".contains($0) }), reference[colon] == ":" {
+      return WebAddress(reference)
+    }
+    if reference.hasPrefix("//") {
+      return WebAddress("\(origin.usesTLS ? "https" : "http"):\(reference)")
+    }
+    switch reference.first {
+    case nil, "#": return self
+    case "/": return WebAddress(origin: origin, rest: reference)
+    case "?": return WebAddress(origin: origin, rest: path[...] + reference)
+    default:
+      let folder = path[...(path.lastIndex(of: "/") ?? path.startIndex)]
+      return WebAddress(origin: origin, rest: folder + reference)
+    }
+  }
+
+  /// A DNS name or an IP address, in any form; IPv6 without brackets.
+  package var host: String { origin.host }
+
+  /// Path and query, as a request has them.
+  package var target: String { path + (query.map { "?\($0)" } ?? "") }
+
+  package var description: String { "\(origin)\(target)" }
+
+  /// What no request line may have in it, as browsers escape it.
+  private static func escaped(_ text: Substring) -> String {
+    var output: [UInt8] = []
+    for byte in text.utf8 {
+      if byte > 0x20, byte < 0x7f, !"\"<>`{}|^\\".utf8.contains(byte) {
+        output.append(byte)
+      } else if ![0x09, 0x0a, 0x0d].contains(byte) {
+        PercentEncoding.appendEscape(byte, to: &output)
+      }
+    }
+    return String(decoding: output, as: UTF8.self)
+  }
+
+  /// RFC 3986, section 5.2.4.
+  private static func removingDotSegments(_ path: String) -> String {
+    var segments: [Substring] = []
+    let parts = path.split(separator: "/", omittingEmptySubsequences: false)
+    for (index, part) in parts.enumerated() {
+      let isLast = index == parts.count - 1
+      switch part {
+      case ".": if isLast { segments.append("") }
+      case "..":
+        // Nothing is above the first slash.
+        if segments.count > 1 { segments.removeLast() }
+        if isLast { segments.append("") }
+      default: segments.append(part)
+      }
+    }
+    let joined = segments.joined(separator: "/")
+    return joined.hasPrefix("/") ? joined : "/\(joined)"
+  }
+}
+
+extension StringProtocol {
+  /// Without white space at its ends.
+  fileprivate var trimmed: Substring {
+    let isBlank: (Character) -> Bool = { $0.isWhitespace }
+    guard let first = firstIndex(where: { !isBlank($0) }),
+      let last = lastIndex(where: { !isBlank($0) })
+    else { return "" }
+    return Substring(self[first...last])
+  }
+}

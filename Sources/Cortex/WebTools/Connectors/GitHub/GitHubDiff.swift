@@ -1,0 +1,31 @@
+import Core
+import JSON
+
+/// Files that a commit or a pull request changes.
+enum GitHubDiff {
+  /// The most bytes of one patch, and of all.
+  private static let maximumPatch = 16 << 10
+  private static let maximumText = 128 << 10
+
+  /// - Parameter count: how many there are, if that is known.
+  static func text(_ files: [JSONValue], count: Int?) -> String {
+    var budget = TextBudget(maximumText)
+    var parts = ["## Changed files (\(count ?? files.count))"]
+    for file in files {
+      let name = (file["filename"]?.string ?? "?").oneLine()
+      var title = "### \(name) (\((file["status"]?.string ?? "changed").oneLine(to: 20))"
+      if let old = file["previous_filename"]?.string { title += " from \(old.oneLine())" }
+      if let added = file["additions"]?.integer, let removed = file["deletions"]?.integer {
+        title += ", +\(added) −\(removed)"
+      }
+      title += ")"
+      if let patch = file["patch"]?.string {
+        let shown = budget.take(patch, atMost: maximumPatch)
+        title += "\n\n" + (shown?.fenced("diff") ?? "[cut]")
+      }
+      parts.append(title)
+    }
+    if let count, count > files.count { parts.append("[cut: \(count - files.count) more files]") }
+    return parts.joined(separator: "\n\n")
+  }
+}

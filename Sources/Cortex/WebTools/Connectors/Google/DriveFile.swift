@@ -1,0 +1,42 @@
+import HTTPClient
+
+/// A file or a folder of Google Drive, as its address names it.
+struct DriveFile: Hashable {
+  let id: String
+  /// Files that are shared by their address alone may need it
+  /// (https://developers.google.com/workspace/drive/api/guides/resource-keys).
+  let resourceKey: String?
+
+  init(id: String, resourceKey: String? = nil) {
+    self.id = id
+    self.resourceKey = resourceKey
+  }
+
+  init?(_ address: WebAddress) {
+    guard [443, 80].contains(address.origin.port) else { return nil }
+    let parts = address.path.split(separator: "/").map(String.init)
+    let query = (address.query ?? "").split(separator: "&")
+    func field(_ name: String) -> String? {
+      query.first { $0.hasPrefix("\(name)=") }.map { String($0.dropFirst(name.utf8.count + 1)) }
+    }
+    func part(after name: String) -> String? {
+      parts.firstIndex(of: name).flatMap { $0 + 1 < parts.count ? parts[$0 + 1] : nil }
+    }
+    let id: String?
+    switch address.origin.host {
+    case "docs.google.com":
+      // Not `forms`: nothing of them can be exported. What is published has `e` and no ID behind `d`.
+      let kinds = ["document", "spreadsheets", "presentation", "drawings", "file"]
+      id = parts.contains(where: kinds.contains) ? part(after: "d") : field("id")
+    case "drive.google.com": id = part(after: "d") ?? part(after: "folders") ?? field("id")
+    default: return nil
+    }
+    guard let id, (10...200).contains(id.utf8.count), Self.isID(id) else { return nil }
+    self.init(id: id, resourceKey: field("resourcekey").flatMap { Self.isID($0) ? $0 : nil })
+  }
+
+  static func isID(_ text: String) -> Bool {
+    !text.isEmpty && text.utf8.count <= 200
+      && text.utf8.allSatisfy { $0.isASCIILetter || $0.isASCIIDigit || "-_".utf8.contains($0) }
+  }
+}

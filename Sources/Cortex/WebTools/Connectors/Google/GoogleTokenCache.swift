@@ -1,0 +1,94 @@
+import Agent
+import Core
+import JSON
+import NIOHTTP1
+
+/// Access tokens: asked for when one is needed, once for all who wait, and kept until a minute before
+/// they end.
+actor GoogleTokenCache {
+  private struct Token: Sendable {
+    let text: String
+    /// In seconds since 1970.
+    let end: Int64
+  }
+
+  private let service: ServiceAPI
+  private let credentials: GoogleCredentials
+  private let now: @Sendable () -> Int64
+  private var current: Token?
+  private var refresh: Task<Token, any Error>?
+
+  /// - Parameter service: its base is where refresh tokens are taken; service accounts bring their own.
+  init(
+    _ service: ServiceAPI, _ credentials: GoogleCredentials, now: @escaping @Sendable () -> Int64
+  ) {
+    self.service = service
+    self.credentials = credentials
+    self.now = now
+  }
+
+  func token() async throws -> String {
+    if let current, now() < current.end - 60 { return current.text }
+    if let refresh { return try await refresh.value.text }
+    // It belongs to all who wait, so it cannot be the child of one of them. The request's timeout ends
+    // it.
+    let task = Task { try await fetchToken() }
+    refresh = task
+    defer { refresh = nil }
+    let token = try await task.value
+    current = token
+    return token.text
+  }
+
+  /// For one that Google did not take though its time is not over.
+  func forget(_ token: String) {
+    if current?.text == token { current = nil }
+  }
+
+  private func fetchToken() async throws -> Token {
+    let (address, fields) = try request()
+    let response = try await service.send(
+      WebRequest(
+        .POST, address, headers: ["content-type": "application/x-www-form-urlencoded"],
+        body: Array(ServiceAPI.form(fields).utf8), limit: 64 << 10, timeout: .seconds(10),
+        redirects: 0))
+    if response.status == 429 { throw service.rateLimited(for: RetryDelay.seconds(of: response)) }
+    if response.status >= 500 {
+      throw ToolError("Google has trouble (\(response.status)). Try again later.")
+    }
+    let payload = try service.json(response)
+    guard response.status == 200 else {
+      let code = (payload["error"]?.string ?? "\(response.status)").oneLine(to: 100)
+      throw ToolError(
+        "Google does not accept the credentials in use (\(code)): whoever runs this must renew them."
+      )
+    }
+    guard let text = payload["access_token"]?.string, !text.isEmpty,
+      text.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f })
+    else { throw service.unexpectedResponse }
+    let seconds = min(max(payload["expires_in"]?.integer ?? 0, 0), 86_400)
+    return Token(text: text, end: now() + Int64(seconds))
+  }
+
+  private func request() throws -> (WebAddress, [(String, String)]) {
+    switch credentials {
+    case .serviceAccount(let account):
+      return (
+        account.tokens,
+        [
+          ("grant_type", "urn:ietf:params:oauth:grant-type:jwt-bearer"),
+          ("assertion", try account.assertion(at: now())),
+        ]
+      )
+    case .refreshToken(let token, let clientID, let clientSecret):
+      // RFC 6749, section 6.
+      return (
+        service.base,
+        [
+          ("grant_type", "refresh_token"), ("refresh_token", token), ("client_id", clientID),
+          ("client_secret", clientSecret),
+        ]
+      )
+    }
+  }
+}

@@ -1,0 +1,50 @@
+import Agent
+
+/// A file that a service has sent.
+struct DownloadedFile {
+  /// For people: its name and where it is.
+  let name: String
+  let bytes: [UInt8]
+  let isTruncated: Bool
+
+  init(_ name: String, _ response: WebResponse) {
+    self.name = name
+    bytes = response.body
+    isTruncated = response.isTruncated
+  }
+
+  /// - Throws: ``ToolError`` if it is nothing that a model can take.
+  func result(lines: LineRange? = nil) throws(ToolError) -> ToolResult {
+    switch FileContents(bytes, isTruncated: isTruncated) {
+    case .text(let text): return ToolResult(self.text(text, lines))
+    case .image(let image):
+      return ToolResult("\(name) is this picture.", images: [image])
+    case .pdf:
+      var result = ToolResult("\(name):\n\n")
+      result.pdf = bytes
+      return result
+    case .other:
+      let size = isTruncated ? "more than \(formatSize(bytes.count))" : formatSize(bytes.count)
+      throw ToolError("\(name) is neither text nor a picture that can be shown (\(size)).")
+    }
+  }
+
+  private func text(_ text: String, _ range: LineRange?) -> String {
+    let note = isTruncated ? "\n[cut: only the first \(formatSize(bytes.count)) were read]" : ""
+    guard let range else {
+      let shown = text.truncated(to: FileContents.maximumText)
+      return "\(name):\n\n\(shown)" + note
+    }
+    let (part, total) = range.part(of: text)
+    guard !part.isEmpty || range.lines.lowerBound <= total else {
+      return "\(name) has no line \(range.lines.lowerBound), only \(total).\(note)"
+    }
+    let last = min(range.lines.upperBound, total)
+    return """
+      \(name), lines \(range.lines.lowerBound) to \(last) of \(total) (without its #… the address \
+      gives all):
+
+      \(part.truncated(to: FileContents.maximumText))
+      """ + note
+  }
+}

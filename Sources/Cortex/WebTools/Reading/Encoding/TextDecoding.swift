@@ -1,0 +1,71 @@
+/// Finds out how a text is in bytes, as browsers do: by a mark at its beginning, what the server says,
+/// or what the text itself says in its first 1024 bytes.
+struct TextDecoding {
+  private static let sniffedBytes = 1024
+
+  let set: TextEncoding
+  /// Bytes in front that are no text.
+  let bomLength: Int
+
+  /// - Parameters:
+  ///   - contentType: with its parameters.
+  ///   - isMarkup: whether the text can say it itself.
+  init(_ body: [UInt8], contentType: String, isMarkup: Bool) {
+    if let (set, length) = Self.byteOrderMark(body) {
+      self.set = set
+      bomLength = length
+      return
+    }
+    bomLength = 0
+    let declared = isMarkup ? Self.declaration(body.prefix(Self.sniffedBytes)) : nil
+    set = Self.charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
+  }
+
+  /// - Returns: the text in UTF-8, without a mark.
+  func decode(_ body: [UInt8]) throws(ExtractionError) -> [UInt8] {
+    set == .utf8 && bomLength == 0 ? body : try set.decoding(body[bomLength...])
+  }
+
+  private static func byteOrderMark(_ body: [UInt8]) -> (TextEncoding, Int)? {
+    if body.starts(with: [0xef, 0xbb, 0xbf]) { return (.utf8, 3) }
+    if body.starts(with: [0xff, 0xfe]) { return (.other("UTF-16LE"), 2) }
+    if body.starts(with: [0xfe, 0xff]) { return (.other("UTF-16BE"), 2) }
+    return nil
+  }
+
+  /// Of `text/html; charset="utf-8"`.
+  private static func charset(in contentType: String) -> Substring? {
+    let text = contentType.prefix(1000)
+    for parameter in text.split(separator: ";").dropFirst() {
+      let parts = parameter.split(separator: "=", maxSplits: 1)
+      guard parts.count == 2, parts[0].filter({ !$0.isWhitespace }).lowercased() == "charset" else {
+        continue
+      }
+      return parts[1].drop { $0 == "\"" || $0 == "'" || $0.isWhitespace }
+        .prefix { $0 != "\"" && $0 != "'" }
+    }
+    return nil
+  }
+
+  private static func declaration(_ start: ArraySlice<UInt8>) -> TextEncoding? {
+    var declared: TextEncoding?
+    if start.starts(with: "<?xml".utf8) {
+      let text = String(decoding: start.prefix { $0 != UInt8(ascii: ">") }, as: UTF8.self)
+      let parts = text.split { "\"'".contains($0) }
+      let name = parts.firstIndex { $0.hasSuffix("encoding=") }.map { $0 + 1 }
+      declared = name.flatMap { $0 < parts.count ? TextEncoding(label: parts[$0]) : nil }
+    }
+    var tokenizer = HTMLTokenizer(Array(start))
+    while declared == nil, let token = tokenizer.next() {
+      guard case .start(let element) = token, element.tag == .meta else { continue }
+      if let label = element[.charset] {
+        declared = TextEncoding(label: label)
+      } else if element.word(.httpEquiv) == "content-type", let content = element[.content] {
+        declared = charset(in: content).flatMap { TextEncoding(label: $0) }
+      }
+    }
+    // Could it be read, then it is not in this.
+    if case .other(let name)? = declared, name.hasPrefix("UTF-16") { return .utf8 }
+    return declared
+  }
+}

@@ -1,0 +1,139 @@
+import Glibc
+
+/// How a text is in bytes.
+enum TextEncoding: Sendable, Hashable {
+  case utf8
+  case windows1252
+  /// Any other, by the name that glibc has for it. Only those of the table are made.
+  case other(String)
+
+  /// By the names that servers and pages give (https://encoding.spec.whatwg.org/#names-and-labels),
+  /// for what is still found; no other name reaches glibc.
+  private static let byLabel: [String: TextEncoding] = {
+    let sets: [(TextEncoding, String)] = [
+      (.utf8, "utf-8 utf8 unicode-1-1-utf-8 x-unicode20utf8"),
+      (
+        .windows1252,
+        """
+        windows-1252 cp1252 x-cp1252 iso-8859-1 iso8859-1 iso_8859-1 iso88591 latin1 l1 ascii \
+        us-ascii ansi_x3.4-1968 cp819 ibm819
+        """
+      ),
+      (.other("UTF-16LE"), "utf-16 utf-16le unicode ucs-2 iso-10646-ucs-2"),
+      (.other("UTF-16BE"), "utf-16be unicodefffe"),
+      // As Windows has it, which is what pages mean.
+      (.other("CP932"), "shift_jis shift-jis sjis x-sjis ms_kanji ms932 windows-31j csshiftjis"),
+      (.other("EUC-JP-MS"), "euc-jp x-euc-jp cseucpkdfmtjapanese"),
+      (.other("ISO-2022-JP"), "iso-2022-jp csiso2022jp"),
+      (.other("GB18030"), "gb18030 gbk gb2312 gb_2312-80 x-gbk chinese csgb2312"),
+      (.other("BIG5-HKSCS"), "big5 big5-hkscs cn-big5 x-x-big5 csbig5"),
+      (.other("UHC"), "euc-kr ks_c_5601-1987 ksc5601 korean windows-949 cseuckr"),
+      (.other("CP1250"), "windows-1250 cp1250"),
+      (.other("CP1251"), "windows-1251 cp1251"),
+      (.other("ISO-8859-2"), "iso-8859-2 latin2"),
+      (.other("ISO-8859-15"), "iso-8859-15 latin-9"),
+      (.other("CP1254"), "windows-1254 cp1254 iso-8859-9 latin5"),
+      (.other("KOI8-R"), "koi8-r koi8 koi"),
+      (.other("KOI8-U"), "koi8-u"),
+    ]
+    var table: [String: TextEncoding] = [:]
+    for (set, labels) in sets {
+      for label in labels.split(separator: " ") { table[String(label)] = set }
+    }
+    return table
+  }()
+
+  init?(label: some StringProtocol) {
+    let word = label.drop { $0.isWhitespace }.prefix { !$0.isWhitespace }
+    guard word.utf8.count < 40, let set = Self.byLabel[word.lowercased()] else { return nil }
+    self = set
+  }
+
+  /// - Returns: the text in UTF-8, in which bytes that are no characters are U+FFFD or, if it was said
+  ///   to be UTF-8, as they were.
+  func decoding(_ bytes: ArraySlice<UInt8>) throws(ExtractionError) -> [UInt8] {
+    switch self {
+    case .utf8: return Array(bytes)
+    case .windows1252: return Windows1252.decoding(bytes)
+    case .other(let name):
+      guard let converter = Converter(from: name) else {
+        throw ExtractionError(
+          .missingProgram, "The text is in \(name), which the C library here cannot convert.")
+      }
+      return converter.convert(bytes)
+    }
+  }
+}
+
+/// `iconv`, as long as it is open.
+private struct Converter: ~Copyable {
+  private let descriptor: iconv_t
+  /// What is left out where there is no character.
+  private let unit: Int
+
+  init?(from name: String) {
+    unit = name.hasPrefix("UTF-16") ? 2 : 1
+    descriptor = iconv_open("UTF-8", name)
+    if Int(bitPattern: descriptor) == -1 { return nil }
+  }
+
+  deinit { iconv_close(descriptor) }
+
+  func convert(_ input: ArraySlice<UInt8>) -> [UInt8] {
+    var output: [UInt8] = []
+    output.reserveCapacity(input.count + input.count / 2)
+    var input = Array(input)
+    input.withUnsafeMutableBytes { input in
+      var next = input.baseAddress?.assumingMemoryBound(to: CChar.self)
+      var left = input.count
+      while left > 0 {
+        let result = withUnsafeTemporaryAllocation(of: CChar.self, capacity: 16384) { buffer in
+          var end = buffer.baseAddress
+          var budget = buffer.count
+          let result = iconv(descriptor, &next, &left, &end, &budget)
+          // What a later call changes.
+          let error = errno
+          output.append(contentsOf: UnsafeRawBufferPointer(buffer)[..<(buffer.count - budget)])
+          return result == -1 ? error : 0
+        }
+        // E2BIG: there is more than one buffer.
+        guard result != 0, result != E2BIG else { continue }
+        output += UTF8.encodedReplacementCharacter
+        let broken = min(unit, left)
+        next = next?.advanced(by: broken)
+        left -= broken
+      }
+    }
+    return output
+  }
+}
+
+/// What pages are in that say `iso-8859-1` or `ascii`, or nothing, and are no UTF-8
+/// (https://encoding.spec.whatwg.org/#windows-1252).
+enum Windows1252 {
+  /// Of 0x80 to 0x9F; the rest is as in Unicode.
+  private static let highControls: [UInt16] = [
+    0x20ac, 0x81, 0x201a, 0x192, 0x201e, 0x2026, 0x2020, 0x2021, 0x2c6, 0x2030, 0x160, 0x2039,
+    0x152, 0x8d, 0x17d, 0x8f, 0x90, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x2dc,
+    0x2122, 0x161, 0x203a, 0x153, 0x9d, 0x17e, 0x178,
+  ]
+
+  static func scalar(_ byte: UInt8) -> Unicode.Scalar {
+    guard (0x80..<0xa0).contains(byte) else { return Unicode.Scalar(byte) }
+    return Unicode.Scalar(highControls[Int(byte) - 0x80]) ?? "\u{fffd}"
+  }
+
+  /// - Returns: the text in UTF-8.
+  static func decoding(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
+    var output: [UInt8] = []
+    output.reserveCapacity(bytes.count)
+    for byte in bytes {
+      if byte < 0x80 {
+        output.append(byte)
+      } else {
+        output += UTF8.encode(scalar(byte)) ?? UTF8.encodedReplacementCharacter
+      }
+    }
+    return output
+  }
+}

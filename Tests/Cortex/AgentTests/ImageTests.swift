@@ -1,0 +1,71 @@
+import Agent
+import JSON
+import LLMProtocols
+import Testing
+
+/// Pictures that tools show: not every model takes them, and only a user's message can have them.
+struct ImageTests {
+  private let shoot = TestTool("shoot") { _, _ in
+    ToolResult(
+      "It follows.",
+      images: [.init(mediaType: "image/png", bytes: Array(repeating: 7, count: 3000))])
+  }
+
+  /// A request that offers a tool of the client.
+  private func request(_ more: [JSONValue] = []) -> JSONValue {
+    var request = question
+    request["tools"] = [
+      ["type": "function", "function": ["name": "ask_user", "parameters": ["type": "object"]]]
+    ]
+    request["messages"] = .array(question.messages + more)
+    return request
+  }
+
+  /// What the model gets when the client comes back with the result of its tool.
+  private func secondHalf(_ store: MemoryStore) async throws -> [JSONValue] {
+    let agent = agent([shoot], store: store)
+    let first = ScriptedModel([
+      [.call("shoot", "{}", id: "s1"), .call("ask_user", "{}", id: "c1")]
+    ])
+    let choice = try await agent.answer(request(), by: first).choice()
+    var writer = JSONWriter()
+    choice.writeMessage(to: &writer)
+    let second = ScriptedModel([[.text("ok")]])
+    _ = try await agent.answer(
+      request([
+        try JSONValue(parsing: writer.bytes),
+        [
+          "role": "tool", "tool_call_id": .string(choice.toolCalls[0].id),
+          "content": "red",
+        ],
+      ]), by: second)
+    return second.asked[0].messages
+  }
+
+  @Test func theyComeBehindTheResultsOfTheClient() async throws {
+    let messages = try await secondHalf(MemoryStore())
+    #expect(
+      messages.map { $0["role"]?.string } == [
+        "system", "user", "assistant", "tool", "tool", "user",
+      ])
+    #expect(messages.last?["content"]?.array?.count == 2)
+  }
+
+  @Test func aTurnThatIsTooLongToBeKeptIsKeptWithoutThem() async throws {
+    let messages = try await secondHalf(MemoryStore(largest: 2000))
+    #expect(messages.count == 6)
+    #expect(messages.last?.text == "(There was a picture here.)")
+  }
+
+  @Test func aModelThatTakesNoneIsAskedWithoutThem() async throws {
+    let refusal = APIError.invalidRequest("no pictures, please")
+    let model = ScriptedModel([[.call("shoot", "{}", id: "1")], [.fails(refusal)], [.text("ok")]])
+    #expect(try await agent([shoot]).answer(question, by: model).choice().content == "ok ")
+    #expect(model.asked[2].messages.last?.text == "(The model cannot take this picture.)")
+    // Without a picture, there is nothing that could be left out.
+    await #expect(throws: refusal) {
+      _ = try await agent([]).answer(
+        question, by: ScriptedModel([[.fails(refusal)], [.text("ok")]]))
+    }
+  }
+}
