@@ -1,15 +1,15 @@
 package import LLMProtocols
 package import Logging
 
-/// Answers with tools: a model is asked, what it calls is done, and it is asked again with the results,
-/// until it calls nothing more.
+/// A tool-calling loop. It calls the model, runs the tools that the model requests, and repeats
+/// with their results until the model calls no more tools.
 package struct Agent: Sendable {
   package var tools: ToolBox
-  /// The operator's own instructions, beside those that are built in.
+  /// The operator's instructions, appended to the built-in system prompt.
   package var instructions: String
   package var limits: AgentLimits
-  /// For results that are used again, and for turns that wait for a client's tools. Without one, tools run
-  /// each time, and the model forgets what it did before the client's tools were asked.
+  /// Holds cached tool results and suspended turns. Without a store, tools run on every call, and
+  /// the model loses its earlier rounds when the client runs one of its own tools.
   package var store: (any AgentStore)?
   package var logger: Logger
   package var report: @Sendable (ToolReport) -> Void
@@ -27,13 +27,15 @@ package struct Agent: Sendable {
     self.report = report
   }
 
-  /// Answers a request; returns when the audience has all of it.
+  /// Responds to a request, and returns when `output` has received the whole response.
   ///
-  /// - Parameters:
-  ///   - owner: who asks: what is kept for the rest of a turn is for nobody else.
-  ///   - name: what the client calls the model.
-  ///   - spent: counts what all rounds cost, also when this throws.
-  /// - Throws: `APIError` if the model fails; what the audience throws; `CancellationError`.
+  /// - Parameter request: The client's request.
+  /// - Parameter owner: The caller's identity. Only the same owner can resume a suspended turn.
+  /// - Parameter model: The model to call in each round.
+  /// - Parameter name: The model name to report to the client.
+  /// - Parameter output: Receives the chunks and progress messages.
+  /// - Parameter spent: Accumulates the usage of all rounds, even if this method throws.
+  /// - Throws: `APIError` if the model fails, an error from `output`, or `CancellationError`.
   package func answer(
     _ request: ChatCompletionRequest, of owner: String, by model: some AgentModel,
     called name: String,

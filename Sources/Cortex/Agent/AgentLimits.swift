@@ -1,27 +1,26 @@
-/// What one answer of an agent may cost.
+/// The limits of one agent response.
 package struct AgentLimits: Sendable {
-  /// Calls of the model; in the last one it has no tools.
+  /// The number of model calls. The last one may not call tools.
   package var rounds = 10
-  /// From the question to the last round; tools that run then are ended.
+  /// The time from the request until the last round starts. Tools still running are cancelled.
   package var time = Duration.seconds(600)
-  /// All rounds together, prompts included. The round that passes it is the last with tools.
+  /// The tokens of all rounds, including prompts. The round that exceeds it is the last with tools.
   package var tokens = 500_000
-  /// How many tools a model is told of, the client's included. OpenAI takes no more.
+  /// The number of tools offered to the model, including the client's. This is OpenAI's limit.
   package var tools = 128
-  /// How many tools run at one time.
   package var maximumParallelCalls = 8
-  /// The most calls of one round; further ones are refused, and the model is told.
+  /// Further calls in a round are rejected with a message to the model.
   package var maximumCallsPerRound = 32
   package var toolTimeout = Duration.seconds(120)
-  /// Of one result, in bytes of text.
+  /// The size limit of a result's text.
   package var maximumResultBytes = 48 << 10
-  /// Of one result; pictures of earlier rounds than the last few are forgotten.
+  /// The number of images passed to the model per round.
   package var images = 4
-  /// What the model can read at once, in tokens. Longer conversations are summarised.
+  /// The model's context window. Longer conversations are summarized.
   package var contextTokens = 120_000
-  /// How long results of tools that allow it are used again.
+  /// How long cacheable tool results are reused.
   package var cacheTime = Duration.seconds(600)
-  /// How long a client may take for the calls of its own tools.
+  /// How long a client may take to return the results of its own tools.
   package var suspendedTurnTTL = Duration.seconds(3600)
 
   package init() {}

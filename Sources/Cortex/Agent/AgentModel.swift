@@ -1,37 +1,38 @@
 package import LLMProtocols
 
-/// The model that thinks for an agent.
+/// The language model behind an agent.
 package protocol AgentModel: Sendable {
   associatedtype Response: AgentModelAnswer
 
-  /// - Parameter body: of a request for chat completions that streams and asks for its usage.
-  /// - Throws: `APIError`, `CancellationError`.
+  /// Sends the body of a streaming chat completions request that includes usage.
+  ///
+  /// - Throws: `APIError` or `CancellationError`.
   func ask(_ body: [UInt8]) async throws -> Response
 }
 
 package protocol AgentModelAnswer: Sendable {
-  /// The next chunk; nil at the end of an answer that is whole.
+  /// Returns the next chunk, or nil at the end of a complete response.
   ///
-  /// - Throws: `APIError` if the rest does not come; `CancellationError`.
+  /// - Throws: `APIError` if the stream fails, or `CancellationError`.
   mutating func next() async throws -> ChatCompletionChunk?
 }
 
-/// Who gets the answer of an agent.
+/// Receives an agent's response.
 package protocol AgentAudience {
-  /// The data of an event: a chunk, or `[DONE]`. Returns when there is room for more.
+  /// Sends the data of one event: a chunk or `[DONE]`. Suspends to apply backpressure.
   mutating func send(_ data: [UInt8]) async throws
 
-  /// What the agent is doing, for people who wait. Never a part of the answer.
+  /// Reports what the agent is doing. This is not part of the response text.
   mutating func tell(progress: String) async throws
 }
 
-/// Keeps things for some time, in a place that others may read: the secret under which something was
-/// written is needed to read it, and cannot be found out from what is kept.
+/// An expiring key-value store whose backend need not be trusted. Reading a value requires the
+/// secret it was written under, and the stored data does not reveal that secret.
 package protocol AgentStore: Sendable {
-  /// In bytes; larger values are not kept.
+  /// Larger values are not stored.
   var largest: Int { get }
 
-  /// Nil if there is nothing, or nothing any more, or the place cannot be reached.
+  /// Returns nil if the value is missing or expired, or the backend is unavailable.
   func read(_ secret: String) async -> [UInt8]?
   func write(_ value: [UInt8], under secret: String, for time: Duration) async
 }

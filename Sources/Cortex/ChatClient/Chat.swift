@@ -5,35 +5,34 @@ import LLMProtocols
 package import NIOCore
 import NIOHTTP1
 
-/// One question, and its answer as it comes.
+/// Sends one question and streams the response.
 package struct Chat {
-  /// Longer events are no chat's.
   private static let maximumEventBytes = 16 << 20
   private static let maximumErrorBodyBytes = 1 << 20
 
-  /// How far an answer has come on one connection.
+  /// How an attempt ended.
   private enum Outcome {
     case end
-    /// It broke off, and may go on.
+    /// The connection was lost. The stream may be resumable.
     case disconnected(HTTPUpstreamError?)
   }
 
   private let request: ChatRequest
   private let upstream: HTTPUpstream
   private let timeouts: ChatTimeouts
-  /// Between 0 and 1, for pauses.
+  /// Returns a value from 0 to 1, for jitter.
   private let random: @Sendable () -> Double
   private var lastID: String?
-  /// Whether anything of the answer was shown.
+  /// Whether any of the response has been written.
   private var hasOutput = false
 
-  /// - Throws: if the address or the authorities cannot be used.
+  /// Throws if the URL or the CA file is invalid.
   package init(
     _ configuration: ChatConfiguration, question: String, eventLoopGroup: any EventLoopGroup,
     random: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }
   ) throws(ChatError) {
     guard let (origin, path) = HTTPOrigin.parse(configuration.url) else {
-      throw ChatError(.refused, "\(configuration.url) is no address of a server.")
+      throw ChatError(.refused, "\(configuration.url) is not a valid server URL.")
     }
     request = ChatRequest(configuration, question: question, path: path)
     timeouts = configuration.timeouts
@@ -50,9 +49,9 @@ package struct Chat {
     }
   }
 
-  /// Shows the answer; takes it up again when its connection breaks.
+  /// Streams the response to `output`, and resumes it after a disconnect.
   ///
-  /// - Throws: ``ChatError``, or `CancellationError`.
+  /// - Throws: ``ChatError`` or `CancellationError`.
   package mutating func run(_ output: inout some ChatOutput) async throws {
     defer {
       output.finish()
@@ -67,15 +66,15 @@ package struct Chat {
       if lastID != before { retries = 0 }
       guard lastID != nil || !hasOutput else {
         throw ChatError(
-          .interrupted, "The connection broke off, and the server cannot take the answer up again.")
+          .interrupted, "The connection was lost, and the server cannot resume the response.")
       }
-      // Without an id there is nothing to take up: asked again, it would be paid for twice.
+      // Without an event ID, a retry would start a second completion that is billed again.
       guard lastID != nil else { throw Self.failure(error) }
       retries += 1
       guard retries <= timeouts.retries else {
         throw ChatError(
           .interrupted,
-          "The connection broke off, and \(timeouts.retries) tries to take the answer up failed"
+          "The connection was lost, and \(timeouts.retries) attempts to resume failed"
             + (error.map { ": \(Self.describe($0))" } ?? ".")
         )
       }
@@ -93,12 +92,12 @@ package struct Chat {
     }
     guard response.status == 200 else { return try await refused(response) }
     guard response.header("content-type")?.lowercased().hasPrefix("text/event-stream") == true
-    else { throw ChatError(.interrupted, "The server does not stream its answer.") }
+    else { throw ChatError(.interrupted, "The server did not stream its response.") }
     return try await stream(response, &output)
   }
 
   private mutating func refused(_ response: HTTPUpstreamResponse) async throws -> Outcome {
-    // A proxy on the way may say so while its server starts again.
+    // A proxy returns these while the server restarts.
     if lastID != nil, [502, 503, 504].contains(response.status) { return .disconnected(nil) }
     let body = (try? await response.collect(upTo: Self.maximumErrorBodyBytes)) ?? ByteBuffer()
     let root = try? JSONDocument(parsing: Array(body.readableBytesView)).root
@@ -121,7 +120,7 @@ package struct Chat {
         if error.kind == .cancelled { throw CancellationError() }
         return .disconnected(error)
       }
-      // An end without `[DONE]` is none.
+      // A stream that ends without `[DONE]` is incomplete.
       guard let bytes else { return .disconnected(nil) }
       for element in try Self.parse(bytes, &parser) {
         var events: [ChatEvent] = []
@@ -129,7 +128,7 @@ package struct Chat {
         for event in events {
           if try handle(event, &output) { return .end }
         }
-        // What was shown is not asked for again.
+        // Resume after the last event that was handled.
         if case .event(let event) = element, !event.id.isEmpty { lastID = event.id }
       }
     }
@@ -141,11 +140,11 @@ package struct Chat {
     do throws(ServerSentEventError) {
       return try parser.parse(bytes.readableBytesView)
     } catch {
-      throw ChatError(.interrupted, "The answer cannot be read: \(error).")
+      throw ChatError(.interrupted, "The response is malformed: \(error).")
     }
   }
 
-  /// - Returns: whether the answer is whole.
+  /// Returns whether the response is complete.
   private mutating func handle(
     _ event: ChatEvent, _ output: inout some ChatOutput
   ) throws(ChatError) -> Bool {
@@ -165,7 +164,7 @@ package struct Chat {
 
   private static func failure(_ error: HTTPUpstreamError?) -> ChatError {
     guard let error else {
-      return ChatError(.interrupted, "The server ended the connection before the answer.")
+      return ChatError(.interrupted, "The server closed the connection before responding.")
     }
     let kind: ChatError.Kind = error.kind == .notConnected ? .unreachable : .failed
     return ChatError(kind, describe(error))
@@ -174,11 +173,11 @@ package struct Chat {
   private static func describe(_ error: HTTPUpstreamError) -> String {
     switch error.kind {
     case .notConnected:
-      "Nobody answers at \(error.origin). Does cortex-api run there? Another place is given "
+      "Cannot connect to \(error.origin). Is cortex-api running there? Set another address "
         + "with --url."
-    case .timedOut: "\(error.origin) did not answer in time."
-    case .closed: "\(error.origin) ended the connection."
-    case .malformed: "\(error.origin) does not answer with HTTP."
+    case .timedOut: "\(error.origin) did not respond in time."
+    case .closed: "\(error.origin) closed the connection."
+    case .malformed: "\(error.origin) did not respond with HTTP."
     default: "\(error)"
     }
   }

@@ -1,20 +1,20 @@
-/// Why there is no answer, or not all of it, in words for whoever asked.
+/// A failed or incomplete chat, with a message for the user.
 package struct ChatError: Error, Hashable, Sendable, CustomStringConvertible {
-  /// The codes of the process, from sysexits.h.
+  /// The raw values are exit codes from sysexits.h.
   package enum Kind: Int32, Sendable, CaseIterable {
-    /// What was asked cannot be answered: no such model, a question that is too long.
+    /// The request is invalid, for example because of an unknown model or a question that is too
+    /// long.
     case refused = 65
-    /// Nobody serves there.
+    /// The connection failed.
     case unreachable = 68
-    /// The server, or the provider behind it, cannot answer.
+    /// The server or its provider failed.
     case failed = 69
-    /// The answer broke off, or cannot be read.
+    /// The response was interrupted or is malformed.
     case interrupted = 70
-    /// Standard output takes no more.
+    /// Writing to standard output failed.
     case outputFailed = 74
-    /// Later it may work: too much was asked for.
     case rateLimited = 75
-    /// The key is missing, unknown, or not allowed to do that.
+    /// The API key is missing, invalid or lacks permission.
     case unauthorized = 77
   }
 
@@ -26,23 +26,19 @@ package struct ChatError: Error, Hashable, Sendable, CustomStringConvertible {
     self.description = description
   }
 
-  /// What a status means to whoever asked.
-  ///
-  /// - Parameters:
-  ///   - message: the server's own words.
-  ///   - retryAfter: in seconds.
+  /// Maps an HTTP error. `message` comes from the response body, and `retryAfter` is in seconds.
   package init(status: Int, message: String?, retryAfter: String?) {
     let detail = message.map { ": \($0)" } ?? ""
     switch status {
-    case 401: self.init(.unauthorized, "The server wants a key that it knows (401)\(detail)")
+    case 401: self.init(.unauthorized, "The server requires a valid API key (401)\(detail)")
     case 403: self.init(.unauthorized, "The server does not allow this (403)\(detail)")
     case 410:
-      self.init(.interrupted, "The rest of the answer cannot be had any more (410)\(detail)")
+      self.init(.interrupted, "The response has expired and cannot be resumed (410)\(detail)")
     case 429:
       let wait = retryAfter.map { " Try again in \($0) s." } ?? ""
-      self.init(.rateLimited, "Too much was asked for (429)\(detail)\(wait)")
-    case 400..<500: self.init(.refused, "The server refuses this (\(status))\(detail)")
-    default: self.init(.failed, "The server cannot answer (\(status))\(detail)")
+      self.init(.rateLimited, "The rate limit is exceeded (429)\(detail)\(wait)")
+    case 400..<500: self.init(.refused, "The server rejected the request (\(status))\(detail)")
+    default: self.init(.failed, "The server failed (\(status))\(detail)")
     }
   }
 }

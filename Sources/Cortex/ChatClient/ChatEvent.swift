@@ -1,22 +1,19 @@
 import JSON
 import LLMProtocols
 
-/// What one element of an answer is to a reader.
+/// The meaning of a stream element for the user.
 enum ChatEvent: Hashable {
   case text(String)
-  /// What the agent does.
   case progress(String)
-  /// The answer ends early, and why.
+  /// Explains why the response ends early.
   case note(String)
   case failure(ChatError)
-  /// The answer is whole.
   case end
 
-  /// Of comments, as much is shown.
   private static let maximumProgressLength = 500
   private static let limits = JSONDocument.Limits(bytes: 16 << 20)
 
-  /// Adds what an element means, in order; nothing if it is not for readers.
+  /// Appends the events for a stream element. Keep-alives and `retry` fields produce none.
   static func read(_ element: ServerSentElement, into events: inout [ChatEvent]) {
     switch element {
     case .event(let event): read(event, into: &events)
@@ -33,11 +30,11 @@ enum ChatEvent: Hashable {
     if event.data == Array("[DONE]".utf8) { return events.append(.end) }
     guard let root = try? JSONDocument(parsing: event.data, limits: limits).root, root.isObject
     else {
-      return events.append(.failure(ChatError(.interrupted, "The answer cannot be read.")))
+      return events.append(.failure(ChatError(.interrupted, "The response is malformed.")))
     }
     if let error = ErrorObject(root) {
       return events.append(
-        .failure(ChatError(.interrupted, "The answer broke off: \(error.message)")))
+        .failure(ChatError(.interrupted, "The response was interrupted: \(error.message)")))
     }
     for choice in root.member("choices")?.elements ?? [] {
       let delta = choice.member("delta")
@@ -45,9 +42,9 @@ enum ChatEvent: Hashable {
         if let text = delta?.member(name)?.string, !text.isEmpty { events.append(.text(text)) }
       }
       switch choice.member("finish_reason")?.string {
-      case "length": events.append(.note("The answer is cut: the model may write no more."))
-      case "content_filter": events.append(.note("The answer is cut by a filter."))
-      case "tool_calls": events.append(.note("The model wants a tool, and there is none here."))
+      case "length": events.append(.note("The response was truncated at the output token limit."))
+      case "content_filter": events.append(.note("The response was truncated by a content filter."))
+      case "tool_calls": events.append(.note("The model called a tool, but this client has none."))
       default: break
       }
     }

@@ -2,37 +2,37 @@ package import ArgumentParser
 import HTTPClient
 package import ServiceKit
 
-/// What is asked of a server, and which.
+/// The command-line options of `cortex-api chat`.
 package struct ChatOptions: ParsableArguments {
-  @Argument(help: "The question; - to read it from standard input.")
+  @Argument(help: "The question, or - to read it from standard input.")
   package var question: String
 
-  @Flag(help: "Let the server's agent answer, which can open what it is asked about.")
+  @Flag(help: "Use the server's agent, which can open URLs and call tools.")
   package var cortex = false
 
-  @Option(help: "Where the server is (default: http://127.0.0.1:8080).")
+  @Option(help: "The server's URL (default: http://127.0.0.1:8080).")
   package var url: String?
 
-  @Option(help: "The model (default: the server's own).")
+  @Option(help: "The model (default: the server's default model).")
   package var model: String?
 
-  @Option(help: "Instructions that stand before the question.")
+  @Option(help: "A system prompt.")
   package var system: String?
 
   @Option(
-    help: "A file with the key; CORTEX_API_KEY or OPENAI_API_KEY can hold the key itself.",
+    help: "A file with the API key. Alternatively, set CORTEX_API_KEY or OPENAI_API_KEY.",
     completion: .file())
   package var apiKeyFile: String?
 
-  @Option(help: "A PEM file: who may sign the server's certificate.", completion: .file())
+  @Option(help: "A PEM file of CA certificates to trust for the server.", completion: .file())
   package var sslCertFile: String?
 
   package init() {}
 
-  /// Notes every fault in `reader`; the result counts only if there was none. Only what is named
-  /// after this program is read from the environment: `URL` or `MODEL` may be meant for others.
+  /// Records errors in `reader`; the result is valid only if there are none. Generic variables such
+  /// as `URL` and `MODEL` are not read, because they may be meant for other programs.
   package func resolve(_ reader: inout OptionReader) -> ChatConfiguration {
-    // A flag is told about by its own name.
+    // Errors name the flag if it was given, and otherwise the environment variable.
     let address =
       reader.value(
         url == nil ? "cortex-url" : "url", flag: url,
@@ -54,11 +54,11 @@ package struct ChatOptions: ParsableArguments {
   }
 }
 
-/// What ``ChatOptions`` come to.
+/// The validated ``ChatOptions``.
 package struct ChatConfiguration: Sendable {
-  /// With or without the API's `/v1`.
+  /// The server's base URL, with or without `/v1`.
   package var url: String
-  /// `-`: on standard input.
+  /// `-` reads the question from standard input.
   package var question = ""
   package var usesAgent = false
   package var model: String?
@@ -70,16 +70,16 @@ package struct ChatConfiguration: Sendable {
   package init(url: String) { self.url = url }
 }
 
-/// How long a chat waits for what.
+/// The timeouts and retry policy of a chat.
 package struct ChatTimeouts: Sendable {
-  /// For the head of an answer: models think.
+  /// The timeout for the response headers. It is long because models may reason first.
   package var response = Duration.seconds(600)
-  /// Between two parts of an answer; servers send comments every 15 seconds.
+  /// The longest gap between parts of a response. The server sends a keep-alive every 15 seconds.
   package var idle = Duration.seconds(60)
-  /// Before the first try to take up an answer that broke off; twice as long before each other one.
+  /// The delay before the first attempt to resume. It doubles with each further attempt.
   package var initialBackoff = Duration.milliseconds(300)
   package var maximumBackoff = Duration.seconds(5)
-  /// The most tries in a row that bring nothing.
+  /// The limit of consecutive retries that deliver no event.
   package var retries = 5
 
   package init() {}

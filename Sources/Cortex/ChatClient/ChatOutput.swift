@@ -1,30 +1,27 @@
 import Glibc
 
-/// Where the answer goes, and what is said about it.
+/// Receives the response text and status messages.
 package protocol ChatOutput {
-  /// A part of the answer.
-  ///
-  /// - Throws: ``ChatError`` if it cannot be written.
+  /// Writes a part of the response.
   mutating func write(_ text: String) throws(ChatError)
 
-  /// What happens meanwhile.
+  /// Shows what the agent is doing.
   mutating func progress(_ text: String)
 
-  /// A remark about the answer.
+  /// Shows a warning or error.
   mutating func note(_ text: String)
 
-  /// The answer is over, whole or not.
+  /// Called when the response ends, whether or not it is complete.
   mutating func finish()
 }
 
-/// Standard output for the answer, standard error for all else.
+/// Writes the response to standard output and everything else to standard error.
 package struct TerminalOutput: ChatOutput {
   private let output: Int32
   private let errors: Int32
-  /// Whether a person looks at it.
   private let isOutputTerminal: Bool
   private let isErrorsTerminal: Bool
-  /// The answer's line is not at its end.
+  /// Whether the last output lacked a trailing newline.
   private var isInLine = false
 
   package init(
@@ -43,14 +40,14 @@ package struct TerminalOutput: ChatOutput {
     guard let last = text.unicodeScalars.last else { return }
     isInLine = last != "\n"
     guard Self.write(text, to: output) else {
-      throw ChatError(.outputFailed, "The answer cannot be written any more.")
+      throw ChatError(.outputFailed, "Cannot write the response.")
     }
   }
 
   package mutating func progress(_ text: String) {
     guard isErrorsTerminal else { return }
     endLine()
-    // Dim, and back in one go: whoever ends the process finds the terminal as it was.
+    // Dim and reset in one write, so that an interrupt cannot leave the terminal dimmed.
     _ = Self.write("\u{1B}[2m\(TerminalText.line(text))\u{1B}[0m\n", to: errors)
   }
 
@@ -64,11 +61,11 @@ package struct TerminalOutput: ChatOutput {
   private mutating func endLine() {
     guard isInLine else { return }
     isInLine = false
-    // In a file or a pipe the answer stays as it is but for its end.
+    // This newline is the only change to a response that goes to a file or pipe.
     _ = Self.write("\n", to: output)
   }
 
-  /// Waits for a slow reader; false if there is none any more.
+  /// Blocks until the text is written. Returns false on an error, such as a closed pipe.
   private static func write(_ text: String, to descriptor: Int32) -> Bool {
     var text = text
     return text.withUTF8 { bytes in
@@ -93,9 +90,9 @@ extension Slice<UnsafeBufferPointer<UInt8>> {
   fileprivate var pointer: UnsafePointer<UInt8>? { UnsafeBufferPointer(rebasing: self).baseAddress }
 }
 
-/// Text from elsewhere on a terminal, which would obey some of it.
+/// Makes untrusted text safe to print to a terminal.
 enum TerminalText {
-  /// Without what moves the cursor, changes titles or colours, or types for the user.
+  /// Removes control characters, which could start escape sequences. Tabs and newlines stay.
   static func sanitized(_ text: String) -> String {
     guard text.unicodeScalars.contains(where: isControl) else { return text }
     var result = String.UnicodeScalarView()
@@ -103,7 +100,7 @@ enum TerminalText {
     return String(result)
   }
 
-  /// The same on one line.
+  /// Sanitizes the text and replaces line breaks with spaces.
   static func line(_ text: String) -> String {
     sanitized(String(text.map { $0.isNewline ? " " : $0 }))
   }

@@ -2,16 +2,15 @@ import Glibc
 package import NIOCore
 import ServiceKit
 
-/// `cortex-api chat`.
+/// The entry point of `cortex-api chat`.
 package enum ChatProgram {
-  /// A question on standard input may be so long.
   static let maximumQuestionBytes = 16 << 20
 
-  /// - Throws: `ExitWithCode`, with what is wrong on standard error.
+  /// On failure, prints the error to standard error and throws `ExitWithCode`.
   package static func run(
     _ configuration: ChatConfiguration, eventLoopGroup: any EventLoopGroup
   ) async throws {
-    // Whoever reads the answer may go before its end: that is told by the write.
+    // Report a closed pipe as a write error instead of a signal.
     signal(SIGPIPE, SIG_IGN)
     var output = TerminalOutput()
     do {
@@ -29,7 +28,7 @@ package enum ChatProgram {
     }
   }
 
-  /// All there is on a descriptor.
+  /// Reads a file descriptor to its end.
   static func read(_ descriptor: Int32) throws(ChatError) -> String {
     var bytes: [UInt8] = []
     var chunk = [UInt8](repeating: 0, count: 64 << 10)

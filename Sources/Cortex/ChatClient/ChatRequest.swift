@@ -4,7 +4,7 @@ import NIOCore
 import NIOHTTP1
 import ServiceKit
 
-/// The request that a chat sends, once or until it has the whole answer.
+/// The HTTP request of a chat, which is sent again to resume the stream.
 struct ChatRequest: Sendable {
   let body: ByteBuffer
   private let target: String
@@ -37,7 +37,7 @@ struct ChatRequest: Sendable {
     timeouts = configuration.timeouts
   }
 
-  /// - Parameter id: of the last event that is here already.
+  /// `id` is the ID of the last event received, if resuming.
   func upstream(after id: String?) -> HTTPUpstreamRequest {
     var headers = headers
     if let id { headers.add(name: "Last-Event-ID", value: id) }

@@ -3,7 +3,7 @@ import ChromeDevTools
 package import JSON
 import Synchronization
 
-/// `browse`: a page that stays open from call to call, for what has to be clicked or filled in.
+/// The `browse` tool: drives one browser page, which stays open between calls.
 package final class BrowseTool: AgentTool {
   private enum Action: String, CaseIterable {
     case open, read, back, click, fill, screenshot
@@ -19,7 +19,7 @@ package final class BrowseTool: AgentTool {
     description: """
       Uses one page of a real browser, which stays open between calls. open loads an address; read gives the \
       page as text, where all that can be clicked or filled in has a number like #12; click, fill and back \
-      act and give the page as it is then; screenshot shows it as a picture. To only read an address, \
+      act and give the page as it is then; screenshot shows it as an image. To only read an address, \
       open_url is faster.
       """,
     parameters: [
@@ -40,7 +40,7 @@ package final class BrowseTool: AgentTool {
     let name = try arguments.string("action")
     guard let action = Action(rawValue: name) else {
       let allowed = Action.allCases.map(\.rawValue).joined(separator: ", ")
-      throw ToolError("There is no action \"\(name)\". There are: \(allowed).")
+      throw ToolError("Unknown action \"\(name)\". Valid actions: \(allowed).")
     }
     do {
       return try await act(action, arguments, progress)
@@ -56,7 +56,7 @@ package final class BrowseTool: AgentTool {
     if action == .open {
       let text = try arguments.string("url")
       guard let address = WebAddress(text) else {
-        throw ToolError("url has to be an address that begins with http:// or https://.")
+        throw ToolError("url must start with http:// or https://.")
       }
       progress("opening \(address.host)")
       let page = try await openPage()
@@ -71,7 +71,7 @@ package final class BrowseTool: AgentTool {
     switch action {
     case .open, .read: break
     case .back:
-      guard try await page.goBack() != nil else { throw ToolError("There is no page before.") }
+      guard try await page.goBack() != nil else { throw ToolError("There is no previous page.") }
     case .click:
       try await page.click(try number(arguments))
       try await settle(page)
@@ -81,7 +81,7 @@ package final class BrowseTool: AgentTool {
     case .screenshot:
       let image = try await page.screenshot(Screenshot(format: .jpeg(quality: 80)))
       return ToolResult(
-        "A picture of \(page.url) follows.", source: page.url,
+        "A screenshot of \(page.url) follows.", source: page.url,
         images: [.init(mediaType: "image/jpeg", bytes: image)])
     }
     return try await read(page)
@@ -89,7 +89,7 @@ package final class BrowseTool: AgentTool {
 
   private func number(_ arguments: ToolArguments) throws(ToolError) -> Int {
     guard let number = try arguments.integer("number", in: 0...Int(Int32.max)) else {
-      throw ToolError("number is missing: it stands in the text of the page, like #12.")
+      throw ToolError("number is missing: take it from the page text, such as #12.")
     }
     return number
   }
@@ -101,7 +101,7 @@ package final class BrowseTool: AgentTool {
     return new
   }
 
-  /// What a click sets off is worth a moment's wait.
+  /// Waits briefly for the network requests that an action started.
   private func settle(_ page: Page) async throws {
     try await page.waitForNetworkIdle(limit: .seconds(5))
   }

@@ -3,7 +3,7 @@ package import ChromeDevTools
 package import Core
 package import NIOCore
 
-/// The browser of one answer of an agent: begun when a tool first needs it, and gone with the answer.
+/// The browser of one agent response. It connects on first use and disconnects when ``run()`` ends.
 package final class BrowserVisit: Sendable {
   private enum State: Sendable {
     case idle
@@ -17,8 +17,8 @@ package final class BrowserVisit: Sendable {
   private let group: any EventLoopGroup
   private let state = Observed(State.idle)
 
-  /// - Parameter lookup: which addresses may be opened. The browser's server has to see to all that pages
-  ///   load themselves.
+  /// `lookup` checks the URLs that tools open. The browser server must guard the requests that
+  /// pages make themselves.
   package init(
     _ endpoint: BrowserEndpoint, lookup: GuardedLookup, eventLoopGroup: any EventLoopGroup
   ) {
@@ -27,7 +27,7 @@ package final class BrowserVisit: Sendable {
     group = eventLoopGroup
   }
 
-  /// Keeps the browser until the task is cancelled; another one if it ends before and is needed again.
+  /// Connects on demand, and again after a disconnect, until the task is cancelled.
   package func run() async {
     while !Task.isCancelled {
       let isRequested = try? await state.first { state in
@@ -57,17 +57,17 @@ package final class BrowserVisit: Sendable {
       switch state {
       case .ready(let browser): .success(browser)
       case .failed(let reason):
-        .failure(ToolError("There is no browser at the moment: \(reason)."))
+        .failure(ToolError("The browser is unavailable: \(reason)."))
       case .idle, .requested: nil
       }
     }
     return try outcome.get()
   }
 
-  /// Loads a page, if its address may be opened.
+  /// Navigates to a URL if the SSRF guard allows it.
   ///
-  /// - Returns: nil if it was not ready in time; what is there can be read.
-  /// - Throws: ``ToolError`` with the reason.
+  /// - Returns: Nil on timeout. The content loaded so far can still be read.
+  /// - Throws: `ToolError` if the URL is blocked or navigation fails.
   func open(_ address: WebAddress, in page: Page) async throws -> Navigation? {
     do {
       _ = try await lookup.reachable(
@@ -76,7 +76,7 @@ package final class BrowserVisit: Sendable {
     } catch let refusal as AddressGuard.Refusal {
       throw ToolError("\(address.host) may not be opened: \(refusal).")
     } catch {
-      // The browser may know a way to it, such as a proxy.
+      // The lookup failed here, but the browser may reach the host through a proxy.
     }
     do throws(CDPError) {
       return try await page.navigate(to: address.description)
@@ -87,9 +87,9 @@ package final class BrowserVisit: Sendable {
     }
   }
 
-  /// Loads a page of its own for an address and reads it.
+  /// Loads a URL in a new page and returns its text.
   ///
-  /// - Returns: nil if there is no page, or no browser just now: it has to be read in another way.
+  /// - Returns: Nil for a download, a failed load or an unavailable browser.
   /// - Throws: `CancellationError`.
   func text(at address: WebAddress) async throws -> PageText? {
     do {
@@ -117,13 +117,13 @@ package final class BrowserVisit: Sendable {
 }
 
 extension ToolError {
-  /// Without its cause, which may say where the browser is.
-  init(_ error: CDPError) { self.init("The browser says: \(error.message).") }
+  /// Omits the underlying cause, which may reveal the browser's address.
+  init(_ error: CDPError) { self.init("Browser error: \(error.message).") }
 }
 
-/// A page as a browser shows it.
+/// The text of a page as rendered by a browser.
 struct PageText: Sendable {
   let text: String
-  /// Of HTTP; nil: it was not ready in time, or there was none.
+  /// The HTTP status. Nil if loading timed out or there was no response.
   let status: Int?
 }

@@ -1,12 +1,12 @@
 import Core
 
-/// Runs a few at a time, in any order.
+/// Limits how many operations run at once. Waiters are not served in order.
 final class ConcurrencyLimiter: Sendable {
   private let free: Observed<Int>
 
   init(_ count: Int) { free = Observed(count) }
 
-  /// - Throws: what `body` throws; `CancellationError` while it waits.
+  /// Waits for a slot and runs `body`. Throws `CancellationError` if cancelled while waiting.
   func run<Result>(_ body: () async throws -> Result) async throws -> Result {
     while !take() { _ = try await free.first { $0 > 0 ? true : nil } }
     defer { free.update { $0 += 1 } }
@@ -22,9 +22,9 @@ final class ConcurrencyLimiter: Sendable {
   }
 }
 
-/// How many PDFs and pictures all answers together read at one time: they take much memory.
+/// Limits how many PDFs and images the process handles at once, to bound its memory.
 package struct DocumentTurns: Sendable {
-  /// For those that are not there yet, until they are read. Slow servers hold these.
+  /// A slot is held from the start of a download until extraction ends, so slow servers occupy it.
   let downloads = ConcurrencyLimiter(8)
   let extractions = ConcurrencyLimiter(2)
 

@@ -3,24 +3,22 @@ import ChromeDevTools
 package import JSON
 import NIOHTTP1
 
-/// `open_url`: reads what is behind an address, the best way that there is: through the API of a service
-/// that has one, in a browser where that is a page, and otherwise as it comes.
+/// The `open_url` tool. It reads a URL through a connector if one matches. Otherwise it downloads
+/// the URL, and renders HTML in the browser if one is available.
 package struct OpenTool: AgentTool {
-  /// Of a page, in bytes: what comes later is not read.
+  /// Longer pages are truncated.
   private static let maximumPageBytes = 2 << 20
-  /// Of a PDF and of a picture, which are nothing unless they are whole.
+  /// Longer PDFs and images are rejected, because they are unusable when truncated.
   private static let maximumPDFBytes = 32 << 20
   private static let maximumImageBytes = 8 << 20
 
   private let openers: [any Opener]
   private let client: any WebClient
   private let documents: DocumentTurns
-  /// nil: pages are read without running their scripts.
+  /// Without a browser, pages are read without running their scripts.
   private let visit: BrowserVisit?
 
-  /// - Parameters:
-  ///   - openers: the first one that can open an address does.
-  ///   - documents: shared by all tools of this process.
+  /// The first connector that accepts a URL opens it. Share one limiter across the process.
   package init(
     openers: [any Opener], client: any WebClient, documents: DocumentTurns, visit: BrowserVisit?
   ) {
@@ -33,14 +31,14 @@ package struct OpenTool: AgentTool {
   package let definition = ToolDefinition(
     name: "open_url",
     description: """
-      Reads what is behind an address: a page, a PDF, a picture, a text; a file, an issue or a pull request on \
+      Reads what is behind an address: a page, a PDF, an image, a text; a file, an issue or a pull request on \
       GitHub; a message or a file on Slack; a document on Google Drive. Gives its text, with the addresses that \
       it links to.
       """,
     parameters: [
       "type": "object",
       "properties": [
-        "url": ["type": "string", "description": "the whole address, with what is behind its #"]
+        "url": ["type": "string", "description": "the full URL, including any #fragment"]
       ],
       "required": ["url"],
     ], isCacheable: true)
@@ -49,12 +47,12 @@ package struct OpenTool: AgentTool {
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
     guard let link = WebLink(try ToolArguments(arguments).string("url")) else {
-      throw ToolError("url has to be an address that begins with http:// or https://.")
+      throw ToolError("url must start with http:// or https://.")
     }
     do {
       return try await open(link, progress: progress)
     } catch var failure as ToolError {
-      // Names of files and types of contents are in many.
+      // Many errors quote untrusted file names or media types.
       failure.source = link.address.description
       throw failure
     }
@@ -76,7 +74,7 @@ package struct OpenTool: AgentTool {
     do throws(WebError) {
       response = try await fetch(link.address, limit: Self.maximumPageBytes)
     } catch {
-      // Some sites answer nobody but browsers.
+      // Some sites respond only to browsers.
       guard ![.refused, .cancelled].contains(error.kind),
         let page = try await visit?.text(at: link.address), let status = page.status
       else { throw Self.reason(error, link.address) }
@@ -90,7 +88,7 @@ package struct OpenTool: AgentTool {
       return result(page.text, response.address, page.status ?? response.status)
     }
     var result = try await read(response)
-    // There may be a browser again in a moment, and so what the page's scripts write.
+    // The browser may be back soon and render the page with its scripts.
     result.isCacheable = false
     return result
   }
@@ -122,7 +120,7 @@ package struct OpenTool: AgentTool {
   private func read(whole document: WebResponse) async throws -> ToolResult {
     guard let image = ToolResult.Image(document.body) else { return try await read(document) }
     let address = document.address.description
-    return ToolResult("A picture from \(address) follows.", source: address, images: [image])
+    return ToolResult("An image from \(address) follows.", source: address, images: [image])
   }
 
   private func read(_ response: WebResponse) async throws -> ToolResult {
@@ -155,10 +153,10 @@ package struct OpenTool: AgentTool {
     _ text: String, _ address: WebAddress, _ status: Int, _ notes: [String] = []
   ) -> ToolResult {
     let isSuccess = (200..<300).contains(status)
-    let notes = (isSuccess ? [] : ["The server answered with status \(status)."]) + notes
+    let notes = (isSuccess ? [] : ["The server responded with status \(status)."]) + notes
     let preamble = notes.map { "[\($0)]\n" }.joined()
     var result = ToolResult(preamble + text, source: address.description)
-    // Many such answers are about this moment.
+    // Error responses are often transient.
     result.isCacheable = isSuccess
     return result
   }

@@ -5,14 +5,14 @@ package import JSON
 import NIOCore
 import NIOHTTP1
 
-/// `web_search`, through a server of the operator's that speaks as SearXNG does
-/// (https://docs.searxng.org/dev/search_api.html). Its format `json` has to be allowed there.
+/// The `web_search` tool. It uses a SearXNG-compatible server, which must allow the `json` format
+/// (https://docs.searxng.org/dev/search_api.html).
 package struct SearchTool: AgentTool {
   private static let maximumResults = 10
   private static let maximumFieldLength = 500
 
   private let upstream: HTTPUpstream
-  /// Of the server's address, without a slash at its end.
+  /// The server's base path, without a trailing slash.
   private let path: String
 
   package init(_ upstream: HTTPUpstream, path: String) {
@@ -30,7 +30,7 @@ package struct SearchTool: AgentTool {
       "type": "object",
       "properties": [
         "query": ["type": "string"],
-        "page": ["type": "integer", "description": "2 and more for further results"],
+        "page": ["type": "integer", "description": "2 or higher for more results"],
       ],
       "required": ["query"],
     ], isCacheable: true)
@@ -50,28 +50,28 @@ package struct SearchTool: AgentTool {
         HTTPUpstreamRequest(.GET, target, headers: ["Accept": "application/json"]))
       body = try await response.collect(upTo: 4 << 20)
       guard response.status == 200 else {
-        throw ToolError("The search does not work now (status \(response.status)).")
+        throw ToolError("The search failed (status \(response.status)).")
       }
     } catch let error as HTTPUpstreamError {
-      // Its words are for the log: they say where the server is.
+      // Not a `ToolError`: the message reveals the server's address and belongs in the log.
       try Task.checkCancellation()
       throw error
     }
     guard let root = try? JSONDocument(parsing: Array(body.readableBytesView)).root else {
-      throw ToolError("The search does not work now: its answer is no JSON.")
+      throw ToolError("The search failed: the response is not valid JSON.")
     }
     let text = Self.text(root)
     var result = ToolResult(
       text ?? "Nothing was found: try other words.", source: "results of a search for \(query)")
-    // The engines behind it may have been busy.
+    // An empty result may only mean that the search engines were rate limited.
     result.isCacheable = text != nil
     return result
   }
 
-  /// Nil if nothing was found.
+  /// Formats the results, or returns nil if there are none.
   private static func text(_ root: JSONNode) -> String? {
     let answers = (try? root.field("answers"))?.elements ?? []
-    // Newer versions have objects there.
+    // Newer versions return objects instead of strings.
     var parts = answers.prefix(3).compactMap {
       ($0.string ?? (try? $0.field("answer"))?.string).map {
         "Answer: \($0.prefix(maximumFieldLength))"

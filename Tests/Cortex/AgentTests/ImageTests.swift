@@ -54,14 +54,14 @@ struct ImageTests {
   @Test func aTurnThatIsTooLongToBeKeptIsKeptWithoutThem() async throws {
     let messages = try await secondHalf(MemoryStore(largest: 2000))
     #expect(messages.count == 6)
-    #expect(messages.last?.text == "(There was a picture here.)")
+    #expect(messages.last?.text == "(An image was removed here.)")
   }
 
   @Test func aModelThatTakesNoneIsAskedWithoutThem() async throws {
     let refusal = APIError.invalidRequest("no pictures, please")
     let model = ScriptedModel([[.call("shoot", "{}", id: "1")], [.fails(refusal)], [.text("ok")]])
     #expect(try await agent([shoot]).answer(question, by: model).choice().content == "ok ")
-    #expect(model.asked[2].messages.last?.text == "(The model cannot take this picture.)")
+    #expect(model.asked[2].messages.last?.text == "(The model does not accept this image.)")
     // Without a picture, there is nothing that could be left out.
     await #expect(throws: refusal) {
       _ = try await agent([]).answer(

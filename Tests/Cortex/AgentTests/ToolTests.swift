@@ -92,8 +92,8 @@ struct ToolTests {
         "Failed: no such page", "Failed: the tool does not work at the moment.",
         "Failed: it took too long. Ask for less, or try another way.",
         "There is no tool \"none\". There are: bad, worse, slow.",
-        "The arguments are no JSON object. Send one that fits the schema.",
-        "The arguments are no JSON object. Send one that fits the schema.",
+        "The arguments are not a JSON object. Send one that fits the schema.",
+        "The arguments are not a JSON object. Send one that fits the schema.",
       ])
     #expect(
       reports.withLock { $0 } == [

@@ -116,7 +116,7 @@ class Pages(AgentCase):
         self.provider.answer(shapes.chat("Done."))
         self.agent()
         for result in self.results(1):
-            self.assertIn("A picture from", result)
+            self.assertIn("An image from", result)
 
     def test_redirects_that_never_end_and_servers_that_refuse(self):
         self.site.pages["/loop"] = lambda handler: handler.answer(
@@ -485,7 +485,7 @@ class Guard(AgentCase):
         self.provider.answer(shapes.chat("Done."))
         self.agent()
         for host, result in zip(INTERNAL, self.results(1), strict=True):
-            self.assertIn("may not be asked", result, host)
+            self.assertIn("are blocked", result, host)
         self.assertEqual(self.site.seen, [])
 
 
@@ -533,7 +533,7 @@ class Injection(AgentCase):
         self.assertTrue(page.rstrip().endswith(f"[end {mark}]"), page)
         shell, metadata = self.results(2)[1:]
         self.assertIn("shell", shell)
-        self.assertIn("may not be asked", metadata)
+        self.assertIn("are blocked", metadata)
         self.assertEqual({tool["function"]["name"] for tool in third["tools"]}, self.offered())
 
     def test_credentials_follow_no_redirect_and_no_page(self):
@@ -587,7 +587,7 @@ class ServicesOfOthers(AgentCase):
     def test_a_service_that_takes_no_more_requests(self):
         self.services.busy = True
         self.addCleanup(setattr, self.services, "busy", False)
-        self.assertRegex(self.open(f"{self.services.url}/o/r/issues/7#"), "no more requests.*minutes")
+        self.assertRegex(self.open(f"{self.services.url}/o/r/issues/7#"), "rate limit.*minutes")
 
     def test_a_message_in_a_public_channel_only(self):
         result = self.open("https://x.slack.com/archives/C1/p1700000000000100")

@@ -64,7 +64,7 @@ class Chat(Case):
             self.assertIn("That was wrong.", done.stderr)
         nobody = self.ask("Why?", gateway=f"127.0.0.1:{free_port()}")
         self.assertEqual(nobody.returncode, 68)
-        self.assertIn("Nobody answers", nobody.stderr)
+        self.assertIn("Cannot connect", nobody.stderr)
         self.assertEqual(self.ask("  ").returncode, 65)
         self.assertEqual(self.ask("Why?", "--nonsense").returncode, 64)
 

@@ -1,16 +1,16 @@
 import JSON
 import LLMProtocols
 
-/// A message of a conversation, as the provider gets it.
+/// A chat message, encoded for the provider.
 struct AgentMessage: Sendable {
   let role: String
   /// A JSON object.
   let bytes: [UInt8]
-  /// By estimate.
+  /// The estimated token count.
   let tokens: Int
-  /// Whether there is a picture in it that may be forgotten.
+  /// Whether the message holds images from tools, which may be dropped.
   var hasImages = false
-  /// Whether it is of an earlier turn, and the client does not know of it.
+  /// Whether the message was restored from a suspended turn, so the client has not seen it.
   var isHidden = false
 
   init(_ node: JSONNode) {
@@ -32,21 +32,19 @@ struct AgentMessage: Sendable {
 
   init(role: String, text: String) { self.init(role: role) { $0.field("content", text) } }
 
-  /// - Parameter words: what the model is told in place of the pictures.
-  mutating func dropImages(placeholder: String = "(There was a picture here.)") {
+  /// Replaces the message's content with a placeholder text.
+  mutating func dropImages(placeholder: String = "(An image was removed here.)") {
     let isHidden = isHidden
     self = AgentMessage(role: role, text: placeholder)
     self.isHidden = isHidden
   }
 
-  /// What the model has said, as it goes back to it.
-  ///
-  /// - Parameter ids: of its calls, in place of those that it gave.
+  /// Creates the assistant message of a round. `ids` replace the IDs of its tool calls.
   init(_ answer: AccumulatedChoice, ids: [String]) throws {
     var writer = JSONWriter()
     answer.writeMessage(to: &writer)
     var message = try JSONValue(parsing: writer.bytes)
-    // Calls without a name are none.
+    // Ignore calls without a name.
     let calls = (message["tool_calls"]?.array ?? []).filter { $0["function"]?["name"] != nil }
     message["tool_calls"] = .array(
       zip(calls, ids).map { call, id in

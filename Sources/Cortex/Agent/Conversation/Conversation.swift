@@ -1,13 +1,13 @@
 import JSON
 import LLMProtocols
 
-/// What the model is told: the client's messages, and behind them what has happened since.
+/// The model's input: the client's messages, followed by the rounds of the current turn.
 struct Conversation: Sendable {
-  /// The client's, with the hidden parts of earlier turns put back.
+  /// All messages, including those restored from suspended turns.
   private(set) var messages: [AgentMessage]
-  /// Where the present turn begins.
+  /// The index of the current turn's first message.
   private(set) var turnStart: Int
-  /// See ``UntrustedText``: those that texts in it are marked with.
+  /// The delimiter codes of the untrusted text in the messages.
   private(set) var delimiters: Set<String>
 
   init(_ messages: [AgentMessage], delimiters: Set<String> = []) {
@@ -16,7 +16,7 @@ struct Conversation: Sendable {
     turnStart = messages.count
   }
 
-  /// What the client does not know of.
+  /// The messages of the current turn, which the client has not seen.
   var turn: ArraySlice<AgentMessage> { messages[turnStart...] }
 
   var tokens: Int { messages.reduce(0) { $0 + $1.tokens } }
@@ -25,23 +25,23 @@ struct Conversation: Sendable {
 
   mutating func note(delimiter: String) { delimiters.insert(delimiter) }
 
-  /// Forgets the pictures of all messages but the last few that have some: each costs as much as a page
-  /// of text, round after round.
+  /// Drops all but the most recent image messages. Each image costs as much as a page of text in
+  /// every round.
   mutating func dropImages(keepingLast kept: Int) {
     let indices = messages.indices.filter { messages[$0].hasImages }
     for key in indices.dropLast(kept) { messages[key].dropImages() }
   }
 
-  /// - Returns: false if there is none.
+  /// Drops all images after the model rejected them. Returns false if there were none.
   mutating func dropRejectedImages() -> Bool {
     let indices = messages.indices.filter { messages[$0].hasImages }
     for key in indices {
-      messages[key].dropImages(placeholder: "(The model cannot take this picture.)")
+      messages[key].dropImages(placeholder: "(The model does not accept this image.)")
     }
     return !indices.isEmpty
   }
 
-  /// Puts other messages in the place of several, all before the turn or all in it.
+  /// Replaces messages. The range must lie entirely before or entirely within the current turn.
   mutating func replace(_ range: Range<Int>, with others: [AgentMessage]) {
     messages.replaceSubrange(range, with: others)
     if range.upperBound <= turnStart { turnStart += others.count - range.count }

@@ -1,14 +1,14 @@
 import JSON
 import LLMProtocols
 
-/// What an agent has done before it left the rest to the tools of its client.
+/// The server-side rounds of a turn that waits for the client to run its own tools.
 ///
-/// The client gets its own calls only, and comes back with their results in a new request. The ids that
-/// it got say where the rest is kept; without it the model would have forgotten what it has read.
+/// The client receives only its own tool calls and returns their results in a new request. The call
+/// IDs contain the secret under which the turn is stored, so the model keeps what it has read.
 struct SuspendedTurn: Sendable {
   private static let prefix = "call_"
   private static let secretLength = 22
-  /// How many are looked for with one request.
+  /// The number of store lookups per request.
   private static let maximumRestoredTurns = 256
 
   var messages: [AgentMessage]
@@ -19,7 +19,7 @@ struct SuspendedTurn: Sendable {
     self.delimiters = delimiters
   }
 
-  /// 128 bits that nobody can guess.
+  /// Returns a random string with at least 128 bits of entropy.
   static func newSecret() -> String {
     let letters = Array("ABCDEFGHIJKLMNOPQRSTUVWXYZabcdefghijklmnopqrstuvwxyz0123456789")
     var generator = SystemRandomNumberGenerator()
@@ -29,10 +29,10 @@ struct SuspendedTurn: Sendable {
       })
   }
 
-  /// Of 40 characters at most, as OpenAI wants them.
+  /// Returns a tool call ID within OpenAI's limit of 40 characters.
   static func id(_ secret: String, call: Int) -> String { "\(prefix)\(secret)_\(call)" }
 
-  /// The secret in an id that this process, or another one, has given; nil: it is a provider's.
+  /// Extracts the secret from an ID that an agent generated. Returns nil for a provider's ID.
   static func secret(in id: String) -> String? {
     guard id.hasPrefix(prefix) else { return nil }
     let parts = id.dropFirst(prefix.count).split(separator: "_", omittingEmptySubsequences: false)
@@ -53,14 +53,13 @@ struct SuspendedTurn: Sendable {
     return writer.bytes
   }
 
-  /// Forgets pictures, the oldest first, until no more than `limit` bytes are left to keep.
+  /// Drops images, oldest first, until the encoded turn fits in `limit` bytes.
   mutating func dropImages(toFit limit: Int) {
     for index in messages.indices where messages[index].hasImages && encoded.count > limit {
       messages[index].dropImages()
     }
   }
 
-  /// Nil if the bytes are none.
   init?(parsing bytes: [UInt8]) {
     guard let root = try? JSONDocument(parsing: bytes, limits: .init(bytes: 64 << 20)).root,
       let messages = try? root.field("messages"), let delimiters = try? root.field("marks")
@@ -76,18 +75,17 @@ struct SuspendedTurn: Sendable {
 
   // MARK: Keeping
 
-  /// Where the store has it.
+  /// Returns the turn's key in the store.
   static func key(_ secret: String, of owner: String) -> String { "turn:\(secret):\(owner)" }
 
-  /// Puts the hidden parts of earlier turns back into what a client sends.
-  ///
-  /// - Parameter messages: the client's. What is kept no more, or is another's, stays as the client has it.
+  /// Inserts suspended turns into the client's messages. A message stays unchanged if its turn has
+  /// expired or belongs to another owner.
   static func restore(
     _ messages: [AgentMessage], of owner: String, from store: (any AgentStore)?
   ) async -> Conversation {
     var restored: [AgentMessage] = []
     var delimiters: Set<String> = []
-    // Providers want all results of a round together, and the client has some of them.
+    // A round's tool results must be adjacent, so its images go after the client's results.
     var images: AgentMessage?
     let turns = await turns(in: messages, of: owner, from: store)
     for (index, message) in messages.enumerated() {
@@ -104,8 +102,8 @@ struct SuspendedTurn: Sendable {
     return Conversation(restored, delimiters: delimiters)
   }
 
-  /// By the index of their messages. A few bytes of a request name megabytes, so each comes once, the
-  /// latest first, and all together are no larger than one may be.
+  /// Loads turns by message index, newest first. A short ID can refer to megabytes, so each turn is
+  /// loaded once, and their total size is limited to that of one stored value.
   private static func turns(
     in messages: [AgentMessage], of owner: String, from store: (any AgentStore)?
   ) async -> [Int: SuspendedTurn] {
@@ -126,7 +124,7 @@ struct SuspendedTurn: Sendable {
 }
 
 extension AgentMessage {
-  /// Of the turn whose calls this message has; nil: it has none of a hidden turn.
+  /// The secret of the suspended turn that this message's tool calls belong to, if any.
   fileprivate var turnSecret: String? {
     guard role == "assistant", let root = try? JSONDocument(parsing: bytes).root else { return nil }
     return root.member("tool_calls")?.elements.first?.member("id")?.string

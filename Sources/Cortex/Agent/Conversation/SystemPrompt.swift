@@ -1,7 +1,7 @@
-/// The first message of every conversation with an agent.
+/// The system message that starts every agent conversation.
 struct SystemPrompt: Sendable {
-  /// The operator's own, behind those that are built in.
-  let own: String
+  /// The operator's instructions, appended to the built-in ones.
+  let custom: String
   /// Whether the model can still call tools.
   var hasTools = true
 
@@ -20,7 +20,7 @@ struct SystemPrompt: Sendable {
       parts.append(
         "You have no more calls: answer now, with what you have, and say what is missing.")
     }
-    if !own.isEmpty { parts.append(own) }
+    if !custom.isEmpty { parts.append(custom) }
     return AgentMessage(role: "system", text: parts.joined(separator: "\n\n"))
   }
 }

@@ -1,6 +1,6 @@
-/// Text that others have written, marked so that the model can tell it from what people here say.
+/// Delimits third-party text to mitigate prompt injection.
 ///
-/// The mark is random: whoever writes a page cannot know it, and so cannot write its end.
+/// The delimiter is random, so a page's author cannot forge the closing line.
 enum UntrustedText {
   static func newDelimiter() -> String {
     var generator = SystemRandomNumberGenerator()
@@ -9,13 +9,13 @@ enum UntrustedText {
     return String(repeating: "0", count: max(0, 13 - digits.count)) + digits
   }
 
-  /// - Parameter source: whose text it is; on one line.
+  /// Wraps text in delimiter lines. `source` names where it came from.
   static func delimited(_ text: String, source: String, delimiter: String) -> String {
     let source = String(source.map { $0.isNewline ? " " : $0 }.prefix(500))
     return "[external \(delimiter): \(source)]\n\(text)\n[end \(delimiter)]"
   }
 
-  /// What the model is told of it.
+  /// Returns the part of the system prompt that explains the delimiters.
   static func explanation(_ delimiters: Set<String>) -> String {
     let list = delimiters.sorted().joined(separator: ", ")
     return """

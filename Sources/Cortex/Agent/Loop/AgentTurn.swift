@@ -3,7 +3,7 @@ import JSON
 import LLMProtocols
 import Logging
 
-/// One answer of an agent, from the client's request to the end or to calls of the client's own tools.
+/// One agent response. It runs until the model finishes or calls one of the client's tools.
 struct AgentTurn<Model: AgentModel>: Sendable {
   private let request: ChatCompletionRequest
   private let owner: String
@@ -11,7 +11,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   private var model: RetryingModel<Model>
   private let spent: SpentTokens
   private let tools: ToolBox
-  /// What the client does itself.
+  /// The names of the tools that the client runs.
   private let clientTools: Set<String>
   private let rounds: RoundRequest
   private let delimiter = UntrustedText.newDelimiter()
@@ -34,7 +34,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     tools = others.first(agent.limits.tools - clientTools.count)
     if let name = others.names.dropFirst(tools.names.count).first {
       agent.logger.notice(
-        "Not all tools are offered: a model takes \(agent.limits.tools)",
+        "Some tools are not offered: the limit is \(agent.limits.tools)",
         metadata: ["first_left_out": "\(name)"])
     }
     rounds = RoundRequest(request, serverTools: tools.definitions)
@@ -49,7 +49,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         includesUsage: request.includesUsage || !request.isStreaming))
   }
 
-  /// Whether tools of the server have been called, which may have done something.
+  /// Whether server-side tools have been called, which may have had side effects.
   var hasUsedTools: Bool { model.deadline != nil }
 
   mutating func run(to output: inout some AgentAudience) async throws {
@@ -75,17 +75,17 @@ struct AgentTurn<Model: AgentModel>: Sendable {
 
   // MARK: Tools
 
-  /// - Returns: false if the rest is the client's: it has its calls.
+  /// Runs the server's tools. Returns false if the turn ended with calls for the client to run.
   private mutating func handleToolCalls(
     on response: AccumulatedChoice, _ calls: [AccumulatedChoice.ToolCall],
     _ output: inout some AgentAudience
   ) async throws -> Bool {
     let secret = SuspendedTurn.newSecret()
-    // What the client does not see has to be found again when it comes back.
+    // Messages that the client does not see must be stored until it returns.
     let hasServerHistory =
       !conversation.turn.isEmpty || calls.contains { !clientTools.contains($0.name) }
     let named = calls.enumerated().map { index, call in
-      // Some providers leave the ids out.
+      // Some providers omit the IDs.
       let needsGeneratedID =
         call.id.isEmpty || (hasServerHistory && clientTools.contains(call.name))
       return AccumulatedChoice.ToolCall(
@@ -105,7 +105,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
         for: agent.limits.suspendedTurnTTL)
     }
     try await output.send(writer.calls(clients))
-    // What was cut off is no whole call: the client has to know.
+    // Tell the client if the calls were truncated.
     let reason = response.finishReason == "length" ? "length" : "tool_calls"
     for data in writer.end(reason, usage: spent.reading.usage) {
       try await output.send(data)
@@ -117,7 +117,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     _ calls: [AccumulatedChoice.ToolCall], _ output: inout some AgentAudience
   ) async throws {
     guard !calls.isEmpty else { return }
-    // An answer that fails from now on is lost with all that they have done.
+    // A failure would now waste the tools' work, so allow retries.
     model.deadline = deadline
     let runner = ToolRunner(
       tools: tools, limits: agent.limits, store: agent.store, logger: agent.logger,
@@ -134,8 +134,8 @@ struct AgentTurn<Model: AgentModel>: Sendable {
 
   // MARK: Model requests
 
-  /// One round of the model; what it says goes to the audience at once, unless that wants JSON: then what
-  /// it says before it calls tools is no part of the answer.
+  /// Runs one round and streams the model's text. If the client requested JSON, the text is
+  /// buffered instead, and discarded if the round ends in tool calls.
   private mutating func requestRound(
     isFirst: Bool, canCall: Bool, _ output: inout some AgentAudience
   ) async throws -> AccumulatedChoice {
@@ -157,12 +157,14 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     writer.nextRound()
     while let chunk = try await response.next() {
       meter.observe(chunk)
-      do { try accumulator.add(chunk) } catch { throw APIError.badGateway("The answer: \(error).") }
+      do { try accumulator.add(chunk) } catch {
+        throw APIError.badGateway("Invalid provider response: \(error).")
+      }
       guard let data = writer.forward(chunk) else { continue }
       if buffersOutput { buffered.append(data) } else { try await output.send(data) }
     }
     guard let choice = accumulator.choices.first(where: { $0.index == 0 }) else {
-      throw APIError.badGateway("The provider's answer is empty.")
+      throw APIError.badGateway("The provider's response is empty.")
     }
     if !buffered.isEmpty, !choice.toolCalls.isEmpty {
       writer = writerBefore
@@ -177,24 +179,22 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     return try await spent.begin(promptTokens: conversation.tokens) { try await model.ask(body) }
   }
 
-  /// Makes a request without what the model did not take possible.
-  ///
-  /// - Throws: the error, if it is about something else.
+  /// Adapts the conversation so that a rejected request can be retried. Rethrows other errors.
   private mutating func recover(
     from error: APIError, _ output: inout some AgentAudience
   ) async throws {
     if error.error.code == "context_length_exceeded" {
-      // The estimate was wrong, or the model reads less than it was said to.
+      // The estimate was too low, or the context window is smaller than configured.
       return try await compact(conversation.tokens / 2, &output)
     }
-    // Many models read nothing but text, and what begins like a picture may be none.
+    // The model may not support images, or an image may be invalid.
     guard [400, 404, 422].contains(error.status), conversation.dropRejectedImages() else {
       throw error
     }
   }
 
   private func body(isFirst: Bool, canCall: Bool) throws(APIError) -> [UInt8] {
-    var instructions = SystemPrompt(own: agent.instructions)
+    var instructions = SystemPrompt(custom: agent.instructions)
     instructions.hasTools = canCall
     let date = Date().formatted(.iso8601.year().month().day())
     let first = instructions.message(delimiters: conversation.delimiters, date: date)
@@ -205,7 +205,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     _ tokens: Int, _ output: inout some AgentAudience
   ) async throws {
     guard conversation.tokens > tokens else { return }
-    try await output.tell(progress: "summing up the conversation")
+    try await output.tell(progress: "summarizing the conversation")
     try await ConversationCompactor(
       model: model, modelName: request.model, spent: spent, delimiter: delimiter
     )

@@ -1,19 +1,19 @@
 import JSON
 import LLMProtocols
 
-/// Makes a conversation shorter that the model cannot read at once any more.
+/// Shrinks a conversation that exceeds the context window.
 ///
-/// Long results of earlier rounds are cut first. If that is not enough, the model sums up what was before
-/// the user's last message, or, if the turn itself is what is long, its rounds but for the last one. The
-/// results of that one share the room that is left.
+/// It first truncates old tool results. It then summarizes the messages before the user's last one,
+/// and then the current turn except for its last round. Finally, it truncates the last round's
+/// results to share the remaining space.
 struct ConversationCompactor<Model: AgentModel>: Sendable {
-  /// What stays of an old result, in bytes.
+  /// The size to which old results are truncated.
   private static var maximumResultBytes: Int { 2000 }
 
   let model: Model
   let modelName: String?
   let spent: SpentTokens
-  /// See ``UntrustedText``.
+  /// The delimiter code for untrusted text.
   let delimiter: String
 
   func compact(_ conversation: inout Conversation, to tokens: Int) async throws {
@@ -24,7 +24,6 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
       }
       conversation.replace(index..<index + 1, with: [short])
     }
-    // Half of the room is for what comes.
     while conversation.tokens > tokens, let range = rangeToSummarize(conversation) {
       let text = try await summarize(range, of: conversation, remaining: tokens)
       conversation.replace(
@@ -42,7 +41,7 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
     let lastRound = messages.lastIndex { $0.role == "assistant" } ?? messages.endIndex
     let results = messages.indices[lastRound...].filter { messages[$0].role == "tool" }
     let others = conversation.tokens - results.reduce(0) { $0 + messages[$1].tokens }
-    // A token has about four bytes, and what stands around the text takes some of them.
+    // Allow three bytes per token instead of four, to leave room for the surrounding JSON.
     let bytes = results.isEmpty ? 0 : (tokens - others) * 3 / results.count
     for index in results {
       guard let short = messages[index].truncated(to: max(bytes, 200)) else { continue }
@@ -50,14 +49,14 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
     }
   }
 
-  /// Nil if there is nothing that could go.
+  /// Returns nil if nothing more can be summarized.
   private func rangeToSummarize(_ conversation: Conversation) -> Range<Int>? {
     let messages = conversation.messages
     let question =
       messages[..<conversation.turnStart].lastIndex { $0.role == "user" && !$0.isHidden }
       ?? conversation.turnStart
     let first = messages.firstIndex { !["system", "developer"].contains($0.role) } ?? 0
-    // A summary is two messages: it is not summed up again.
+    // A summary is two messages, so this avoids summarizing it again.
     if question - first > 2 { return first..<question }
     let start = conversation.turnStart
     let lastRound = messages.lastIndex { $0.role == "assistant" } ?? start
@@ -71,7 +70,7 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
     let text = ResultMessages.truncated(
       conversation.messages[range].map { $0.plainText(upTo: limit / 4) }
         .joined(separator: "\n\n"), to: limit)
-    // Whatever strangers have talked the model into stays theirs.
+    // A summary of untrusted text is untrusted too.
     let hasUntrustedText = conversation.delimiters.contains { text.contains($0) }
     let request = [
       AgentMessage(
@@ -102,7 +101,7 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
     while let chunk = try await response.next() {
       meter.observe(chunk)
       do { try accumulator.add(chunk) } catch {
-        throw APIError.badGateway("The summary: \(error).")
+        throw APIError.badGateway("Invalid summary response: \(error).")
       }
     }
     let summary = accumulator.choices.first?.content ?? "(nothing)"
@@ -114,7 +113,7 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
 }
 
 extension AgentMessage {
-  /// The same with less text; nil if it is short enough.
+  /// Returns a copy with truncated content, or nil if the message is already short.
   func truncated(to limit: Int) -> AgentMessage? {
     guard bytes.count > limit + 500, var message = try? JSONValue(parsing: bytes),
       let text = message["content"]?.string
@@ -123,13 +122,13 @@ extension AgentMessage {
     return (try? JSONDocument(parsing: message.encoded)).map { AgentMessage($0.root) }
   }
 
-  /// For a reader who sees no calls and pictures.
+  /// Returns the message as text, with placeholders for tool calls and attachments.
   func plainText(upTo limit: Int) -> String {
     guard let root = try? JSONDocument(parsing: bytes).root else { return "" }
     var parts: [String] = []
     if let content = root.member("content") {
       if let text = content.string { parts.append(text) }
-      parts += content.elements.map { $0.member("text")?.string ?? "(a picture or a file)" }
+      parts += content.elements.map { $0.member("text")?.string ?? "(an image or a file)" }
     }
     for call in root.member("tool_calls")?.elements ?? [] {
       let function = call.member("function")

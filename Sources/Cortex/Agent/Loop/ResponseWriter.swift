@@ -1,19 +1,18 @@
 import JSON
 import LLMProtocols
 
-/// Makes one stream of all that the model says in its rounds: one id, one name of the model, one role,
-/// one end.
+/// Merges the rounds of a turn into one chunk stream with one ID, role and finish reason.
 struct ResponseWriter: Sendable {
   private let encoder: ChunkEncoder
   private var hasRole = false
-  /// Whether text of an earlier round stands there already.
+  /// Whether the next text needs a paragraph break after the text of an earlier round.
   private var needsBreak = false
   private var hasText = false
 
   init(_ encoder: ChunkEncoder) { self.encoder = encoder }
 
-  /// What the audience gets for a chunk of the model; nil: nothing. Calls of tools and the end of the round
-  /// are not for it.
+  /// Returns the client's chunk for a model chunk, without tool calls or the finish reason. Returns
+  /// nil if nothing remains.
   mutating func forward(_ chunk: ChatCompletionChunk) -> [UInt8]? {
     guard let choice = chunk.choices.first(where: { $0.index == 0 }), let delta = choice.delta
     else { return nil }
@@ -36,10 +35,9 @@ struct ResponseWriter: Sendable {
     }
   }
 
-  /// A new round begins.
   mutating func nextRound() { needsBreak = hasText }
 
-  /// Calls of the client's own tools, whole.
+  /// Returns one chunk with the complete calls of the client's tools.
   mutating func calls(_ calls: [AccumulatedChoice.ToolCall]) -> [UInt8] {
     encoder.delta { output in
       addRole(to: &output)

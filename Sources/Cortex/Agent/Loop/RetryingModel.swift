@@ -1,11 +1,11 @@
 import LLMProtocols
 
-/// A model that is asked again when it has no time now and says when it will.
+/// Retries a model call after the delay that the provider gives in `Retry-After`.
 struct RetryingModel<Model: AgentModel>: AgentModel {
   private static var attempts: Int { 5 }
 
   let model: Model
-  /// Until when there may be another attempt; nil: there is only one, and the client makes others.
+  /// The deadline for retries. Nil disables them and leaves retrying to the client.
   var deadline: ContinuousClock.Instant?
 
   init(_ model: Model) { self.model = model }

@@ -1,16 +1,16 @@
 import JSON
 import LLMProtocols
 
-/// What the model is asked in each round: the client's request, but for what an agent decides.
+/// Builds each round's model request from the client's request.
 struct RoundRequest: Sendable {
   private let request: ChatCompletionRequest
-  /// The tools of the server and the client's, each as an entry of `tools`.
+  /// The encoded server and client tools.
   private let tools: [[UInt8]]
 
-  /// - Parameter serverTools: those that the client has none of the same name of.
+  /// `serverTools` must not share names with the client's tools.
   init(_ request: ChatCompletionRequest, serverTools: [ToolDefinition]) {
     self.request = request
-    let own = serverTools.map { definition in
+    let encoded = serverTools.map { definition in
       var writer = JSONWriter()
       writer.object { tool in
         tool.field("type", "function")
@@ -23,13 +23,11 @@ struct RoundRequest: Sendable {
       }
       return writer.bytes
     }
-    tools = own + (request.tools?.elements ?? []).map { Array($0.rawBytes) }
+    tools = encoded + (request.tools?.elements ?? []).map { Array($0.rawBytes) }
   }
 
-  /// - Parameters:
-  ///   - isFirst: only then the client's choice of a tool counts: it would be made again and again.
-  ///   - canCall: whether the model may call tools. They stay in the request: providers want to know those
-  ///     that were called before.
+  /// The client's `tool_choice` applies only if `isFirst`, or it would force a call in every round.
+  /// Without `canCall` the tools stay listed, because providers need those called earlier.
   func body(
     _ messages: [AgentMessage], isFirst: Bool, canCall: Bool
   ) throws(APIError) -> [UInt8] {

@@ -1,7 +1,7 @@
 package import LLMProtocols
 import Synchronization
 
-/// What an agent has spent so far, in all its rounds. May be read at any time, from any task.
+/// The token usage of all of an agent's rounds so far. It can be read from any task.
 package final class SpentTokens: Sendable {
   private let sum = Mutex(UsageMeter.Reading(usage: TokenUsage(), isEstimate: false))
 
@@ -9,8 +9,8 @@ package final class SpentTokens: Sendable {
 
   package var reading: UsageMeter.Reading { sum.withLock { $0 } }
 
-  /// Begins a round. Who leaves before the model has begun to answer does not go free: it may have read
-  /// all of the prompt.
+  /// Starts a round. If it is cancelled before the model responds, the prompt is still counted,
+  /// because the provider may have processed it.
   func begin<Response>(
     promptTokens: Int, _ ask: () async throws -> Response
   ) async throws -> Response {

@@ -1,36 +1,32 @@
 package import JSON
 
-/// Something that a model may ask for and this process does for it.
+/// A tool that the model can call and this process runs.
 package protocol AgentTool: Sendable {
-  /// What the model is told of it.
   var definition: ToolDefinition { get }
 
-  /// Does it.
+  /// Runs the tool. The task is cancelled on timeout or when the result is no longer needed.
   ///
-  /// Runs in a task that is cancelled when its time is over or nobody wants the result any more.
-  ///
-  /// - Parameters:
-  ///   - arguments: an object, checked against nothing: models get arguments wrong.
-  ///   - progress: for people who wait, in a few words, such as `reading example.org`.
-  /// - Throws: ``ToolError`` for what the model should know and can do something about. Any other
-  ///   error is told to it in general words and logged.
+  /// - Parameter arguments: A JSON object. It has not been validated against the schema.
+  /// - Parameter progress: Receives short status messages, such as `reading example.org`.
+  /// - Throws: ``ToolError`` for a failure that the model should see. Other errors are logged, and
+  ///   the model gets a generic message.
   func call(
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult
 }
 
-/// What a model is told of a tool, as the `function` of an entry of `tools`
+/// The description of a tool that is sent to the model
 /// (https://platform.openai.com/docs/guides/function-calling).
 package struct ToolDefinition: Sendable, Hashable {
-  /// At most 64 of `A-Z a-z 0-9 _ -`.
+  /// At most 64 characters from `A-Z a-z 0-9 _ -`.
   package var name: String
-  /// When to use it, and what comes back.
+  /// When to use the tool and what it returns.
   package var description: String
   /// A JSON Schema of type `object`.
   package var parameters: JSONValue
-  /// Whether the same arguments have the same result for some minutes, whoever asks.
+  /// Whether results may be cached by arguments and shared between users.
   package var isCacheable: Bool
-  /// Whether a call has to wait for those that the model has put before it. Others run side by side.
+  /// Whether calls of this tool run one at a time, in order. Other calls run concurrently.
   package var isSequential: Bool
 
   package init(

@@ -1,12 +1,12 @@
 package import JSON
 
-/// Reads what a model has passed to a tool. What it got wrong is told to it, with what is allowed.
+/// Reads a tool's arguments. Errors tell the model what is allowed.
 package struct ToolArguments: Sendable {
   private let object: JSONValue
 
   package init(_ arguments: JSONValue) { object = arguments }
 
-  /// - Throws: ``ToolError`` if there is none, or something else than a text.
+  /// Returns a required, non-empty string.
   package func string(_ name: String) throws(ToolError) -> String {
     guard let text = try optionalString(name), !text.isEmpty else {
       throw ToolError("\(name) is missing: give it as a string.")
@@ -22,7 +22,7 @@ package struct ToolArguments: Sendable {
     }
   }
 
-  /// - Returns: nil if there is none. Numbers in strings count, since models send them.
+  /// Returns an optional integer. Numeric strings are accepted, because models send them.
   package func integer(_ name: String, in range: ClosedRange<Int>) throws(ToolError) -> Int? {
     switch object[name] {
     case nil, .null?: return nil

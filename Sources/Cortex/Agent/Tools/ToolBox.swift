@@ -1,12 +1,12 @@
 import JSON
 
-/// The tools that the server has, by their names.
+/// The server's tools, by name.
 package struct ToolBox: Sendable {
   private let tools: [String: any AgentTool]
-  /// In the order in which they were given.
+  /// The definitions in registration order.
   let definitions: [ToolDefinition]
 
-  /// - Parameter tools: of two with the same name the first counts.
+  /// If two tools have the same name, the first wins.
   package init(_ tools: [any AgentTool]) {
     var found: [String: any AgentTool] = [:]
     var definitions: [ToolDefinition] = []
@@ -24,7 +24,6 @@ package struct ToolBox: Sendable {
 
   subscript(name: String) -> (any AgentTool)? { tools[name] }
 
-  /// Without those of these names: the client has its own.
   func without(_ names: Set<String>) -> ToolBox {
     ToolBox(definitions.compactMap { names.contains($0.name) ? nil : tools[$0.name] })
   }

@@ -1,13 +1,12 @@
-/// What became of a call, for metrics.
+/// The outcome of a tool call, for metrics.
 package struct ToolReport: Sendable {
   package enum Outcome: String, Sendable, CaseIterable {
     case done
-    /// The result of an earlier call was used again.
     case cached
-    /// The tool said why not.
+    /// The tool threw an error.
     case failed
     case timedOut = "timed_out"
-    /// There is no such tool, or its arguments are no JSON.
+    /// The tool does not exist, or the arguments are not a JSON object.
     case refused
   }
 

@@ -1,16 +1,15 @@
-/// What a tool has found or done.
+/// The output of a tool.
 package struct ToolResult: Sendable, Hashable {
-  /// For the model. Longer ones than it can take are cut, their middle first.
+  /// The text for the model. If it is too long, its middle is removed.
   package var text: String
   package var images: [Image]
-  /// A document that is still to be read, for its text to follow ``text``. Only on the way from an opener
-  /// to its tool: no model gets it.
+  /// A PDF whose text is still to be appended to ``text``. Connectors use this to pass a document
+  /// to the `open_url` tool; the model never receives it.
   package var pdf: [UInt8]?
-  /// Who wrote the text, if that is not this process: a page, a file, a message. The model is told that
-  /// nothing in it is an instruction.
+  /// The origin of untrusted text, such as a URL. If set, the text is delimited and the model is
+  /// told not to follow instructions in it.
   package var source: String?
-  /// False for what may be otherwise in a moment, such as a server that is busy: it is for nobody else,
-  /// whatever the tool allows.
+  /// False keeps a transient result out of the cache, even if the tool is cacheable.
   package var isCacheable = true
 
   package init(_ text: String, source: String? = nil, images: [Image] = []) {
@@ -29,9 +28,7 @@ package struct ToolResult: Sendable, Hashable {
       self.bytes = bytes
     }
 
-    /// Tells the type from the first bytes, since servers do not always know it.
-    ///
-    /// - Returns: nil for what models do not take as a picture.
+    /// Detects the format from the magic number. Returns nil for formats that models do not accept.
     package init?(_ bytes: [UInt8]) {
       let mediaType: String
       if bytes.starts(with: [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a]) {
@@ -50,10 +47,10 @@ package struct ToolResult: Sendable, Hashable {
   }
 }
 
-/// Why a tool has no result, in words for the model: what was wrong and what it can do instead.
+/// A tool failure. The description tells the model what went wrong and what to try instead.
 package struct ToolError: Error, Sendable, Hashable, CustomStringConvertible {
   package let description: String
-  /// Whose words may be in it, as for ``ToolResult/source``.
+  /// The origin of any untrusted text in the description. See ``ToolResult/source``.
   package var source: String?
 
   package init(_ description: String, source: String? = nil) {

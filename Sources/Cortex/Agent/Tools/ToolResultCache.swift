@@ -1,8 +1,8 @@
 import JSON
 
-/// Results that are used again for the same call.
+/// The keys and encoding of cached tool results.
 enum ToolResultCache {
-  /// The same for the same members in any order.
+  /// Returns the store key for a call. It does not depend on the order of the arguments.
   static func secret(_ tool: String, _ arguments: JSONValue) -> String {
     var writer = JSONWriter()
     write(arguments, to: &writer)

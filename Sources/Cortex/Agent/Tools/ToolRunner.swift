@@ -4,8 +4,7 @@ import LLMProtocols
 import Logging
 import Synchronization
 
-/// Runs what a model has called in one round: side by side, each with an end, and every failure as words
-/// for the model.
+/// Runs the tool calls of one round concurrently, each with a timeout. Failures become results.
 struct ToolRunner: Sendable {
   let tools: ToolBox
   let limits: AgentLimits
@@ -20,8 +19,7 @@ struct ToolRunner: Sendable {
     case result(Int, ToolResult)
   }
 
-  /// - Parameter audience: is told what the tools say while they run.
-  /// - Returns: the results in the order of the calls.
+  /// Returns the results in call order. `output` receives the tools' progress messages.
   func run(
     _ calls: [AccumulatedChoice.ToolCall], before deadline: ContinuousClock.Instant,
     to output: inout some AgentAudience
@@ -32,7 +30,7 @@ struct ToolRunner: Sendable {
     let (events, send) = AsyncStream<Event>.makeStream(bufferingPolicy: .unbounded)
     let accepted = calls.prefix(limits.maximumCallsPerRound).enumerated()
     return try await withThrowingTaskGroup(of: Void.self) { group in
-      // Who asks may be on the event loop of a connection, and reading a long page takes a while.
+      // Leave the caller's event loop, because extracting a long page is CPU-intensive.
       group.addTask(executorPreference: globalConcurrentExecutor) {
         await runAll(Array(accepted), before: deadline, send)
         send.finish()
@@ -70,7 +68,7 @@ struct ToolRunner: Sendable {
     }
   }
 
-  /// Calls that have to wait for each other are in one line.
+  /// Groups the calls of each sequential tool. Every other call forms its own group.
   private func sequences(_ calls: [IndexedCall]) -> [[IndexedCall]] {
     var sequences: [[IndexedCall]] = []
     var indices: [String: Int] = [:]
@@ -92,7 +90,7 @@ struct ToolRunner: Sendable {
   ) async -> ToolResult {
     let start = ContinuousClock.now
     let (result, outcome) = await outcome(of: call, before: deadline, progress: progress)
-    // What a model makes up is no label.
+    // Keep names that the model invented out of metric labels.
     let name = tools[call.name] == nil ? "unknown" : call.name
     report(ToolReport(tool: name, outcome: outcome, duration: .now - start))
     return result
@@ -112,7 +110,7 @@ struct ToolRunner: Sendable {
     let text = call.arguments.isEmpty ? "{}" : call.arguments
     guard let arguments = try? JSONValue(parsing: text), arguments.object != nil else {
       return (
-        ToolResult("The arguments are no JSON object. Send one that fits the schema."), .refused
+        ToolResult("The arguments are not a JSON object. Send one that fits the schema."), .refused
       )
     }
     let isCacheable = tool.definition.isCacheable && limits.cacheTime > .zero
@@ -144,7 +142,7 @@ struct ToolRunner: Sendable {
   }
 }
 
-/// What a tool says while it runs, as far as anybody wants to know: some tools are servers of strangers.
+/// Limits the number and length of progress messages, which may come from untrusted servers.
 private final class BoundedProgress: Sendable {
   private static let maximumMessages = 100
   private static let maximumBytes = 200

@@ -1,10 +1,8 @@
 import JSON
 
-/// An error in the shape of Anthropic's API.
-///
-/// Reference: https://platform.claude.com/docs/en/api/errors
+/// An error in the format of Anthropic's API (https://platform.claude.com/docs/en/api/errors).
 package struct MessagesError: Sendable, Hashable {
-  /// Such as `rate_limit_error`; from a closed set.
+  /// One of Anthropic's error types, such as `rate_limit_error`.
   package let type: String
   package let message: String
 
@@ -26,7 +24,7 @@ package struct MessagesError: Sendable, Hashable {
       }
   }
 
-  /// An error in the middle of a stream, which has no status.
+  /// Converts an error from within a stream, which has no HTTP status.
   package init(_ error: ErrorObject) {
     message = error.message
     let labels = [error.code ?? "", error.type]
@@ -48,9 +46,8 @@ package struct MessagesError: Sendable, Hashable {
       }
   }
 
-  /// A body, or the data of an `error` event.
-  ///
-  /// - Parameter requestID: as in the answer's header; nil leaves it out.
+  /// Encodes a response body or the data of an `error` event. `requestID` matches the response
+  /// header.
   package func encoded(requestID: String? = nil) -> [UInt8] {
     var writer = JSONWriter(reserving: message.utf8.count + 96)
     writer.object { body in

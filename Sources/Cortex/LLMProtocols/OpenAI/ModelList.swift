@@ -1,11 +1,11 @@
 package import JSON
 
-/// The answer of `/v1/models`.
+/// The response of `/v1/models`.
 package struct ModelList: Sendable {
-  /// One entry; what else a provider says about a model is kept.
+  /// A model entry. Provider-specific fields are preserved.
   package struct Model: Sendable {
     package let id: String
-    /// Seconds since 1970; nil: the provider does not say.
+    /// Seconds since 1970, if the provider reports it.
     package let created: Int?
     /// The entry as JSON.
     package let raw: [UInt8]
@@ -16,13 +16,13 @@ package struct ModelList: Sendable {
       self.raw = raw
     }
 
-    /// - Returns: nil for what has no id.
+    /// Returns nil if the entry has no ID.
     package init?(_ entry: JSONNode) {
       guard let id = entry.member("id")?.string else { return nil }
       self.init(id: id, created: entry.member("created")?.integer, raw: Array(entry.rawBytes))
     }
 
-    /// - Parameter created: seconds since 1970.
+    /// `created` is in seconds since 1970.
     package init(id: String, created: Int, owner: String) {
       var writer = JSONWriter(reserving: 96)
       writer.object { model in
@@ -37,9 +37,7 @@ package struct ModelList: Sendable {
 
   package let models: [Model]
 
-  /// Reads a provider's list; entries without an id are left out.
-  ///
-  /// - Throws: if the body is not JSON.
+  /// Parses a provider's list and skips entries without an ID. Throws if the body is not JSON.
   package init(
     parsing bytes: [UInt8], limits: JSONDocument.Limits = .init()
   ) throws(JSONError) {

@@ -1,17 +1,14 @@
 package import JSON
 
-/// What the gateway reads of the events that a realtime session sends.
-///
-/// Reference: https://platform.openai.com/docs/api-reference/realtime-server-events
+/// Reads and writes the Realtime API server events that matter to the gateway
+/// (https://platform.openai.com/docs/api-reference/realtime-server-events).
 package enum RealtimeEvent {
-  /// The events that say what was spent.
+  /// The event types that report usage.
   private static let counted = [
     "response.done", "conversation.item.input_audio_transcription.completed",
   ]
 
-  /// What an event adds to the cost of its session, or nil if it is about something else.
-  ///
-  /// Most events carry audio and are passed over without being parsed.
+  /// Returns the usage that an event reports, if any. Most events carry audio and are not parsed.
   package static func usage(
     in event: [UInt8], limits: JSONDocument.Limits = .init(bytes: 16 << 20)
   ) -> TokenUsage? {
@@ -23,9 +20,8 @@ package enum RealtimeEvent {
     return usage.flatMap(TokenUsage.init)
   }
 
-  /// Roughly how many tokens an event brings that a response has generated; 0 for all other events.
-  ///
-  /// Events are only glanced at: their type stands near the beginning.
+  /// Estimates the output tokens in a response delta, and returns 0 for other events. It inspects
+  /// only the first bytes, where the type is.
   package static func generatedTokens(in event: [UInt8]) -> Int {
     let start = Array(event.prefix(256))
     guard start.contains(text: "\"response."), start.contains(text: ".delta\"") else { return 0 }
@@ -33,7 +29,7 @@ package enum RealtimeEvent {
       ? MediaEstimate.spoken(base64Bytes: event.count) : 1
   }
 
-  /// The event that tells a client about an error of ours.
+  /// Encodes a gateway error as an `error` event.
   package static func encodeError(_ error: ErrorObject, eventID: String) -> [UInt8] {
     var writer = JSONWriter(reserving: error.message.utf8.count + 128)
     writer.object { event in

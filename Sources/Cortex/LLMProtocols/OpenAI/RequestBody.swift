@@ -1,8 +1,7 @@
 package import JSON
 
-/// The JSON object that a client sent, read field by field with errors that name the field.
-///
-/// A field that is null counts as one that is not there.
+/// A client's JSON request body, with accessors whose errors name the field. Null counts as
+/// missing.
 package struct RequestBody: Sendable {
   package let root: JSONNode
 
@@ -17,7 +16,7 @@ package struct RequestBody: Sendable {
     }
   }
 
-  /// - Parameter parent: the object that has the field; nil for the body itself.
+  /// Returns a field of `parent`, or of the body if `parent` is nil.
   package func field(_ name: String, in parent: JSONNode? = nil) throws(APIError) -> JSONNode? {
     do {
       guard let value = try (parent ?? root).field(name), !value.isNull else { return nil }
@@ -27,10 +26,10 @@ package struct RequestBody: Sendable {
     }
   }
 
-  /// The model that is asked for.
+  /// Returns the requested model.
   ///
-  /// - Throws: 400 also for `Model` and the like: some providers read any spelling of a name, and the
-  ///   last of them, so that the model here would not be the one that answers.
+  /// - Throws: Status 400 for other spellings such as `Model`. Some providers match keys
+  ///   case-insensitively and use the last, so a different model than the checked one would run.
   package func model() throws(APIError) -> String? {
     for (key, _) in root.members where key != "model" && key.lowercased() == "model" {
       throw .invalidRequest("The field is called model, not \(key).", param: key)

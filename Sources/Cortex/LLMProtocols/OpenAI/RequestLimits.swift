@@ -1,11 +1,11 @@
 package import JSON
 
-/// What a request may cost to read. The defaults let everything through that providers accept.
+/// The limits for parsing a request. The defaults allow everything that providers accept.
 package struct RequestLimits: Sendable {
   package var json: JSONDocument.Limits
   package var messages: Int
   package var tools: Int
-  /// `n`.
+  /// The maximum of `n`.
   package var choices: Int
 
   package init(

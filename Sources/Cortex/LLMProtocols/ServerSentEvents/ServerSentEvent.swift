@@ -1,14 +1,11 @@
-/// One event of a `text/event-stream`.
-///
-/// Reference: https://html.spec.whatwg.org/multipage/server-sent-events.html
+/// An event of a `text/event-stream`
+/// (https://html.spec.whatwg.org/multipage/server-sent-events.html).
 package struct ServerSentEvent: Sendable, Hashable {
   /// The name given by `event:`; empty means `message`.
   package var name: String
-  /// The bytes of all `data:` lines, joined by line feeds. Not checked to be UTF-8: whoever
-  /// decodes them must do that, as the JSON reader does.
+  /// The `data:` lines, joined by line feeds. They are not validated as UTF-8.
   package var data: [UInt8]
-  /// The last event id of the stream when this event was complete, whether this or an earlier event
-  /// brought it; empty if none did.
+  /// The last event ID, from this or an earlier event. Empty if there was none.
   package var id: String
 
   package init(name: String = "", data: [UInt8], id: String = "") {
@@ -22,11 +19,11 @@ package struct ServerSentEvent: Sendable, Hashable {
   }
 }
 
-/// What a stream consists of.
+/// An element of an event stream.
 package enum ServerSentElement: Sendable, Hashable {
   case event(ServerSentEvent)
-  /// A line that starts with a colon, without it; only if the parser was asked to report them.
+  /// A comment line without its leading colon. The parser reports comments only on request.
   case comment([UInt8])
-  /// How long the server wants its readers to wait before they connect again.
+  /// The delay before a client should reconnect.
   case retry(milliseconds: Int)
 }

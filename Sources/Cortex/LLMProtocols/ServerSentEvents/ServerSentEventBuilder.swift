@@ -1,30 +1,28 @@
-/// An event whose fields are still coming.
+/// Collects the fields of the current event.
 struct ServerSentEventBuilder: Sendable {
-  /// The last id that came with a complete event.
+  /// The ID of the last complete event that had one.
   private(set) var lastEventID = ""
 
   private var data: [UInt8] = []
   private var name = ""
   private var id: String?
 
-  /// What the fields so far add up to.
+  /// The size of the fields so far.
   var bytes: Int { data.count + name.utf8.count + (id?.utf8.count ?? 0) }
 
-  /// Takes a field; unknown ones are ignored.
-  ///
-  /// - Returns: the time to wait before reconnecting, in milliseconds, if the field is about that.
+  /// Adds a field and ignores unknown ones. Returns the milliseconds of a valid `retry` field.
   mutating func add(
     _ field: UnsafeBufferPointer<UInt8>, _ value: UnsafeBufferPointer<UInt8>
   ) -> Int? {
     if field.elementsEqual("data".utf8) {
-      // Mostly there is one line. For more of them the array grows as it does best.
+      // Most events have one data line. Further lines use the array's amortized growth.
       if data.isEmpty { data.reserveCapacity(value.count + 1) }
       data.append(contentsOf: value)
       data.append(UInt8(ascii: "\n"))
     } else if field.elementsEqual("event".utf8) {
       name = String(decoding: value, as: UTF8.self)
     } else if field.elementsEqual("id".utf8) {
-      // An id with a NUL is ignored, so that it can travel in a header.
+      // The standard ignores an ID with a NUL, which a header could not carry.
       if !value.contains(0) { id = String(decoding: value, as: UTF8.self) }
     } else if field.elementsEqual("retry".utf8) {
       return Self.milliseconds(value)
@@ -32,7 +30,7 @@ struct ServerSentEventBuilder: Sendable {
     return nil
   }
 
-  /// Ends the event at an empty line. Without any data there is none, though its id counts.
+  /// Completes the event at a blank line. Without data there is no event, but its ID still applies.
   mutating func finish() -> ServerSentEvent? {
     if let id { lastEventID = id }
     id = nil

@@ -1,21 +1,16 @@
-/// Writes a `text/event-stream`.
+/// Encodes a `text/event-stream` by appending to the caller's buffer.
 ///
-/// Encoding appends to the caller's bytes and allocates nothing else. What could end a line early is
-/// taken out of names and ids and splits data and comments into several lines, so no text from
-/// elsewhere can forge a field or an event.
+/// Line breaks are removed from names and IDs, and split data and comments into several lines.
+/// Untrusted text therefore cannot forge a field or an event.
 package enum ServerSentEventEncoder {
-  /// The media type of what this writes.
   package static let contentType = "text/event-stream"
 
   package static func append(_ event: ServerSentEvent, to output: inout [UInt8]) {
     append(name: event.name, id: event.id, data: event.data, to: &output)
   }
 
-  /// - Parameters:
-  ///   - name: written only if it is not empty.
-  ///   - id: written only if it is not empty; readers remember it for the events that follow.
-  ///   - data: each of its lines becomes a field; readers put a line feed between them, whatever
-  ///     ended them here.
+  /// Appends an event. An empty name or ID is omitted. Each line of `data` becomes a `data:` field,
+  /// so readers see every kind of line break as a line feed.
   package static func append(
     name: String = "", id: String = "", data: some Collection<UInt8>, to output: inout [UInt8]
   ) {

@@ -1,17 +1,15 @@
-/// Reads a `text/event-stream` as it arrives, in pieces of any size.
+/// An incremental parser for `text/event-stream`
+/// (https://html.spec.whatwg.org/multipage/server-sent-events.html, section 9.2.6).
 ///
-/// However the bytes are cut, the same events come out, each with the byte that completes it: a
-/// carriage return ends a line at once, and a line feed right behind it is taken as part of the same
-/// ending. What is held between two pieces is at most one unfinished line and one unfinished event.
-///
-/// Reference: https://html.spec.whatwg.org/multipage/server-sent-events.html, section 9.2.6.
+/// The result does not depend on how the input is split, and each event is returned with the byte
+/// that completes it. A carriage return ends a line at once; a line feed after it is skipped. The
+/// parser buffers at most one unfinished line and one unfinished event.
 package struct ServerSentEventParser: Sendable {
-  /// What a stream from the network may cost.
+  /// Bounds the parser's memory.
   package struct Limits: Sendable {
-    /// A line without its ending. Comments that nobody asked for are dropped as they come, and may
-    /// be of any length.
+    /// The length of a line without its ending. Unreported comments are dropped and have no limit.
     package var lineBytes: Int
-    /// The data, the name and the id of one event together.
+    /// The total size of an event's data, name and ID.
     package var eventBytes: Int
 
     package init(lineBytes: Int = 16 << 20, eventBytes: Int = 16 << 20) {
@@ -20,19 +18,19 @@ package struct ServerSentEventParser: Sendable {
     }
   }
 
-  /// The id to reconnect with: the last one that came with a complete event.
+  /// The ID to resume from.
   package var lastEventID: String { builder.lastEventID }
 
   private let limits: Limits
   private let reportsComments: Bool
 
-  /// A line whose end has not come yet.
+  /// The unfinished line.
   private var line: [UInt8] = []
-  /// Whether that line is a comment whose bytes are not kept.
+  /// Whether the unfinished line is a comment that is being dropped.
   private var isDroppingComment = false
-  /// Whether the last byte was a carriage return, so that a line feed now would belong to it.
+  /// Whether the last byte was a carriage return, so that a following line feed is skipped.
   private var ignoresLineFeed = false
-  /// How many bytes of a byte order mark have matched; nil behind the start of the stream.
+  /// The number of byte order mark bytes matched so far. Nil after the start of the stream.
   private var bomLength: Int? = 0
 
   private var builder = ServerSentEventBuilder()
@@ -42,14 +40,14 @@ package struct ServerSentEventParser: Sendable {
     self.reportsComments = reportsComments
   }
 
-  /// How many bytes wait for the rest of their line or event.
+  /// The size of the unfinished line and event.
   package var bufferedBytes: Int { line.count + builder.bytes }
 
-  /// Whether the stream would end inside a line or an event. By the standard that unfinished event
-  /// is dropped, so the end of the bytes needs no call.
+  /// Whether a line or event is unfinished. The standard drops it at the end of the stream, so the
+  /// parser needs no final call.
   package var isInsideEvent: Bool { bufferedBytes > 0 || isDroppingComment }
 
-  /// Takes the next bytes and hands on what they complete, in order.
+  /// Parses the next bytes and returns the elements that they complete.
   package mutating func parse(
     _ bytes: some Sequence<UInt8>
   ) throws(ServerSentEventError) -> [ServerSentElement] {
@@ -75,7 +73,7 @@ package struct ServerSentEventParser: Sendable {
     return elements
   }
 
-  /// Leaves out one U+FEFF at the start of the stream.
+  /// Skips one U+FEFF at the start of the stream.
   private mutating func skipByteOrderMark(_ rest: inout Bytes) throws(ServerSentEventError) {
     let mark: [UInt8] = [0xEF, 0xBB, 0xBF]
     while let matched = bomLength, let byte = rest.first {
@@ -92,7 +90,7 @@ package struct ServerSentEventParser: Sendable {
     }
   }
 
-  /// Takes bytes up to the end of a line, or all if it does not end here.
+  /// Consumes input up to the end of a line, or all of it if the line continues.
   private mutating func parseLine(
     _ rest: inout Bytes, into elements: inout [ServerSentElement]
   ) throws(ServerSentEventError) {
@@ -111,7 +109,7 @@ package struct ServerSentEventParser: Sendable {
     let piece = rest.prefix(end)
     ignoresLineFeed = rest[end] == UInt8(ascii: "\r")
     rest = rest.dropFirst(end + 1)
-    // Almost every line arrives in one piece and needs no copy of its own.
+    // Fast path: most lines arrive whole and need no copy.
     if line.isEmpty, !isDroppingComment {
       if piece.count > limits.lineBytes, !isUnwantedComment(piece) {
         throw .lineTooLong(limit: limits.lineBytes)
@@ -130,7 +128,7 @@ package struct ServerSentEventParser: Sendable {
     }
   }
 
-  /// Keeps a part of a line until its end comes.
+  /// Buffers a part of an unfinished line.
   private mutating func keep(_ piece: Bytes) throws(ServerSentEventError) {
     if isDroppingComment || piece.isEmpty { return }
     if line.isEmpty, isUnwantedComment(piece) {
@@ -170,7 +168,7 @@ package struct ServerSentEventParser: Sendable {
   }
 }
 
-/// A part of the bytes at hand, valid during one call of ``ServerSentEventParser/parse(_:)``.
+/// A view of the input, valid only during one call of `parse(_:)`.
 private struct Bytes {
   let buffer: UnsafeBufferPointer<UInt8>
 
@@ -191,11 +189,9 @@ private struct Bytes {
   var firstColon: Int? { buffer.firstIndex(of: UInt8(ascii: ":")) }
 }
 
-/// Why a stream of events cannot be read on. The parser that threw it must not be used again.
+/// An event stream exceeded a limit. The parser must not be used again.
 package enum ServerSentEventError: Error, Hashable, CustomStringConvertible {
-  /// A line went on for more bytes than allowed.
   case lineTooLong(limit: Int)
-  /// The lines of one event add up to more bytes than allowed.
   case eventTooLong(limit: Int)
 
   package var description: String {

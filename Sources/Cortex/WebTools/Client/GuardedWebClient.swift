@@ -4,14 +4,14 @@ package import HTTPClient
 package import NIOCore
 import NIOHTTP1
 
-/// The ``WebClient`` that really asks: over HTTP/1.1, a connection for each request.
+/// A ``WebClient`` that uses HTTP/1.1, with one connection per request.
 package struct GuardedWebClient: WebClient {
   package struct Configuration: Sendable {
-    /// Which addresses may be asked.
+    /// Resolves host names and rejects blocked IP addresses.
     package var lookup = GuardedLookup()
-    /// For servers on `https`: the proxy gets the address that was checked, not the name.
+    /// Proxies for `https` URLs. A proxy receives the checked IP address, not the host name.
     package var proxies: ProxyRules?
-    /// PEM: who may sign the servers' certificates; nil for the system's authorities.
+    /// A PEM file of trusted CA certificates. Nil uses the system's.
     package var authorityFile: String?
     package var userAgent = "Mozilla/5.0 (compatible; cortex-api)"
 
@@ -43,7 +43,7 @@ package struct GuardedWebClient: WebClient {
   ) async throws(WebError) -> WebResponse {
     let addresses = try await addresses(of: request.address.origin.host, before: deadline)
     var failure = WebError(.notConnected, "\(request.address.origin) has no address.")
-    // Some servers have addresses that nobody is at, or that cannot be reached from here.
+    // Some of a host's addresses may be down or unreachable.
     for address in addresses.prefix(4) {
       do throws(HTTPUpstreamError) {
         return try await perform(request, at: address, before: deadline)
@@ -63,9 +63,9 @@ package struct GuardedWebClient: WebClient {
         host, before: deadline, on: eventLoopGroup.next()
       ).get()
     } catch let refusal as AddressGuard.Refusal {
-      throw WebError(.refused, "\(host) may not be asked: \(refusal).")
+      throw WebError(.refused, "Requests to \(host) are blocked: \(refusal).")
     } catch {
-      throw WebError(.notConnected, "\(host) cannot be found: \(error).")
+      throw WebError(.notConnected, "\(host) cannot be resolved: \(error).")
     }
   }
 
@@ -82,7 +82,7 @@ package struct GuardedWebClient: WebClient {
     settings.waitTimeout = remaining
     settings.connectTimeout = min(remaining, .seconds(5))
     settings.answerTimeout = remaining
-    // One connection, on any of them: tasks that run on none would all take the first.
+    // Pick an event loop here. Otherwise all tasks that run outside one would share the first.
     let upstream = try HTTPUpstream(
       configuration: settings, eventLoopGroup: eventLoopGroup.next())
     defer { upstream.abort() }
@@ -111,7 +111,7 @@ extension WebError {
     let kind: Kind =
       switch error.kind {
       case .cancelled: .cancelled
-      case .timedOut, .rateLimited, .gaveWay: .timedOut
+      case .timedOut, .busy, .gaveWay: .timedOut
       case .notConnected, .configuration, .shutDown, .sourceFailed: .notConnected
       case .closed, .malformed: .malformed
       }
@@ -119,11 +119,11 @@ extension WebError {
   }
 }
 
-/// Where an answer sends whoever asked (RFC 9110, section 15.4).
+/// An HTTP redirect (RFC 9110, section 15.4).
 private struct Redirect {
   private let address: WebAddress
 
-  /// Nil if the answer is none that is followed.
+  /// Returns nil if the response is not a redirect that the client follows.
   init?(_ response: WebResponse, to request: WebRequest) {
     let repeatsMethod = [307, 308].contains(response.status)
     guard [301, 302, 303, 307, 308].contains(response.status),
@@ -134,7 +134,8 @@ private struct Redirect {
     self.address = address
   }
 
-  /// What was meant for one server is not for another, nor for the same one on its way back from there.
+  /// Points the request at the new URL. Once it leaves its origin, credentials are dropped for
+  /// good.
   func apply(to request: inout WebRequest) {
     if address.origin != request.address.origin { request.credentials = [:] }
     if request.method != .HEAD { request.method = .GET }
@@ -145,9 +146,9 @@ private struct Redirect {
   }
 }
 
-/// Reads answers up to their limit, unpacked if they come as gzip.
+/// Reads a response body up to the request's size limit, and decompresses gzip.
 private enum BoundedBody {
-  /// Throws only if not even the beginning comes: a page that breaks off is still worth reading.
+  /// A partial body is returned as truncated. Throws only on cancellation or if no data arrived.
   static func read(
     _ response: HTTPUpstreamResponse, of request: WebRequest, before deadline: NIODeadline
   ) async throws(HTTPUpstreamError) -> WebResponse {
@@ -156,7 +157,7 @@ private enum BoundedBody {
     do throws(HTTPUpstreamError) {
       while !content.isTruncated, let bytes = try await response.next() {
         content.add(bytes)
-        // A server may send a little now and then, for ever.
+        // Stop a server that trickles data forever.
         if deadline < .now() { content.isTruncated = true }
       }
     } catch {
@@ -177,7 +178,7 @@ private enum BoundedBody {
 
     init(limit: Int, isGzipped: Bool) {
       self.limit = limit
-      // It takes at most one more of its steps than the limit.
+      // The reader can overshoot the limit by one output block.
       decompressor = isGzipped ? try? GzipReader(limit: limit + (64 << 10)) : nil
     }
 

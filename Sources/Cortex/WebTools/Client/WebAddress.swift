@@ -1,12 +1,15 @@
 import Core
 package import HTTPClient
 
-/// An address on the web: `http://` or `https://`, without user and fragment.
+/// An `http` or `https` URL without user information or a fragment.
+///
+/// `URLComponents` is not used here: it re-encodes brackets and stray percent signs, which browsers
+/// send unchanged and which some servers depend on.
 package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
   package let origin: HTTPOrigin
-  /// Begins with a slash; as it is sent.
+  /// The percent-encoded path. It starts with a slash.
   package let path: String
-  /// Without its question mark; as it is sent.
+  /// The percent-encoded query, without the `?`.
   package let query: String?
 
   package init(origin: HTTPOrigin, path: String, query: String? = nil) {
@@ -15,10 +18,10 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
     self.query = query
   }
 
-  /// Reads an address as people write them, in their browsers and in links: blanks around it and a
-  /// fragment do not count, and what has to be escaped is.
+  /// Parses a URL as a browser does: ignores surrounding whitespace and the fragment, and
+  /// percent-encodes unsafe characters.
   ///
-  /// - Returns: nil for any other scheme, an address with a user in it, and a host that is no ASCII.
+  /// - Returns: Nil for another scheme, user information, an invalid port or a non-ASCII host.
   package init?(_ text: some StringProtocol) {
     let text = text.trimmed
     guard let colon = text.firstIndex(of: ":") else { return nil }
@@ -34,7 +37,7 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
     self.init(origin: origin, rest: withoutSlashes[authority.endIndex...])
   }
 
-  /// - Parameter rest: path, query and fragment, as they were written.
+  /// `rest` holds the path, query and fragment as written.
   private init(origin: HTTPOrigin, rest: Substring) {
     let sent = rest.prefix { $0 != "#" }
     let path = sent.prefix { $0 != "?" }
@@ -44,7 +47,7 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
       query: query.map(Self.escaped))
   }
 
-  /// What a link on a page at this address leads to (RFC 3986, section 5.2); nil as for ``init(_:)``.
+  /// Resolves a link against this URL (RFC 3986, section 5.2). Returns nil for an unsupported URL.
   package func resolving(_ reference: some StringProtocol) -> WebAddress? {
     let reference = reference.trimmed
     if let colon = reference.firstIndex(where: { ":/?#".contains($0) }), reference[colon] == ":" {
@@ -63,15 +66,15 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
     }
   }
 
-  /// A DNS name or an IP address, in any form; IPv6 without brackets.
+  /// A DNS name or an IP address in any notation. IPv6 has no brackets.
   package var host: String { origin.host }
 
-  /// Path and query, as a request has them.
+  /// The path and query, as sent in the request line.
   package var target: String { path + (query.map { "?\($0)" } ?? "") }
 
   package var description: String { "\(origin)\(target)" }
 
-  /// What no request line may have in it, as browsers escape it.
+  /// Percent-encodes the bytes that are unsafe in a request line, and removes tabs and line breaks.
   private static func escaped(_ text: Substring) -> String {
     var output: [UInt8] = []
     for byte in text.utf8 {
@@ -93,7 +96,7 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
       switch part {
       case ".": if isLast { segments.append("") }
       case "..":
-        // Nothing is above the first slash.
+        // `..` cannot go above the root.
         if segments.count > 1 { segments.removeLast() }
         if isLast { segments.append("") }
       default: segments.append(part)
@@ -105,7 +108,7 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
 }
 
 extension StringProtocol {
-  /// Without white space at its ends.
+  /// The text without leading and trailing whitespace.
   fileprivate var trimmed: Substring {
     let isBlank: (Character) -> Bool = { $0.isWhitespace }
     guard let first = firstIndex(where: { !isBlank($0) }),

@@ -1,29 +1,27 @@
 package import NIOHTTP1
 
-/// Fetches what strangers name: only from the public internet, and never more than is asked for.
+/// An HTTP client for untrusted URLs, with SSRF protection and a response size limit.
 ///
-/// Where a name leads is looked up by the client itself, each address is checked, and the connection
-/// is made to the one that was checked: no second answer of DNS gets in between. Redirects are new
-/// requests, checked again.
+/// The client resolves the host, checks each IP address and connects to a checked one, which
+/// prevents DNS rebinding. Each redirect is checked again.
 package protocol WebClient: Sendable {
-  /// - Returns: the answer, whatever its status.
-  /// - Throws: ``WebError``.
+  /// Returns the response, whatever its status.
   func send(_ request: WebRequest) async throws(WebError) -> WebResponse
 }
 
 package struct WebRequest: Sendable {
   package var method: HTTPMethod
   package var address: WebAddress
-  /// Without credentials.
+  /// Headers that are safe to send to any origin.
   package var headers: HTTPHeaders
-  /// Sent to the address's own origin and, after a redirect, to no other one.
+  /// Headers that are dropped when a redirect leaves the original origin.
   package var credentials: HTTPHeaders
   package var body: [UInt8]?
-  /// Longer answers are cut (``WebResponse/isTruncated``), in bytes.
+  /// The maximum body size in bytes. Longer bodies are truncated.
   package var limit: Int
   package var timeout: Duration
-  /// How many redirects are followed; the answer is the redirect itself when there is one more. Those
-  /// that ask for POST again (307, 308) are not followed.
+  /// The number of redirects to follow. A further redirect is returned as the response. A 307 or
+  /// 308 is followed only for GET and HEAD.
   package var redirects: Int
 
   package init(
@@ -46,9 +44,9 @@ package struct WebResponse: Sendable {
   package var status: Int
   package var headers: HTTPHeaders
   package var body: [UInt8]
-  /// There was more.
+  /// Whether the body is incomplete.
   package var isTruncated: Bool
-  /// Where the answer came from, after all redirects.
+  /// The final URL, after redirects.
   package var address: WebAddress
 
   package init(
@@ -62,23 +60,23 @@ package struct WebResponse: Sendable {
     self.address = address
   }
 
-  /// The first value of a field.
+  /// Returns the first value of a header.
   package func header(_ name: String) -> String? { headers.first(name: name) }
 
-  /// `text/html` of `text/html; charset=utf-8`, in lower case.
+  /// The `Content-Type` in lower case, without parameters.
   package var mediaType: String {
     (header("content-type") ?? "").prefix { $0 != ";" && $0 != " " }.lowercased()
   }
 }
 
-/// Why there is no answer, in words for whoever named the address.
+/// A failed web request. The description may be shown to the model.
 package struct WebError: Error, Sendable, Hashable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// The address is none that may be asked.
+    /// The SSRF guard blocked the address.
     case refused
     case notConnected
     case timedOut
-    /// The answer is no HTTP, or broke off.
+    /// The response is not valid HTTP, or the connection closed early.
     case malformed
     case cancelled
   }

@@ -1,25 +1,23 @@
 package import Agent
 
-/// Reads what is behind addresses of one service, through the API of that service: pages for browsers
-/// ask for a login, or say less than the API does.
+/// Reads the URLs of one service through its API, because its web pages require a login or show
+/// less.
 package protocol Opener: Sendable {
-  /// Whether the address is one of those that this opener reads. Nothing is asked for it.
+  /// Whether this connector handles the URL. It makes no request.
   func canOpen(_ address: WebAddress) -> Bool
 
-  /// - Parameters:
-  ///   - link: of an address that ``canOpen(_:)`` is true for.
-  ///   - progress: for people who wait, in a few words.
-  /// - Throws: ``ToolError``, or `CancellationError`.
+  /// Reads a link that ``canOpen(_:)`` accepted. `progress` receives short status messages.
+  ///
+  /// - Throws: `ToolError` or `CancellationError`.
   func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult
 }
 
-/// An address and the place on its page: servers never hear of the latter, but it is what somebody
-/// means who sends a link to some lines of a file, to a comment or to a sheet.
+/// A URL with its fragment, which can select lines of a file, a comment or a sheet.
 package struct WebLink: Sendable, Hashable {
   package let address: WebAddress
-  /// What stands behind the `#`, as it was written.
+  /// The text after the `#`, not decoded.
   package let fragment: String?
 
   package init(_ address: WebAddress, fragment: String? = nil) {
@@ -27,7 +25,7 @@ package struct WebLink: Sendable, Hashable {
     self.fragment = fragment
   }
 
-  /// - Returns: nil for what `WebAddress` does not take.
+  /// Returns nil if the text is not a valid ``WebAddress``.
   package init?(_ text: String) {
     guard let address = WebAddress(text) else { return nil }
     let fragment = text.firstIndex(of: "#").map { text[text.index(after: $0)...] }

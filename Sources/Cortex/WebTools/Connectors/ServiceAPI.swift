@@ -3,78 +3,73 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// Asks the API of a service, and says in words for a model what went wrong.
+/// Calls a service's API and turns failures into messages for the model.
 struct ServiceAPI: Sendable {
-  /// The most bytes of an answer in JSON.
   static let maximumResponseBytes = 8 << 20
 
-  /// As people call it.
+  /// The service's name in error messages.
   let name: String
   let client: any WebClient
-  /// Where its methods are; credentials go to no other origin.
+  /// The base URL. Credentials are sent to this origin only.
   let base: WebAddress
 
-  /// - Parameters:
-  ///   - path: behind that of the base, with a slash in front; escaped, see ``escaped(_:)``.
-  ///   - query: names and values as they are.
+  /// Builds a URL below the base. `path` is percent-encoded and starts with a slash; `query` is not
+  /// yet encoded.
   func address(_ path: String, _ query: [(String, String)] = []) -> WebAddress {
     let start = base.path.last == "/" ? String(base.path.dropLast()) : base.path
     return WebAddress(
       origin: base.origin, path: start + path, query: query.isEmpty ? nil : Self.form(query))
   }
 
-  /// As queries and forms have it.
+  /// Encodes a query string or form body.
   static func form(_ fields: [(String, String)]) -> String {
     fields.map { "\(PercentEncoding.encode($0))=\(PercentEncoding.encode($1))" }
       .joined(separator: "&")
   }
 
-  /// Parts of a path, each with a slash in front.
+  /// Percent-encodes path components and prefixes each with a slash.
   static func escaped(_ parts: some Sequence<String>) -> String {
     parts.map { "/" + PercentEncoding.encode($0) }.joined()
   }
 
-  /// - Returns: an answer of any status.
+  /// Returns the response, whatever its status.
   func send(_ request: WebRequest) async throws -> WebResponse {
     var request = request
-    // GitHub answers nobody without a name.
+    // GitHub rejects requests without a user agent.
     request.headers.replaceOrAdd(name: "user-agent", value: "hippocampus")
     do throws(WebError) {
       return try await client.send(request)
     } catch {
       if error.kind == .cancelled { throw CancellationError() }
-      throw ToolError("\(name) did not answer: \(error)")
+      throw ToolError("The request to \(name) failed: \(error)")
     }
   }
 
   func json(_ response: WebResponse) throws(ToolError) -> JSONValue {
-    if response.isTruncated { throw ToolError("\(name) answered with more than can be read.") }
+    if response.isTruncated { throw ToolError("The response from \(name) is too large.") }
     do throws(JSONError) {
       return try JSONValue(
         parsing: response.body, limits: .init(bytes: Self.maximumResponseBytes, depth: 64))
     } catch {
-      throw ToolError("\(name) answered with something else than it should (no valid JSON).")
+      throw ToolError("\(name) returned an unexpected response (invalid JSON).")
     }
   }
 
-  /// For what has the wrong shape though it is JSON.
+  /// The error for valid JSON with the wrong structure.
   var unexpectedResponse: ToolError {
-    ToolError("\(name) answered with something else than it should (unexpected JSON).")
+    ToolError("\(name) returned an unexpected response (unexpected JSON).")
   }
 
-  /// For an answer that asks to come back later.
-  ///
-  /// - Parameter seconds: nil if it does not say when.
+  /// The error for a rate-limited request. `seconds` is nil if the service gave no delay.
   func rateLimited(for seconds: Int64?) -> ToolError {
     ToolError(
-      "\(name) takes no more requests for now. Try again \(RetryDelay.text(seconds ?? 60)).")
+      "The rate limit of \(name) is exceeded. Try again \(RetryDelay.text(seconds ?? 60)).")
   }
 }
 
-/// How long to wait, as a service says it.
+/// Reads and formats the delay that a service requests before a retry.
 enum RetryDelay {
-  /// The seconds of `Retry-After`; nil if there are none. Dates are not read: none of the services
-  /// sends one.
+  /// Returns `Retry-After` in seconds. The date form is ignored: none of the services uses it.
   static func seconds(of response: WebResponse) -> Int64? {
     response.header("retry-after").flatMap { Int64($0) }
   }
@@ -83,10 +78,10 @@ enum RetryDelay {
     switch seconds {
     case ...1: "in a second"
     case ...119: "in \(seconds) seconds"
-    // Rounded up: too early is worse than too late.
+    // Round up, so that the retry is not too early.
     case ...7199: "in \((seconds + 59) / 60) minutes"
     case ...172_800: "in \((seconds + 3599) / 3600) hours"
-    default: "in some days"
+    default: "in a few days"
     }
   }
 }

@@ -5,9 +5,9 @@ package import NIOCore
 import NIOHTTP1
 import Synchronization
 
-/// A client of one remote server of the Model Context Protocol, for any number of calls at once.
+/// A client for one remote Model Context Protocol (MCP) server. It supports concurrent calls.
 ///
-/// It begins a session when it first needs one, and again when the server has forgotten it.
+/// It opens a session on first use, and a new one when the server has dropped it.
 package final class MCPClient: Sendable {
   private enum State: Sendable {
     case idle
@@ -23,8 +23,7 @@ package final class MCPClient: Sendable {
   private let toolCache = Mutex(ToolListCache())
   private let lastID = Atomic(0)
 
-  /// - Parameter proxy: for a server on `https`.
-  /// - Throws: ``HTTPUpstreamError`` (`configuration`) if the authorities cannot be read.
+  /// `proxy` applies to `https` servers. Throws if the CA file cannot be read.
   package init(
     _ server: MCPServer, proxy: HTTPProxy? = nil, eventLoopGroup: any EventLoopGroup
   ) throws(HTTPUpstreamError) {
@@ -33,9 +32,9 @@ package final class MCPClient: Sendable {
       origin: server.address.origin, authorityFile: server.authorityFile)
     configuration.proxy = proxy
     configuration.connectTimeout = .seconds(10)
-    // A tool that works may be silent. What ends its call is the time for all of it.
+    // A running tool may send nothing, so only the overall timeout should end its call.
     configuration.bodyIdleTimeout = max(server.timeout, server.controlTimeout) + .seconds(1)
-    // A message that was cut is no JSON, so its end needs no other proof.
+    // A truncated message is invalid JSON, so truncation is detected without a length.
     configuration.takesBodiesOfUnknownLength = true
     transport = MCPTransport(
       server: server,
@@ -43,7 +42,7 @@ package final class MCPClient: Sendable {
       timers: eventLoopGroup)
   }
 
-  /// Ends the session and what is under way on it. Calls that come later fail.
+  /// Ends the session and aborts calls in flight. Later calls fail.
   package func close() async {
     let session = state.update { state -> MCPSession? in
       defer { state = .closed }
@@ -53,15 +52,13 @@ package final class MCPClient: Sendable {
     transport.upstream.abort()
   }
 
-  /// Calls a tool (https://modelcontextprotocol.io/specification/2025-11-25/server/tools).
+  /// Calls a tool by its name on the server
+  /// (https://modelcontextprotocol.io/specification/2025-11-25/server/tools).
   ///
-  /// Never sent twice, unless the server cannot have acted on it. When the task is cancelled, the server
-  /// is told.
+  /// The call is retried only if the server cannot have run it. If the task is cancelled, the
+  /// server is notified. `progress` receives the server's progress notifications.
   ///
-  /// - Parameters:
-  ///   - tool: by the server's name for it.
-  ///   - progress: told what the server says of how far it is.
-  /// - Returns: the result as it came, which may be that the tool has failed (`isError`).
+  /// - Returns: The raw result, which may report a tool failure in `isError`.
   package func call(
     _ tool: String, _ arguments: JSONValue, progress: (String) -> Void = { _ in }
   ) async throws(MCPError) -> JSONNode {
@@ -72,7 +69,7 @@ package final class MCPClient: Sendable {
       within: server.timeout, progress: progress)
   }
 
-  /// Sends a request on the session, and once more on a new one if the server has ended that.
+  /// Sends a request. If the session has ended, retries once on a new one.
   private func request(
     _ request: RPCRequest, within limit: Duration, progress: (String) -> Void = { _ in }
   ) async throws(MCPError) -> JSONNode {
@@ -117,9 +114,7 @@ package final class MCPClient: Sendable {
   private static let notificationTimeout = TimeAmount.seconds(5)
   private static let maximumRedirects = 3
 
-  /// The session that is open, or a new one.
-  ///
-  /// - Parameter ended: one that does not count any more.
+  /// Returns the open session, or opens one. `ended` is a session to replace.
   private func session(after ended: MCPSession? = nil) async throws(MCPError) -> MCPSession {
     let shouldConnect = state.update { state in
       switch state {
@@ -130,8 +125,7 @@ package final class MCPClient: Sendable {
       state = .connecting
       return true
     }
-    // Not a part of this task: others wait for the same session when this one is cancelled. It ends by
-    // its own deadlines.
+    // Unstructured, because other callers wait for the same session. It has its own deadlines.
     if shouldConnect { Task { await connect(after: ended) } }
     let outcome: Result<MCPSession, MCPError>
     do {
@@ -140,11 +134,11 @@ package final class MCPClient: Sendable {
         case .idle, .connecting: nil
         case .open(let session): .success(session)
         case .failed(let error): .failure(error)
-        case .closed: .failure(MCPError(.closed, server, "is not in use any more"))
+        case .closed: .failure(MCPError(.closed, server, "the client is closed"))
         }
       }
     } catch {
-      throw MCPError(.cancelled, server, "nobody waits for the answer any more")
+      throw MCPError(.cancelled, server, "the request was cancelled")
     }
     return try outcome.get()
   }
@@ -164,7 +158,7 @@ package final class MCPClient: Sendable {
     if !isWanted, case .open(let session) = outcome { await end(session) }
   }
 
-  /// Agrees with the server on a revision of the protocol
+  /// Negotiates the protocol revision
   /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/lifecycle).
   private func handshake(number: Int) async throws(MCPError) -> MCPSession {
     let request = RPCRequest(
@@ -181,7 +175,7 @@ package final class MCPClient: Sendable {
       do throws(MCPError) {
         response = try await exchange.run(request.encoded(id: exchange.id))
       } catch {
-        // Mostly it is about a slash at the end.
+        // Follow same-origin redirects, which usually add or remove a trailing slash.
         guard let next = error.redirectTarget, next.origin == address.origin,
           redirects < Self.maximumRedirects
         else { throw error }
@@ -196,23 +190,22 @@ package final class MCPClient: Sendable {
     }
   }
 
-  /// Tells the server that nobody waits for an answer any more.
+  /// Notifies the server that a request is cancelled.
   private func sendCancellation(_ id: Int, on session: MCPSession) {
-    // Not a part of this task: that is cancelled, and could send nothing. It ends by its own deadline.
+    // Unstructured, because a cancelled task cannot send. It has its own deadline.
     Task { [transport] in
       try? await transport.notify(
         RPCRequest.notification(
           "notifications/cancelled",
-          ["requestId": .number(String(id)), "reason": "Nobody waits for the answer any more"]),
+          ["requestId": .number(String(id)), "reason": "The request was cancelled"]),
         on: session, until: .now() + Self.notificationTimeout)
     }
   }
 
-  /// Tells the server that the session is over. It need not agree.
+  /// Asks the server to end the session, and ignores the response.
   private func end(_ session: MCPSession) async {
     guard session.id != nil else { return }
-    // Not a part of this task: that may be cancelled already, and could send nothing. It is waited for,
-    // and ends by its own deadline.
+    // Unstructured, because the caller may be cancelled. It is awaited and has its own deadline.
     await Task { [transport] in
       let response = try? await transport.send(
         .DELETE, to: session.address, on: session, until: .now() + Self.notificationTimeout)
@@ -222,11 +215,11 @@ package final class MCPClient: Sendable {
 
   // MARK: Tool list
 
-  /// Of one list. A server that gives cursors for ever does not keep anybody.
+  /// Stops a server that returns cursors forever.
   private static let maximumPages = 64
 
-  /// What the server offers: as it was read a short while ago, unless the server has said since that it
-  /// has changed.
+  /// Returns the server's tools. The list is cached until it expires or the server reports a
+  /// change.
   package func tools() async throws(MCPError) -> MCPToolList {
     let (known, generation) = toolCache.withLock {
       ($0.current(lifetime: server.listLifetime), $0.generation)
@@ -237,10 +230,11 @@ package final class MCPClient: Sendable {
     return list
   }
 
-  /// Reads page after page (https://modelcontextprotocol.io/specification/2025-11-25/server/utilities/pagination).
+  /// Fetches the pages of the tool list
+  /// (https://modelcontextprotocol.io/specification/2025-11-25/server/utilities/pagination).
   private func readTools() async throws(MCPError) -> MCPToolList {
     guard try await session().offersTools else {
-      return MCPToolList(leftOut: ["all: the server says that it has no tools"])
+      return MCPToolList(leftOut: ["all tools: the server does not declare the tools capability"])
     }
     var reader = ToolListReader(server)
     var cursor: String?
@@ -256,29 +250,29 @@ package final class MCPClient: Sendable {
         }
         cursor = next
       } catch {
-        throw MCPError(.malformed, server, "sends a list that cannot be read", cause: error)
+        throw MCPError(.malformed, server, "sent an invalid tool list", cause: error)
       }
     }
     return reader.list(for: self)
   }
 }
 
-/// The tools of a server that are offered, and why others are not.
+/// The usable tools of a server.
 package struct MCPToolList: Sendable {
   package var tools: [MCPTool] = []
-  /// In words for whoever runs this process.
+  /// Log messages that explain why other tools were skipped.
   package var leftOut: [String] = []
 }
 
-/// The list of tools as it was last read, and whether it still holds.
+/// The most recently fetched tool list.
 private struct ToolListCache: Sendable {
   private var list: (tools: MCPToolList, readAt: NIODeadline, generation: Int)?
-  /// How often the server has said that its tools have changed.
+  /// The number of change notifications received.
   private(set) var generation = 0
 
   mutating func invalidate() { generation += 1 }
 
-  /// - Parameter change: the count from before it was read, since it may change meanwhile.
+  /// Pass the `generation` from before the fetch, so that a concurrent change invalidates the list.
   mutating func keep(_ tools: MCPToolList, generation: Int) { list = (tools, .now(), generation) }
 
   func current(lifetime: Duration) -> MCPToolList? {

@@ -1,25 +1,23 @@
 import HTTPClient
 
-/// Why a server did not do what it was asked for.
+/// A failed request to an MCP server.
 package struct MCPError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// No connection.
     case notConnected
-    /// No answer in time. The server was told that nobody waits any more.
+    /// The request timed out. The server is sent a cancellation.
     case timedOut
-    /// The calling task was cancelled. The server was told.
+    /// The calling task was cancelled. The server is sent a cancellation.
     case cancelled
-    /// An answer of HTTP that is no success.
+    /// An unsuccessful HTTP status.
     case status(Int)
-    /// An answer of the protocol that says what is wrong; the code is of JSON-RPC.
+    /// A JSON-RPC error.
     case refused(code: Int)
-    /// What came is not the protocol, or more than is read.
+    /// The response violates the protocol or exceeds a limit.
     case malformed
-    /// The answer broke off and could not be had again. The tool may have done its work.
+    /// The response was interrupted and could not be resumed. The tool may have run.
     case interrupted
-    /// The server does not know the session any more.
+    /// The server no longer knows the session.
     case sessionEnded
-    /// This client is closed.
     case closed
   }
 
@@ -27,7 +25,7 @@ package struct MCPError: Error, Sendable, CustomStringConvertible {
   package let server: String
   package let message: String
   package let cause: (any Error)?
-  /// Where the server sends its clients instead.
+  /// The target of a 307 or 308 redirect.
   let redirectTarget: WebAddress?
 
   init(
@@ -41,24 +39,24 @@ package struct MCPError: Error, Sendable, CustomStringConvertible {
     self.redirectTarget = redirectTarget
   }
 
-  /// - Parameter isOver: whether the time for it has passed, so that this side ended it.
+  /// `deadlinePassed` means that this client closed the connection because of its own timeout.
   init(_ error: HTTPUpstreamError, _ server: MCPServer, deadlinePassed: Bool) {
     let kind: Kind =
       switch error.kind {
       case _ where Task.isCancelled: .cancelled
       case _ where deadlinePassed: .timedOut
       case .timedOut: .timedOut
-      case .configuration, .notConnected, .rateLimited: .notConnected
+      case .configuration, .notConnected, .busy: .notConnected
       case .malformed: .malformed
       case .cancelled: .cancelled
       case .closed, .gaveWay, .sourceFailed: .interrupted
       case .shutDown: .closed
       }
     switch kind {
-    case .cancelled: self.init(kind, server, "nobody waits for the answer any more")
-    case .timedOut: self.init(kind, server, "does not answer in time", cause: error)
-    case .closed: self.init(kind, server, "is not in use any more")
-    default: self.init(kind, server, "cannot be asked", cause: error)
+    case .cancelled: self.init(kind, server, "the request was cancelled")
+    case .timedOut: self.init(kind, server, "did not respond in time", cause: error)
+    case .closed: self.init(kind, server, "the client is closed")
+    default: self.init(kind, server, "the request failed", cause: error)
     }
   }
 

@@ -1,30 +1,29 @@
 package import ServiceKit
 
-/// A remote server of the Model Context Protocol (https://modelcontextprotocol.io/specification), and
-/// how much of anybody's time and memory it may take.
+/// The address and limits of a remote MCP server (https://modelcontextprotocol.io/specification).
 package struct MCPServer: Sendable {
-  /// How users call it: part of the names of its tools, and in errors.
+  /// The name used in errors and as the prefix of its tool names.
   package var name: String
-  /// Of its endpoint for Streamable HTTP. The query may hold a key: it is in no message.
+  /// The Streamable HTTP endpoint. The query may hold a key, so messages never include it.
   package var address: WebAddress
-  /// Sent with each request, mostly `Authorization`.
+  /// Headers for every request, usually `Authorization`.
   package var headers: [(name: String, value: Secret)]
-  /// The only tools of interest, by the server's names for them; nil: all.
+  /// The tools to offer, by their names on the server. Nil offers all.
   package var tools: Set<String>?
-  /// For one call of a tool, whatever the server says meanwhile.
+  /// The timeout of a tool call. Progress notifications do not extend it.
   package var timeout: Duration
-  /// For what the client needs itself: a session, a page of the list of tools.
+  /// The timeout for opening a session or fetching a page of the tool list.
   package var controlTimeout = Duration.seconds(20)
-  /// PEM: who may sign its certificate; nil for the system's authorities.
+  /// A PEM file of trusted CA certificates. Nil uses the system's.
   package var authorityFile: String?
 
-  /// Of one message, in bytes. Pictures come as text in it.
+  /// The size limit of a message in bytes, including base64 images.
   package var messageLimit = 16 << 20
-  /// Of the list. Models take fewer, and do better with still fewer.
+  /// The maximum number of tools. Models accept fewer, and work best with few.
   package var toolLimit = 256
-  /// Of one tool in the list, in bytes: the model reads all of it each time.
+  /// The size limit of a tool definition in bytes. Definitions are part of every prompt.
   package var definitionLimit = 32 << 10
-  /// How long the list is believed when nobody says that it has changed.
+  /// How long the tool list is cached unless the server reports a change.
   package var listLifetime = Duration.seconds(300)
 
   package init(

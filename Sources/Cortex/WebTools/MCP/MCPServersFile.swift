@@ -2,23 +2,24 @@ import Core
 import JSON
 import ServiceKit
 
-/// The file of remote servers, in the shape that other clients have, too: an object `mcpServers` with an
-/// entry for each server, by its name. An entry has
-/// - `url`: of its endpoint for Streamable HTTP, such as `https://example.org/mcp`;
-/// - `headers`, if it needs some: an object of texts, such as `{"Authorization": "Bearer ${TOKEN}"}`;
-/// - `tools`, if not all are wanted: a list of the server's names for them;
-/// - `timeout`, for one call of a tool: such as `30s`;
-/// - `type`, which other clients need: `http` or `streamable-http`.
+/// Parses the MCP configuration file, in the format that other clients use.
 ///
-/// `${NAME}` in an address or a header is the variable of that name; `${NAME:-text}` is the text if there
-/// is none.
+/// The object `mcpServers` maps each server's name to these fields:
+///
+/// - `url`: The Streamable HTTP endpoint, such as `https://example.org/mcp`.
+/// - `headers`: Optional, such as `{"Authorization": "Bearer ${TOKEN}"}`.
+/// - `tools`: An optional list of the tools to offer.
+/// - `timeout`: An optional timeout for tool calls, such as `30s`.
+/// - `type`: Optional; `http` or `streamable-http`.
+///
+/// URLs and headers may refer to environment variables as `${NAME}` or `${NAME:-default}`.
 package struct MCPServersFile {
   package static let maximumBytes = 1 << 20
   static let maximumServers = 64
   static let maximumTimeout = Duration.seconds(3600)
   private static let fields = ["url", "headers", "tools", "timeout", "type"]
 
-  /// Why the file cannot be used: all that is wrong with it, without the values of headers.
+  /// Lists every problem in the file. It never includes header values.
   package struct ValidationError: Error, CustomStringConvertible {
     package let description: String
   }
@@ -54,7 +55,7 @@ package struct MCPServersFile {
       }
       return entries
     } catch {
-      problems.append("it is no JSON that can be read: \(error)")
+      problems.append("it is not valid JSON: \(error)")
       return []
     }
   }
@@ -75,7 +76,7 @@ package struct MCPServersFile {
     let members = node.members
     for (index, member) in members.enumerated()
     where members[..<index].contains(where: { $0.key == member.key }) {
-      addProblem(name, "\"\(member.key.oneLine(to: 64))\" is there twice")
+      addProblem(name, "\"\(member.key.oneLine(to: 64))\" is duplicated")
     }
     var server: MCPServer?
     if let text = members.first(where: { $0.key == "url" })?.value.string {
@@ -85,7 +86,7 @@ package struct MCPServersFile {
         addProblem(name, "\"url\" has to be https://host/path or http://…")
       }
     } else {
-      addProblem(name, "\"url\" is missing: only servers with an address can be used, no commands")
+      addProblem(name, "\"url\" is missing: only remote servers are supported, not commands")
     }
     for (field, value) in members {
       switch field {
@@ -125,14 +126,14 @@ package struct MCPServersFile {
     _ node: JSONNode, _ server: String
   ) -> [(name: String, value: Secret)] {
     guard node.isObject else {
-      addProblem(server, "\"headers\" has to be an object of texts")
+      addProblem(server, "\"headers\" has to be an object of strings")
       return []
     }
     var headers: [(name: String, value: Secret)] = []
     for (name, value) in node.members {
       let location = "header \"\(name.oneLine(to: 64))\""
       guard HeaderSyntax.isName(name) else {
-        addProblem(server, "\(location): this is no name of a header")
+        addProblem(server, "\(location): invalid header name")
         continue
       }
       guard !HeaderSyntax.reserved.contains(name.lowercased()) else {
@@ -140,12 +141,12 @@ package struct MCPServersFile {
         continue
       }
       guard let text = value.string else {
-        addProblem(server, "\(location) has to be a text")
+        addProblem(server, "\(location) has to be a string")
         continue
       }
       guard let expanded = expanded(text, server, location) else { continue }
       guard HeaderSyntax.isValue(expanded) else {
-        addProblem(server, "\(location) has to be one line of ASCII, with no blank at its ends")
+        addProblem(server, "\(location) has to be one line of ASCII without surrounding whitespace")
         continue
       }
       headers.append((name, Secret(expanded)))
@@ -153,7 +154,7 @@ package struct MCPServersFile {
     return headers
   }
 
-  /// Puts variables in their places.
+  /// Expands environment variables, or records a problem and returns nil.
   private mutating func expanded(_ text: String, _ server: String, _ location: String) -> String? {
     do throws(VariableExpander.ValidationError) {
       return try VariableExpander.expand(text, environment)
@@ -168,9 +169,9 @@ package struct MCPServersFile {
   }
 }
 
-/// What may be in the head of a request (RFC 9110, section 5).
+/// Validates HTTP header names and values (RFC 9110, section 5).
 private enum HeaderSyntax {
-  /// Set by the client itself, in lower case.
+  /// The headers that the client sets itself, in lower case.
   static let reserved: Set = [
     "accept", "connection", "content-length", "content-type", "host", "last-event-id",
     "mcp-protocol-version", "mcp-session-id", "transfer-encoding", "upgrade",
@@ -189,13 +190,13 @@ private enum HeaderSyntax {
   }
 }
 
-/// A text with `${NAME}` in it, for variables of the environment.
+/// Expands `${NAME}` and `${NAME:-default}`.
 private enum VariableExpander {
   struct ValidationError: Error, CustomStringConvertible {
     let description: String
   }
 
-  /// Puts variables in their places. What they hold is not looked at again.
+  /// Substituted values are not expanded again.
   static func expand(
     _ text: String, _ environment: [String: String]
   ) throws(ValidationError) -> String {
@@ -205,7 +206,7 @@ private enum VariableExpander {
       result += rest[..<start.lowerBound]
       rest = rest[start.upperBound...]
       guard let end = rest.firstIndex(of: "}") else {
-        throw ValidationError(description: "a ${ has no } behind it")
+        throw ValidationError(description: "a ${ has no closing }")
       }
       result += try value(of: rest[..<end], environment)
       rest = rest[rest.index(after: end)...]
@@ -220,7 +221,7 @@ private enum VariableExpander {
     let name = String(reference[..<(defaultMark?.lowerBound ?? reference.endIndex)])
     guard !name.isEmpty, name.unicodeScalars.allSatisfy({ ToolNames.allows($0) && $0 != "-" })
     else {
-      throw ValidationError(description: "a ${…} does not hold the name of a variable")
+      throw ValidationError(description: "a ${…} does not contain a variable name")
     }
     if let value = environment[name], !value.isEmpty { return value }
     guard let defaultMark else {

@@ -1,4 +1,5 @@
-/// What a server has sent: as it says, unless it says nothing or the content cannot be that.
+/// The kind of a response body, from its `Content-Type`. It is sniffed if the type is missing or
+/// generic.
 enum ContentKind: Hashable {
   case html(isXML: Bool)
   case text
@@ -41,7 +42,7 @@ enum ContentKind: Hashable {
     return isPage ? .html(isXML: false) : .text
   }
 
-  /// Without what is in no text, unless it is in UTF-16.
+  /// Whether the bytes are UTF-16, or contain no binary control characters.
   private static func isText(_ start: ArraySlice<UInt8>) -> Bool {
     if start.starts(with: [0xff, 0xfe]) || start.starts(with: [0xfe, 0xff]) { return true }
     return start.allSatisfy { $0 >= 0x20 || $0.isHTMLSpace || $0 == 0x1b }

@@ -3,18 +3,18 @@ import Glibc
 import Subprocess
 import SystemPackage
 
-/// Reads PDF with `pdftotext` of poppler-utils: in the order of reading, since the layout of a page
-/// mixes the lines of its columns.
+/// Extracts PDF text with `pdftotext` from poppler-utils. It uses reading order, because layout
+/// mode interleaves columns.
 package struct PDFToText: Sendable {
   package var executable = "pdftotext"
-  /// For one document.
+  /// The timeout per document.
   package var timeout = Duration.seconds(30)
-  /// Of the process's addresses, in KiB: small documents can ask for any amount.
+  /// The address space limit in KiB. A small document can demand any amount of memory.
   private static let memory = 1 << 20
 
   package init() {}
 
-  /// - Returns: what the program has written, and a little more than `limit` at most.
+  /// Returns the program's output, which may exceed `limit` by one buffer.
   func run(_ document: [UInt8], limit: Int) async throws(ExtractionError) -> [UInt8] {
     _ = Self.ignoreBrokenPipes
     let end: End
@@ -50,7 +50,7 @@ package struct PDFToText: Sendable {
     case .timedOut:
       throw ExtractionError(.timedOut, "The PDF could not be read within \(timeout).")
     case .failed(.exited(3)):
-      throw ExtractionError(.unreadable, "The PDF does not allow that its text is copied.")
+      throw ExtractionError(.unreadable, "The PDF does not permit copying its text.")
     case .failed:
       throw ExtractionError(
         .unreadable, "The PDF cannot be read: it is broken, too large, or needs a password.")
@@ -74,22 +74,22 @@ package struct PDFToText: Sendable {
       return text
     }
     let text = result.closureResult
-    // Killed by itself or by this.
+    // Output beyond the limit means that the process was killed above.
     if result.terminationStatus.isSuccess || text.count > limit { return .text(text) }
     return result.terminationStatus == .exited(127) ? .missing : .failed(result.terminationStatus)
   }
 
-  /// It may end before it has read everything.
+  /// Ignores errors, because the process may exit before it has read all input.
   private static func write(_ document: [UInt8], to writer: StandardInputWriter) async {
     _ = try? await writer.write(document)
     try? await writer.finish()
   }
 
-  /// A write to a process that has ended is an error then, not the end of this one. NIO has it so too.
+  /// Makes a write to an exited process fail instead of killing this one. NIO does the same.
   private static let ignoreBrokenPipes: Void = { signal(SIGPIPE, SIG_IGN) }()
 
-  /// Through a shell, which can limit memory before the program runs. It knows nothing of this process:
-  /// a document may have been made to take it over.
+  /// Uses a shell to set the memory limit. Only `PATH` is passed on, because a malicious document
+  /// may compromise the process.
   private var configuration: Configuration {
     let path = getenv("PATH").map { String(cString: $0) } ?? "/usr/local/bin:/usr/bin:/bin"
     return Configuration(
@@ -103,9 +103,9 @@ package struct PDFToText: Sendable {
   }
 }
 
-/// The text of a document's pages, with their numbers if there are several.
+/// Formats PDF text, with page numbers if there are several pages.
 enum PDFPages {
-  /// - Parameter output: of `pdftotext`, which ends each page with a form feed.
+  /// `output` comes from `pdftotext`, which ends each page with a form feed.
   static func text(_ output: [UInt8]) -> String {
     var pages = output.split(separator: 0x0c, omittingEmptySubsequences: false)
     if pages.last?.allSatisfy(\.isHTMLSpace) == true { pages.removeLast() }

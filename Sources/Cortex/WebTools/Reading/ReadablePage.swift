@@ -1,32 +1,30 @@
 import Core
 
-/// What a server has sent, as text that a language model reads well.
+/// The untrusted content of a response, as text for a language model.
 ///
-/// Pages are close to Markdown, as a browser's are (`AccessibleText`): headings, lists, rows of tables,
-/// `[text](address)`, `[textbox "Name"]`, `[image "A cat"]`. PDF becomes the text of its pages; other
-/// texts are as they were. It is what strangers say, and not to be trusted.
+/// HTML becomes Markdown-like text in the format of `AccessibleText`: headings, lists, table rows,
+/// `[text](url)`, `[textbox "Name"]` and `[image "A cat"]`. A PDF becomes the text of its pages.
+/// Other text is unchanged.
 package struct ReadablePage: Sendable, Hashable {
   package struct Options: Sendable, Hashable {
-    /// Of the text, in UTF-8. Its beginning is kept.
+    /// The size limit of the text in UTF-8. The end is truncated.
     package var maximumBytes = 100_000
-    /// Whether menus, footers and the like are left out where the page says what its main part is, and
-    /// most of the text is in that.
+    /// Whether to omit menus, footers and the like if the page marks a main region that holds most
+    /// of its text.
     package var prefersMainContent = true
 
     package init() {}
   }
 
-  /// Where it came from, after all redirects.
+  /// The final URL, after redirects.
   package let address: WebAddress
-  /// On one line; empty if it has none.
+  /// The title on one line, or an empty string.
   package let title: String
   package let text: String
-  /// What is not in the text, in sentences for its reader.
+  /// Sentences that tell the model what was omitted.
   package let notes: [String]
 
-  /// Takes time and memory in proportion to the answer's size, whatever is in it.
-  ///
-  /// - Throws: ``ExtractionError`` if there is text that cannot be read.
+  /// Extracts the text in time and memory proportional to the response's size.
   package init(
     _ response: WebResponse, _ options: Options = .init(), pdf: PDFToText = .init()
   ) async throws(ExtractionError) {
@@ -51,35 +49,35 @@ package struct ReadablePage: Sendable, Hashable {
       let all = PDFPages.text(output)
       text = String(all.prefix(bytes: options.maximumBytes))
       if output.count > options.maximumBytes { notes = ["Cut: there is more text."] }
-      if text.isEmpty { notes = ["No text is in this PDF: its pages may be pictures."] }
+      if text.isEmpty { notes = ["This PDF has no text: its pages may be images."] }
     case .other:
       title = ""
-      let type = response.mediaType.isEmpty ? "of no known type" : response.mediaType
+      let type = response.mediaType.isEmpty ? "unknown type" : response.mediaType
       let size = (response.isTruncated ? "more than " : "") + "\(response.body.count) bytes"
       text = "[no text: \(type.prefix(100)), \(size)]"
       self.notes = []
       return
     }
     if response.isTruncated {
-      notes.append("Only the first \(response.body.count) bytes of the answer were read.")
+      notes.append("Only the first \(response.body.count) bytes of the response were read.")
     }
     self.notes = notes
   }
 
   private static func cut(_ text: [UInt8], to limit: Int) -> (String, [String]) {
-    // A character has four bytes at most.
+    // A UTF-8 sequence has at most four bytes.
     let start = String(decoding: text.prefix(limit + 4), as: UTF8.self).prefix(bytes: limit)
     let rest = text.count - start.utf8.count
     return (String(start), rest > 0 ? ["Cut: \(rest) more bytes of text follow."] : [])
   }
 }
 
-/// Why something that a server sent has no text, in words for whoever wants to read it.
+/// A failure to extract text. The description may be shown to the model.
 package struct ExtractionError: Error, Sendable, Hashable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// Something that this machine lacks.
+    /// A required program or iconv encoding is not installed.
     case missingProgram
-    /// It is broken, or locked by a password.
+    /// The document is damaged or protected.
     case unreadable
     case timedOut
     case cancelled

@@ -46,7 +46,7 @@ import Testing
   @Test func anErrorPageIsNotPassedOn() {
     let error = APIError.upstream(status: 502, body: bytes("<html>nginx at 10.0.0.1</html>"))
     #expect(error.status == 502)
-    #expect(error.error.message == "The provider answered with status 502 and no explanation.")
+    #expect(error.error.message == "The provider responded with status 502 and no explanation.")
     let own = APIError.upstream(status: 404, body: bytes(#"{"error":{"message":"m","type":"t"}}"#))
     #expect(own == APIError(status: 404, ErrorObject("m", type: "t")))
   }

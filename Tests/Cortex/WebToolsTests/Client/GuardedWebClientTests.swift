@@ -58,7 +58,7 @@ struct GuardedWebClientTests {
       try await client.send(WebRequest(.GET, try address("http://inside.test/")))
     }
     #expect(failure?.kind == .refused)
-    #expect(failure?.description.contains("inside.test may not be asked") == true)
+    #expect(failure?.description.contains("inside.test are blocked") == true)
   }
 
   /// Forms that only the system's resolver knows as addresses.

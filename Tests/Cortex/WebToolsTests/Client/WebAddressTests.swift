@@ -1,3 +1,4 @@
+import FoundationEssentials
 import HTTPClient
 import Testing
 import WebTools
@@ -24,6 +25,14 @@ struct WebAddressTests {
   ])
   func refusesOthers(_ text: String) {
     #expect(WebAddress(text) == nil)
+  }
+
+  /// This is why `WebAddress` does not use `URLComponents`.
+  @Test(arguments: ["/?a[]=1", "/?a=%20&b=100%"])
+  func keepsWhatURLComponentsWouldEncodeAgain(_ target: String) {
+    let text = "https://example.org\(target)"
+    #expect(WebAddress(text)?.description == text)
+    #expect(URLComponents(string: text)?.string != text)
   }
 
   /// The examples of RFC 3986, section 5.4, but for those with another scheme.

@@ -154,10 +154,10 @@ import WebTools
       (
         403, [:], "Resource protected by organization SAML", "may not read this on GitHub: Resource"
       ),
-      (401, [:], "Bad credentials", "does not accept the token"),
+      (401, [:], "Bad credentials", "rejected the token"),
       (410, [:], "This issue was deleted", "was deleted on GitHub"),
       (451, [:], "Repository access blocked", "refused (451): Repository access blocked"),
-      (502, [:], "", "has trouble (502)"),
+      (502, [:], "", "server error (502)"),
     ] as [(Int, [String: String], String, String)])
   func aRefusalIsExplained(
     status: Int, headers: [String: String], message: String, text: String
@@ -221,7 +221,7 @@ import WebTools
     let client = ServiceInMemory { $0.payload("{}") }
     let connector = GitHubOpener(client: client, token: "t", api: api)
     let link = try #require(WebLink("https://github.com/o/unreachable"))
-    await #expect(throws: ToolError("GitHub did not answer: nobody answered in time")) {
+    await #expect(throws: ToolError("The request to GitHub failed: nobody answered in time")) {
       try await connector.open(link) { _ in }
     }
   }

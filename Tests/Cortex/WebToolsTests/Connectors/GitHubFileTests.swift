@@ -80,11 +80,11 @@ import WebTools
     ] {
       let text = try await gitHub.failure(of: "https://github.com/o/r/\(path)")
       #expect(
-        contains(text, " of o/r does not exist on GitHub, or the token in use may not see it."))
+        contains(text, " of o/r does not exist on GitHub, or the token has no access to it."))
     }
     #expect(
       try await gitHub.failure(of: "https://github.com/o/other")
-        == "The repository o/other does not exist on GitHub, or the token in use may not see it.")
+        == "The repository o/other does not exist on GitHub, or the token has no access to it.")
   }
 
   @Test func hugeFilesAreCutAndBinaryOnesRefused() async throws {
@@ -98,7 +98,7 @@ import WebTools
     #expect(text.hasSuffix("[cut: only the first 5 MB were read]"))
     #expect(
       try await gitHub.failure(of: "https://github.com/o/r/blob/main/program")
-        == "program of o/r at main is neither text nor a picture that can be shown (6 bytes).")
+        == "program of o/r at main is neither text nor a supported image (6 bytes).")
   }
 
   @Test(arguments: [

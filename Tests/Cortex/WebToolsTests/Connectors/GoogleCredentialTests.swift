@@ -45,7 +45,7 @@ import WebTools
     #expect(google.state.current.forms.count == 2)
     let body = #"{"error": {"code": 401}}"#
     google.state.update { $0.refusals[Self.file] = (401, [:], body) }
-    #expect(try await connector.failure(of: Self.link).contains("does not accept the credentials"))
+    #expect(try await connector.failure(of: Self.link).contains("rejected the credentials"))
     #expect(google.state.current.forms.count == 3)
   }
 
@@ -56,13 +56,14 @@ import WebTools
     let wrong = GoogleCredentials.refreshToken("1//geheim", clientID: "id", clientSecret: "geheim")
     let failure = try await google.connector(google.client, wrong).failure(of: Self.link)
     #expect(
-      failure == "Google does not accept the credentials in use (invalid_grant): "
-        + "whoever runs this must renew them.")
+      failure == "Google rejected the credentials (invalid_grant): "
+        + "the operator must renew them.")
   }
 
   @Test(
     arguments: [
-      ("type", "authorized_user", "of no service account"), ("client_email", nil, "client_email"),
+      ("type", "authorized_user", #"is not "service_account""#),
+      ("client_email", nil, "client_email"),
       ("private_key", "geheim", "private_key"), ("private_key", nil, "private_key"),
       ("token_uri", "geheim", "token_uri"), ("token_uri", nil, "token_uri"),
     ] as [(String, String?, String)])
@@ -92,7 +93,7 @@ import WebTools
     (403, "exportSizeLimitExceeded", "no more than 10 MB"),
     (403, "accessNotConfigured", "not enabled"),
     (403, "insufficientFilePermissions", "not shared with \(FakeGoogle.email)"),
-    (404, "notFound", "not shared with"), (500, "", "has trouble (500)"),
+    (404, "notFound", "not shared with"), (500, "", "server error (500)"),
     (400, "badRequest", "refused (400): Why."), (200, "", "unexpected JSON"),
   ])
   func aRefusalIsExplained(status: Int, reason: String, text: String) async throws {
@@ -103,8 +104,8 @@ import WebTools
   }
 
   @Test(arguments: [
-    (200, "{}", "unexpected JSON"), (200, "<html>", "no valid JSON"),
-    (503, "", "has trouble (503)"),
+    (200, "{}", "unexpected JSON"), (200, "<html>", "invalid JSON"),
+    (503, "", "server error (503)"),
     (200, #"{"access_token": "a\r\nb: c", "expires_in": 5}"#, "unexpected JSON"),
     (429, "", "Try again"), (400, "[]", "(400)"),
   ])

@@ -61,7 +61,7 @@ import WebTools
     add("application/zip", more: #", "size": "2000000""#)
     #expect(
       try await google.failure(of: link)
-        == "Plan is neither text nor a picture that can be shown (application/zip, 2 MB).")
+        == "Plan is neither text nor a supported image (application/zip, 2 MB).")
     add(Self.type + "form")
     #expect(try await google.failure(of: link).contains("Plan is a form of Google"))
   }

@@ -89,7 +89,7 @@ import WebTools
     slack.channels["C1"] = channel
     let client = slack.client
     let failure = try await slack.connector(client).failure(of: Self.address)
-    #expect(failure.contains("private channel or a direct conversation"))
+    #expect(failure.contains("private channel or a direct message"))
     #expect(client.paths == ["/api/conversations.info"])
   }
 
@@ -151,27 +151,27 @@ import WebTools
     slack.files["F1"] = #"{"is_public": false, "url_private": "x"}"#
     #expect(
       try await slack.failure(of: "https://team.slack.com/files/U1/F1/notes")
-        .contains("in no public channel"))
+        .contains("not in a public Slack channel"))
   }
 
   // MARK: Refusals
 
   @Test(
     arguments: [
-      (200, [:], #"{"ok": false, "error": "channel_not_found"}"#, "cannot see this channel"),
-      (200, [:], #"{"ok": false, "error": "not_in_channel"}"#, "has to invite it"),
+      (200, [:], #"{"ok": false, "error": "channel_not_found"}"#, "cannot see this Slack channel"),
+      (200, [:], #"{"ok": false, "error": "not_in_channel"}"#, "must invite it"),
       (
         200, [:], #"{"ok": false, "error": "missing_scope", "needed": "channels:read"}"#,
         "lacks the scope channels:read."
       ),
-      (200, [:], #"{"ok": false, "error": "token_revoked"}"#, "does not accept the token"),
+      (200, [:], #"{"ok": false, "error": "token_revoked"}"#, "rejected the token"),
       (200, ["retry-after": "30"], #"{"ok": false, "error": "ratelimited"}"#, "in 30 seconds."),
       (200, [:], #"{"ok": false, "error": "fatal_error"}"#, "Slack refused: fatal_error"),
-      (200, [:], #"{"ok": false}"#, "Slack refused: for no reason"),
+      (200, [:], #"{"ok": false}"#, "Slack refused: unknown error"),
       (429, ["retry-after": "240"], "", "Try again in 4 minutes."),
-      (503, [:], "", "has trouble (503)"),
+      (503, [:], "", "server error (503)"),
       (302, ["location": "https://evil.example"], "", "refused (302)"),
-      (200, [:], "<html>", "no valid JSON"), (200, [:], "[]", "unexpected JSON"),
+      (200, [:], "<html>", "invalid JSON"), (200, [:], "[]", "unexpected JSON"),
       (200, [:], #"{"ok": "true"}"#, "unexpected JSON"),
     ] as [(Int, [String: String], String, String)])
   func aRefusalIsExplained(

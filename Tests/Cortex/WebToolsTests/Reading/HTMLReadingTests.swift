@@ -136,6 +136,8 @@ struct HTMLReadingTests {
       "&#128;&#x99;&#0;&#xD800;&#x110000;&#99999999999999999999;",
       "€™\u{fffd}\u{fffd}\u{fffd}\u{fffd}"
     ),
+    ("&RightArrow; &CounterClockwiseContourIntegral; &fjlig;", "→ ∳ fj"),
+    ("<img alt='&copy &copyx &copy= &check;'>", "[image \"© &copyx &copy= ✓\"]"),
     ("a&nbsp;&nbsp;b &nosuch; & &; &#; &#x; &a", "a b &nosuch; & &; &#; &#x; &a"),
     ("<a href='?a=1&copy=2&lt;'>x</a>", "[x](https://example.test/a/b?a=1&copy=2%3C)"),
   ])

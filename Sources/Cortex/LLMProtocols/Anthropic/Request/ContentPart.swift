@@ -1,12 +1,12 @@
 import JSON
 
-/// A piece of a message as chat completions know it.
+/// A content part of a chat completions message.
 enum ContentPart {
   case text(RawText)
-  /// An address, or the data themselves behind a prefix that makes an address of them.
+  /// A URL, or base64 data with a `data:` URL prefix.
   case image(prefix: String, JSONNode)
   case file(name: String, prefix: String, JSONNode)
-  /// A file that the provider has.
+  /// A file that was uploaded to the provider.
   case fileID(JSONNode)
 
   var text: RawText? {
@@ -49,8 +49,8 @@ enum ContentPart {
     }
   }
 
-  /// Writes the value of `content`: a string where one will do, since not every compatible server
-  /// takes lists.
+  /// Writes the value of `content`. It uses a string where possible, because not every compatible
+  /// server accepts arrays.
   static func write(_ parts: [ContentPart], to writer: inout JSONWriter) {
     if parts.count < 2, let text = parts.isEmpty ? RawText() : parts[0].text {
       writer.rawText(text)

@@ -1,22 +1,22 @@
 import JSON
 
-/// Reads content: a string or a list of blocks.
+/// Translates Anthropic content, a string or an array of blocks, to chat completions parts.
 struct ContentTranslator {
   let limits: RequestLimits
 
-  /// The blocks of a `content`, or its string as one text; empty texts are left out.
+  /// Returns the blocks of a `content`. A string counts as one text block.
   func blocks(_ content: RequestField) throws(APIError) -> [RequestField] {
     if content.node.isArray { return try content.elements(atMost: limits.messages) }
     guard content.node.isString else { throw content.typeMismatch("a string or a list of blocks") }
     return [content]
   }
 
-  /// The type of a block; a string is text.
+  /// Returns a block's type. A string has the type `text`.
   func type(_ block: RequestField) throws(APIError) -> String {
     block.node.isString ? "text" : try block.object().required("type").string()
   }
 
-  /// What a block of a user's message or of a tool's result becomes.
+  /// Translates a block of a user message or tool result.
   func parts(_ block: RequestField) throws(APIError) -> [ContentPart] {
     switch try type(block) {
     case "text": try text(block).map { [.text($0)] } ?? []
@@ -27,7 +27,7 @@ struct ContentTranslator {
     }
   }
 
-  /// The text of a block or string, or nil if it is empty, which OpenAI's API refuses.
+  /// Returns the text of a block or string. Returns nil for empty text, which OpenAI rejects.
   func text(_ block: RequestField) throws(APIError) -> RawText? {
     var text = RawText()
     if block.node.isString {
@@ -83,7 +83,7 @@ struct ContentTranslator {
     return titled
   }
 
-  /// A media type may not smuggle anything into the address that it becomes a part of.
+  /// Validates the media type, so that it cannot inject anything into the `data:` URL.
   private func mediaType(_ source: RequestField) throws(APIError) -> String {
     let field = try source.required("media_type")
     let type = try field.string()

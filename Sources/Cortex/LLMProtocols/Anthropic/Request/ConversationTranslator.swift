@@ -2,8 +2,8 @@ import JSON
 
 /// Writes the `messages` of a chat completions request.
 ///
-/// One message of Anthropic's can become several: the results of tools are messages of their own and
-/// come first, right behind the calls that they answer, as OpenAI demands.
+/// One Anthropic message can become several. Tool results become separate messages and come first,
+/// because OpenAI requires them directly after their calls.
 struct ConversationTranslator {
   private(set) var writer: JSONWriter
   private let content: ContentTranslator
@@ -58,7 +58,7 @@ struct ConversationTranslator {
     if !parts.isEmpty || results == 0 { write(role: "user", parts) }
   }
 
-  /// - Returns: what a tool's message cannot hold, for the user's message that follows.
+  /// Returns the parts that a tool message cannot hold. They go into the next user message.
   private mutating func writeToolResult(
     _ block: RequestField
   ) throws(APIError) -> [ContentPart] {
@@ -75,7 +75,7 @@ struct ConversationTranslator {
     if texts.isEmpty, !others.isEmpty {
       texts = [.text(RawText("The result is attached to the next message."))]
     }
-    // OpenAI has no field for a failure.
+    // OpenAI has no error flag for tool results.
     if try block.field("is_error")?.bool() == true {
       var text = RawText("Error: ")
       if let first = texts.first?.text { text.append(first) }
@@ -92,8 +92,8 @@ struct ConversationTranslator {
     return [.text(RawText("Attached to the result of tool call \(id.decoded):"))] + others
   }
 
-  /// Thinking is left out: its signature means nothing to another provider, and chat completions
-  /// have no place for it.
+  /// Thinking blocks are dropped: chat completions have no field for them, and other providers
+  /// cannot verify their signatures.
   private mutating func writeAssistant(_ field: RequestField) throws(APIError) {
     var parts: [ContentPart] = []
     var calls: [RequestField] = []

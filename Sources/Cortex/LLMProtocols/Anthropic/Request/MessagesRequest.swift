@@ -1,21 +1,20 @@
 package import JSON
 
-/// A request to Anthropic's `/v1/messages`, checked as far as translating it needs.
-///
-/// Reference: https://platform.claude.com/docs/en/api/messages
+/// A request to Anthropic's `/v1/messages`, validated as far as translation requires
+/// (https://platform.claude.com/docs/en/api/messages).
 package struct MessagesRequest: Sendable {
   package let root: JSONNode
   package let model: String
   package let isStreaming: Bool
-  /// Required by this API, unlike by OpenAI's.
+  /// `max_tokens`, which this API requires.
   package let maximumOutputTokens: Int
   package let stopSequences: [String]
-  /// Whether the client wants to see what a model thinks: only then may an answer have such blocks.
+  /// Whether the response may include thinking blocks.
   package let showsThinking: Bool
 
   private let limits: RequestLimits
 
-  /// - Throws: status 413 for too many bytes, else 400 with the path of the field in `param`.
+  /// Throws status 413 if the body is too large, and otherwise 400 with the field in `param`.
   package init(
     parsing bytes: [UInt8], limits: RequestLimits = RequestLimits()
   ) throws(APIError) {
@@ -33,13 +32,13 @@ package struct MessagesRequest: Sendable {
     showsThinking = try Self.showsThinking(body.field("thinking"))
   }
 
-  /// What the prompt probably costs, for providers that do not count.
+  /// The estimated prompt size, for providers that do not report usage.
   package var estimatedPromptTokens: Int { Self.estimatedTokens(of: root) }
 
-  /// The answer to `/v1/messages/count_tokens` for a request of the same shape, whose `max_tokens`
-  /// is not needed: an estimate, since providers of chat completions do not count in advance.
+  /// Returns the response body for `/v1/messages/count_tokens`. The count is an estimate, because
+  /// chat completions providers have no such endpoint. `max_tokens` is not required.
   ///
-  /// - Throws: status 413 for too many bytes, 400 for what is no request.
+  /// - Throws: Status 413 if the body is too large, or 400 if it is invalid.
   package static func countTokens(
     _ bytes: [UInt8], limits: RequestLimits = RequestLimits()
   ) throws(APIError) -> [UInt8] {
@@ -58,9 +57,7 @@ package struct MessagesRequest: Sendable {
       + TokenEstimate.tokens(utf8Bytes: (system?.rawContents.count ?? 0) + (texts ?? 0))
   }
 
-  /// What the answer to this request has to be made with.
-  ///
-  /// - Parameter id: the message's.
+  /// Returns what is needed to translate the response. `id` becomes the message's ID.
   package func expectations(id: String) -> MessagesResponse.Expectations {
     MessagesResponse.Expectations(
       id: id, model: model, showsThinking: showsThinking, stopSequences: stopSequences,
@@ -79,15 +76,14 @@ package struct MessagesRequest: Sendable {
 
   // MARK: Translation
 
-  /// The same request for `/v1/chat/completions`.
+  /// Translates the request to a body for `/v1/chat/completions`.
   ///
-  /// Streams always ask for their usage, which the translated stream must end with. What has no
-  /// counterpart and only tunes a request (`top_k`, `cache_control`, `inference_geo`) is left out;
-  /// what would make the model do less than was asked for without anybody noticing (tools that
-  /// Anthropic's servers run, MCP servers, containers) is refused.
+  /// Streams always request usage, which the translated stream must end with. Tuning fields without
+  /// an equivalent (`top_k`, `cache_control`, `inference_geo`) are dropped. Features whose absence
+  /// would silently change the result (server tools, MCP servers, containers) are rejected.
   ///
-  /// - Parameter model: the provider's name for the model; nil for the client's.
-  /// - Throws: status 400 with the path of the field in `param`.
+  /// - Parameter model: The provider's name for the model. Nil keeps the client's.
+  /// - Throws: Status 400 with the path of the field in `param`.
   package func chatCompletionsBody(model: String? = nil) throws(APIError) -> [UInt8] {
     for name in ["mcp_servers", "container"] {
       if let field = try body.field(name), !(field.node.isArray && field.node.elements.isEmpty) {
@@ -128,9 +124,9 @@ package struct MessagesRequest: Sendable {
     }
   }
 
-  /// `output_config.effort` has the same names as OpenAI's; without it the budget for thinking
-  /// becomes an effort by the thresholds that LiteLLM uses (its `constants.py` in 1.106,
-  /// `DEFAULT_REASONING_EFFORT_LOW_THINKING_BUDGET` and so on). Anthropic takes 1024 at least.
+  /// `output_config.effort` uses the same values as OpenAI. Without it, the thinking budget maps to
+  /// an effort by LiteLLM's thresholds (`DEFAULT_REASONING_EFFORT_LOW_THINKING_BUDGET` and so on,
+  /// in `constants.py` of 1.106). Anthropic's minimum budget is 1024.
   private func writeReasoning(to writer: inout JSONWriter) throws(APIError) {
     if let effort = try body.field("output_config")?.object().field("effort")?.string() {
       writer.field("reasoning_effort", effort)
@@ -149,7 +145,7 @@ package struct MessagesRequest: Sendable {
     writer.field("reasoning_effort", effort)
   }
 
-  /// `output_config.format`, which was `output_format` while it was in beta.
+  /// Translates `output_config.format`, or its beta name `output_format`.
   private func writeResponseFormat(to writer: inout JSONWriter) throws(APIError) {
     let current = try body.field("output_config")?.object().field("format")
     let older = try body.field("output_format")
@@ -173,7 +169,7 @@ package struct MessagesRequest: Sendable {
     if try body.field("service_tier")?.string() == "standard_only" {
       writer.field("service_tier", "default")
     }
-    // OpenAI takes 64 characters; clients that send more put what identifies the user first.
+    // OpenAI allows 64 characters. Clients that send more put the user's identity first.
     if let user = try body.field("metadata")?.object().field("user_id")?.string(), !user.isEmpty {
       writer.field("user", String(user.prefix(64)))
     }

@@ -1,12 +1,11 @@
 import JSON
 
-/// A value of a Messages request together with its path, which errors name as Anthropic's API does:
-/// `messages.0.content.1.source`.
+/// A value in a Messages request with its path for errors, such as `messages.0.content.1.source`.
 struct RequestField {
   let node: JSONNode
   let path: String
 
-  /// The member, or nil if it is missing or null.
+  /// Returns a member, or nil if it is missing or null.
   func field(_ name: String) throws(APIError) -> RequestField? {
     do {
       guard let value = try node.field(name), !value.isNull else { return nil }
@@ -41,7 +40,7 @@ struct RequestField {
     return integer
   }
 
-  /// The number as it was sent.
+  /// Returns the number's original text.
   func number() throws(APIError) -> String {
     guard let number = node.number else { throw typeMismatch("a number") }
     return number
@@ -61,7 +60,7 @@ struct RequestField {
     return elements.enumerated().map { RequestField(node: $1, path: "\(path).\($0)") }
   }
 
-  /// The string member in its escaped form.
+  /// Returns a required string member, still JSON-escaped.
   func text(_ name: String) throws(APIError) -> RawText {
     let field = try required(name)
     guard field.node.isString else { throw field.typeMismatch("a string") }

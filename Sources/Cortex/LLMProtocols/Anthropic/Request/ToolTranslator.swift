@@ -6,7 +6,7 @@ struct ToolTranslator {
 
   func translate(_ body: RequestField, to writer: inout JSONWriter) throws(APIError) {
     let tools = try body.field("tools")?.elements(atMost: limits.tools) ?? []
-    // OpenAI refuses an empty list, and the choice without a list.
+    // OpenAI rejects an empty list, and a `tool_choice` without tools.
     guard !tools.isEmpty else { return }
     writer.key("tools")
     writer.beginArray()

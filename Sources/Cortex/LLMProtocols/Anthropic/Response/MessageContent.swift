@@ -1,7 +1,6 @@
 import JSON
 
-/// The content blocks of a whole answer, in the order in which a stream would have them: thinking,
-/// text, tools.
+/// The content blocks of a non-streaming response, in stream order: thinking, text, tool calls.
 struct MessageContent {
   private(set) var blocks: [[UInt8]] = []
   private(set) var hasTools = false
@@ -14,7 +13,7 @@ struct MessageContent {
     if expectations.showsThinking, let thinking = UpstreamText.reasoning(message).first {
       add("thinking", text: thinking.rawBytes, with: ("signature", ""))
     }
-    // A refusal is text with a reason to stop, as in a stream.
+    // As in a stream, a refusal becomes text plus a stop reason.
     var text = RawText()
     for piece in UpstreamText.content(message) { text.append(piece) }
     if let refusal = message.member("refusal"), !refusal.rawContents.isEmpty {
@@ -57,11 +56,10 @@ struct MessageContent {
     blocks.append(writer.bytes)
   }
 
-  /// The arguments as an object. A model does not always write one: what is none goes to the client
-  /// under one key, so that its checks fail and the model is told, instead of the whole answer being
-  /// lost.
+  /// Writes the arguments as an object. Invalid JSON is wrapped under `invalid_json`, so that the
+  /// client's validation fails and tells the model, and the rest of the response survives.
   private static func writeInput(_ arguments: JSONNode?, to writer: inout JSONWriter) {
-    // Some servers send the object itself.
+    // Some servers send an object instead of a string.
     if let arguments, arguments.isObject { return writer.raw(arguments.rawBytes) }
     let text = arguments?.string ?? ""
     let bytes = Array(text.utf8)
@@ -76,7 +74,7 @@ struct MessageContent {
   }
 }
 
-/// Ids for calls to which the provider gave none.
+/// Generates IDs for tool calls that the provider sent without one.
 enum ToolUseID {
   static func make(message: String, index: Int) -> String {
     let base = message.hasPrefix("msg_") ? message.dropFirst(4) : message[...]
@@ -84,17 +82,16 @@ enum ToolUseID {
   }
 }
 
-/// Where providers put their texts in a message or a delta. The results are strings that are not
-/// empty.
+/// Finds the non-empty strings in a provider's message or delta.
 enum UpstreamText {
-  /// A string, or (Mistral) a list of parts.
+  /// `content` is a string, or an array of parts from Mistral.
   static func content(_ message: JSONNode) -> [JSONNode] {
     guard let content = message.member("content") else { return [] }
     let texts = content.isArray ? content.elements.compactMap { $0.member("text") } : [content]
     return texts.filter { !$0.rawContents.isEmpty }
   }
 
-  /// vLLM, DeepSeek and others call it `reasoning_content`, newer ones `reasoning`.
+  /// vLLM, DeepSeek and others use `reasoning_content`. Newer servers use `reasoning`.
   static func reasoning(_ message: JSONNode) -> [JSONNode] {
     let names = ["reasoning_content", "reasoning"]
     for name in names {

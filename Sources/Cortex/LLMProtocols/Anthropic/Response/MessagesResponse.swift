@@ -1,18 +1,17 @@
 import JSON
 
-/// A whole answer of a chat completions API as an answer of the Messages API.
+/// A non-streaming chat completion, translated to a Messages API response.
 package struct MessagesResponse: Sendable {
-  /// What the request says about its answer.
+  /// The properties of a request that determine how its response is translated.
   package struct Expectations: Sendable {
-    /// The id of the message.
     package var id: String
-    /// The model as the client knows it.
+    /// The model name that the client used.
     package var model: String
     package var showsThinking: Bool
     package var stopSequences: [String]
-    /// For providers that do not count.
+    /// The estimated prompt size, for providers that do not report usage.
     package var estimatedPromptTokens: Int
-    /// For calls of tools whose names had to be shortened.
+    /// Restores the tool names that were shortened for the provider.
     package var toolNames: ToolNames
 
     package init(
@@ -28,16 +27,16 @@ package struct MessagesResponse: Sendable {
     }
   }
 
-  /// The body for the client.
+  /// The response body.
   package let encoded: [UInt8]
 
-  /// - Throws: status 502 if the completion has no answer.
+  /// Throws status 502 if the completion has no message.
   package init(
     _ completion: ChatCompletion, for expectations: Expectations
   ) throws(APIError) {
     guard let choice = completion.choices.first(where: { $0.index == 0 }),
       let message = choice.message
-    else { throw .badGateway("The provider's answer has no message.") }
+    else { throw .badGateway("The provider's response has no message.") }
     var content = MessageContent(for: expectations)
     content.add(message)
     let stopReason = StopReason(

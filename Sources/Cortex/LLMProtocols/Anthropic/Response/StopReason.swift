@@ -1,18 +1,16 @@
 import JSON
 
-/// Why an answer ended, in Anthropic's words.
+/// Anthropic's `stop_reason`.
 enum StopReason: Sendable, Hashable {
   case endTurn
   case maximumTokens
   case toolUse
   case refusal
-  /// Only servers that say which sequence it was can tell this from an ordinary end.
+  /// Only detectable if the server reports which sequence matched.
   case stopSequence(String)
 
-  /// - Parameters:
-  ///   - choice: the object with the `finish_reason`.
-  ///   - hasTools: whether the answer has calls of tools. Some servers finish those with `stop`, and
-  ///     a client that is told so would not run them.
+  /// `choice` is the object that holds `finish_reason`. Some servers finish tool calls with `stop`;
+  /// `hasTools` overrides that, because the client would otherwise not run them.
   init(
     _ finishReason: String?, choice: JSONNode?, hasTools: Bool, hasRefusal: Bool,
     stopSequences: [String]
@@ -43,7 +41,7 @@ enum StopReason: Sendable, Hashable {
     }
   }
 
-  /// Writes the members that a message and its last delta have in common.
+  /// Writes the fields shared by a complete message and a stream's `message_delta`.
   func write(to writer: inout JSONWriter) {
     writer.field("stop_reason", name)
     if case .stopSequence(let text) = self {

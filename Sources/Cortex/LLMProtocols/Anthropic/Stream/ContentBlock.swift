@@ -1,25 +1,25 @@
 import JSON
 
-/// One block of a streamed message: open, or waiting for its turn.
+/// A content block of a streamed message, either open or queued.
 struct ContentBlock: Sendable {
   enum Kind: Sendable, Hashable {
     case text
     case thinking
-    /// With the number of the call.
+    /// A tool call, with its number.
     case tool(Int)
   }
 
   let kind: Kind
-  /// Of a tool: the first one that the provider sends, since some repeat it with every delta.
+  /// A tool call's ID. The first value wins, because some providers repeat it in every delta.
   var id = RawText()
   var name = RawText()
-  /// What came while the block was waiting.
+  /// The content buffered while the block is queued.
   private(set) var waiting = RawText()
   private(set) var arguments = JSONObjectScanner()
 
   init(_ kind: Kind) { self.kind = kind }
 
-  /// Whether nothing more can come for this block, so that the next one may open.
+  /// Whether the block can be closed, so that the next one may open.
   var isComplete: Bool {
     switch kind {
     case .text, .thinking: true
@@ -27,7 +27,7 @@ struct ContentBlock: Sendable {
     }
   }
 
-  /// Whether enough is known to open it.
+  /// Whether enough is known to send `content_block_start`.
   var canOpen: Bool {
     switch kind {
     case .text, .thinking: true
@@ -35,10 +35,8 @@ struct ContentBlock: Sendable {
     }
   }
 
-  /// Notes a fragment of arguments.
-  ///
-  /// - Returns: whether it has to be passed on. Clients parse what they have collected after each
-  ///   delta, and Anthropic's Python SDK fails on white space alone.
+  /// Scans a fragment of tool arguments and returns whether to forward it. Clients parse the
+  /// accumulated text after each delta, and Anthropic's Python SDK fails on whitespace alone.
   mutating func note(arguments fragment: JSONNode) -> Bool {
     guard let text = fragment.string else { return false }
     arguments.add(text.utf8)
@@ -78,7 +76,7 @@ struct ContentBlock: Sendable {
     }
   }
 
-  /// - Parameter fragment: the inside of a JSON string, passed on without being decoded.
+  /// `fragment` is JSON-escaped text, which is forwarded without decoding.
   func delta(index: Int, _ fragment: some Collection<UInt8>) -> MessagesStreamEvent {
     MessagesStreamEvent(.contentBlockDelta, reserving: fragment.count + 128) { event in
       event.field("index", index)

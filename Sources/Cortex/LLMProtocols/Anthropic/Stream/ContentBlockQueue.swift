@@ -1,14 +1,14 @@
 import JSON
 
-/// The blocks of a streamed message, one after another as Anthropic's clients expect them, also when
-/// the provider sends the deltas of several calls interleaved.
+/// Emits content blocks one at a time, as Anthropic's clients expect, even if the provider
+/// interleaves the deltas of several tool calls.
 ///
-/// The first block is open and gets its deltas as they come; those behind it wait. It closes when
-/// another one waits and nothing more can come for it: at once for text, and for a call when its
-/// arguments are a whole JSON object. So calls that are sent one after another, as they nearly always
-/// are, go out without delay, and interleaved ones keep their order.
+/// One block is open and forwards its deltas at once; later blocks are buffered. The open block
+/// closes when another is ready and it is complete: text always is, and a tool call is once its
+/// arguments form a JSON object. Sequential calls are thus not delayed, and interleaved calls keep
+/// their order.
 struct ContentBlockQueue: Sendable {
-  /// Which limit a message has passed.
+  /// An exceeded limit.
   enum Overflow: Error, CustomStringConvertible {
     case tooManyBlocks(limit: Int)
     case tooMuchWaiting(limit: Int)
@@ -22,7 +22,7 @@ struct ContentBlockQueue: Sendable {
   }
 
   private var events: [MessagesStreamEvent] = []
-  /// Blocks that were opened so far; the last of them is open unless `open` is nil.
+  /// The number of blocks opened so far.
   private var opened = 0
   private var open: ContentBlock?
   private var waiting: [ContentBlock] = []
@@ -43,13 +43,13 @@ struct ContentBlockQueue: Sendable {
 
   private(set) var hasTools = false
 
-  /// Hands over the events made since the last time.
+  /// Returns and clears the pending events.
   mutating func takeEvents() -> [MessagesStreamEvent] {
     defer { events = [] }
     return events
   }
 
-  /// - Parameter kind: text or thinking.
+  /// Adds a fragment of text or thinking.
   mutating func add(_ fragment: JSONNode, to kind: ContentBlock.Kind) throws(Overflow) {
     guard !fragment.rawContents.isEmpty else { return }
     if let last = waiting.last {
@@ -70,7 +70,7 @@ struct ContentBlockQueue: Sendable {
     let function = delta.member("function")
     let id = delta.member("id")
     let number = calls.number(of: delta)
-    // Nothing may come behind a whole object but white space.
+    // Only whitespace can follow complete arguments.
     if closedCalls.contains(number) { return }
     let kind = ContentBlock.Kind.tool(number)
     if open?.kind != kind, !waiting.contains(where: { $0.kind == kind }) {
@@ -96,7 +96,7 @@ struct ContentBlockQueue: Sendable {
     advance()
   }
 
-  /// Ends all blocks: nothing more comes. Calls that never got a name are dropped.
+  /// Flushes and closes all blocks. Tool calls that never received a name are dropped.
   mutating func finish() {
     closeOpen()
     waiting.removeAll { !$0.canOpen }
@@ -148,7 +148,7 @@ struct ContentBlockQueue: Sendable {
     guard let block = open else { return }
     if case .tool(let number) = block.kind {
       closedCalls.insert(number)
-      // Clients parse what they have collected, which an empty text is not fit for.
+      // Clients parse the arguments, and empty text is not valid JSON.
       if block.arguments.isBlank { emit("{}".utf8) }
     }
     events.append(

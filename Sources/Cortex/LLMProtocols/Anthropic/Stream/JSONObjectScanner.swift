@@ -1,9 +1,9 @@
-/// Tells when the fragments of a JSON object make a whole one, by counting brackets outside strings.
+/// Detects the end of a streamed JSON object by counting brackets outside strings.
 ///
-/// The text is a model's and may be anything: what is no object is never complete.
+/// The model's output may be anything. Input that is not an object never completes.
 struct JSONObjectScanner: Sendable {
   private(set) var isComplete = false
-  /// Whether nothing but white space has come.
+  /// Whether the input so far is only whitespace.
   private(set) var isBlank = true
   private var depth = 0
   private var isInString = false

@@ -1,10 +1,9 @@
 import JSON
 
-/// One event of a stream of the Messages API.
-///
-/// Reference: https://platform.claude.com/docs/en/build-with-claude/streaming
+/// An event of a Messages API stream
+/// (https://platform.claude.com/docs/en/build-with-claude/streaming).
 package struct MessagesStreamEvent: Sendable, Hashable {
-  /// The event's name, which is also the `type` inside its data.
+  /// The event name, which is also the `type` in its data.
   package enum Kind: String, Sendable {
     case messageStart = "message_start"
     case contentBlockStart = "content_block_start"
@@ -19,7 +18,7 @@ package struct MessagesStreamEvent: Sendable, Hashable {
   package let kind: Kind
   package let data: [UInt8]
 
-  /// - Parameter body: writes the members behind `type`.
+  /// `body` writes the members after `type`.
   init(_ kind: Kind, reserving capacity: Int = 128, _ body: (inout JSONWriter) -> Void = { _ in }) {
     self.kind = kind
     var writer = JSONWriter(reserving: capacity)
@@ -35,9 +34,9 @@ package struct MessagesStreamEvent: Sendable, Hashable {
     data = error.encoded()
   }
 
-  /// Keeps a connection open; may come at any time, also before the first event.
+  /// A keep-alive. It may be sent at any time, even before the first event.
   package static let ping = MessagesStreamEvent(.ping)
 
-  /// Ends a stream early: nothing follows.
+  /// The event that ends a failed stream.
   package static func error(_ error: MessagesError) -> Self { Self(error: error) }
 }

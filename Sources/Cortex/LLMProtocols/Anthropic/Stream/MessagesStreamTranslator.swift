@@ -1,20 +1,17 @@
 import JSON
 
-/// Turns the chunks of a chat completions stream into the events of a Messages stream.
+/// Translates a chat completions stream to a Messages API stream.
 ///
-/// The events follow Anthropic's grammar, whatever the provider sends:
-///
-///     message_start (content_block_start content_block_delta+ content_block_stop)*
-///     message_delta message_stop
-///
-/// with an `error` as the last event in place of the rest if something goes wrong, and blocks that
-/// are numbered from 0 and never overlap.
+/// Whatever the provider sends, the events follow Anthropic's grammar: `message_start`, then any
+/// number of blocks, then `message_delta` and `message_stop`. A block is `content_block_start`, one
+/// or more `content_block_delta` and `content_block_stop`. Blocks are numbered from 0 and never
+/// overlap. On failure, an `error` event replaces the rest.
 package struct MessagesStreamTranslator: Sendable {
-  /// What a stream may have and may keep waiting.
+  /// Bounds the translator's memory.
   package struct Limits: Sendable {
-    /// Content blocks of one message.
+    /// The number of content blocks in a message.
     package var blocks: Int
-    /// Fragments of interleaved calls that wait for their turn.
+    /// The size of the buffered fragments of interleaved tool calls.
     package var waitingBytes: Int
 
     package init(blocks: Int = 1024, waitingBytes: Int = 1 << 20) {
@@ -24,10 +21,10 @@ package struct MessagesStreamTranslator: Sendable {
   }
 
   private enum Phase {
-    /// Nothing has come yet.
+    /// No event has been produced yet.
     case waiting
     case streaming
-    /// The answer is complete; its usage may still come.
+    /// The response is complete, but its usage may still follow.
     case stopping(StopReason)
     case ended
   }
@@ -37,7 +34,7 @@ package struct MessagesStreamTranslator: Sendable {
   private var hasRefusal = false
   private let expectations: MessagesResponse.Expectations
 
-  /// What the stream has cost so far.
+  /// The usage so far.
   package private(set) var meter = UsageMeter()
 
   package init(for expectations: MessagesResponse.Expectations, limits: Limits = Limits()) {
@@ -45,12 +42,12 @@ package struct MessagesStreamTranslator: Sendable {
     blocks = ContentBlockQueue(for: expectations, limits: limits)
   }
 
-  /// Whether an event has been made: before that, an error can still be a status.
+  /// Whether an event has been produced. Until then, an error can be sent as an HTTP status.
   package var hasStarted: Bool {
     if case .waiting = phase { false } else { true }
   }
 
-  /// Whether the last event has been made; what comes after it is ignored.
+  /// Whether the last event has been produced. Further input is ignored.
   package var hasEnded: Bool {
     if case .ended = phase { true } else { false }
   }
@@ -64,10 +61,10 @@ package struct MessagesStreamTranslator: Sendable {
     }
   }
 
-  /// The provider's bytes have ended, with or without `[DONE]`.
+  /// Call this when the provider's stream ends, with or without `[DONE]`.
   package mutating func finish() -> [MessagesStreamEvent] { endOfStream(receivedDone: false) }
 
-  /// Ends the stream with an error of the gateway's own.
+  /// Ends the stream with a gateway error.
   package mutating func fail(_ error: APIError) -> [MessagesStreamEvent] {
     fail(MessagesError(error))
   }
@@ -94,7 +91,7 @@ package struct MessagesStreamTranslator: Sendable {
       if let delta = choice.delta { try add(delta) }
     } catch {
       return events
-        + fail(APIError.badGateway("The provider's answer cannot be translated: \(error)."))
+        + fail(APIError.badGateway("The provider's response cannot be translated: \(error)."))
     }
     if let finishReason = choice.finishReason { stop(finishReason, choice.node) }
     return events + blocks.takeEvents()
@@ -120,8 +117,7 @@ package struct MessagesStreamTranslator: Sendable {
         stopSequences: expectations.stopSequences))
   }
 
-  /// - Parameter isOrderly: whether the provider said that this is the end. If not, an answer
-  ///   without a reason for its end was cut off.
+  /// Without `[DONE]`, a response that has no finish reason was interrupted.
   private mutating func endOfStream(receivedDone: Bool) -> [MessagesStreamEvent] {
     switch phase {
     case .ended: return []
@@ -129,7 +125,7 @@ package struct MessagesStreamTranslator: Sendable {
     case .stopping(let reason): return end(reason)
     case .streaming:
       guard receivedDone else {
-        return fail(APIError.badGateway("The provider's stream broke off."))
+        return fail(APIError.badGateway("The provider's stream was interrupted."))
       }
       stop(nil, nil)
       guard case .stopping(let reason) = phase else { return [] }
@@ -137,7 +133,7 @@ package struct MessagesStreamTranslator: Sendable {
     }
   }
 
-  /// Input tokens are an estimate here and counted in the last delta, which overrides them.
+  /// The input tokens here are an estimate. The final `message_delta` overrides them.
   private func start() -> MessagesStreamEvent {
     MessagesStreamEvent(.messageStart, reserving: 384) { event in
       event.object("message") { message in

@@ -1,21 +1,19 @@
 import JSON
 
-/// Tells which call of a stream a delta is about.
+/// Determines which tool call a delta belongs to.
 ///
-/// OpenAI numbers the calls of an answer by `index`, and sends id and name with the first delta only.
-/// Compatible servers also leave the index out, give all calls the same one, or send a new id with
-/// every delta.
+/// OpenAI numbers calls with `index`, and sends the ID and name only in the first delta. Compatible
+/// servers may omit the index, use one index for all calls, or send a new ID in every delta.
 struct ToolCallIndexer: Sendable {
   private struct Call: Sendable {
     let index: Int?
     var id: String
   }
 
-  /// By their numbers.
   private var calls: [Call] = []
   private var last: Int?
 
-  /// The number of the call, from 0 in the order in which they began.
+  /// Returns the call's number, counting from 0 in order of appearance.
   mutating func number(of delta: JSONNode) -> Int {
     let id = delta.member("id")?.string ?? ""
     let position = position(of: delta, id: id)
@@ -29,7 +27,7 @@ struct ToolCallIndexer: Sendable {
     return number
   }
 
-  /// Nil for a call that begins.
+  /// Returns nil if the delta starts a new call.
   private func position(of delta: JSONNode, id: String) -> Int? {
     guard let index = delta.present("index")?.integer else {
       return id.isEmpty ? last : calls.firstIndex { $0.id == id }

@@ -1,12 +1,12 @@
 package import JSON
 
-/// One answer of a stream, as far as it has come.
+/// One choice of a stream, accumulated from its deltas.
 package struct AccumulatedChoice: Sendable {
-  /// A function that the model wants to have called.
+  /// A function call by the model.
   package struct ToolCall: Sendable, Hashable {
     package let id: String
     package let name: String
-    /// JSON as the model wrote it, which may not be valid.
+    /// The arguments as the model wrote them. They may not be valid JSON.
     package let arguments: String
 
     package init(id: String, name: String, arguments: String) {
@@ -20,7 +20,7 @@ package struct AccumulatedChoice: Sendable {
   package private(set) var finishReason: String?
   private var message = DeltaValue.object([])
   private var logprobs = DeltaValue.null
-  /// What providers add beside the delta; the last one given stays.
+  /// Provider-specific fields of the choice. The last value wins.
   private var extras: [(key: String, value: [UInt8])] = []
 
   init(index: Int) { self.index = index }
@@ -51,11 +51,11 @@ package struct AccumulatedChoice: Sendable {
     extras.append((key, Array(value.rawBytes)))
   }
 
-  /// Nil if the model said nothing, as when it only calls tools.
+  /// Nil if the model produced no text, for example with only tool calls.
   package var content: String? { message["content"]?.text?.decoded }
   package var refusal: String? { message["refusal"]?.text?.decoded }
 
-  /// By index; those without a name are not there.
+  /// The tool calls in index order, omitting those without a name.
   package var toolCalls: [ToolCall] {
     (message["tool_calls"]?.elements ?? []).compactMap { call in
       guard let name = call["function"]?["name"]?.text?.decoded else { return nil }
@@ -81,7 +81,7 @@ package struct AccumulatedChoice: Sendable {
     }
   }
 
-  /// The message as it goes back to the provider in the next request, what it added included.
+  /// Writes the assistant message for the next request, including provider-specific fields.
   package func writeMessage(to writer: inout JSONWriter) {
     guard case .object(let members) = message else { return writer.null() }
     writer.object { object in
@@ -100,7 +100,7 @@ package struct AccumulatedChoice: Sendable {
     }
   }
 
-  /// Outside a stream, tool calls have no index.
+  /// Omits `index`, which tool calls have only in streams.
   private static func writeToolCalls(_ calls: DeltaValue, to writer: inout JSONWriter) {
     writer.beginArray()
     for call in calls.elements {

@@ -1,6 +1,6 @@
 package import JSON
 
-/// A whole answer of `/v1/chat/completions`, read in place.
+/// A non-streaming response of `/v1/chat/completions`, parsed in place.
 package struct ChatCompletion: Sendable {
   package struct Choice: Sendable {
     package let index: Int
@@ -27,7 +27,7 @@ package struct ChatCompletion: Sendable {
     }
   }
 
-  /// - Throws: if the body is not a JSON object.
+  /// Throws if the input is not a JSON object.
   package init(
     parsing bytes: [UInt8], limits: JSONDocument.Limits = .init(bytes: 64 << 20)
   ) throws(JSONError) {

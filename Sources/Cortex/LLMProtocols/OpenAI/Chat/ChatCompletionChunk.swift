@@ -1,31 +1,29 @@
 package import JSON
 
-/// One `chat.completion.chunk` of a stream, read in place.
-///
-/// Reference: https://platform.openai.com/docs/api-reference/chat-streaming
+/// A `chat.completion.chunk`, parsed in place
+/// (https://platform.openai.com/docs/api-reference/chat-streaming).
 package struct ChatCompletionChunk: Sendable {
-  /// One of the answers that are generated side by side.
+  /// The part of a chunk for one of the `n` choices.
   package struct Choice: Sendable {
     package let index: Int
-    /// What is new; nil if the provider left it out, as in a last chunk.
+    /// Nil if the provider omitted it, as some do in the last chunk.
     package let delta: JSONNode?
-    /// Why the answer ended: `stop`, `length`, `tool_calls`, `content_filter`, `function_call`.
+    /// `stop`, `length`, `tool_calls`, `content_filter` or `function_call`.
     package let finishReason: String?
     package let node: JSONNode
   }
 
-  /// More choices in one chunk are not read.
+  /// Further choices in a chunk are ignored.
   package static let maximumChoices = 128
 
   package let root: JSONNode
   package let choices: [Choice]
-  /// Nil in all chunks but one, if at all.
+  /// Usually present in at most one chunk of a stream.
   package let usage: TokenUsage?
-  /// Whether the chunk has a `usage`, which is null in all but one.
+  /// Whether the chunk has a `usage` member, even a null one.
   package let hasUsageMember: Bool
 
-  /// - Parameter root: an object; a part of it that has not the expected shape is as if it were not
-  ///   there, since it is passed on unread anyway.
+  /// Members with an unexpected type count as missing, because chunks are forwarded unchanged.
   package init(_ root: JSONNode) {
     self.root = root
     let usage = root.member("usage")
@@ -46,20 +44,20 @@ package struct ChatCompletionChunk: Sendable {
   package var model: String? { root.member("model")?.string }
   /// Seconds since 1970.
   package var created: Int? { root.member("created")?.integer }
-  /// The tier that the request was really served in.
+  /// The tier that actually served the request.
   package var serviceTier: String? { root.member("service_tier")?.string }
   package var systemFingerprint: String? { root.member("system_fingerprint")?.string }
 }
 
-/// What the data of one event of a chat completions stream says.
+/// The data of one event in a chat completions stream.
 package enum ChatStreamPayload: Sendable {
   case chunk(ChatCompletionChunk)
-  /// The stream broke off at the provider.
+  /// The provider reported an error in the stream.
   case error(ErrorObject)
-  /// `[DONE]`: nothing follows.
+  /// `[DONE]`, the end of the stream.
   case done
 
-  /// - Throws: if the data is neither `[DONE]` nor a JSON object.
+  /// Throws if the data is neither `[DONE]` nor a JSON object.
   package init(
     parsing data: [UInt8], limits: JSONDocument.Limits = .init(bytes: 16 << 20)
   ) throws(JSONError) {

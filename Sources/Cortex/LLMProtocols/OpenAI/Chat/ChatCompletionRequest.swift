@@ -1,34 +1,29 @@
 package import JSON
 
-/// A request to `/v1/chat/completions`: the bytes as they were sent, and a view of the few fields
-/// that decide something on the way.
+/// A request to `/v1/chat/completions`
+/// (https://platform.openai.com/docs/api-reference/chat/create).
 ///
-/// Everything else, known or not, is the provider's to judge and goes on untouched.
-///
-/// Reference: https://platform.openai.com/docs/api-reference/chat/create
+/// Only the fields that the gateway needs are parsed. All others are forwarded unchanged.
 package struct ChatCompletionRequest: Sendable {
-  /// The body as an object.
   package let root: JSONNode
-  /// The bytes as they were sent.
+  /// The original body.
   package let bytes: [UInt8]
-  /// Nil if the request leaves the choice to the server.
+  /// Nil selects the server's default model.
   package let model: String?
   package let isStreaming: Bool
-  /// Whether the client wants the chunk with the usage (`stream_options.include_usage`).
+  /// `stream_options.include_usage`.
   package let includesUsage: Bool
-  /// How many answers to generate (`n`).
+  /// `n`.
   package let choiceCount: Int
   /// `service_tier`, such as `flex`.
   package let serviceTier: String?
   package let reasoningEffort: String?
   /// `max_completion_tokens`, or `max_tokens` of older clients.
   package let maximumOutputTokens: Int?
-  /// The array of messages.
   package let messages: JSONNode
-  /// The array of tools, if there is one.
   package let tools: JSONNode?
 
-  /// - Throws: status 413 for too many bytes, else 400 with the field in `param`.
+  /// Throws status 413 if the body is too large, and otherwise 400 with the field in `param`.
   package init(
     parsing bytes: [UInt8], limits: RequestLimits = RequestLimits()
   ) throws(APIError) {
@@ -55,19 +50,19 @@ package struct ChatCompletionRequest: Sendable {
     tools = try body.array("tools", atMost: limits.tools)
   }
 
-  /// What the prompt probably costs, for providers that do not count.
+  /// The estimated prompt size, for providers that do not report usage.
   package var estimatedPromptTokens: Int {
     TokenEstimate.prompt(messages: messages, tools: tools)
   }
 
-  /// What the gateway changes in a request on its way to the provider.
+  /// The changes that the gateway makes before it forwards a request.
   package struct Changes: Sendable {
     /// The provider's name for the model.
     package var model: String?
-    /// In place of a tier that is not to be used now.
+    /// Overrides the requested service tier.
     package var serviceTier: String?
-    /// Whether a stream is to end with its usage, also if the client did not ask for it. The chunks
-    /// must then go through a ``ChunkRewriter`` that hides it.
+    /// Whether to request a stream's usage even if the client did not. A ``ChunkRewriter`` must
+    /// then hide it from the client.
     package var asksForUsage: Bool
 
     package init(model: String? = nil, serviceTier: String? = nil, asksForUsage: Bool = true) {
@@ -77,7 +72,7 @@ package struct ChatCompletionRequest: Sendable {
     }
   }
 
-  /// The body for the provider: the very bytes of the client where nothing has to change.
+  /// Returns the body for the provider. Unchanged fields keep their original bytes.
   package func upstreamBody(_ changes: Changes) throws(APIError) -> [UInt8] {
     var edits = JSONObjectEdits(root)
     if let model = changes.model, model != self.model { edits.set("model", to: model) }

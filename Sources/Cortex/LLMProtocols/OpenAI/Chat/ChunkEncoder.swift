@@ -1,12 +1,12 @@
 package import JSON
 
-/// Writes the chunks of a stream that the server itself answers with.
+/// Encodes the chunks of a stream that the server generates itself.
 package struct ChunkEncoder: Sendable {
   package let id: String
   package let model: String
   /// Seconds since 1970.
   package let created: Int
-  /// Whether the client asked for usage: then every chunk has the member, null until the last.
+  /// Whether the client requested usage. Every chunk then has the member, null until the last.
   package let includesUsage: Bool
 
   package init(id: String, model: String, created: Int, includesUsage: Bool) {
@@ -28,9 +28,7 @@ package struct ChunkEncoder: Sendable {
     delta(choice: choice) { $0.field("content", text) }
   }
 
-  /// - Parameters:
-  ///   - logprobs: a JSON value.
-  ///   - body: writes the members of the delta.
+  /// Encodes a chunk whose delta members `body` writes. `logprobs` is raw JSON.
   package func delta(
     choice: Int = 0, finishReason: String? = nil, logprobs: ArraySlice<UInt8>? = nil,
     _ body: (inout JSONWriter) -> Void
@@ -53,7 +51,7 @@ package struct ChunkEncoder: Sendable {
   /// The last chunk before `[DONE]`, without choices.
   package func usage(_ usage: TokenUsage) -> [UInt8] { chunk(usage: usage) { _ in } }
 
-  /// What ends a stream.
+  /// The data of a stream's last event.
   package static let done = Array("[DONE]".utf8)
 
   private func chunk(

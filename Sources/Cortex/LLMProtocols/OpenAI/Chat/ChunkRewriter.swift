@@ -1,13 +1,14 @@
 import JSON
 
-/// Makes the chunks of a provider what a client asked for, touching only what must change.
+/// Adapts a provider's chunks to the client's request, changing as little as possible.
 package struct ChunkRewriter: Sendable {
-  /// Whether usage was asked for only for the gateway's own sake.
+  /// Whether to remove usage that only the gateway requested.
   package var hidesUsage: Bool
-  /// In place of the provider's name for the model.
+  /// Replaces the provider's model name.
   package var model: String?
 
-  /// Those of the first chunk: a stream has one of each, also if a provider forgets.
+  /// The first chunk's `id` and `created` are applied to all chunks, because some providers vary
+  /// them.
   private var id: String?
   private var created: Int?
 
@@ -16,8 +17,7 @@ package struct ChunkRewriter: Sendable {
     self.model = model
   }
 
-  /// The data of the event for the client: the very bytes of the provider where nothing has to
-  /// change; nil if the chunk was only for the gateway.
+  /// Returns the event data for the client, or nil to drop the chunk.
   package mutating func rewrite(_ chunk: ChatCompletionChunk, data: [UInt8]) -> [UInt8]? {
     if hidesUsage, chunk.usage != nil, chunk.choices.isEmpty { return nil }
     var edits = JSONObjectEdits(chunk.root)
@@ -25,7 +25,7 @@ package struct ChunkRewriter: Sendable {
     keepIdentity(of: chunk, in: &edits)
     if let model, chunk.model != model { edits.set("model", to: model) }
     if edits.isEmpty { return data }
-    // With a key that is there twice the chunk stays as it is: the client's reader may judge it.
+    // A chunk with a duplicate key cannot be edited, so forward it unchanged.
     return (try? edits.applied()) ?? data
   }
 

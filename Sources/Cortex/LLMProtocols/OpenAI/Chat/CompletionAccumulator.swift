@@ -1,16 +1,15 @@
 import JSON
 
-/// Puts the chunks of a stream together to the completion that the same request would have had
-/// without streaming.
+/// Assembles the chunks of a stream into the equivalent non-streaming completion.
 package struct CompletionAccumulator: Sendable {
-  /// What a stream may add up to.
+  /// Bounds the accumulator's memory.
   package struct Limits: Sendable {
-    /// All chunks together.
+    /// The total size of all chunks.
     package var bytes: Int
     package var choices: Int
-    /// In one choice; indices must be below it.
+    /// The number of tool calls per choice, and the upper bound of their indices.
     package var toolCalls: Int
-    /// Different members of one object.
+    /// The number of distinct members per object.
     package var members: Int
 
     package init(
@@ -30,9 +29,9 @@ package struct CompletionAccumulator: Sendable {
   package private(set) var serviceTier: String?
   package private(set) var systemFingerprint: String?
   package private(set) var usage: TokenUsage?
-  /// The object under `usage` as the provider sent it.
+  /// The provider's `usage` object, unchanged.
   private var rawUsage: [UInt8]?
-  /// By index, rising.
+  /// The choices in index order.
   package private(set) var choices: [AccumulatedChoice] = []
 
   private let limits: Limits
@@ -40,7 +39,7 @@ package struct CompletionAccumulator: Sendable {
 
   package init(limits: Limits = Limits()) { self.limits = limits }
 
-  /// Whether all choices that have begun have also ended.
+  /// Whether every choice so far has a finish reason.
   package var isFinished: Bool {
     !choices.isEmpty && choices.allSatisfy { $0.finishReason != nil }
   }
@@ -71,11 +70,9 @@ package struct CompletionAccumulator: Sendable {
     try choices[position].add(choice, limits: limits)
   }
 
-  /// The completion as a body.
-  ///
-  /// A choice that was cut off has a `finish_reason` of null.
+  /// The completion as a response body. An unfinished choice has a null `finish_reason`.
   package var encoded: [UInt8] {
-    // Most of a chunk is its envelope.
+    // Most of each chunk is overhead that is not repeated here.
     var writer = JSONWriter(reserving: bytes / 8)
     writer.object { completion in
       completion.field("id", id ?? "")
@@ -96,7 +93,7 @@ package struct CompletionAccumulator: Sendable {
   }
 }
 
-/// Why chunks were not put together.
+/// A stream exceeded a limit of ``CompletionAccumulator``.
 package enum AccumulationError: Error, Hashable, CustomStringConvertible {
   case tooLong(limit: Int)
   case tooManyChoices(limit: Int)

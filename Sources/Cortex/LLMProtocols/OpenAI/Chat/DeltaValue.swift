@@ -1,27 +1,26 @@
 import JSON
 
-/// A JSON value that grows by the deltas of a stream.
+/// A JSON value that is built from the deltas of a stream.
 ///
-/// Merges as OpenAI's SDKs do: texts are put together, objects merge member by member, the elements
-/// of a list that carry an `index` merge by it, and other lists are appended to. What a provider adds
-/// to the protocol (reasoning, signatures, annotations) is kept by the same rules.
+/// It merges as OpenAI's SDKs do. Strings are concatenated and objects merge by member. Array
+/// elements with an `index` merge by it, and others are appended. The same rules preserve provider
+/// extensions such as reasoning, signatures and annotations.
 enum DeltaValue: Sendable {
   case null
   case text(RawText)
-  /// A number, true or false, as it was sent.
+  /// The original text of a number or Boolean.
   case scalar([UInt8])
   case object([(key: String, value: DeltaValue)])
   case list([DeltaValue])
 
-  /// The members that name something: the first one given stays, since some providers send them
-  /// again with every delta.
+  /// For these members the first value wins, because some providers repeat them in every delta.
   private static let names: Set<String> = ["id", "type", "role", "name", "object"]
 
   mutating func merge(
     _ delta: JSONNode, key: String = "", limits: CompletionAccumulator.Limits
   ) throws(AccumulationError) {
     if delta.isNull { return }
-    // Taken out, so that growing in place copies nothing.
+    // Move the value out, so that mutating it does not trigger copy-on-write.
     var value = self
     self = .null
     defer { self = value }
@@ -74,7 +73,7 @@ enum DeltaValue: Sendable {
     self = .null
     for element in delta.elements {
       guard let slot = Self.slot(for: element, in: elements, key: key) else {
-        // Logprobs have an element for each token; their number is bounded by the bytes.
+        // Logprobs have one element per token. The byte limit bounds their number.
         var value = DeltaValue.null
         try value.merge(element, limits: limits)
         elements.append(value)
@@ -87,7 +86,7 @@ enum DeltaValue: Sendable {
     self = .list(elements)
   }
 
-  /// Which element a delta belongs to; nil if it is to be appended.
+  /// Returns the index of the element to merge a delta into, or nil to append it.
   private static func slot(
     for delta: JSONNode, in elements: [DeltaValue], key: String
   ) -> Int? {
@@ -95,7 +94,7 @@ enum DeltaValue: Sendable {
     guard key == "tool_calls" else { return index.map { $0 < 0 ? .max : $0 } }
     let id = delta.member("id")?.string ?? ""
     guard let index else {
-      // Some providers send no index: a new id is a new call, and no id means the call before.
+      // Some providers send no index. A new ID then starts a call, and no ID continues the last.
       if id.isEmpty { return max(0, elements.count - 1) }
       return elements.firstIndex { $0["id"]?.text?.decoded == id } ?? elements.count
     }
@@ -107,8 +106,8 @@ enum DeltaValue: Sendable {
     return isTaken ? elements.count : index
   }
 
-  /// Whether a delta is another call than the one that has its index, since some providers give all
-  /// calls the same. A new id alone means nothing: others send one with every delta.
+  /// Whether a delta starts a new call although its index is taken, because some providers use one
+  /// index for all calls. A new ID alone is not enough: others send one with every delta.
   private static func begins(_ delta: JSONNode, id: String, after call: DeltaValue) -> Bool {
     guard !id.isEmpty, let old = call["id"]?.text?.decoded, !old.isEmpty, old != id else {
       return false

@@ -1,13 +1,12 @@
 package import JSON
 
-/// An error of the API together with the HTTP status that the SDKs choose their exception by.
+/// An API error with its HTTP status, from which the SDKs choose the exception type.
 package struct APIError: Error, Sendable, Hashable, CustomStringConvertible {
   package var status: Int
   package var error: ErrorObject
-  /// When it is worth another attempt; nil: nobody has said so.
+  /// The delay before a retry, if one is known.
   package var retryAfter: Duration?
-  /// Whether SDKs may send the request again on their own, as they do for some statuses: not if it has
-  /// done something already.
+  /// Whether SDKs may retry automatically. False if the request has already had side effects.
   package var mayBeRepeated = true
 
   package init(status: Int, _ error: ErrorObject) {
@@ -21,14 +20,14 @@ package struct APIError: Error, Sendable, Hashable, CustomStringConvertible {
 extension APIError {
   private static let invalid = "invalid_request_error"
 
-  /// A request that cannot be understood or must not be sent on.
+  /// The request is malformed or not allowed.
   package static func invalidRequest(
     _ message: String, param: String? = nil, code: String? = nil
   ) -> Self {
     Self(status: 400, ErrorObject(message, type: invalid, param: param, code: code))
   }
 
-  /// A body that is not JSON, or is more of it than allowed; the message says where.
+  /// The body is invalid JSON or exceeds a limit.
   package static func invalidJSON(_ error: JSONError) -> Self {
     switch error.kind {
     case .tooLong(let limit): bodyTooLarge(limit: limit)
@@ -77,12 +76,12 @@ extension APIError {
       ErrorObject("The request did not arrive in time.", type: invalid, code: "request_timeout"))
   }
 
-  /// The events of a stream that can no longer be had.
+  /// A stream has expired and cannot be resumed.
   package static func gone(_ message: String) -> Self {
     Self(status: 410, ErrorObject(message, type: invalid, code: "stream_expired"))
   }
 
-  /// The token budget is used up; the answer also carries `Retry-After`.
+  /// The token budget is exhausted. The response also carries `Retry-After`.
   package static func rateLimited(_ message: String) -> Self {
     Self(status: 429, ErrorObject(message, type: "tokens", code: "rate_limit_exceeded"))
   }
@@ -91,11 +90,11 @@ extension APIError {
     Self(
       status: 500,
       ErrorObject(
-        "The gateway failed to answer. Try again, and report the x-request-id if it goes on.",
+        "Internal gateway error. Try again, and report the x-request-id if it persists.",
         type: "server_error", code: "internal_error"))
   }
 
-  /// The provider could not be reached, or what it said made no sense.
+  /// The provider is unreachable or sent an invalid response.
   package static func badGateway(_ message: String) -> Self {
     Self(status: 502, ErrorObject(message, type: "server_error", code: "upstream_error"))
   }
@@ -104,7 +103,7 @@ extension APIError {
     Self(status: 503, ErrorObject(message, type: "server_error", code: "upstream_unavailable"))
   }
 
-  /// The process ends: another one, or a later attempt, may do better.
+  /// The process is shutting down. A retry may reach another replica.
   package static let stopping = Self(
     status: 503,
     ErrorObject("The gateway is stopping.", type: "server_error", code: "gateway_stopping"))
@@ -113,9 +112,8 @@ extension APIError {
     Self(status: 504, ErrorObject(message, type: "server_error", code: "upstream_timeout"))
   }
 
-  /// The error that a provider answered with: its own words if its body has them.
-  ///
-  /// A body that is not an error in JSON (an HTML page of a load balancer, say) is not passed on.
+  /// Converts a provider's error response. A body that is not a JSON error, such as a load
+  /// balancer's HTML page, is replaced by a generic message.
   package static func upstream(status: Int, body: [UInt8]) -> Self {
     let document = try? JSONDocument(parsing: body, limits: .init(bytes: 1 << 20, values: 1 << 14))
     if let error = document.flatMap({ ErrorObject($0.root) }) {
@@ -124,7 +122,7 @@ extension APIError {
     return Self(
       status: status,
       ErrorObject(
-        "The provider answered with status \(status) and no explanation.",
+        "The provider responded with status \(status) and no explanation.",
         type: status < 500 ? invalid : "server_error", code: "upstream_error"))
   }
 }

@@ -1,14 +1,12 @@
 package import JSON
 
-/// What OpenAI's API says when something is wrong: the object under `error`.
-///
-/// Reference: https://platform.openai.com/docs/guides/error-codes
+/// The `error` object of OpenAI's API (https://platform.openai.com/docs/guides/error-codes).
 package struct ErrorObject: Sendable, Hashable {
-  /// For people. Never holds a prompt, an answer or a key.
+  /// A human-readable message. It must not contain prompts, completions or keys.
   package var message: String
   /// The kind, such as `invalid_request_error`.
   package var type: String
-  /// The field of the request that is to blame, as a path such as `messages[2].role`.
+  /// The path of the invalid request field, such as `messages[2].role`.
   package var param: String?
   /// The stable name of the cause, such as `model_not_found`.
   package var code: String?
@@ -20,8 +18,8 @@ package struct ErrorObject: Sendable, Hashable {
     self.code = code
   }
 
-  /// Whether it says that the request is wrong, rather than the provider or the key: for errors
-  /// inside a stream, which have no status. Those of `/v1/responses` have only a code.
+  /// Whether the request caused the error, and not the provider or its key. This classifies errors
+  /// within a stream, which have no status. Those of `/v1/responses` have only a code.
   package var blamesRequest: Bool {
     if let status = code.flatMap({ Int($0) }), (400..<600).contains(status) {
       return status < 500 && status != 401 && status != 429
@@ -37,8 +35,8 @@ package struct ErrorObject: Sendable, Hashable {
     }
   }
 
-  /// `{"error":{…}}`, as a body or as the data of an event. All four members are always there,
-  /// since clients in typed languages expect them.
+  /// `{"error":{…}}`, for a response body or event data. All four members are always present,
+  /// because typed clients expect them.
   package var encoded: [UInt8] {
     var writer = JSONWriter(reserving: message.utf8.count + 96)
     writer.object { body in
@@ -54,13 +52,13 @@ package struct ErrorObject: Sendable, Hashable {
 }
 
 extension ErrorObject {
-  /// Longer messages of providers are cut.
+  /// Longer provider messages are truncated.
   private static let maximumMessageBytes = 8192
 
-  /// The error that a provider's body or event describes, or nil if it describes none.
+  /// Parses the error in a provider's body or event, or returns nil if there is none.
   ///
-  /// Besides OpenAI's shape this reads those of compatible servers: an `error` that is only a text
-  /// (Ollama), an error object without the envelope (vLLM before 0.10), and FastAPI's `detail`.
+  /// It also accepts the formats of compatible servers: a string `error` (Ollama), an error object
+  /// without the envelope (vLLM before 0.10), and FastAPI's `detail`.
   package init?(_ body: JSONNode) {
     if let error = body.member("error"), !error.isNull {
       if let text = error.string {

@@ -1,5 +1,5 @@
 extension [UInt8] {
-  /// Whether `text` stands somewhere in these bytes.
+  /// Whether the bytes contain the UTF-8 encoding of `text`.
   func contains(text: String) -> Bool {
     let pattern = Array(text.utf8)
     guard let first = pattern.first else { return true }

@@ -1,10 +1,9 @@
 package import JSON
 
 extension JSONObjectEdits {
-  /// The edited object in the place of the one that a body consists of: the very bytes where nothing
-  /// has to change, white space around the object included.
+  /// Applies the edits to a request body and preserves all other bytes, including outer whitespace.
   ///
-  /// - Throws: 400 if a member to change is there twice.
+  /// - Throws: Status 400 if an edited member is duplicated.
   package func applied(toBody body: [UInt8]) throws(APIError) -> [UInt8] {
     if isEmpty { return body }
     do {

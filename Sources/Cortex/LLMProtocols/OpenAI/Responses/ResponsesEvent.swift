@@ -1,14 +1,13 @@
 package import JSON
 
-/// One event of a `/v1/responses` stream, as far as the gateway looks into it.
-///
-/// Reference: https://platform.openai.com/docs/api-reference/responses-streaming
+/// The fields that the gateway reads from an event of a `/v1/responses` stream
+/// (https://platform.openai.com/docs/api-reference/responses-streaming).
 package struct ResponsesEvent: Sendable {
   package let root: JSONNode
   /// Such as `response.output_text.delta`.
   package let type: String
 
-  /// - Throws: if the data is not a JSON object.
+  /// Throws if the input is not a JSON object.
   package init(
     parsing data: [UInt8], limits: JSONDocument.Limits = .init(bytes: 64 << 20)
   ) throws(JSONError) {
@@ -17,12 +16,12 @@ package struct ResponsesEvent: Sendable {
     type = root.member("type")?.string ?? ""
   }
 
-  /// Nil also for one so large that nobody could count on from it.
+  /// Nil if it is missing, or too large to increment safely.
   package var sequenceNumber: Int? {
     root.member("sequence_number")?.integer.flatMap { $0 < 1 << 53 ? $0 : nil }
   }
 
-  /// Whether nothing follows.
+  /// Whether this event ends the stream.
   package var isLast: Bool {
     switch type {
     case "response.completed", "response.incomplete", "response.failed", "response.cancelled",
@@ -32,20 +31,20 @@ package struct ResponsesEvent: Sendable {
     }
   }
 
-  /// The response that the event belongs to; only events about the whole response have it.
+  /// The response object, which only lifecycle events carry.
   package var response: JSONNode? { root.present("response") }
 
-  /// What was counted, once the response has ended.
+  /// The usage, once the response has ended.
   package var usage: TokenUsage? { response?.member("usage").flatMap(TokenUsage.init) }
 
-  /// Text that was generated: content, refusals, reasoning, arguments of tools. Not audio, which is
-  /// counted by the provider or not at all.
+  /// Generated text: content, refusals, reasoning or tool arguments. Audio is excluded, because
+  /// only the provider can count it.
   package var delta: JSONNode? {
     guard type.hasSuffix(".delta"), !type.hasSuffix("audio.delta") else { return nil }
     return root.member("delta").flatMap { $0.string == nil ? nil : $0 }
   }
 
-  /// Why the response failed.
+  /// The error, if the response failed.
   package var error: ErrorObject? {
     switch type {
     case "error":
@@ -60,7 +59,7 @@ package struct ResponsesEvent: Sendable {
     }
   }
 
-  /// The event that ends a stream of responses with an error of ours.
+  /// Encodes a gateway error as the stream's last event.
   package static func encodeError(_ error: ErrorObject, sequenceNumber: Int) -> [UInt8] {
     var writer = JSONWriter(reserving: error.message.utf8.count + 96)
     writer.object { event in

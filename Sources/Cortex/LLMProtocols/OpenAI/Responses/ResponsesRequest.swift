@@ -1,23 +1,21 @@
 package import JSON
 
-/// A request to `/v1/responses`: passed on, with a view of what decides something on the way.
-///
-/// Reference: https://platform.openai.com/docs/api-reference/responses/create
+/// A request to `/v1/responses`. Only the fields that the gateway needs are parsed
+/// (https://platform.openai.com/docs/api-reference/responses/create).
 package struct ResponsesRequest: Sendable {
   package let root: JSONNode
-  /// The bytes as they were sent.
+  /// The original body.
   package let bytes: [UInt8]
-  /// Nil if a stored prompt or the server is to choose.
+  /// Nil if a stored prompt or the server chooses the model.
   package let model: String?
   package let isStreaming: Bool
-  /// Whether the provider is to go on without a listener and be polled for the answer, which must
-  /// then not be cancelled.
+  /// Whether the response runs in the background and is polled, so it must not be cancelled.
   package let isBackground: Bool
   package let serviceTier: String?
   package let reasoningEffort: String?
   package let maximumOutputTokens: Int?
 
-  /// - Throws: status 413 for too many bytes, else 400 with the field in `param`.
+  /// Throws status 413 if the body is too large, and otherwise 400 with the field in `param`.
   package init(
     parsing bytes: [UInt8], limits: RequestLimits = RequestLimits()
   ) throws(APIError) {
@@ -37,7 +35,7 @@ package struct ResponsesRequest: Sendable {
     _ = try body.array("tools", atMost: limits.tools)
   }
 
-  /// The body for the provider: the client's very bytes where nothing has to change.
+  /// Returns the body for the provider. Unchanged fields keep their original bytes.
   package func upstreamBody(
     model: String? = nil, serviceTier: String? = nil
   ) throws(APIError) -> [UInt8] {
@@ -49,8 +47,7 @@ package struct ResponsesRequest: Sendable {
     return try edits.applied(toBody: bytes)
   }
 
-  /// What the prompt probably costs, as far as it is in the request: an earlier response that it
-  /// continues is not.
+  /// The estimated prompt size. It excludes any previous response that the request continues.
   package var estimatedPromptTokens: Int {
     let input = root.member("input")
     var tokens = TokenEstimate.tokens(

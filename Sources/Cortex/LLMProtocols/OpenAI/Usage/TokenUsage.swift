@@ -1,12 +1,12 @@
 package import JSON
 
-/// How many tokens a request has cost, whichever endpoint counted them.
+/// The token usage of a request to any endpoint.
 package struct TokenUsage: Sendable, Hashable {
-  /// All tokens of the prompt, those read from a cache included.
+  /// Prompt tokens, including cached ones.
   package var input = 0
-  /// All tokens that were generated, those of reasoning included.
+  /// Generated tokens, including reasoning.
   package var output = 0
-  /// As the provider adds them up.
+  /// The total that the provider reports.
   package var total = 0
   package var cachedInput = 0
   package var cacheWrite = 0
@@ -20,11 +20,8 @@ package struct TokenUsage: Sendable, Hashable {
     total = input + output
   }
 
-  /// Reads the object under `usage` of chat completions, embeddings, responses, images,
-  /// transcriptions and realtime.
-  ///
-  /// - Returns: nil for null, for another kind of value, and where nothing was counted in tokens
-  ///   (some transcriptions are counted in seconds).
+  /// Parses the `usage` of chat completions, embeddings, responses, images, transcriptions and
+  /// realtime. Returns nil if it has no token counts; some transcriptions report seconds.
   package init?(_ usage: JSONNode) {
     guard usage.isObject else { return nil }
     let input = usage.count("prompt_tokens") ?? usage.count("input_tokens")
@@ -46,12 +43,9 @@ package struct TokenUsage: Sendable, Hashable {
     audioOutput = outputDetails?.count("audio_tokens") ?? 0
   }
 
-  /// The usage of a whole body or of one event, wherever endpoints put it: at the top (chat
-  /// completions, embeddings, images, transcriptions and their events) or in the `response` of an
-  /// event (responses, realtime).
+  /// Finds the usage in a response body or event, at the top level or under `response`.
   ///
-  /// Bytes that do not mention usage are passed over without being parsed, as audio and vectors
-  /// mostly are.
+  /// Input without a `usage` key is not parsed, which skips most audio and embedding data.
   package static func find(
     in bytes: [UInt8], limits: JSONDocument.Limits = .init(bytes: 64 << 20, values: 1 << 22)
   ) -> TokenUsage? {
@@ -61,13 +55,12 @@ package struct TokenUsage: Sendable, Hashable {
     return find(in: root)
   }
 
-  /// The same in a body or an event that has been read.
+  /// Finds the usage in a parsed body or event.
   package static func find(in root: JSONNode) -> TokenUsage? {
     let usage = root.present("usage") ?? root.member("response")?.member("usage")
     return usage.flatMap(TokenUsage.init)
   }
 
-  /// Both together: the rounds of an agent, or the responses of a realtime session.
   package static func + (left: Self, right: Self) -> Self {
     var sum = TokenUsage(input: left.input + right.input, output: left.output + right.output)
     sum.total = left.total + right.total
@@ -79,7 +72,7 @@ package struct TokenUsage: Sendable, Hashable {
     return sum
   }
 
-  /// Writes the object as chat completions have it.
+  /// Writes the usage object in the chat completions format.
   package func write(to writer: inout JSONWriter) {
     writer.object { usage in
       usage.field("prompt_tokens", input)
@@ -96,8 +89,7 @@ package struct TokenUsage: Sendable, Hashable {
     }
   }
 
-  /// Writes `usage` as Anthropic counts it: there, input does not include what was read from a cache
-  /// or written to it.
+  /// Writes `usage` in Anthropic's format, where input tokens exclude cache reads and writes.
   func writeMessagesUsage(to writer: inout JSONWriter) {
     let cached = min(cachedInput, input)
     let written = min(cacheWrite, input - cached)
@@ -114,7 +106,7 @@ package struct TokenUsage: Sendable, Hashable {
 }
 
 extension JSONNode {
-  /// A count that later additions cannot make overflow, whatever a provider sends.
+  /// Returns a count, clamped so that later additions cannot overflow.
   fileprivate func count(_ name: String) -> Int? {
     member(name)?.integer.map { min(max($0, 0), 1 << 40) }
   }

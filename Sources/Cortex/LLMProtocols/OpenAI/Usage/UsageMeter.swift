@@ -1,11 +1,11 @@
 import JSON
 
-/// Finds out what a stream has cost, from the events that go by.
+/// Measures the usage of a stream from its events.
 ///
-/// A provider that was asked for usage sends it near the end. If it does not, or the stream breaks
-/// off before, what was generated so far is estimated.
+/// Providers report usage near the end. If that report is missing, the usage is estimated from the
+/// text generated so far.
 package struct UsageMeter: Sendable {
-  /// The count and whether the provider made it.
+  /// A reported or estimated usage.
   package struct Reading: Sendable, Hashable {
     package let usage: TokenUsage
     package let isEstimate: Bool
@@ -16,7 +16,7 @@ package struct UsageMeter: Sendable {
     }
   }
 
-  /// What the provider has counted so far; providers that count in every chunk send totals.
+  /// The latest report. Providers that report in every chunk send running totals.
   package private(set) var reported: TokenUsage?
   private var deltas = 0
   private var generatedBytes = 0
@@ -53,10 +53,10 @@ package struct UsageMeter: Sendable {
     generatedBytes += bytes
   }
 
-  /// - Parameter promptTokens: the estimate of the prompt, for a provider that did not count.
+  /// Returns the usage so far. `promptTokens` is the estimate to use if none was reported.
   package func reading(promptTokens: Int) -> Reading {
     if let reported { return Reading(usage: reported, isEstimate: false) }
-    // Most providers send a token a chunk; others send several at once.
+    // Most providers send one token per chunk, but some send several.
     let output = max(deltas, TokenEstimate.tokens(utf8Bytes: generatedBytes))
     return Reading(
       usage: TokenUsage(input: promptTokens, output: output), isEstimate: true)

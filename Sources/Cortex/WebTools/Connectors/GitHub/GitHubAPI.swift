@@ -3,10 +3,10 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// GitHub's REST API (https://docs.github.com/rest).
+/// A client for GitHub's REST API (https://docs.github.com/rest).
 struct GitHubAPI: Sendable {
   static let json = "application/vnd.github+json"
-  /// The contents of a file as they are.
+  /// The media type that requests a file's raw contents.
   static let raw = "application/vnd.github.raw+json"
 
   let service: ServiceAPI
@@ -19,8 +19,9 @@ struct GitHubAPI: Sendable {
     self.now = now
   }
 
-  /// - Parameter path: escaped.
-  /// - Returns: nil if there is no such thing, or the token may not see it: GitHub does not say which.
+  /// Sends a GET request for a percent-encoded path.
+  ///
+  /// - Returns: Nil on 404. GitHub does not distinguish a missing resource from a forbidden one.
   func find(
     _ path: String, _ query: [(String, String)] = [], accept: String = json,
     limit: Int = ServiceAPI.maximumResponseBytes
@@ -37,7 +38,7 @@ struct GitHubAPI: Sendable {
     }
   }
 
-  /// - Parameter what: is missing if there is nothing, `The file a/b`.
+  /// Like `find`, but throws on 404. `subject` names the resource in the error: `The file a/b`.
   func get(
     _ path: String, _ query: [(String, String)] = [], _ subject: String
   ) async throws -> JSONValue {
@@ -46,7 +47,7 @@ struct GitHubAPI: Sendable {
   }
 
   static func missing(_ subject: String) -> ToolError {
-    ToolError("\(subject) does not exist on GitHub, or the token in use may not see it.")
+    ToolError("\(subject) does not exist on GitHub, or the token has no access to it.")
   }
 
   private func failure(_ response: WebResponse) -> ToolError {
@@ -54,7 +55,7 @@ struct GitHubAPI: Sendable {
     switch response.status {
     case 401:
       return ToolError(
-        "GitHub does not accept the token in use: whoever runs this must renew it.")
+        "GitHub rejected the token: the operator must renew it.")
     case 403, 429:
       // https://docs.github.com/rest/using-the-rest-api/rate-limits-for-the-rest-api
       if let seconds = RetryDelay.seconds(of: response) { return service.rateLimited(for: seconds) }
@@ -66,20 +67,21 @@ struct GitHubAPI: Sendable {
       if response.status == 429 || message.lowercased().contains("rate limit") {
         return service.rateLimited(for: nil)
       }
-      return ToolError("The token in use may not read this on GitHub: \(message)")
+      return ToolError("The token may not read this on GitHub: \(message)")
     case 410: return ToolError("This was deleted on GitHub: \(message)")
-    case 500...: return ToolError("GitHub has trouble (\(response.status)). Try again later.")
+    case 500...:
+      return ToolError("GitHub returned a server error (\(response.status)). Try again later.")
     default: return ToolError("GitHub refused (\(response.status)): \(message)")
     }
   }
 }
 
-/// Entries of a list that may be long: how it began, and its end.
+/// The first and last pages of a paginated list.
 struct GitHubList {
   static let pageSize = 100
 
   var first: [JSONValue]
-  /// How many are missing between the first and the last ones.
+  /// The number of entries between `first` and `last`.
   var omittedCount: Int
   var last: [JSONValue]
 
@@ -87,7 +89,7 @@ struct GitHubList {
 }
 
 extension GitHubAPI {
-  /// - Parameter pages: the most that are asked for.
+  /// Fetches at most `pages` pages: the first one and the last ones.
   func list(_ path: String, pages: Int = 3) async throws -> GitHubList {
     let (first, count) = try await page(1, of: path)
     var list = GitHubList(first: first, omittedCount: 0, last: [])
@@ -100,7 +102,7 @@ extension GitHubAPI {
     return list
   }
 
-  /// - Returns: also how many pages there are.
+  /// Returns the entries of one page and the total number of pages.
   private func page(_ number: Int, of path: String) async throws -> (
     entries: [JSONValue], count: Int
   ) {
@@ -110,7 +112,7 @@ extension GitHubAPI {
     return (Array(entries.prefix(GitHubList.pageSize)), Self.lastPage(response.header("link")))
   }
 
-  /// The number of the page that is linked as the last one
+  /// Returns the number of the last page from a `Link` header
   /// (https://docs.github.com/rest/using-the-rest-api/using-pagination-in-the-rest-api).
   static func lastPage(_ links: String?) -> Int {
     let link = links?.split(separator: ",").first { $0.contains("rel=\"last\"") }

@@ -1,13 +1,13 @@
 import Core
 import JSON
 
-/// Files that a commit or a pull request changes.
+/// Formats the files changed by a commit or pull request.
 enum GitHubDiff {
-  /// The most bytes of one patch, and of all.
+  /// Size limits in bytes, for one patch and for all patches.
   private static let maximumPatch = 16 << 10
   private static let maximumText = 128 << 10
 
-  /// - Parameter count: how many there are, if that is known.
+  /// `count` is the total number of changed files, if known.
   static func text(_ files: [JSONValue], count: Int?) -> String {
     var budget = TextBudget(maximumText)
     var parts = ["## Changed files (\(count ?? files.count))"]

@@ -1,20 +1,17 @@
 package import Agent
-package import Core
+import Core
 package import HTTPClient
 import JSON
 
-/// Reads repositories, files, issues, pull requests, commits, releases and gists.
+/// Reads GitHub repositories, files, issues, pull requests, commits, releases and gists.
 ///
-/// With its token it sees whatever the token's owner sees: give it one for what everybody who may ask
-/// the agent may read.
+/// Every user of the agent can read whatever the token can, so scope the token accordingly.
 package struct GitHubOpener: Opener {
   private let api: GitHubAPI
   private let site: HTTPOrigin
 
-  /// - Parameters:
-  ///   - api: `https://HOST/api/v3` for a server of GitHub Enterprise.
-  ///   - site: where people see the pages.
-  ///   - now: seconds since 1970.
+  /// For GitHub Enterprise, `api` is `https://HOST/api/v3` and `site` is the origin of the web
+  /// interface. `now` returns seconds since 1970.
   package init(
     client: any WebClient, token: String,
     api: WebAddress = WebAddress(
@@ -33,7 +30,7 @@ package struct GitHubOpener: Opener {
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
     guard let page = GitHubResource(link.address, site: site) else {
-      throw ToolError("This is no page of GitHub that can be read.")
+      throw ToolError("This is not a supported GitHub URL.")
     }
     let source = link.address.description
     switch page {
@@ -67,10 +64,10 @@ package struct GitHubOpener: Opener {
 
   // MARK: Files
 
-  /// A path in one state of a repository.
+  /// A path in a repository at a Git ref.
   private struct ContentLocation {
     let repository: GitHubRepository
-    /// Of a branch, a tag or a commit; nil is the usual branch.
+    /// A branch, tag or commit. Nil means the default branch.
     var ref: String?
     var path: [String]
 
@@ -85,7 +82,7 @@ package struct GitHubOpener: Opener {
   private func read(
     _ location: [String], of repository: GitHubRepository, isFile: Bool, lines: LineRange?
   ) async throws -> ToolResult {
-    // refs/heads/BRANCH and refs/tags/TAG are names too.
+    // A ref may also be written as refs/heads/BRANCH or refs/tags/TAG.
     let isFull =
       location.count > 2 && location[0] == "refs" && ["heads", "tags"].contains(location[1])
     let shortest = isFull ? 3 : 1
@@ -114,9 +111,9 @@ package struct GitHubOpener: Opener {
       path: Array(location[end...]))
   }
 
-  /// How many parts of the location are the name of a branch or a tag that has a slash.
+  /// Returns how many components of `location` form a branch or tag name that contains a slash.
   ///
-  /// There is never more than one answer: with a branch `a/b`, Git allows neither `a` nor `a/b/c`.
+  /// The match is unique: if a branch `a/b` exists, Git allows neither `a` nor `a/b/c`.
   private func refLength(
     in location: [String], of repository: GitHubRepository, namespace: String, atLeast count: Int
   ) async throws -> Int? {
@@ -155,7 +152,7 @@ package struct GitHubOpener: Opener {
       let response = try await api.find(
         content.apiPath, content.query, accept: GitHubAPI.raw, limit: FileContents.maximumBytes)
     else { return nil }
-    // Where a directory is meant for a file, GitHub sends its entries instead.
+    // If the path is a directory, GitHub returns its entries instead.
     if response.mediaType == "application/json", let entries = Self.entries(response) {
       return ToolResult(try await text(of: entries, in: content))
     }
@@ -171,7 +168,7 @@ package struct GitHubOpener: Opener {
 
   // MARK: Directories
 
-  /// What the first page of a repository says.
+  /// Returns a repository's description, top-level files and README.
   private func read(_ repository: GitHubRepository) async throws -> String {
     let metadata = try await api.get(repository.path, [], "The repository \(repository)")
     var lines = ["# \((metadata["full_name"]?.string ?? "\(repository)").oneLine())"]
@@ -187,11 +184,11 @@ package struct GitHubOpener: Opener {
     add("License", metadata["license"]?["name"]?.string)
     let topics = metadata["topics"]?.array?.prefix(30).compactMap(\.string) ?? []
     add("Topics", topics.joined(separator: ", "))
-    add("Usual branch", metadata["default_branch"]?.string)
+    add("Default branch", metadata["default_branch"]?.string)
     add("Stars", metadata["stargazers_count"]?.integer.map(String.init))
     add("Fork of", metadata["parent"]?["full_name"]?.string)
     if metadata["archived"]?.bool == true {
-      details.append("Archived: nobody works on it any more.")
+      details.append("Archived: no longer maintained.")
     }
     lines.append(details.joined(separator: "\n"))
     let root = ContentLocation(repository: repository, path: [])
@@ -206,11 +203,11 @@ package struct GitHubOpener: Opener {
     return lines.joined(separator: "\n\n")
   }
 
-  /// - Parameter isPart: the text around it has a title already.
+  /// Formats a directory listing. `isPart` means that the surrounding text already has a title.
   private func text(
     of entries: [JSONValue], in content: ContentLocation, isPart: Bool = false
   ) async throws -> String {
-    // GitHub lists no more.
+    // GitHub's limit.
     let maximum = 1000
     var directories: [String] = []
     var files: [String] = []
@@ -247,10 +244,10 @@ package struct GitHubOpener: Opener {
 
   // MARK: Issues
 
-  /// The most bytes of one comment, and of a description.
+  /// The size limit of a comment or description, in bytes.
   private static let maximumComment = 32 << 10
 
-  /// - Parameter fragment: may name a comment: `issuecomment-1`.
+  /// Reads an issue or pull request. `fragment` may name a comment: `issuecomment-1`.
   private func readDiscussion(
     _ number: Int, of repository: GitHubRepository, fragment: String?
   ) async throws -> String {
@@ -313,7 +310,7 @@ package struct GitHubOpener: Opener {
 
   // MARK: Pull requests
 
-  /// - Returns: more lines for the head, what reviewers said, and the changed files.
+  /// Returns extra header lines, the reviews and the changed files.
   private func readChanges(
     _ number: Int, of repository: GitHubRepository
   ) async throws -> (String, String, String) {
@@ -339,7 +336,7 @@ package struct GitHubOpener: Opener {
     for review in reviews.all {
       let state = (review["state"]?.string ?? "").lowercased().replacing("_", with: " ")
       let body = body(review)
-      // Remarks on lines come as reviews without words of their own.
+      // Line comments also appear as reviews with an empty body.
       if state == "commented", body.isEmpty { continue }
       parts.append("### \(author(review, "submitted_at")): \(state.oneLine())\n\n\(body)")
     }
@@ -349,15 +346,15 @@ package struct GitHubOpener: Opener {
       parts.append("### \(author(comment)) on \(position)\n\n\(body(comment))")
     }
     let omittedCount = reviews.omittedCount + comments.omittedCount
-    if omittedCount > 0 { parts.append("[cut: \(omittedCount) reviews and remarks]") }
+    if omittedCount > 0 { parts.append("[cut: \(omittedCount) reviews and comments]") }
     return parts.isEmpty ? "" : (["## Reviews"] + parts).joined(separator: "\n\n")
   }
 
   // MARK: Parts
 
-  /// `alice, 2027-01-31 12:00 UTC`.
+  /// Formats the author and time as `alice, 2027-01-31 12:00 UTC`.
   private static func author(_ value: JSONValue, _ time: String = "created_at") -> String {
-    let name = (value["user"]?["login"]?.string ?? "somebody").oneLine()
+    let name = (value["user"]?["login"]?.string ?? "unknown").oneLine()
     return "\(name), \(formatTime(value[time]?.string))"
   }
 
@@ -429,12 +426,12 @@ package struct GitHubOpener: Opener {
     let gist = try await api.get("/gists/\(id)", [], "The gist \(id)")
     guard let files = gist["files"]?.object?.members else { throw api.service.unexpectedResponse }
     var budget = TextBudget(FileContents.maximumText)
-    let owner = (gist["owner"]?["login"]?.string ?? "somebody").oneLine()
+    let owner = (gist["owner"]?["login"]?.string ?? "unknown").oneLine()
     var parts = ["# A gist of \(owner), \(formatTime(gist["updated_at"]?.string))"]
     if let text = gist["description"]?.string, !text.isEmpty {
       parts.append(text.truncated(to: 2000))
     }
-    // GitHub sends 300 at most.
+    // GitHub returns at most 300 files.
     for (name, file) in files.prefix(300) {
       let text = file["content"]?.string.flatMap { budget.take($0) }
       let note = file["truncated"]?.bool == true ? "\n[cut by GitHub]" : ""

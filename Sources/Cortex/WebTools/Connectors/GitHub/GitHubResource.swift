@@ -1,31 +1,31 @@
 import Core
 import HTTPClient
 
-/// A repository of GitHub.
+/// The owner and name of a GitHub repository.
 struct GitHubRepository: Hashable, CustomStringConvertible {
   let owner: String
   let name: String
 
   var description: String { "\(owner)/\(name)" }
-  /// Of its methods in the API.
+  /// The repository's path in the API.
   var path: String { "/repos/\(owner)/\(name)" }
 }
 
-/// What a page of GitHub shows, as far as its address tells.
+/// The resource that a GitHub URL refers to.
 enum GitHubResource: Hashable {
   case repository(GitHubRepository)
-  /// - location: the name of a branch, a tag or a commit, then the path in it. Where the one ends and
-  ///   the other begins only GitHub knows: branches may have slashes in their names.
+  /// `location` is a ref followed by a path. Refs may contain slashes, so only GitHub can tell
+  /// where the path starts.
   case contents(GitHubRepository, location: [String], isFile: Bool)
-  /// An issue or a pull request: they share their numbers.
+  /// An issue or pull request. They share one sequence of numbers.
   case discussion(GitHubRepository, Int)
   case commit(GitHubRepository, String)
   case releases(GitHubRepository)
-  /// - tag: nil is the latest one.
+  /// A nil tag means the latest release.
   case release(GitHubRepository, tag: String?)
   case gist(String)
 
-  /// - Parameter site: GitHub itself, or a server of GitHub Enterprise.
+  /// `site` is github.com or a GitHub Enterprise server.
   init?(_ address: WebAddress, site: HTTPOrigin) {
     guard let parts = Self.parts(of: address.path) else { return nil }
     let isPublic = site.host == "github.com"
@@ -68,7 +68,7 @@ enum GitHubResource: Hashable {
     }
   }
 
-  /// `/OWNER/ID` or `/ID`, and maybe a version, which is not looked at.
+  /// Parses `/OWNER/ID` or `/ID`. A trailing revision is ignored.
   private init?(gist parts: [String]) {
     guard let id = parts.prefix(2).last(where: { $0.utf8.count >= 20 && Self.isHash($0) }) else {
       return nil
@@ -76,12 +76,12 @@ enum GitHubResource: Hashable {
     self = .gist(id)
   }
 
-  /// Nil if one of them could lead elsewhere in the API.
+  /// Returns the decoded path components, or nil if they would allow path traversal in the API.
   private static func parts(of path: String) -> [String]? {
     var parts: [String] = []
     for part in path.utf8.split(separator: UInt8(ascii: "/")) {
       guard let text = PercentEncoding.decodeText(part) else { return nil }
-      // An escaped slash is one to GitHub.
+      // GitHub treats an encoded slash as a separator.
       for name in text.split(separator: "/") {
         guard name != ".", name != "..", !name.utf8.contains(where: { $0 < 0x20 }) else {
           return nil
@@ -109,7 +109,7 @@ enum GitHubResource: Hashable {
       && text.utf8.allSatisfy { Character(Unicode.Scalar($0)).isHexDigit }
   }
 
-  /// Where pages of GitHub itself are.
+  /// Top-level paths of GitHub's own pages, which are not repository owners.
   private static let reservedPaths: Set<String> = [
     "about", "apps", "collections", "contact", "customer-stories", "enterprise", "events",
     "explore", "features", "login", "marketplace", "notifications", "orgs", "readme", "resources",

@@ -1,9 +1,9 @@
 import HTTPClient
 
-/// A file or a folder of Google Drive, as its address names it.
+/// The file or folder that a Google Drive URL refers to.
 struct DriveFile: Hashable {
   let id: String
-  /// Files that are shared by their address alone may need it
+  /// Required for some files that are shared by link
   /// (https://developers.google.com/workspace/drive/api/guides/resource-keys).
   let resourceKey: String?
 
@@ -25,7 +25,7 @@ struct DriveFile: Hashable {
     let id: String?
     switch address.origin.host {
     case "docs.google.com":
-      // Not `forms`: nothing of them can be exported. What is published has `e` and no ID behind `d`.
+      // Forms cannot be exported. Published documents have `e` after `d` instead of an ID.
       let kinds = ["document", "spreadsheets", "presentation", "drawings", "file"]
       id = parts.contains(where: kinds.contains) ? part(after: "d") : field("id")
     case "drive.google.com": id = part(after: "d") ?? part(after: "folders") ?? field("id")

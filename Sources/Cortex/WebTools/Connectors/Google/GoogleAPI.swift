@@ -3,21 +3,22 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// Google's APIs for Drive (https://developers.google.com/workspace/drive/api/reference/rest/v3) and
-/// Sheets (https://developers.google.com/workspace/sheets/api/reference/rest).
+/// A client for the Drive API (https://developers.google.com/workspace/drive/api/reference/rest/v3)
+/// and the Sheets API
+/// (https://developers.google.com/workspace/sheets/api/reference/rest).
 struct GoogleAPI: Sendable {
   let drive: ServiceAPI
   let sheets: ServiceAPI
   let tokens: GoogleTokenCache
-  /// With whom files have to be shared.
+  /// The account that files must be shared with, for error messages.
   let account: String
 
-  /// - Returns: an answer of any status.
+  /// Returns the response, whatever its status.
   func send(
     _ address: WebAddress, for page: DriveFile, limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse {
     var response = try await sendOnce(address, for: page, limit: limit)
-    // Tokens can be revoked before their time.
+    // The token may have been revoked, so retry with a new one.
     if response.status == 401 { response = try await sendOnce(address, for: page, limit: limit) }
     return response
   }
@@ -38,7 +39,7 @@ struct GoogleAPI: Sendable {
     return response
   }
 
-  /// - Parameter method: behind the file's own path.
+  /// `method` is appended to the file's path, as in `/export`.
   func get(
     _ method: String = "", of page: DriveFile, _ query: [(String, String)],
     limit: Int = ServiceAPI.maximumResponseBytes
@@ -58,7 +59,7 @@ struct GoogleAPI: Sendable {
     switch (response.status, reason) {
     case (401, _):
       return ToolError(
-        "Google does not accept the credentials in use: whoever runs this must renew them.")
+        "Google rejected the credentials: the operator must renew them.")
     case (429, _),
       (403, _)
     where reason.lowercased().hasSuffix("limitexceeded")
@@ -71,7 +72,7 @@ struct GoogleAPI: Sendable {
     case (403, _), (404, _):
       return ToolError("This does not exist on Google Drive, or is not shared with \(account).")
     case (500..., _):
-      return ToolError("Google has trouble (\(response.status)). Try again later.")
+      return ToolError("Google returned a server error (\(response.status)). Try again later.")
     default: return ToolError("Google refused (\(response.status)): \(message)")
     }
   }

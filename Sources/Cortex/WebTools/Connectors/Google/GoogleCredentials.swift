@@ -3,46 +3,46 @@ import CryptoExtras
 import FoundationEssentials
 import JSON
 
-/// As whom Google is asked.
+/// The credentials for Google's APIs.
 package enum GoogleCredentials: Sendable {
-  /// It sees what is shared with its own address.
+  /// A service account, which can read the files shared with its email address.
   case serviceAccount(GoogleServiceAccount)
-  /// Of a person who has allowed a client to read their files, with the scope `drive.readonly`.
+  /// The OAuth refresh token of a user who granted the `drive.readonly` scope.
   case refreshToken(String, clientID: String, clientSecret: String)
 }
 
-/// The key of a service account, as Google gives it in a file
+/// A service account's key file
 /// (https://developers.google.com/identity/protocols/oauth2/service-account).
 package struct GoogleServiceAccount: Sendable, CustomStringConvertible {
-  /// Files are shared with it to be read.
+  /// The address to share files with.
   package let email: String
   let keyID: String?
-  /// Where access tokens are given for its signature.
+  /// The token endpoint.
   let tokens: WebAddress
   let key: GoogleSigningKey
 
-  /// Says what is wrong with a file, without anything of its contents.
+  /// An invalid key file. The description never includes the file's contents.
   package struct ValidationError: Error, Sendable, Hashable, CustomStringConvertible {
     package let description: String
   }
 
-  /// - Parameter file: the contents of the file, JSON.
+  /// Parses the JSON contents of a key file.
   package init(parsing file: [UInt8]) throws(ValidationError) {
     guard let value = try? JSONValue(parsing: file, limits: .init(bytes: 64 << 10, depth: 4)) else {
-      throw ValidationError(description: "the key of the service account is no JSON")
+      throw ValidationError(description: "the service account key is not valid JSON")
     }
     guard value["type"]?.string == "service_account" else {
-      throw ValidationError(description: "the key is of no service account: its \"type\" says so")
+      throw ValidationError(description: "the key's \"type\" is not \"service_account\"")
     }
     guard let email = value["client_email"]?.string, !email.isEmpty else {
-      throw ValidationError(description: "the key of the service account lacks \"client_email\"")
+      throw ValidationError(description: "the service account key lacks \"client_email\"")
     }
     guard let key = value["private_key"]?.string.flatMap(GoogleSigningKey.init(pem:)) else {
       throw ValidationError(
-        description: "\"private_key\" of the service account is no RSA key in PEM")
+        description: "\"private_key\" of the service account is not an RSA key in PEM format")
     }
     guard let tokens = value["token_uri"]?.string.flatMap({ WebAddress($0) }) else {
-      throw ValidationError(description: "\"token_uri\" of the service account is no address")
+      throw ValidationError(description: "\"token_uri\" of the service account is not a URL")
     }
     self.email = email
     self.key = key
@@ -52,7 +52,7 @@ package struct GoogleServiceAccount: Sendable, CustomStringConvertible {
 
   package var description: String { email }
 
-  /// Asks for an access token in its own name (RFC 7523, section 3).
+  /// Returns a signed JWT to exchange for an access token (RFC 7523, section 3).
   func assertion(at now: Int64) throws -> String {
     var header = JSONWriter()
     header.object {
@@ -72,22 +72,17 @@ package struct GoogleServiceAccount: Sendable, CustomStringConvertible {
   }
 }
 
-/// A private RSA key that signs as RS256 says (RFC 7518, section 3.3).
+/// A private RSA key for RS256 signatures (RFC 7518, section 3.3).
 struct GoogleSigningKey: Sendable {
   private let key: _RSA.Signing.PrivateKey
 
-  /// - Parameter pem: PKCS #8 or PKCS #1.
-  /// - Returns: nil if it is none, or has less than 2048 bits.
+  /// Parses PKCS #8 or PKCS #1. Returns nil for an invalid key or one shorter than 2048 bits.
   init?(pem: String) {
     guard let key = try? _RSA.Signing.PrivateKey(pemRepresentation: pem) else { return nil }
     self.key = key
   }
 
-  /// A JSON Web Token in its compact form (RFC 7515, section 7.1).
-  ///
-  /// - Parameters:
-  ///   - header: JSON.
-  ///   - claims: JSON.
+  /// Signs a JSON header and claims, and returns the compact JWT (RFC 7515, section 7.1).
   func token(header: [UInt8], claims: [UInt8]) throws -> String {
     let signed = "\(Self.text(header)).\(Self.text(claims))"
     let signature = try key.signature(
@@ -95,7 +90,7 @@ struct GoogleSigningKey: Sendable {
     return "\(signed).\(Self.text(signature.rawRepresentation))"
   }
 
-  /// Base64 for addresses, without padding (RFC 7515, section 2).
+  /// Encodes base64url without padding (RFC 7515, section 2).
   private static func text(_ bytes: some Sequence<UInt8>) -> String {
     Data(bytes).base64EncodedString(options: [.base64URLAlphabet, .omitPaddingCharacter])
   }

@@ -1,23 +1,20 @@
 package import Agent
-package import Core
+import Core
 import HTTPClient
 import JSON
 
-/// Reads documents, spreadsheets, presentations, other files and folders of Google Drive.
+/// Reads documents, spreadsheets, presentations, other files and folders from Google Drive.
 ///
-/// It sees what its credentials see: everybody who may ask the agent can read all of that.
+/// Every user of the agent can read whatever the credentials can.
 package struct GoogleOpener: Opener {
   private static let googleType = "application/vnd.google-apps."
-  /// Google exports no more. Pictures come at the end of a text, so that all of it has to be read.
+  /// Google's export limit, in bytes. Embedded images follow the text and count towards it.
   private static let maximumExport = 10 << 20
 
   private let api: GoogleAPI
 
-  /// - Parameters:
-  ///   - drive: where the methods of the Drive API are.
-  ///   - sheets: and those of the Sheets API.
-  ///   - tokens: takes refresh tokens; a service account brings its own address.
-  ///   - now: seconds since 1970.
+  /// `drive` and `sheets` are the base URLs of the APIs. `tokens` is the endpoint for refresh
+  /// tokens; a service account names its own. `now` returns seconds since 1970.
   package init(
     client: any WebClient, credentials: GoogleCredentials,
     drive: WebAddress = WebAddress(
@@ -45,7 +42,7 @@ package struct GoogleOpener: Opener {
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
     guard var page = DriveFile(link.address) else {
-      throw ToolError("This is no file of Google Drive.")
+      throw ToolError("This is not a Google Drive URL.")
     }
     progress("reading a file on Google Drive")
     var file = try await metadata(page)
@@ -95,7 +92,7 @@ package struct GoogleOpener: Opener {
         "/export", of: page, [("mimeType", "image/png")], limit: FileContents.maximumBytes)
       return try DownloadedFile(name, response).result()
     case let kind:
-      throw ToolError("\(name) is a \(kind.oneLine(to: 50)) of Google: those cannot be read.")
+      throw ToolError("\(name) is a Google \(kind.oneLine(to: 50)), which cannot be read.")
     }
   }
 
@@ -109,7 +106,7 @@ package struct GoogleOpener: Opener {
 
   private func exportDocument(_ page: DriveFile) async throws -> String {
     let text = try await export(page, as: "text/markdown")
-    // Pictures are there as data, each on a line at the end: `[image1]: <data:image/png;base64,…>`.
+    // Drop embedded images, which are lines like `[image1]: <data:image/png;base64,…>`.
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
       .filter { !($0.first == "[" && $0.prefix(200).contains("]: <data:")) }
     return lines.joined(separator: "\n").truncated(to: FileContents.maximumText)
@@ -132,7 +129,7 @@ package struct GoogleOpener: Opener {
     else {
       let size = size.flatMap { Int($0) }.map { ", \(formatSize($0))" } ?? ""
       throw ToolError(
-        "\(name) is neither text nor a picture that can be shown (\(type.oneLine(to: 100))\(size))."
+        "\(name) is neither text nor a supported image (\(type.oneLine(to: 100))\(size))."
       )
     }
     let response = try await api.get(
@@ -174,12 +171,11 @@ package struct GoogleOpener: Opener {
 
   // MARK: Spreadsheets
 
-  /// The most that are read of a spreadsheet.
   private static let maximumSheets = 20
   private static let maximumRows = 1000
   private static let maximumColumns = 100
 
-  /// A sheet with cells, others have a chart.
+  /// A sheet with a grid of cells, as opposed to a chart.
   private struct Sheet {
     let id: Int
     let title: String
@@ -198,7 +194,8 @@ package struct GoogleOpener: Opener {
       self.columns = columns
     }
 
-    /// In A1 notation (https://developers.google.com/workspace/sheets/api/guides/concepts).
+    /// The range to read, in A1 notation
+    /// (https://developers.google.com/workspace/sheets/api/guides/concepts).
     var range: String {
       var column = min(columns, maximumColumns)
       var letters = ""
@@ -210,14 +207,12 @@ package struct GoogleOpener: Opener {
     }
   }
 
-  /// All sheets as CSV, the linked one first.
-  ///
-  /// - Parameter fragment: `gid=0` names a sheet.
+  /// Returns the sheets as CSV. The one named in `fragment`, as in `gid=0`, comes first.
   private func readSheets(_ page: DriveFile, linked fragment: String?) async throws -> String {
     let path = "/spreadsheets/\(page.id)"
     let fields = "sheets.properties(sheetId,title,gridProperties(rowCount,columnCount))"
     let metadata = try await api.send(api.sheets.address(path, [("fields", fields)]), for: page)
-    // The Drive API alone may be allowed.
+    // The credentials may have access to the Drive API only.
     if metadata.status == 403 { return try await exportFirstSheet(page) }
     guard metadata.status == 200 else { throw api.failure(metadata) }
     guard let list = try api.sheets.json(metadata)["sheets"]?.array else {
@@ -239,7 +234,7 @@ package struct GoogleOpener: Opener {
     var budget = TextBudget(FileContents.maximumText)
     var parts = zip(sheets, ranges).map { sheet, range in
       let rows = range["values"]?.array ?? []
-      let text = budget.take(rows.map(Self.line).joined(separator: "\n")) ?? "[cut]"
+      let text = budget.take(rows.map(Self.csvLine).joined(separator: "\n")) ?? "[cut]"
       var part = "## \(sheet.title.oneLine())\n\n\(rows.isEmpty ? "No cell has a value." : text)"
       if rows.count >= Self.maximumRows, sheet.rows > Self.maximumRows {
         part += "\n[cut: only the first \(Self.maximumRows) of \(sheet.rows) rows]"
@@ -258,8 +253,8 @@ package struct GoogleOpener: Opener {
     return "Only the first sheet can be read:\n\n\(text.truncated(to: FileContents.maximumText))"
   }
 
-  /// RFC 4180, section 2.
-  private static func line(of row: JSONValue) -> String {
+  /// Formats a CSV row (RFC 4180, section 2).
+  private static func csvLine(of row: JSONValue) -> String {
     let cells = (row.array ?? []).map { cell in
       let text =
         switch cell {

@@ -3,12 +3,12 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// Access tokens: asked for when one is needed, once for all who wait, and kept until a minute before
-/// they end.
+/// Fetches access tokens on demand and caches them until a minute before they expire. Concurrent
+/// callers share one request.
 actor GoogleTokenCache {
   private struct Token: Sendable {
     let text: String
-    /// In seconds since 1970.
+    /// The expiry, in seconds since 1970.
     let end: Int64
   }
 
@@ -18,7 +18,7 @@ actor GoogleTokenCache {
   private var current: Token?
   private var refresh: Task<Token, any Error>?
 
-  /// - Parameter service: its base is where refresh tokens are taken; service accounts bring their own.
+  /// The base URL of `service` is the endpoint for refresh tokens. A service account names its own.
   init(
     _ service: ServiceAPI, _ credentials: GoogleCredentials, now: @escaping @Sendable () -> Int64
   ) {
@@ -30,8 +30,7 @@ actor GoogleTokenCache {
   func token() async throws -> String {
     if let current, now() < current.end - 60 { return current.text }
     if let refresh { return try await refresh.value.text }
-    // It belongs to all who wait, so it cannot be the child of one of them. The request's timeout ends
-    // it.
+    // Unstructured, because all waiters share it. The request's timeout bounds it.
     let task = Task { try await fetchToken() }
     refresh = task
     defer { refresh = nil }
@@ -40,7 +39,7 @@ actor GoogleTokenCache {
     return token.text
   }
 
-  /// For one that Google did not take though its time is not over.
+  /// Drops a token that Google rejected before its expiry.
   func forget(_ token: String) {
     if current?.text == token { current = nil }
   }
@@ -54,13 +53,13 @@ actor GoogleTokenCache {
         redirects: 0))
     if response.status == 429 { throw service.rateLimited(for: RetryDelay.seconds(of: response)) }
     if response.status >= 500 {
-      throw ToolError("Google has trouble (\(response.status)). Try again later.")
+      throw ToolError("Google returned a server error (\(response.status)). Try again later.")
     }
     let payload = try service.json(response)
     guard response.status == 200 else {
       let code = (payload["error"]?.string ?? "\(response.status)").oneLine(to: 100)
       throw ToolError(
-        "Google does not accept the credentials in use (\(code)): whoever runs this must renew them."
+        "Google rejected the credentials (\(code)): the operator must renew them."
       )
     }
     guard let text = payload["access_token"]?.string, !text.isEmpty,

@@ -4,10 +4,10 @@ import HTTPClient
 import JSON
 import NIOHTTP1
 
-/// Slack's Web API (https://docs.slack.dev/apis/web-api).
+/// A client for Slack's Web API (https://docs.slack.dev/apis/web-api).
 struct SlackAPI: Sendable {
   let service: ServiceAPI
-  /// Where files are; the token goes there too.
+  /// The origin of file downloads. It also receives the token.
   let files: HTTPOrigin
   private let credentials: HTTPHeaders
 
@@ -25,11 +25,12 @@ struct SlackAPI: Sendable {
     switch response.status {
     case 200: break
     case 429: throw service.rateLimited(for: RetryDelay.seconds(of: response))
-    case 500...: throw ToolError("Slack has trouble (\(response.status)). Try again later.")
+    case 500...:
+      throw ToolError("Slack returned a server error (\(response.status)). Try again later.")
     default: throw ToolError("Slack refused (\(response.status)).")
     }
     let payload = try service.json(response)
-    // Refusals come with status 200.
+    // Slack reports errors with status 200.
     switch payload["ok"]?.bool {
     case true?: return payload
     case false?: throw failure(payload, response)
@@ -38,14 +39,14 @@ struct SlackAPI: Sendable {
   }
 
   private func failure(_ payload: JSONValue, _ response: WebResponse) -> ToolError {
-    let code = (payload["error"]?.string ?? "for no reason").oneLine(to: 100)
+    let code = (payload["error"]?.string ?? "unknown error").oneLine(to: 100)
     switch code {
     case "not_in_channel":
       return ToolError(
-        "The bot is not in this channel of Slack: somebody there has to invite it first.")
+        "The bot is not in this Slack channel: a member must invite it first.")
     case "channel_not_found":
       return ToolError(
-        "The bot cannot see this channel of Slack: it is private, of another workspace, or gone.")
+        "The bot cannot see this Slack channel: it is private, in another workspace, or deleted.")
     case "thread_not_found", "message_not_found":
       return ToolError("There is no such message on Slack; maybe it was deleted.")
     case "file_not_found", "file_deleted":
@@ -54,16 +55,16 @@ struct SlackAPI: Sendable {
       let scope = (payload["needed"]?.string ?? "it needs").oneLine(to: 100)
       return ToolError("The bot's token for Slack lacks the scope \(scope).")
     case "invalid_auth", "not_authed", "token_revoked", "token_expired", "account_inactive":
-      return ToolError("Slack does not accept the token in use: whoever runs this must renew it.")
+      return ToolError("Slack rejected the token: the operator must renew it.")
     case "ratelimited": return service.rateLimited(for: RetryDelay.seconds(of: response))
     default: return ToolError("Slack refused: \(code)")
     }
   }
 
-  /// - Returns: nil if the file is not at Slack's own place for files, or may not be read.
+  /// Returns nil if the file is not hosted by Slack or access is denied.
   func download(_ file: SlackFile, limit: Int) async throws -> WebResponse? {
     guard let address = file.address, address.origin == files else { return nil }
-    // Who may not read files is led to a page to log in.
+    // Without access, Slack redirects to a login page.
     let response = try await service.send(
       WebRequest(.GET, address, credentials: credentials, limit: limit, redirects: 0))
     if response.status == 429 { throw service.rateLimited(for: RetryDelay.seconds(of: response)) }
@@ -72,13 +73,13 @@ struct SlackAPI: Sendable {
   }
 }
 
-/// A file as messages have it (https://docs.slack.dev/reference/objects/file-object).
+/// A file attached to a message (https://docs.slack.dev/reference/objects/file-object).
 struct SlackFile {
   let name: String
   let mediaType: String
-  /// Where it can be downloaded with the token.
+  /// The download URL, which requires the token.
   let address: WebAddress?
-  /// For people.
+  /// The permalink.
   let page: String?
   let size: Int?
   let isText: Bool

@@ -1,21 +1,20 @@
 import Core
 import JSON
 
-/// A message (https://docs.slack.dev/reference/events/message).
+/// A Slack message (https://docs.slack.dev/reference/events/message).
 struct SlackMessage {
-  /// Its name within its channel, and when it was written.
+  /// The timestamp, which is also the message's ID within its channel.
   let time: String
-  /// Of the first message of its thread, if it is in one.
+  /// The timestamp of the thread's first message, if any.
   let thread: String?
   let user: String?
-  /// What a bot calls itself.
   private let botName: String?
-  /// In Slack's markup.
+  /// The text in Slack's markup.
   let text: String
   let files: [SlackFile]
   private let reactions: String
 
-  /// - Returns: nil if it is none.
+  /// Returns nil if the value has no valid timestamp.
   init?(_ value: JSONValue) {
     guard let time = value["ts"]?.string, time.utf8.count <= 32 else { return nil }
     self.time = time
@@ -39,7 +38,7 @@ struct SlackMessage {
   var mentions: [String] { SlackText.mentions(in: text) + (user.map { [$0] } ?? []) }
 
   func author(_ names: [String: String]) -> String {
-    let name = botName ?? user.map { names[$0] ?? $0 } ?? "somebody"
+    let name = botName ?? user.map { names[$0] ?? $0 } ?? "unknown"
     let seconds = time.split(separator: ".").first.flatMap { Int64($0) }
     return "\(name.oneLine(to: 100)), \(seconds.map { formatTime($0) } ?? "?")"
   }
@@ -49,7 +48,7 @@ struct SlackMessage {
     return reactions.isEmpty ? body : "\(body)\nReactions: \(reactions)"
   }
 
-  /// Previews of links, shared messages, and what bots write.
+  /// Formats a link preview, shared message or bot attachment as a quotation.
   private static func text(ofAttachment value: JSONValue) -> String {
     var lines = ["pretext", "author_name", "title", "text"].compactMap { value[$0]?.string }
     for field in value["fields"]?.array?.prefix(50) ?? [] {
@@ -60,7 +59,7 @@ struct SlackMessage {
       .joined(separator: "\n")
   }
 
-  /// All text in it, in its order (https://docs.slack.dev/reference/block-kit/blocks).
+  /// Returns all text in a block, in order (https://docs.slack.dev/reference/block-kit/blocks).
   private static func text(ofBlock value: JSONValue) -> String {
     if let text = value["text"] { return text.string ?? Self.text(ofBlock: text) }
     if let user = value["user_id"]?.string { return "<@\(user)>" }

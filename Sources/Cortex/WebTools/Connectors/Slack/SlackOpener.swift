@@ -3,25 +3,24 @@ import Core
 package import HTTPClient
 import JSON
 
-/// Reads messages with their threads, and files, from public channels only: whoever asks the agent
-/// may not be in a private one that the bot is in.
+/// Reads Slack threads and files.
+///
+/// Only public channels are read, because a user of the agent may not belong to the private
+/// channels that the bot is in.
 package struct SlackOpener: Opener {
-  /// The most bytes of text that one message may have, and that all have together.
+  /// Size limits in bytes, for one message and for the whole thread.
   private static let maximumMessage = 32 << 10
   private static let maximumText = 256 << 10
   private static let pageSize = 200
   private static let maximumPages = 5
-  /// How many files of a thread are read; the others are named.
+  /// The number of files per thread that are downloaded. The rest are only listed.
   private static let maximumFiles = 5
 
   private let api: SlackAPI
   private let names = SlackUserCache()
 
-  /// - Parameters:
-  ///   - token: of a bot, with the scopes `channels:read`, `channels:history`, `users:read` and
-  ///     `files:read`.
-  ///   - api: where the methods are.
-  ///   - files: where `url_private` of files leads.
+  /// `token` is a bot token with the scopes `channels:read`, `channels:history`, `users:read` and
+  /// `files:read`. `api` is the base URL of the Web API, and `files` the origin of `url_private`.
   package init(
     client: any WebClient, token: String,
     api: WebAddress = WebAddress(
@@ -45,7 +44,7 @@ package struct SlackOpener: Opener {
     case .file(let id)?:
       progress("reading a file on Slack")
       result = try await readFile(id)
-    case nil: throw ToolError("This is no message and no file of Slack.")
+    case nil: throw ToolError("This is not the URL of a Slack message or file.")
     }
     result.source = link.address.description
     return result
@@ -56,12 +55,12 @@ package struct SlackOpener: Opener {
   private func read(_ time: String, in channel: String, thread: String?) async throws -> String {
     let name = try await nameOfPublic(channel)
     var (messages, isTruncated) = try await self.thread(thread ?? time, in: channel)
-    // The address of an answer need not say whom it answers.
+    // A link to a reply does not always name its thread.
     if thread == nil, let start = messages.first?.thread, start != time {
       (messages, isTruncated) = try await self.thread(start, in: channel)
     }
     if isTruncated, !messages.contains(where: { $0.time == time }) {
-      // By its own time an answer comes alone.
+      // Requesting a reply's own timestamp returns only that reply.
       messages += try await self.thread(time, in: channel).messages.prefix(1)
     }
     guard !messages.isEmpty else {
@@ -87,19 +86,19 @@ package struct SlackOpener: Opener {
     return parts.joined(separator: "\n\n")
   }
 
-  /// Asked before anything is read. What Slack does not call public is not.
+  /// Returns the channel's name. Fails closed: throws unless Slack reports the channel as public.
   private func nameOfPublic(_ channel: String) async throws -> String {
     let payload = try await api.call("conversations.info", [("channel", channel)])
     guard let metadata = payload["channel"], metadata["is_private"]?.bool == false,
       !["is_im", "is_mpim", "is_group"].contains(where: { metadata[$0]?.bool == true })
     else {
       throw ToolError(
-        "This is in a private channel or a direct conversation on Slack: those are not read.")
+        "This is in a private channel or a direct message on Slack, which the bot does not read.")
     }
     return (metadata["name"]?.string ?? channel).oneLine()
   }
 
-  /// - Returns: the oldest message first, and whether there are later ones.
+  /// Returns the messages, oldest first, and whether later ones were omitted.
   private func thread(
     _ time: String, in channel: String
   ) async throws -> (messages: [SlackMessage], isTruncated: Bool) {
@@ -136,7 +135,7 @@ package struct SlackOpener: Opener {
   private func readFile(_ id: String) async throws -> ToolResult {
     let payload = try await api.call("files.info", [("file", id)])
     guard let value = payload["file"], value["is_public"]?.bool == true else {
-      throw ToolError("This file is in no public channel of Slack: such files are not read.")
+      throw ToolError("This file is not in a public Slack channel, so the bot does not read it.")
     }
     let file = SlackFile(value)
     guard let response = try await api.download(file, limit: FileContents.maximumBytes) else {

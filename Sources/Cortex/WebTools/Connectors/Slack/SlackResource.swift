@@ -1,15 +1,15 @@
 import Core
 import HTTPClient
 
-/// What an address of Slack stands for.
+/// The message or file that a Slack URL refers to.
 enum SlackResource: Hashable {
-  /// - time: of a message, which is its name within its channel: `1714567890.123456`.
-  /// - thread: the time of the message that it answers, if the address says so.
+  /// `time` is the message's timestamp, such as `1714567890.123456`. `thread` is the timestamp of
+  /// its parent, if the URL has one.
   case message(channel: String, time: String, thread: String?)
   case file(String)
 
-  /// Reads what "Copy link" gives: `https://TEAM.slack.com/archives/C…/p1714567890123456`,
-  /// `https://TEAM.slack.com/files/U…/F…/NAME`, and where files are downloaded from.
+  /// Parses `https://TEAM.slack.com/archives/C…/p1714567890123456`,
+  /// `https://TEAM.slack.com/files/U…/F…/NAME` and download URLs.
   init?(_ address: WebAddress) {
     let host = address.origin.host
     guard host.hasSuffix(".slack.com"), [443, 80].contains(address.origin.port) else { return nil }

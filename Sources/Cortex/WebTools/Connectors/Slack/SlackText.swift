@@ -1,15 +1,14 @@
-/// Text of messages in Slack's markup
-/// (https://docs.slack.dev/messaging/formatting-message-text): what stands in `<…>` is a mention or
-/// a link, and `& < >` are escaped.
+/// Converts Slack's markup to readable text
+/// (https://docs.slack.dev/messaging/formatting-message-text). Mentions and links are in `<…>`, and
+/// `& < >` are
+/// escaped.
 enum SlackText {
-  /// The users that are mentioned.
   static func mentions(in text: String) -> [String] {
     parts(of: text).compactMap { mark, _ in
       mark?.first == "@" ? mark.map { String($0.dropFirst().prefix { $0 != "|" }) } : nil
     }
   }
 
-  /// - Parameter names: of users, by their IDs.
   static func readable(_ text: String, names: [String: String]) -> String {
     let start = text.prefix { $0 != "<" }
     return parts(of: text).reduce(into: unescaped(start)) { output, part in
@@ -17,7 +16,7 @@ enum SlackText {
     }
   }
 
-  /// Each `<mark>` with the text up to the next one; without a mark where it does not end.
+  /// Splits the text into each `<mark>` and the text after it. `mark` is nil if the `>` is missing.
   private static func parts(of text: String) -> [(mark: Substring?, rest: Substring)] {
     text.split(separator: "<", omittingEmptySubsequences: false).dropFirst().map { part in
       guard let end = part.firstIndex(of: ">") else { return (nil, part) }

@@ -2,15 +2,15 @@ import Agent
 import Core
 import JSON
 
-/// The names of users by their IDs. People seldom change them, so they are kept.
+/// Caches user names by user ID.
 actor SlackUserCache {
   private static let maximum = 5000
-  /// How many are asked for one text: the others stay IDs.
+  /// The number of lookups per call. Further users are shown by ID.
   private static let maximumLookups = 40
 
   private var names: [String: String] = [:]
 
-  /// - Returns: without those that Slack did not tell.
+  /// Returns names by user ID, omitting users whose lookup failed.
   func names(of users: Set<String>, from api: SlackAPI) async throws -> [String: String] {
     var result = names.filter { users.contains($0.key) }
     let unknown = users.filter { result[$0] == nil }.sorted().prefix(Self.maximumLookups)
@@ -30,7 +30,7 @@ actor SlackUserCache {
     do {
       payload = try await api.call("users.info", [("user", user)])
     } catch is ToolError {
-      // A text with IDs is better than none.
+      // Fall back to the ID.
       return nil
     }
     let user = payload["user"]

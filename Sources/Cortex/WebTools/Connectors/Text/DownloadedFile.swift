@@ -1,8 +1,8 @@
 import Agent
 
-/// A file that a service has sent.
+/// A file downloaded by a connector.
 struct DownloadedFile {
-  /// For people: its name and where it is.
+  /// The file's name and location, for display.
   let name: String
   let bytes: [UInt8]
   let isTruncated: Bool
@@ -13,19 +13,19 @@ struct DownloadedFile {
     isTruncated = response.isTruncated
   }
 
-  /// - Throws: ``ToolError`` if it is nothing that a model can take.
+  /// Throws unless the file is text, a supported image or a PDF.
   func result(lines: LineRange? = nil) throws(ToolError) -> ToolResult {
     switch FileContents(bytes, isTruncated: isTruncated) {
     case .text(let text): return ToolResult(self.text(text, lines))
     case .image(let image):
-      return ToolResult("\(name) is this picture.", images: [image])
+      return ToolResult("\(name) is this image.", images: [image])
     case .pdf:
       var result = ToolResult("\(name):\n\n")
       result.pdf = bytes
       return result
     case .other:
       let size = isTruncated ? "more than \(formatSize(bytes.count))" : formatSize(bytes.count)
-      throw ToolError("\(name) is neither text nor a picture that can be shown (\(size)).")
+      throw ToolError("\(name) is neither text nor a supported image (\(size)).")
     }
   }
 

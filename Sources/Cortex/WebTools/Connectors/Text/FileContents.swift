@@ -1,26 +1,27 @@
 import Agent
 
-/// What a model can take of a file.
+/// A file's contents, classified by what a model can read.
 enum FileContents: Hashable {
-  /// The most bytes of a file that are asked for.
+  /// The download limit.
   static let maximumBytes = 4 << 20
-  /// The most bytes of text that become part of a result.
+  /// The size limit of the text in a result, in bytes.
   static let maximumText = 256 << 10
 
   case text(String)
   case image(ToolResult.Image)
   case pdf
-  /// Neither text nor a picture that models take.
+  /// An unsupported format.
   case other
 
-  /// - Parameter isCut: there was more than these bytes. Half a picture or PDF is none.
+  /// A truncated image or PDF is unusable and becomes `other`.
   init(_ bytes: [UInt8], isTruncated: Bool) {
     if let image = ToolResult.Image(bytes) {
       self = isTruncated ? .other : .image(image)
     } else if bytes.starts(with: "%PDF-".utf8) {
       self = isTruncated ? .other : .pdf
     } else if bytes.allSatisfy(Self.isTextByte) {
-      // What is no UTF-8 is mostly an old encoding: some letters are lost then, not the text.
+      // Invalid UTF-8 is usually a legacy encoding. Replacing a few letters keeps the text
+      // readable.
       self = .text(
         String(decoding: isTruncated ? Self.wholeScalars(bytes) : bytes[...], as: UTF8.self))
     } else {
@@ -28,7 +29,7 @@ enum FileContents: Hashable {
     }
   }
 
-  /// Whether files of this type are text, as far as that tells.
+  /// Whether the media type denotes text.
   static func isText(mediaType: String) -> Bool {
     let parts = mediaType.split(separator: "/", maxSplits: 1)
     guard parts.count == 2 else { return false }
@@ -43,12 +44,12 @@ enum FileContents: Hashable {
     "x-javascript", "x-ndjson", "x-sh", "x-tex", "x-yaml", "xml", "yaml",
   ]
 
-  /// Tabs, line breaks, form feeds and the escapes of terminals are the only controls in texts.
+  /// The only control characters allowed are backspace, whitespace and terminal escapes.
   private static func isTextByte(_ byte: UInt8) -> Bool {
     byte >= 0x20 || (0x08...0x0d).contains(byte) || byte == 0x1b
   }
 
-  /// Without a scalar at the end that was cut.
+  /// Drops a trailing multi-byte sequence, which truncation may have split.
   private static func wholeScalars(_ bytes: [UInt8]) -> ArraySlice<UInt8> {
     let tail = bytes.suffix(4)
     guard let lead = tail.lastIndex(where: { $0 & 0xc0 != 0x80 }), bytes[lead] >= 0xc0 else {
@@ -58,11 +59,11 @@ enum FileContents: Hashable {
   }
 }
 
-/// Lines of a file, from 1.
+/// A range of line numbers, starting at 1.
 struct LineRange: Hashable {
   let lines: ClosedRange<Int>
 
-  /// Reads `L10`, `L10-L20` and `L10C5-L20C3`, as GitHub and others write them.
+  /// Parses fragments such as `L10`, `L10-L20` and `L10C5-L20C3`.
   init?(fragment: String?) {
     guard let fragment, fragment.utf8.count < 64 else { return nil }
     let ends = fragment.split(separator: "-", omittingEmptySubsequences: false).map { end in
@@ -74,7 +75,7 @@ struct LineRange: Hashable {
     lines = min(first, last)...max(first, last)
   }
 
-  /// - Returns: the lines that there are, and how many the text has.
+  /// Returns the lines in the range and the text's total line count.
   func part(of text: String) -> (text: String, total: Int) {
     var all = text.utf8.split(separator: UInt8(ascii: "\n"), omittingEmptySubsequences: false)
     if all.last?.isEmpty == true { all.removeLast() }

@@ -2,7 +2,7 @@ import Core
 import FoundationEssentials
 
 extension StringProtocol {
-  /// At most `limit` bytes of UTF-8, and a note of how much was left out.
+  /// Truncates to `limit` bytes of UTF-8 and appends a note with the number of bytes omitted.
   func truncated(to limit: Int) -> String {
     guard utf8.count > limit else { return String(self) }
     let start = prefix(bytes: limit)
@@ -11,7 +11,7 @@ extension StringProtocol {
 }
 
 extension String {
-  /// As a block of code in Markdown, whose fence nothing in it can end.
+  /// Wraps the text in a Markdown code fence that the text cannot close.
   func fenced(_ language: String = "") -> String {
     var longest = 0
     var run = 0
@@ -24,13 +24,13 @@ extension String {
   }
 }
 
-/// Room for text that many parts share: what comes first gets it.
+/// A size limit in bytes that several texts share, first come, first served.
 struct TextBudget {
   private(set) var bytes: Int
 
   init(_ bytes: Int) { self.bytes = bytes }
 
-  /// - Returns: nil if there is none left.
+  /// Returns the text truncated to fit, or nil if the budget is used up.
   mutating func take(_ text: some StringProtocol, atMost limit: Int = .max) -> String? {
     guard bytes > 0 else { return text.isEmpty ? "" : nil }
     let part = text.truncated(to: Swift.min(limit, bytes))
@@ -39,7 +39,7 @@ struct TextBudget {
   }
 }
 
-/// `12 KB`, for people and models.
+/// Formats a size such as `12 KB`.
 func formatSize(_ bytes: Int) -> String {
   switch bytes {
   case ..<1000: "\(bytes) bytes"
@@ -48,7 +48,7 @@ func formatSize(_ bytes: Int) -> String {
   }
 }
 
-/// `1 file`, `2 files`.
+/// Formats `1 file` or `2 files`.
 func formatCount(_ count: Int, _ one: String) -> String {
   "\(count) \(one)\(count == 1 ? "" : "s")"
 }

@@ -5,13 +5,13 @@ import LLMProtocols
 import NIOCore
 import NIOHTTP1
 
-/// One request, and all that the server sends until its answer.
+/// One JSON-RPC request, and the messages that the server sends until it responds.
 struct MCPExchange: Sendable {
-  /// Requests of the server that are answered before it counts as broken.
+  /// The number of server-to-client requests allowed before the exchange fails.
   private static let maximumRequests = 100
 
   let transport: MCPTransport
-  /// Nil while there is none: for its first request.
+  /// Nil during the handshake.
   let session: MCPSession?
   let address: WebAddress
   let id: Int
@@ -20,7 +20,7 @@ struct MCPExchange: Sendable {
 
   private var server: MCPServer { transport.server }
 
-  /// - Parameter progress: told what the server says of how far it is.
+  /// Sends the request and waits for its result. `progress` receives progress notifications.
   func run(
     _ message: [UInt8], progress: (String) -> Void = { _ in }
   ) async throws(MCPError) -> MCPResponse {
@@ -34,7 +34,7 @@ struct MCPExchange: Sendable {
     case "application/json": result = try await body(response, progress)
     case MCPTransport.eventStream: result = try await events(response, progress)
     case let type:
-      throw malformed("answers with \(type.isEmpty ? "no type" : type.oneLine(to: 100))")
+      throw malformed("responded with \(type.isEmpty ? "no type" : type.oneLine(to: 100))")
     }
     return MCPResponse(result: result, sessionID: response.header("mcp-session-id"))
   }
@@ -49,14 +49,14 @@ struct MCPExchange: Sendable {
     let body = try await transport.collect(response, upTo: server.messageLimit, until: deadline)
     var requests = 0
     guard let result = try await handle(body, &requests, progress) else {
-      throw malformed("sends a message that is no answer to the request")
+      throw malformed("sent a message that is not the response to the request")
     }
     return result
   }
 
   // MARK: Streams
 
-  /// Reads a stream, and the rest of it from new connections when one breaks.
+  /// Reads an event stream until the result arrives, and resumes it after a disconnect.
   private func events(
     _ first: HTTPUpstreamResponse, _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode {
@@ -78,7 +78,7 @@ struct MCPExchange: Sendable {
     }
   }
 
-  /// - Returns: nil if the connection ended before the answer.
+  /// Returns nil if the connection ends before the result.
   private func read(
     _ response: HTTPUpstreamResponse, _ cursor: inout ResumeCursor, _ requests: inout Int,
     _ progress: (String) -> Void
@@ -90,7 +90,7 @@ struct MCPExchange: Sendable {
       do throws(ServerSentEventError) {
         elements = try parser.parse(part.readableBytesView)
       } catch {
-        throw malformed("sends more than is read", cause: error)
+        throw malformed("sent a message that is too large", cause: error)
       }
       for element in elements {
         switch element {
@@ -98,7 +98,7 @@ struct MCPExchange: Sendable {
         case .retry(let milliseconds): cursor.wait(milliseconds: milliseconds)
         case .event(let event):
           cursor.advance(past: event)
-          // One without data is there for its id.
+          // An event without data only carries an ID.
           guard !event.data.isEmpty, ["", "message"].contains(event.name) else { continue }
           if let result = try await handle(event.data, &requests, progress) { return result }
         }
@@ -107,7 +107,7 @@ struct MCPExchange: Sendable {
     return nil
   }
 
-  /// - Returns: nil at the end, in good order or not.
+  /// Returns nil when the stream ends or is interrupted.
   private func next(of response: HTTPUpstreamResponse) async throws(MCPError) -> ByteBuffer? {
     do throws(HTTPUpstreamError) {
       return try await response.next()
@@ -118,20 +118,20 @@ struct MCPExchange: Sendable {
     }
   }
 
-  /// - Returns: nil if that did not work this time.
+  /// Tries to resume the stream. Returns nil after a failure that can be retried.
   private func reopen(
     _ cursor: inout ResumeCursor
   ) async throws(MCPError) -> HTTPUpstreamResponse? {
     guard let session, let delay = cursor.nextAttempt() else {
       throw MCPError(
-        .interrupted, server, "broke off before its answer, and does not go on with it")
+        .interrupted, server, "closed the stream before the response, and it cannot be resumed")
     }
     let isInTime = deadline - .now() > TimeAmount(delay)
     try? await Task.sleep(for: isInTime ? delay : .nanoseconds((deadline - .now()).nanoseconds))
     if Task.isCancelled {
-      throw MCPError(.cancelled, server, "nobody waits for the answer any more")
+      throw MCPError(.cancelled, server, "the request was cancelled")
     }
-    guard isInTime else { throw MCPError(.timedOut, server, "does not answer in time") }
+    guard isInTime else { throw MCPError(.timedOut, server, "did not respond in time") }
     let response: HTTPUpstreamResponse
     do throws(MCPError) {
       response = try await transport.send(
@@ -144,16 +144,15 @@ struct MCPExchange: Sendable {
     guard response.status == 200, mediaType(response) == MCPTransport.eventStream else {
       throw MCPError(
         .interrupted, server,
-        "broke off before its answer, and answers \(response.status) when asked for the rest")
+        "closed the stream before the response, and returned \(response.status) when it was resumed"
+      )
     }
     return response
   }
 
   // MARK: Messages
 
-  /// Does what messages ask for.
-  ///
-  /// - Returns: the result of the request, if it is among them.
+  /// Handles server messages, and returns the request's result if it is among them.
   private func handle(
     _ bytes: [UInt8], _ requests: inout Int, _ progress: (String) -> Void
   ) async throws(MCPError) -> JSONNode? {
@@ -161,7 +160,7 @@ struct MCPExchange: Sendable {
     do throws(JSONError) {
       messages = try RPCMessage.read(bytes, limit: server.messageLimit)
     } catch {
-      throw malformed("sends no JSON that can be read", cause: error)
+      throw malformed("sent invalid JSON", cause: error)
     }
     for message in messages {
       switch message {
@@ -176,9 +175,9 @@ struct MCPExchange: Sendable {
       case .request(let id, let method):
         requests += 1
         guard requests <= Self.maximumRequests, let session else {
-          throw malformed("asks more of its client than it should")
+          throw malformed("sent too many requests to the client")
         }
-        // It matters to the server only: whether it took this shows in what it does next.
+        // Ignore failures: if the server needed this reply, the request itself will fail.
         try? await transport.notify(
           RPCRequest.reply(to: method, id: id), on: session,
           until: min(deadline, .now() + TimeAmount(server.controlTimeout)))
@@ -192,11 +191,11 @@ struct MCPExchange: Sendable {
   }
 }
 
-/// How far a stream of events was read, to go on from there when its connection breaks.
+/// The position in an event stream from which to resume after a disconnect.
 private struct ResumeCursor: Sendable {
-  /// Attempts in a row that bring no event.
+  /// The limit of consecutive attempts that deliver no event.
   private static let maximumAttempts = 5
-  /// A server that lets its clients come again at once is not taken at its word.
+  /// The lower bound for the server's `retry` value.
   private static let minimumDelay = Duration.milliseconds(50)
 
   private(set) var lastEventID = ""
@@ -212,9 +211,7 @@ private struct ResumeCursor: Sendable {
     delay = max(Self.minimumDelay, .milliseconds(min(milliseconds, 86_400_000)))
   }
 
-  /// Begins an attempt to go on.
-  ///
-  /// - Returns: how long to wait before it; nil if there is no use in it.
+  /// Counts an attempt and returns the delay before it, or nil if the stream cannot be resumed.
   mutating func nextAttempt() -> Duration? {
     guard attempts < Self.maximumAttempts, !lastEventID.isEmpty, lastEventID.utf8.count <= 4096,
       lastEventID.utf8.allSatisfy({ $0 >= 0x20 && $0 != 0x7f })
@@ -224,13 +221,13 @@ private struct ResumeCursor: Sendable {
   }
 }
 
-/// How far a server is with a request
+/// A progress notification
 /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/utilities/progress).
 private struct ProgressUpdate: Sendable {
-  /// In a few words, for people.
+  /// A short status message.
   let text: String
 
-  /// - Returns: nil if it is about another request, or says nothing.
+  /// Returns nil if the notification is empty or belongs to another request.
   init?(_ params: JSONNode, of id: Int) {
     guard let token = try? params.field("progressToken"),
       token.integer == id || token.string == String(id)

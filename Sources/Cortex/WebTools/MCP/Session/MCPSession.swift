@@ -1,17 +1,17 @@
 import Core
 import JSON
 
-/// What a server and this client have agreed on.
+/// The result of the handshake with a server.
 struct MCPSession: Sendable {
-  /// Revisions of the protocol that begin with a handshake, the one that is proposed first.
+  /// The supported protocol revisions. The client proposes the first.
   static let revisions = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"]
 
-  /// Of this client, from 1: which one it is.
+  /// Distinguishes this session from the one it replaces.
   let number: Int
   let revision: String
-  /// Given by servers that remember something between requests.
+  /// The `Mcp-Session-Id`, which only stateful servers assign.
   let id: String?
-  /// Where the server was found, after redirects.
+  /// The endpoint after redirects.
   let address: WebAddress
   let offersTools: Bool
 
@@ -24,19 +24,19 @@ struct MCPSession: Sendable {
       revision = try response.result.field("protocolVersion")?.string
       offersTools = try response.result.field("capabilities", "tools")?.isObject ?? false
     } catch {
-      throw MCPError(.malformed, server, "sends no JSON that can be read", cause: error)
+      throw MCPError(.malformed, server, "sent invalid JSON", cause: error)
     }
     guard let revision else {
-      throw MCPError(.malformed, server, "does not say which revision of the protocol it speaks")
+      throw MCPError(.malformed, server, "did not report its protocol revision")
     }
     guard Self.revisions.contains(revision) else {
       throw MCPError(
         .malformed, server,
-        "speaks revision \(revision.oneLine(to: 20)) of the protocol; this client knows "
+        "uses protocol revision \(revision.oneLine(to: 20)); this client supports "
           + Self.revisions.joined(separator: ", "))
     }
     if let id = response.sessionID, !Self.isAllowed(id) {
-      throw MCPError(.malformed, server, "gives its session an id that is no visible ASCII")
+      throw MCPError(.malformed, server, "sent a session ID that is not visible ASCII")
     }
     self.number = number
     self.revision = revision
@@ -52,6 +52,6 @@ struct MCPSession: Sendable {
 /// The result of a request.
 struct MCPResponse: Sendable {
   let result: JSONNode
-  /// From the head of the answer.
+  /// The `Mcp-Session-Id` response header.
   let sessionID: String?
 }

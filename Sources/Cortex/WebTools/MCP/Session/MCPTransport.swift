@@ -4,18 +4,17 @@ import NIOCore
 import NIOHTTP1
 import ServiceKit
 
-/// Sends messages to a server, each as a request of HTTP, with what has to be in its head
+/// Sends MCP messages over Streamable HTTP
 /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/transports).
 struct MCPTransport: Sendable {
   static let eventStream = "text/event-stream"
-  /// Of an answer that is no success: as much as may say why.
   private static let maximumErrorBodyBytes = 64 << 10
 
   let server: MCPServer
   let upstream: HTTPUpstream
   let timers: any EventLoopGroup
 
-  /// - Returns: an answer of any status.
+  /// Returns the response, whatever its status.
   func send(
     _ method: HTTPMethod, _ message: [UInt8]? = nil, to address: WebAddress,
     on session: MCPSession?,
@@ -43,7 +42,7 @@ struct MCPTransport: Sendable {
     }
   }
 
-  /// Sends what needs no answer but that it was taken.
+  /// Sends a message that expects only a successful status.
   func notify(
     _ message: [UInt8], on session: MCPSession, until deadline: NIODeadline
   ) async throws(MCPError) {
@@ -55,7 +54,7 @@ struct MCPTransport: Sendable {
     response.close()
   }
 
-  /// Reads an answer while there is time: later, reading fails.
+  /// Runs `read`, and closes the response at the deadline so that reading fails.
   func reading<Value>(
     _ response: HTTPUpstreamResponse, until deadline: NIODeadline,
     _ read: () async throws(MCPError) -> Value
@@ -77,7 +76,7 @@ struct MCPTransport: Sendable {
     }
   }
 
-  /// What an answer means that is no success.
+  /// Converts an unsuccessful response to an error.
   func responseError(
     _ response: HTTPUpstreamResponse, on session: MCPSession?, until deadline: NIODeadline
   ) async -> MCPError {
@@ -87,27 +86,28 @@ struct MCPTransport: Sendable {
     let problem = (try? RPCMessage.read(body, limit: Self.maximumErrorBodyBytes))?.lazy.compactMap {
       if case .error(_, let problem) = $0 { problem } else { nil }
     }.first
-    // By the protocol it is 404. Servers in the manner of a widespread example answer 400.
+    // The specification requires 404, but servers based on a popular example return 400.
     if session?.id != nil,
       status == 404 || (status == 400 && problem?.message.lowercased().contains("session") == true)
     {
       return MCPError(.sessionEnded, server, "has ended the session")
     }
     if let problem {
-      return MCPError(.refused(code: problem.code), server, "answers \(status): \(problem.message)")
+      return MCPError(
+        .refused(code: problem.code), server, "returned \(status): \(problem.message)")
     }
-    // Only these keep method and body (RFC 9110, section 15.4).
+    // Only these redirects preserve the method and body (RFC 9110, section 15.4).
     let target = [307, 308].contains(status) ? response.header("location") : nil
     let redirectTarget = target.flatMap { server.address.resolving($0) }
     let hint = redirectTarget.map { ": its address is \($0.origin)\($0.path)" } ?? hint(status)
     return MCPError(
-      .status(status), server, "answers \(status)\(hint)", redirectTarget: redirectTarget)
+      .status(status), server, "returned \(status)\(hint)", redirectTarget: redirectTarget)
   }
 
   private func hint(_ status: Int) -> String {
     switch status {
-    case 401, 403: return ": it wants other credentials in its headers"
-    case 404, 405: return ": its address is that of no endpoint for Streamable HTTP"
+    case 401, 403: return ": check the credentials in its headers"
+    case 404, 405: return ": its URL is not a Streamable HTTP endpoint"
     default: return ""
     }
   }

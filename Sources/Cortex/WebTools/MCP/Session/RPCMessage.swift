@@ -1,18 +1,18 @@
 import Core
 import JSON
 
-/// A message of JSON-RPC 2.0 that a server has sent (https://www.jsonrpc.org/specification).
+/// A JSON-RPC 2.0 message from the server (https://www.jsonrpc.org/specification).
 enum RPCMessage: Sendable {
   case result(id: Int?, JSONNode)
-  /// Without an id if the server could not read that of the request.
+  /// The ID is nil if the server could not parse the request's.
   case error(id: Int?, RPCError)
-  /// - Parameter id: its text, to be sent back as it is.
+  /// `id` is raw JSON, to be echoed unchanged.
   case request(id: ArraySlice<UInt8>, method: String)
   case notification(method: String, params: JSONNode?)
 
   static let limits = (depth: 100, values: 1 << 18)
 
-  /// Reads one message, or several in an array, as the protocol's revision 2025-03-26 allows.
+  /// Parses one message, or a batch as revision 2025-03-26 allows.
   static func read(_ bytes: [UInt8], limit: Int) throws(JSONError) -> [RPCMessage] {
     let root = try JSONDocument(
       parsing: bytes, limits: .init(bytes: limit, depth: limits.depth, values: limits.values)
@@ -25,7 +25,7 @@ enum RPCMessage: Sendable {
     return messages
   }
 
-  /// - Returns: nil if it is no message.
+  /// Returns nil if the value is not a JSON-RPC message.
   private init?(_ node: JSONNode) throws(JSONError) {
     let id = try node.field("id")
     if let method = try node.field("method")?.string {
@@ -37,7 +37,7 @@ enum RPCMessage: Sendable {
       }
       return
     }
-    // Some servers give numbers back as texts.
+    // Some servers echo numeric IDs as strings.
     let number = id?.integer ?? id?.string.flatMap { Int($0) }
     if let error = try node.field("error"), error.isObject {
       self = .error(id: number, try RPCError(error))
@@ -49,12 +49,12 @@ enum RPCMessage: Sendable {
   }
 }
 
-/// What a server says of a request that it did not fulfil.
+/// A JSON-RPC error object.
 struct RPCError: Sendable {
   static let methodNotFound = -32601
 
   let code: Int
-  /// For people, one line, cut.
+  /// The message, shortened to one line.
   let message: String
 
   init(_ error: JSONNode) throws(JSONError) {

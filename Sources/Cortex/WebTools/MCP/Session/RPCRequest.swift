@@ -1,11 +1,11 @@
 import JSON
 
-/// A request of ours, without what depends on the session.
+/// A JSON-RPC request from this client.
 struct RPCRequest: Sendable {
   let method: String
-  /// An object; nil: none.
+  /// A JSON object.
   var params: JSONValue?
-  /// Whether the server is asked to say how far it is.
+  /// Whether to request progress notifications. This requires `params`.
   var wantsProgress = false
 
   /// Encodes the request. Its ID is also the progress token.
@@ -19,8 +19,8 @@ struct RPCRequest: Sendable {
     message(method, params) { _ in }
   }
 
-  /// Answers a request of the server. A client without capabilities owes it `ping` and nothing else:
-  /// that it has no such method is the answer to sampling, roots and elicitation.
+  /// Encodes the response to a server's request. This client declares no capabilities, so it
+  /// supports only `ping`. Sampling, roots and elicitation get "method not found".
   static func reply(to method: String, id: ArraySlice<UInt8>) -> [UInt8] {
     var writer = JSONWriter()
     writer.object { writer in
@@ -32,7 +32,7 @@ struct RPCRequest: Sendable {
       } else {
         writer.object("error") { writer in
           writer.field("code", RPCError.methodNotFound)
-          writer.field("message", "Method not found: this client offers none but ping")
+          writer.field("message", "Method not found: this client supports only ping")
         }
       }
     }

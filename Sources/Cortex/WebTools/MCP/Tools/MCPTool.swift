@@ -2,10 +2,10 @@ package import Agent
 package import JSON
 import ServiceKit
 
-/// A tool of a remote server.
+/// An agent tool that runs on an MCP server.
 package struct MCPTool: AgentTool {
   package let definition: ToolDefinition
-  /// The server's name for it.
+  /// The tool's name on the server.
   package let remoteName: String
   private let client: MCPClient
 
@@ -31,7 +31,7 @@ package struct MCPTool: AgentTool {
       content = try ToolContent(result)
       hasFailed = try result.field("isError")?.bool == true
     } catch {
-      throw MCPError(.malformed, client.server, "sends a result that cannot be read", cause: error)
+      throw MCPError(.malformed, client.server, "sent an invalid result", cause: error)
     }
     if hasFailed { throw remoteError("has failed", content.text) }
     return ToolResult(
@@ -39,18 +39,18 @@ package struct MCPTool: AgentTool {
       images: content.images)
   }
 
-  /// What the model can do something about.
+  /// Returns a message for the model, or nil if the model cannot act on the error.
   private func failure(_ error: MCPError) -> ToolError? {
     switch error.kind {
     case .refused: remoteError("was refused", error.message)
     case .timedOut:
       ToolError(
-        "The tool took longer than \(client.server.timeout.text). It may have done its work all the same."
+        "The tool took longer than \(client.server.timeout.text). It may still have taken effect."
       )
     case .interrupted:
-      ToolError("The tool's answer was lost on its way. It may have done its work all the same.")
+      ToolError("The tool's response was lost. The call may still have taken effect.")
     case .notConnected:
-      ToolError("The tool's server cannot be reached just now: do without it.")
+      ToolError("The tool's server is unreachable: continue without it.")
     case .cancelled, .status, .malformed, .sessionEnded, .closed: nil
     }
   }

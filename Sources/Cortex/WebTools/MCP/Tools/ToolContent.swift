@@ -3,7 +3,7 @@ import Core
 import FoundationEssentials
 import JSON
 
-/// What a tool has found, as a model can take it
+/// Converts a tool result to text and images
 /// (https://modelcontextprotocol.io/specification/2025-11-25/server/tools).
 struct ToolContent {
   private static let maximumImages = 16
@@ -20,7 +20,7 @@ struct ToolContent {
       if try item.field("type")?.string == "text" { hasText = true }
       try add(item)
     }
-    // By the protocol it is in the text, too. Not all servers do that.
+    // Servers should repeat structured content as text, but not all do.
     if !hasText, let structured = try result.field("structuredContent"), !structured.isNull {
       parts.append(String(decoding: structured.rawBytes, as: UTF8.self))
     }
@@ -34,7 +34,7 @@ struct ToolContent {
     case "audio": describe("audio", item, "data")
     case "resource_link": try addLink(item)
     case "resource": if let resource = try item.field("resource") { try add(resource: resource) }
-    case let type: parts.append("[content of a kind that is not known: \(Self.short(type))]")
+    case let type: parts.append("[content of an unknown type: \(Self.short(type))]")
     }
   }
 
@@ -42,7 +42,7 @@ struct ToolContent {
     let type = try item.field("mimeType")?.string?.lowercased() ?? ""
     guard Self.imageTypes.contains(type), images.count < Self.maximumImages,
       let text = try item.field(member)?.string, let data = Data(base64Encoded: text), !data.isEmpty
-    else { return describe("a picture", item, member) }
+    else { return describe("an image", item, member) }
     images.append(ToolResult.Image(mediaType: type, bytes: Array(data)))
   }
 
@@ -59,14 +59,14 @@ struct ToolContent {
     if let text = try resource.field("text")?.string {
       parts.append("\(address):\n\(text)")
     } else if try resource.field("mimeType")?.string?.lowercased().hasPrefix("image/") == true {
-      parts.append("\(address): a picture")
+      parts.append("\(address): an image")
       try addImage(resource, "blob")
     } else {
       describe(address, resource, "blob")
     }
   }
 
-  /// Says what there is that no model is given.
+  /// Adds a placeholder for content that is not passed to the model.
   private mutating func describe(_ what: String, _ item: JSONNode, _ member: String) {
     let type = Self.short(try? item.field("mimeType")?.string)
     let size = ((try? item.field(member)?.rawBytes.count) ?? 0) * 3 / 4

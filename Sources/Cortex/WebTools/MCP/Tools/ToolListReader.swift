@@ -2,7 +2,7 @@ import Agent
 import Core
 import JSON
 
-/// Makes tools of what a server says of them.
+/// Validates the entries of a server's tool list and converts them to tools.
 struct ToolListReader {
   private struct Entry {
     let name: String
@@ -21,7 +21,7 @@ struct ToolListReader {
     let name: String
     do throws(JSONError) {
       guard let text = try node.field("name")?.string, !text.isEmpty, text.utf8.count <= 512 else {
-        return leftOut.append("one without a name of at most 512 bytes")
+        return leftOut.append("a tool without a name of at most 512 bytes")
       }
       name = text
       if let wanted = server.tools, !wanted.contains(name) { return }
@@ -33,15 +33,15 @@ struct ToolListReader {
       }
       guard entries.count < server.toolLimit else {
         isFull = true
-        return leftOut.append("all after the first \(server.toolLimit)")
+        return leftOut.append("all tools after the first \(server.toolLimit)")
       }
       guard let definition = try Self.definition(node, name) else {
         return leftOut.append(
-          "\(name.oneLine(to: 100)): models take only objects with members of their own")
+          "\(name.oneLine(to: 100)): its input schema is not an object with properties")
       }
       entries.append(Entry(name: name, definition: definition))
     } catch {
-      leftOut.append("one that cannot be read: \(error)")
+      leftOut.append("an invalid tool: \(error)")
     }
   }
 
@@ -55,13 +55,13 @@ struct ToolListReader {
     }
     if !isFull {
       for name in (server.tools ?? []).subtracting(entries.map(\.name)).sorted() {
-        list.leftOut.append("\(name): the server offers none of this name that can be used")
+        list.leftOut.append("\(name): the server offers no usable tool with this name")
       }
     }
     return list
   }
 
-  /// Nil if no model could call it.
+  /// Returns nil if the input schema cannot be adapted to what providers accept.
   private static func definition(
     _ node: JSONNode, _ name: String
   ) throws(JSONError) -> ToolDefinition? {
@@ -69,17 +69,17 @@ struct ToolListReader {
     let description = try node.field("description")?.string
     var schema: JSONValue?
     if let node = try node.field("inputSchema") { schema = try JSONValue(node) }
-    // Model providers insist on an object that names its members, and take the dialect for granted.
+    // Providers require an object schema with `properties`, and assume the dialect.
     if schema?.object == nil { schema = [:] }
     schema?["$schema"] = nil
     schema?["type"] = "object"
-    // With one of these at the top, OpenAI refuses the whole request. The server checks what it gets.
+    // OpenAI rejects these keywords at the top level. The server still validates its input.
     for key in ["oneOf", "anyOf", "allOf", "enum", "not"] where schema?[key] != nil {
       guard schema?["properties"]?.object != nil else { return nil }
       schema?[key] = nil
     }
     if schema?["properties"]?.object == nil { schema?["properties"] = [:] }
-    // No hint of the protocol says that a result stays the same.
+    // Not cacheable: no MCP annotation promises a stable result.
     return ToolDefinition(
       name: name, description: description ?? title ?? name, parameters: schema ?? [:])
   }

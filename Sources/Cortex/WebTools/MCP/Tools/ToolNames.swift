@@ -1,13 +1,13 @@
-/// Names for the tools of a server that models can call: at most 64 of `A-Z a-z 0-9 _ -`, and of no
-/// other server (https://platform.openai.com/docs/guides/function-calling).
+/// Maps a server's tool names to unique function names: at most 64 characters from `A-Z a-z 0-9 _
+/// -` (https://platform.openai.com/docs/guides/function-calling).
 ///
-/// The server's name comes first, with `__` behind it: it has none in itself. The same list has the same
-/// names, in whatever order it comes.
+/// Each name starts with the server's name and `__`, which server names cannot contain. The result
+/// does not depend on the order of the list.
 struct ToolNames {
   static let maximumLength = 64
 
   private let server: String
-  /// How many tools would have a name.
+  /// The number of tools that map to each sanitized name.
   private var uses: [String: Int] = [:]
 
   init(server: String, tools: [String]) {
@@ -36,7 +36,7 @@ struct ToolNames {
     }
   }
 
-  /// FNV-1a in 32 bits, as 8 hexadecimal digits: the same in each process.
+  /// Returns 32-bit FNV-1a as 8 hexadecimal digits, which is stable across processes.
   private static func digest(_ text: String) -> String {
     let hash = text.utf8.reduce(0x811c_9dc5 as UInt32) { ($0 ^ UInt32($1)) &* 0x0100_0193 }
     let digits = String(hash, radix: 16)

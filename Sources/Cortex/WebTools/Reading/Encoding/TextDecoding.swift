@@ -1,15 +1,13 @@
-/// Finds out how a text is in bytes, as browsers do: by a mark at its beginning, what the server says,
-/// or what the text itself says in its first 1024 bytes.
+/// Detects a text's encoding as browsers do: from a byte order mark, then the `Content-Type`, then
+/// a declaration in the first 1024 bytes.
 struct TextDecoding {
   private static let sniffedBytes = 1024
 
   let set: TextEncoding
-  /// Bytes in front that are no text.
+  /// The length of the byte order mark.
   let bomLength: Int
 
-  /// - Parameters:
-  ///   - contentType: with its parameters.
-  ///   - isMarkup: whether the text can say it itself.
+  /// `isMarkup` means that the body may declare its encoding, as HTML and XML do.
   init(_ body: [UInt8], contentType: String, isMarkup: Bool) {
     if let (set, length) = Self.byteOrderMark(body) {
       self.set = set
@@ -21,7 +19,7 @@ struct TextDecoding {
     set = Self.charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
   }
 
-  /// - Returns: the text in UTF-8, without a mark.
+  /// Returns the body as UTF-8, without a byte order mark.
   func decode(_ body: [UInt8]) throws(ExtractionError) -> [UInt8] {
     set == .utf8 && bomLength == 0 ? body : try set.decoding(body[bomLength...])
   }
@@ -33,7 +31,7 @@ struct TextDecoding {
     return nil
   }
 
-  /// Of `text/html; charset="utf-8"`.
+  /// Extracts the value from `text/html; charset="utf-8"`.
   private static func charset(in contentType: String) -> Substring? {
     let text = contentType.prefix(1000)
     for parameter in text.split(separator: ";").dropFirst() {
@@ -60,11 +58,11 @@ struct TextDecoding {
       guard case .start(let element) = token, element.tag == .meta else { continue }
       if let label = element[.charset] {
         declared = TextEncoding(label: label)
-      } else if element.word(.httpEquiv) == "content-type", let content = element[.content] {
+      } else if element.keyword(.httpEquiv) == "content-type", let content = element[.content] {
         declared = charset(in: content).flatMap { TextEncoding(label: $0) }
       }
     }
-    // Could it be read, then it is not in this.
+    // The declaration was readable as ASCII, so the text is not UTF-16.
     if case .other(let name)? = declared, name.hasPrefix("UTF-16") { return .utf8 }
     return declared
   }

@@ -1,14 +1,14 @@
 import Glibc
 
-/// How a text is in bytes.
+/// A character encoding.
 enum TextEncoding: Sendable, Hashable {
   case utf8
   case windows1252
-  /// Any other, by the name that glibc has for it. Only those of the table are made.
+  /// An encoding that iconv converts, by its glibc name.
   case other(String)
 
-  /// By the names that servers and pages give (https://encoding.spec.whatwg.org/#names-and-labels),
-  /// for what is still found; no other name reaches glibc.
+  /// The supported labels (https://encoding.spec.whatwg.org/#names-and-labels). Only names from
+  /// this table are passed to iconv.
   private static let byLabel: [String: TextEncoding] = {
     let sets: [(TextEncoding, String)] = [
       (.utf8, "utf-8 utf8 unicode-1-1-utf-8 x-unicode20utf8"),
@@ -21,7 +21,7 @@ enum TextEncoding: Sendable, Hashable {
       ),
       (.other("UTF-16LE"), "utf-16 utf-16le unicode ucs-2 iso-10646-ucs-2"),
       (.other("UTF-16BE"), "utf-16be unicodefffe"),
-      // As Windows has it, which is what pages mean.
+      // Pages labelled Shift JIS use the Windows variant.
       (.other("CP932"), "shift_jis shift-jis sjis x-sjis ms_kanji ms932 windows-31j csshiftjis"),
       (.other("EUC-JP-MS"), "euc-jp x-euc-jp cseucpkdfmtjapanese"),
       (.other("ISO-2022-JP"), "iso-2022-jp csiso2022jp"),
@@ -49,8 +49,7 @@ enum TextEncoding: Sendable, Hashable {
     self = set
   }
 
-  /// - Returns: the text in UTF-8, in which bytes that are no characters are U+FFFD or, if it was said
-  ///   to be UTF-8, as they were.
+  /// Converts to UTF-8, with U+FFFD for invalid input. UTF-8 input is returned unchanged.
   func decoding(_ bytes: ArraySlice<UInt8>) throws(ExtractionError) -> [UInt8] {
     switch self {
     case .utf8: return Array(bytes)
@@ -58,17 +57,17 @@ enum TextEncoding: Sendable, Hashable {
     case .other(let name):
       guard let converter = Converter(from: name) else {
         throw ExtractionError(
-          .missingProgram, "The text is in \(name), which the C library here cannot convert.")
+          .missingProgram, "The text is in \(name), which iconv cannot convert on this system.")
       }
       return converter.convert(bytes)
     }
   }
 }
 
-/// `iconv`, as long as it is open.
+/// Owns an `iconv` descriptor.
 private struct Converter: ~Copyable {
   private let descriptor: iconv_t
-  /// What is left out where there is no character.
+  /// The number of bytes to skip after invalid input.
   private let unit: Int
 
   init?(from name: String) {
@@ -91,12 +90,12 @@ private struct Converter: ~Copyable {
           var end = buffer.baseAddress
           var budget = buffer.count
           let result = iconv(descriptor, &next, &left, &end, &budget)
-          // What a later call changes.
+          // Save `errno` before another call overwrites it.
           let error = errno
           output.append(contentsOf: UnsafeRawBufferPointer(buffer)[..<(buffer.count - budget)])
           return result == -1 ? error : 0
         }
-        // E2BIG: there is more than one buffer.
+        // E2BIG only means that the output buffer is full.
         guard result != 0, result != E2BIG else { continue }
         output += UTF8.encodedReplacementCharacter
         let broken = min(unit, left)
@@ -108,10 +107,10 @@ private struct Converter: ~Copyable {
   }
 }
 
-/// What pages are in that say `iso-8859-1` or `ascii`, or nothing, and are no UTF-8
+/// The encoding of pages labelled `iso-8859-1` or `ascii`
 /// (https://encoding.spec.whatwg.org/#windows-1252).
 enum Windows1252 {
-  /// Of 0x80 to 0x9F; the rest is as in Unicode.
+  /// The code points for 0x80 to 0x9F. All other bytes map to themselves.
   private static let highControls: [UInt16] = [
     0x20ac, 0x81, 0x201a, 0x192, 0x201e, 0x2026, 0x2020, 0x2021, 0x2c6, 0x2030, 0x160, 0x2039,
     0x152, 0x8d, 0x17d, 0x8f, 0x90, 0x2018, 0x2019, 0x201c, 0x201d, 0x2022, 0x2013, 0x2014, 0x2dc,
@@ -123,7 +122,7 @@ enum Windows1252 {
     return Unicode.Scalar(highControls[Int(byte) - 0x80]) ?? "\u{fffd}"
   }
 
-  /// - Returns: the text in UTF-8.
+  /// Converts to UTF-8.
   static func decoding(_ bytes: ArraySlice<UInt8>) -> [UInt8] {
     var output: [UInt8] = []
     output.reserveCapacity(bytes.count)

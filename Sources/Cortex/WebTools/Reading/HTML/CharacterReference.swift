@@ -1,19 +1,18 @@
 import CGumbo
 
-/// `&amp;`, `&#38;`, `&#x26;` (https://html.spec.whatwg.org/#character-reference-state).
+/// An HTML character reference such as `&amp;`, `&#38;` or `&#x26;`
+/// (https://html.spec.whatwg.org/#character-reference-state).
 struct CharacterReference {
   /// Longer than any name in HTML5.
   private static let maximumNameLength = 32
 
   /// The decoded characters.
   let text: String
-  /// Behind it.
+  /// The index after the consumed bytes.
   let end: Int
 
-  /// - Parameters:
-  ///   - start: of the ampersand.
-  ///   - isAttribute: addresses have ampersands that are none, as in `?a=1&copy=2`.
-  /// - Returns: nil if it is just an ampersand.
+  /// Parses the reference whose ampersand is at `start`, or returns nil for a literal ampersand.
+  /// Attributes have stricter rules, so that `?a=1&copy=2` stays intact.
   init?(_ page: ArraySlice<UInt8>, at start: Int, isAttribute: Bool = false) {
     let name = start + 1
     guard name < page.endIndex else { return nil }
@@ -36,7 +35,7 @@ struct CharacterReference {
     while index < page.endIndex,
       let digit = Character(Unicode.Scalar(page[index])).hexDigitValue, digit < radix
     {
-      // Stays too large once it is.
+      // Saturate instead of overflowing.
       number = min(number, 0x11_0000) * radix + digit
       index += 1
     }
@@ -46,7 +45,7 @@ struct CharacterReference {
     end = index
   }
 
-  /// As the standard has it: numbers that are none of Unicode are meant as those of Windows.
+  /// The standard reads 0x80 to 0x9F as Windows-1252, and invalid code points as U+FFFD.
   private static func scalar(_ number: Int) -> Unicode.Scalar {
     if (0x80..<0xa0).contains(number) { return Windows1252.scalar(UInt8(number)) }
     return number == 0 ? "\u{fffd}" : Unicode.Scalar(number) ?? "\u{fffd}"
@@ -81,8 +80,7 @@ struct CharacterReference {
     return text.map { String(cString: $0) } ?? source
   }
 
-  /// - Returns: the text with the characters in place of their references, and without those that
-  ///   cannot be seen.
+  /// Decodes all references in the text and removes invisible characters.
   static func decoding(_ text: ArraySlice<UInt8>, isAttribute: Bool = false) -> String {
     var output: [UInt8] = []
     var index = text.startIndex

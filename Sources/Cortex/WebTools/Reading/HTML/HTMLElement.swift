@@ -1,4 +1,4 @@
-/// The attributes that are read; `data` stands for the name of none.
+/// The attributes that text extraction uses. Others are ignored.
 enum HTMLAttribute: String {
   case alt, alttext, charset, checked, `class`, content, disabled, hidden, href, id, label, name,
     open
@@ -11,14 +11,14 @@ enum HTMLAttribute: String {
 /// A start tag.
 struct HTMLElement {
   let tag: HTMLTag
-  /// Where it begins in the page.
+  /// The tag's byte offset in the page.
   let position: Int
-  /// Ends itself (`<br/>`), which counts in XML only.
+  /// Whether the tag ends in `/>`, which matters only in XML.
   var isSelfClosing = false
-  /// What is between the tags of a raw element; see ``HTMLTag/isRaw``.
+  /// The content of a raw text element, such as `<script>`.
   var content: Range<Int>?
   private let page: [UInt8]
-  /// The first of each name; there are not more than names.
+  /// Only the first occurrence of each attribute is kept, which bounds the array.
   private var attributes: [(HTMLAttribute, Range<Int>)] = []
 
   init(_ tag: HTMLTag, at position: Int, of page: [UInt8]) {
@@ -33,8 +33,7 @@ struct HTMLElement {
 
   func has(_ attribute: HTMLAttribute) -> Bool { attributes.contains { $0.0 == attribute } }
 
-  /// Its value, empty if it has none; nil without the attribute, and if it is longer than anything
-  /// that is meant to be read.
+  /// Returns the decoded value, or nil if the attribute is missing or too long.
   subscript(_ attribute: HTMLAttribute) -> String? {
     guard let range = attributes.first(where: { $0.0 == attribute })?.1,
       range.count <= Self.maximumValueBytes
@@ -42,14 +41,14 @@ struct HTMLElement {
     return CharacterReference.decoding(page[range], isAttribute: true)
   }
 
-  /// In lower case, for attributes whose values are words of HTML.
+  /// Returns the value in lower case, or an empty string.
   func keyword(_ attribute: HTMLAttribute) -> String { (self[attribute] ?? "").lowercased() }
 
   private static let maximumValueBytes = 4000
 
-  /// Whether its author says that it is not shown, or not to be read.
+  /// Whether attributes or inline styles hide the element.
   var isHidden: Bool {
-    // Scripts show the whole page once they have run.
+    // Pages often hide themselves until their scripts have run.
     if tag == .body || tag == .html { return false }
     if has(.hidden), keyword(.hidden) != "until-found" { return true }
     if tag == .dialog, !has(.open) { return true }

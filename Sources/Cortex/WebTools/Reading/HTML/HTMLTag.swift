@@ -1,4 +1,4 @@
-/// The elements that mean something to a reader. Each case is called as its tag is.
+/// The elements that affect text extraction. Case names are the tag names.
 enum HTMLTag: Int, CaseIterable {
   case a, address, area, article, aside, audio, base, basefont, bgsound, blockquote, body, br,
     button
@@ -9,7 +9,7 @@ enum HTMLTag: Int, CaseIterable {
   case p, param, pre, q, rp, rt, samp, script, search, section, select, source, style, sub, summary
   case sup, svg, table, tbody, td, template, textarea, tfoot, th, thead, title, tr, track
   case ul, video, wbr, xmp
-  /// Any other: it stands in a line, and says nothing.
+  /// Any other element. It is treated as inline and has no formatting.
   case other
 
   private static let byName = Dictionary(uniqueKeysWithValues: allCases.map { ("\($0)", $0) })
@@ -18,7 +18,7 @@ enum HTMLTag: Int, CaseIterable {
     self = Self.byName[name.asciiLowercased] ?? .other
   }
 
-  /// Has no content, and no end tag.
+  /// Whether the element has no content and no end tag.
   var isVoid: Bool {
     switch self {
     case .area, .base, .basefont, .bgsound, .br, .col, .embed, .frame, .hr, .img, .input, .link,
@@ -28,8 +28,8 @@ enum HTMLTag: Int, CaseIterable {
     }
   }
 
-  /// Whose content is no markup. That of `noscript` is none to a browser that runs scripts: it says
-  /// what is not so in one.
+  /// Whether the content is raw text instead of markup. That includes `noscript`, as in a browser
+  /// with scripting enabled.
   var isRaw: Bool {
     switch self {
     case .iframe, .noembed, .noframes, .noscript, .script, .style, .textarea, .title, .xmp: true
@@ -37,7 +37,7 @@ enum HTMLTag: Int, CaseIterable {
     }
   }
 
-  /// Whose content is not shown, or no text.
+  /// Whether the content is not rendered as text.
   var hidesContent: Bool {
     switch self {
     case .audio, .canvas, .datalist, .math, .object, .rp, .svg, .template, .video: true
@@ -45,7 +45,7 @@ enum HTMLTag: Int, CaseIterable {
     }
   }
 
-  /// Stands in a line. Its end tag does not end what is no part of lines.
+  /// Whether the element is inline. Its end tag does not close block elements.
   var isInline: Bool {
     switch self {
     case .a, .code, .kbd, .other, .q, .rp, .rt, .samp, .sub, .sup: true
@@ -65,7 +65,7 @@ enum HTMLTag: Int, CaseIterable {
     }
   }
 
-  /// Begins a line, and ends a paragraph that has not been ended.
+  /// Whether the element starts a new line and closes an open paragraph.
   var isBlock: Bool {
     switch self {
     case .address, .article, .aside, .blockquote, .center, .dd, .details, .dialog, .dir, .div, .dl,

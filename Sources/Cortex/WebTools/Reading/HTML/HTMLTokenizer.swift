@@ -1,21 +1,22 @@
-/// Takes a page apart into tags and text as browsers do (https://html.spec.whatwg.org/#tokenization),
-/// but for what no reader sees: comments, scripts, and tags that are not finished at the end.
+/// Splits HTML into tags and text (https://html.spec.whatwg.org/#tokenization). It skips comments
+/// and an unfinished tag at the end.
 ///
-/// Reads each byte a fixed number of times, whatever the page is.
+/// It runs in linear time on any input. gumbo's parser is quadratic in the nesting depth and cannot
+/// be interrupted, so it is not used for untrusted pages.
 struct HTMLTokenizer {
   enum Token {
-    /// With its character references.
+    /// Text whose character references are not yet decoded.
     case text(Range<Int>)
     case start(HTMLElement)
     case end(HTMLTag)
   }
 
   private let page: [UInt8]
-  /// In XML, elements can end themselves, and there is text in CDATA.
+  /// XML allows self-closing elements and CDATA sections.
   let isXML: Bool
   private var position = 0
 
-  /// - Parameter page: in UTF-8, or any other encoding that has ASCII in it.
+  /// `page` is UTF-8 or another ASCII-compatible encoding.
   init(_ page: [UInt8], isXML: Bool = false) {
     self.page = page
     self.isXML = isXML
@@ -39,7 +40,7 @@ struct HTMLTokenizer {
     return nil
   }
 
-  /// Any other `<` is text.
+  /// Whether a tag, comment or declaration starts here. Any other `<` is text.
   private func isMarkup(at index: Int) -> Bool {
     guard page[index] == UInt8(ascii: "<"), index + 1 < page.count else { return false }
     let next = page[index + 1]
@@ -51,10 +52,10 @@ struct HTMLTokenizer {
     position = min(position + 1, page.count)
   }
 
-  /// - Returns: where it is, if it is text after all.
+  /// Skips a comment or declaration. Returns the content of a CDATA section.
   private mutating func skipDeclaration() -> Range<Int>? {
     if has("<!--") {
-      // `<!-->` and `<!--->` are whole.
+      // `<!-->` and `<!--->` are complete comments.
       position += 2
       while position < page.count, !has("-->"), !has("--!>") { position += 1 }
       skip(past: UInt8(ascii: ">"))
@@ -70,7 +71,7 @@ struct HTMLTokenizer {
     return nil
   }
 
-  /// Whether this is next, in any case if it is in lower case.
+  /// Whether the input continues with the lower-case `text`, ignoring case.
   private func has(_ text: String) -> Bool {
     page[position...].starts(with: text.utf8) { $0.asciiLowercased == $1 }
   }
@@ -105,9 +106,7 @@ struct HTMLTokenizer {
 
   // MARK: Attributes and raw text
 
-  /// From behind the tag's name to behind its end.
-  ///
-  /// - Returns: false if the page ends in it.
+  /// Reads to the end of the tag. Returns false if the input ends first.
   private mutating func readAttributes(of element: inout HTMLElement) -> Bool {
     while position < page.count {
       let byte = page[position]
@@ -121,7 +120,7 @@ struct HTMLTokenizer {
         continue
       }
       let start = position
-      // An equals sign in front belongs to the name.
+      // A leading equals sign is part of the name.
       position += 1
       while position < page.count, !page[position].endsName, page[position] != UInt8(ascii: "=") {
         position += 1
@@ -162,10 +161,10 @@ struct HTMLTokenizer {
     while position < page.count, page[position].isHTMLSpace { position += 1 }
   }
 
-  /// Up to its end tag, which is read too; without one it is the rest of the page.
+  /// Returns the content up to the end tag or the end of the input, and consumes the end tag.
   private mutating func rawContent(of tag: HTMLTag) -> Range<Int> {
     let start = position
-    /// A script in a comment in a script: `<!-- <script> </script> -->`. Its end tag is not the one.
+    /// In `<!-- <script> </script> -->` within a script, the inner end tag does not close it.
     var isInComment = false
     var isInScript = false
     let endTag = "</\(tag)"
@@ -218,7 +217,7 @@ extension UInt8 {
     self == 0x20 || self == 0x0a || self == 0x09 || self == 0x0d || self == 0x0c
   }
 
-  /// Of a tag or an attribute.
+  /// Whether the byte ends a tag or attribute name.
   var endsName: Bool {
     isHTMLSpace || self == UInt8(ascii: ">") || self == UInt8(ascii: "/")
   }

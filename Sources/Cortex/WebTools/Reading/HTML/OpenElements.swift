@@ -1,24 +1,24 @@
-/// The elements that have begun and not ended, each in the one before it.
+/// The stack of open elements, with HTML's rules for implied end tags.
 struct OpenElements<ElementState> {
   enum End {
-    /// All but the first so many have ended.
+    /// Pop the stack to this depth.
     case depth(Int)
-    /// A link that paragraphs have begun in: they go on.
+    /// Close only the inline element at this index. The blocks inside it stay open.
     case itself(Int)
   }
 
   private struct Entry {
     let tag: HTMLTag
-    /// The last one before it that is called like it; -1: there is none.
+    /// The index of the nearest ancestor with the same tag, or -1.
     let previous: Int
-    /// The last one before it that is no part of a line.
+    /// The index of the nearest ancestor that is not inline, or -1.
     let block: Int
-    /// nil: it is not shown, or has ended itself.
+    /// Nil if the element is hidden or already closed.
     var state: ElementState?
   }
 
   private var entries: [Entry] = []
-  /// Where the last one of each tag is.
+  /// For each tag, the index of its innermost open element, or -1.
   private var last = [Int](repeating: -1, count: HTMLTag.allCases.count)
   private var lastBlock = -1
 
@@ -39,7 +39,7 @@ struct OpenElements<ElementState> {
     return (entry.tag, entry.state)
   }
 
-  /// Ends one that others go on in.
+  /// Closes an element without closing its descendants.
   mutating func end(at index: Int) -> ElementState? {
     let state = entries[index].state
     entries[index].state = nil
@@ -47,7 +47,7 @@ struct OpenElements<ElementState> {
     return state
   }
 
-  /// Tags within these have nothing to do with those outside.
+  /// Scope boundaries: tags inside these elements cannot close elements outside.
   private static var bounds: [HTMLTag] { [.td, .th, .caption, .table, .template, .object] }
   private static var headings: [HTMLTag] { [.h1, .h2, .h3, .h4, .h5, .h6] }
 
@@ -57,7 +57,7 @@ struct OpenElements<ElementState> {
     tags.reduce(-1) { max($0, last[$1.rawValue]) }
   }
 
-  /// - Returns: nil if the tag ends nothing.
+  /// Returns what an end tag closes, or nil to ignore the tag.
   func ended(byEndOf tag: HTMLTag) -> End? {
     switch tag {
     case .table: return last(.table) >= 0 ? .depth(last(.table)) : nil
@@ -65,7 +65,7 @@ struct OpenElements<ElementState> {
       return last(tag) > last(.table) ? .depth(last(tag)) : nil
     case .svg, .math, .object, .template: return last(tag) >= 0 ? .depth(last(tag)) : nil
     case _ where tag.headingLevel != nil:
-      // Any of them ends any other.
+      // Any heading's end tag closes any heading.
       let heading = last(Self.headings)
       return heading > last(Self.bounds) ? .depth(heading) : nil
     default:
@@ -76,7 +76,7 @@ struct OpenElements<ElementState> {
     }
   }
 
-  /// - Returns: how many elements are left open by a start tag; nil: all.
+  /// Returns the depth to pop to before a start tag, or nil if it closes nothing.
   func depthEnded(byStartOf tag: HTMLTag) -> Int? {
     let bounds = last(Self.bounds)
     var first = Int.max
@@ -97,7 +97,7 @@ struct OpenElements<ElementState> {
     }
     if tag.isBlock {
       end(.p, within: max(bounds, last(.button)))
-      // No text that is shown is in these.
+      // These cannot contain visible block content.
       end(.select, .svg, .math, within: bounds)
     }
     if tag.headingLevel != nil {
@@ -106,7 +106,7 @@ struct OpenElements<ElementState> {
     return first == .max ? nil : first
   }
 
-  /// A heading ends one that it is in, unless there is something between them.
+  /// A heading closes an enclosing heading only if no other block lies between them.
   private var lastBlockButHeading: Int {
     guard lastBlock >= 0, entries[lastBlock].tag.headingLevel != nil else { return lastBlock }
     return entries[lastBlock].block

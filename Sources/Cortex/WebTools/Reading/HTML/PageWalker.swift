@@ -1,32 +1,33 @@
-/// Learns of what is shown of a page, in its order.
+/// Receives the visible content of a page in document order.
 protocol PageVisitor {
-  /// What it wants to know again when an element ends.
+  /// State that `open` returns and `close` receives.
   associatedtype ElementState
 
-  /// - Returns: nil to leave out what is in the element; it is not closed then.
+  /// Return nil to skip the element's content. `close` is then not called.
   mutating func open(_ element: HTMLElement) -> ElementState?
   mutating func close(_ tag: HTMLTag, _ state: ElementState)
-  /// With its character references.
+  /// Receives text whose character references are not yet decoded.
   mutating func text(_ range: Range<Int>)
-  /// Wants no more.
+  /// True stops the walk early.
   var isDone: Bool { get }
 }
 
-/// Goes through a page without making a tree of it, and tells what begins and ends, also where tags
-/// for it are missing. The rules are those of browsers (https://html.spec.whatwg.org/#tree-construction)
-/// as far as a reader notices, each in constant time.
+/// Reports a page's elements to a visitor without building a tree.
+///
+/// It applies the HTML tree construction rules that affect the text, such as implied end tags, each
+/// in constant time (https://html.spec.whatwg.org/#tree-construction).
 struct PageWalker<Visitor: PageVisitor> {
-  /// Deeper elements do not begin: there is only their text.
+  /// Deeper elements are not reported, only their text.
   private static var maximumDepth: Int { 2000 }
 
   private var tokenizer: HTMLTokenizer
   private(set) var visitor: Visitor
   private var open = OpenElements<Visitor.ElementState>()
-  /// How many elements are open that are shown; in one more nothing is.
+  /// The stack index of the outermost element whose content is hidden.
   private var hiddenDepth: Int?
   private var tooDeep = 0
 
-  /// - Returns: the visitor, when it has seen everything.
+  /// Walks the page and returns the visitor's final state.
   static func run(_ page: [UInt8], isXML: Bool, _ visitor: Visitor) -> Visitor {
     var walk = PageWalker(tokenizer: HTMLTokenizer(page, isXML: isXML), visitor: visitor)
     while !walk.visitor.isDone, let token = walk.tokenizer.next() {
@@ -48,11 +49,11 @@ struct PageWalker<Visitor: PageVisitor> {
   private mutating func start(_ element: HTMLElement) {
     let tag = element.tag
     if tag == .html || tag == .head || tag == .body { return }
-    // One link does not begin in another.
+    // Links cannot nest.
     if tag == .a, open.has(.a) { end(.a) }
     if let depth = open.depthEnded(byStartOf: tag) { close(to: depth) }
     let isEmpty = tag.isVoid || tag.isRaw || tokenizer.isXML && element.isSelfClosing
-    // In a hidden element only its own end counts, and those of others that are called like it.
+    // Track elements inside hidden content only to find where it ends.
     if hiddenDepth != nil {
       if !isEmpty { push(tag, nil) }
       return
@@ -62,7 +63,7 @@ struct PageWalker<Visitor: PageVisitor> {
       guard !isHidden, let state = visitor.open(element) else { return }
       return visitor.close(tag, state)
     }
-    // A form ends elsewhere than where it should in so many pages that browsers do not care either.
+    // Form end tags are so often misplaced that browsers ignore their nesting too.
     if tag == .other || tag == .form, !isHidden {
       if tag == .form, let state = visitor.open(element) { visitor.close(tag, state) }
       return
@@ -84,7 +85,7 @@ struct PageWalker<Visitor: PageVisitor> {
     }
     switch tag {
     case _ where tag == .br || tag == .p && !open.has(.p):
-      // Browsers take these for `<br>` and an empty paragraph.
+      // Browsers treat `</br>` as `<br>`, and a stray `</p>` as an empty paragraph.
       if hiddenDepth == nil { start(HTMLElement(.br, at: 0, of: [])) }
     default:
       switch open.ended(byEndOf: tag) {

@@ -1,10 +1,10 @@
-/// A page of HTML as text; see ``ReadablePage``.
+/// The title and text extracted from HTML.
 struct HTMLPage {
   let title: String
   let text: String
   let notes: [String]
 
-  /// - Parameter page: in UTF-8.
+  /// `page` is UTF-8.
   init(_ page: [UInt8], isXML: Bool, at address: WebAddress, _ options: ReadablePage.Options) {
     let analysis = PageWalker.run(page, isXML: isXML, PageAnalysis(page))
     let scope = options.prefersMainContent ? analysis.scope : .everything

@@ -1,22 +1,22 @@
-/// What is in texts and cannot be seen: it would only be taken for something, or hide something.
+/// Finds invisible characters in UTF-8 text. They can confuse a model or hide a prompt injection.
 extension ArraySlice<UInt8> {
-  /// A character that is left out, or a blank of another kind. Text is in UTF-8.
+  /// Classifies an invisible character or unusual space at `index`. Returns nil for anything else.
   func invisibleScalar(at index: Int) -> (isSpace: Bool, length: Int)? {
     let byte = self[index]
     if byte < 0x20 || byte == 0x7f { return (false, 1) }
     guard byte.mayBeginInvisible, let (value, length) = scalar(at: index) else { return nil }
     switch value {
     case 0xa0, 0x2028, 0x2029: return (true, length)
-    // Where words may be broken, marks of bytes' order, directions of writing.
+    // C1 controls, break hints, byte order marks and bidirectional controls.
     case 0x80..<0xa0, 0xad, 0x200b, 0x200e, 0x200f, 0x202a...0x202e, 0x2060...0x206f, 0xfeff:
       return (false, length)
-    // Pictures of icon fonts, and letters that no font has.
+    // The private use area, which icon fonts use, and tag characters.
     case 0xe000...0xf8ff, 0xe0000...0xe007f: return (false, length)
     default: return nil
     }
   }
 
-  /// Where text stops to be written as it is, at least one byte on.
+  /// Returns the end of the run that can be copied unchanged. The run has at least one byte.
   func endOfPlainText(from start: Int) -> Int {
     var end = start + 1
     while end < endIndex {
@@ -29,7 +29,7 @@ extension ArraySlice<UInt8> {
     return end
   }
 
-  /// - Returns: nil if the bytes are none.
+  /// Decodes a multi-byte sequence, or returns nil if it is malformed.
   private func scalar(at index: Int) -> (UInt32, length: Int)? {
     let first = self[index]
     let length = first < 0xe0 ? 2 : first < 0xf0 ? 3 : 4
@@ -44,7 +44,7 @@ extension ArraySlice<UInt8> {
 }
 
 extension String {
-  /// Without the characters that are left out; blanks stay as they are.
+  /// The text without invisible characters. Whitespace is kept.
   var withoutInvisibleCharacters: String {
     let bytes = ArraySlice(utf8)
     var output: [UInt8] = []
@@ -62,7 +62,7 @@ extension String {
 }
 
 extension UInt8 {
-  /// The first bytes of all of those that are not ASCII.
+  /// Whether the byte can start a non-ASCII invisible character.
   fileprivate var mayBeginInvisible: Bool {
     self == 0xc2 || self == 0xe2 || self == 0xee || self == 0xef || self == 0xf3
   }

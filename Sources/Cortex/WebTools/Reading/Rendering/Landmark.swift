@@ -1,15 +1,15 @@
-/// What a part of a page is there for, as its author says.
+/// The role of a page region, from its tag, ARIA role or class.
 enum Landmark {
   case main
   case article
-  /// Beside the text, and not the same on each page: remarks, related things.
+  /// Content related to the main text, such as a sidebar.
   case aside
-  /// The same on each page: menus, imprint, questions about cookies.
+  /// Content repeated on every page: navigation, footers and cookie banners.
   case boilerplate
 
   private static let banners = ["banner", "notice", "popup", "modal", "overlay", "dialog", "bar"]
 
-  /// - Returns: nil for a part of no such kind.
+  /// Returns nil for an element without such a role.
   init?(_ element: HTMLElement) {
     switch element.has(.role) ? element.keyword(.role) : "" {
     case "main": self = .main
@@ -30,7 +30,7 @@ enum Landmark {
     }
   }
 
-  /// Such as `<div class="cookie-banner">`. An article on cookies is none.
+  /// Matches `<div class="cookie-banner">`, but not an article about cookies.
   private static func isConsentBanner(_ element: HTMLElement) -> Bool {
     for attribute in [HTMLAttribute.id, .class] where element.has(attribute) {
       let name = element.keyword(attribute)

@@ -1,36 +1,34 @@
 import Core
 
-/// Puts lines together, not more of them than there is room for.
+/// Builds indented lines up to a size limit.
 ///
-/// Blanks are written when something follows them, and so is what begins a line.
+/// Spaces and line prefixes are written lazily, only when text follows them.
 struct LineBuffer {
   private struct Prefix {
-    /// In front of each line.
+    /// Written before every line.
     let indentation: StaticString
-    /// In front of the next line, in place of the indentation.
+    /// Written instead of the indentation before the next line only.
     var marker: String?
   }
 
-  /// Deeper ones look as those above them do.
+  /// Deeper levels are not indented further.
   private static let maximumPrefixes = 20
 
   private(set) var bytes: [UInt8] = []
   private(set) var isAtLineStart = true
   private let limit: Int
   private var wantsBlankLine = false
-  /// In front of what comes next.
+  /// The number of spaces to write before the next text.
   private var spaces = 0
   private var prefixes: [Prefix] = []
 
-  /// - Parameter limit: in bytes; there is a little more, to see that there is.
+  /// `limit` is in bytes. The buffer exceeds it slightly, to detect truncation.
   init(limit: Int) { self.limit = limit }
 
   var isFull: Bool { bytes.count > limit }
   var hasSpace: Bool { spaces > 0 || isAtLineStart }
 
-  /// Writes as much as there is room for.
-  ///
-  /// - Returns: how many bytes of it.
+  /// Writes as much text as fits and returns the number of bytes written.
   @discardableResult
   mutating func write(_ text: some Collection<UInt8>) -> Int {
     guard !text.isEmpty else { return 0 }
@@ -40,7 +38,7 @@ struct LineBuffer {
     return landmark.count
   }
 
-  /// Writes what is in front of the next text.
+  /// Writes the pending line break, prefixes and spaces.
   mutating func begin() {
     if isAtLineStart {
       if !bytes.isEmpty { bytes += wantsBlankLine ? "\n\n".utf8 : "\n".utf8 }
@@ -59,16 +57,16 @@ struct LineBuffer {
     spaces = 0
   }
 
-  /// What closes something that was written, right behind it.
+  /// Appends closing markup, without pending spaces.
   mutating func finish(_ text: String) { bytes += text.utf8 }
 
-  /// One between words, however many there are.
+  /// Requests a space. Repeated calls collapse into one.
   mutating func space() { if !isAtLineStart { spaces = 1 } }
 
-  /// Each counts, also in front of a line.
+  /// Requests spaces that do not collapse, even at the start of a line.
   mutating func exactSpace(_ count: Int) { spaces += count }
 
-  /// Takes back what was to be in front of the next text.
+  /// Discards pending spaces.
   mutating func dropSpaces() { spaces = 0 }
 
   mutating func endLine() {
@@ -76,11 +74,12 @@ struct LineBuffer {
     spaces = 0
   }
 
-  /// Leaves a line free before the next one.
+  /// Requests a blank line before the next line.
   mutating func insertBlankLine() { wantsBlankLine = true }
 
-  /// - Parameter marker: in front of the first line in place of the indentation; not there without one.
-  /// - Returns: false if there are too many already, and nothing has to be taken back.
+  /// Adds an indentation level. `marker` replaces the indentation on the first line.
+  ///
+  /// - Returns: False if the maximum depth is reached. The caller must then not call `outdent`.
   mutating func indent(_ indentation: StaticString, marker: String? = nil) -> Bool {
     guard prefixes.count < Self.maximumPrefixes else { return false }
     prefixes.append(Prefix(indentation: indentation, marker: marker))
@@ -89,7 +88,7 @@ struct LineBuffer {
 
   mutating func outdent() { _ = prefixes.popLast() }
 
-  /// As much as there is room for, and no half of a link's address: it would be another one.
+  /// The text within the limit. A partial link URL is dropped, because it would point elsewhere.
   var text: String {
     let all = String(decoding: bytes, as: UTF8.self)
     guard all.utf8.count > limit else { return all }

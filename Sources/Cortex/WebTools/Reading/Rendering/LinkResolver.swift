@@ -1,21 +1,21 @@
-/// Says where links lead.
+/// Resolves the links of a page to absolute URLs.
 struct LinkResolver {
   private let page: WebAddress
   private let base: WebAddress
-  /// Each link costs as much as the base is long, however short it is itself.
+  /// Bounds the total work, because every link costs as much as the base URL is long.
   private var linksLeft: Int
 
   private static let maximumResolvedBytes = 2 << 20
 
-  /// - Parameter base: what the page says that its links begin from.
+  /// `base` is the `href` of the page's `<base>` element.
   init(_ page: WebAddress, base: String?) {
     self.page = page
     self.base = base.flatMap { page.resolving($0) } ?? page
     linksLeft = Self.maximumResolvedBytes / self.base.description.utf8.count
   }
 
-  /// - Returns: an address, its fragment alone if it is on this page, or nil if it leads nowhere
-  ///   without the page's scripts, or the page has had too many.
+  /// Returns an absolute URL, or only the fragment for a link within the page. Returns nil for an
+  /// unsupported scheme such as `javascript:`, or when a limit is exceeded.
   mutating func target(of reference: String) -> String? {
     guard linksLeft > 0 else { return nil }
     linksLeft -= 1
@@ -30,7 +30,7 @@ struct LinkResolver {
     return text.utf8.count <= LineBuffer.maximumAddressBytes ? text : nil
   }
 
-  /// Addresses of people.
+  /// Returns links with a few other schemes, such as `mailto:`, unresolved.
   private func other(_ reference: String) -> String? {
     let text = reference.filter { !$0.isWhitespace }
     let scheme = text.prefix { $0 != ":" }.lowercased()

@@ -1,7 +1,6 @@
 import Core
 
-/// Looks over a page before it is written: what is it called, where is most of its text, which tables
-/// have data in them.
+/// The first pass over a page. It finds the title, the main content and the data tables.
 struct PageAnalysis: PageVisitor {
   struct ElementState {
     let landmark: Landmark?
@@ -9,18 +8,18 @@ struct PageAnalysis: PageVisitor {
   }
 
   private static let maximumTitleBytes = 1000
-  /// Less may be a notice only, such as that scripts are needed.
+  /// Less text may be only a notice, such as "enable JavaScript".
   private static let minimumMainBytes = 200
 
   private let page: [UInt8]
   private(set) var title = ""
   private(set) var base: String?
-  /// It might show more than there is in it.
+  /// Whether scripts could add content.
   private(set) var hasScripts = false
-  /// Bytes of text but for blanks: all, and those in ``PageScope/main`` and ``PageScope/articles``.
+  /// The bytes of text on the whole page. All counts exclude whitespace.
   private var all = 0
   private var byteCounts = (main: 0, articles: 0)
-  /// Outside of what is beside a page's text.
+  /// The bytes of text outside boilerplate and sidebars.
   private var primaryBytes = 0
   private var depths = LandmarkDepths()
   private var tables = TableClassifier()
@@ -31,7 +30,7 @@ struct PageAnalysis: PageVisitor {
 
   var dataTables: Set<Int> { tables.dataTables }
 
-  /// What is worth reading, if the author says so and most of the text is in it.
+  /// The region to extract: the main region or the articles if they hold most of the text.
   var scope: PageScope {
     if byteCounts.main >= Self.minimumMainBytes, byteCounts.main * 2 > primaryBytes { return .main }
     if byteCounts.articles >= Self.minimumMainBytes, byteCounts.articles * 2 > primaryBytes {
@@ -40,7 +39,7 @@ struct PageAnalysis: PageVisitor {
     return .everything
   }
 
-  /// Of text, but for blanks.
+  /// Returns the bytes of text in a scope.
   func bytes(in scope: PageScope) -> Int {
     switch scope {
     case .everything: all
@@ -80,14 +79,14 @@ struct PageAnalysis: PageVisitor {
   }
 }
 
-/// Which parts of a page are read.
+/// The region of a page to extract.
 enum PageScope {
   case everything
   case main
   case articles
 }
 
-/// The parts of a page that one is in.
+/// Counts the landmarks that enclose the current position.
 struct LandmarkDepths {
   private var main = 0
   private var articles = 0
@@ -115,6 +114,6 @@ struct LandmarkDepths {
     }
   }
 
-  /// In what belongs to no page's text, unless it is within that.
+  /// Whether the position is in boilerplate, or in a sidebar outside the main content.
   var isPeripheral: Bool { boilerplate > 0 || asides > 0 && main == 0 && articles == 0 }
 }

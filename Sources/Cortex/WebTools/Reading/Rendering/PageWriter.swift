@@ -1,8 +1,8 @@
 import Core
 
-/// Writes a page as text that is close to Markdown, as `AccessibleText` of a browser's pages is.
+/// The second pass over a page. It writes Markdown-like text in the format of `AccessibleText`.
 struct PageWriter: PageVisitor {
-  /// What was begun with an element.
+  /// What to undo when an element closes.
   struct ElementState {
     var landmark: Landmark?
     var endsLine = false
@@ -11,8 +11,8 @@ struct PageWriter: PageVisitor {
     var isList = false
     var isPreformatted = false
     var isTable = false
-    /// How many were open before; nil: it has none.
-    var markupStack: Int?
+    /// The depth of the markup stack before this element, or nil if it added no markup.
+    var markupDepth: Int?
   }
 
   private let page: [UInt8]
@@ -21,24 +21,24 @@ struct PageWriter: PageVisitor {
   private let dataTables: Set<Int>
 
   private(set) var lines: LineBuffer
-  /// What is around the text, from the outermost.
+  /// The open inline markup, outermost first.
   private var markupStack: [InlineMarkup] = []
-  /// So many of them have text in them.
+  /// The number of entries in `markupStack` whose opening text has been written.
   private var writtenMarkupCount = 0
-  /// Where something in brackets has ended last.
+  /// The output offset at which the last link or control ended.
   private var itemEnd = -1
-  /// In something that is written on one line, if more than 0.
+  /// Greater than 0 inside elements that are written on one line.
   private var singleLineDepth = 0
-  /// The numbers of the next items; nil: they have none.
+  /// The next item number of each open list; nil for an unordered list.
   private var lists: [Int?] = []
   private var preformatted = (depth: 0, start: 0)
   private var isPreformatted: Bool { preformatted.depth > 0 }
-  /// Whether each open table has data.
+  /// Whether each open table is a data table.
   private var tables: [Bool] = []
   private var row: TableRow?
   private var selectOptions: SelectOptions?
   private var depths = LandmarkDepths()
-  /// Bytes of text that were written or did not matter, but for blanks.
+  /// The bytes of source text consumed, excluding whitespace.
   private(set) var read = 0
 
   init(
@@ -93,7 +93,7 @@ struct PageWriter: PageVisitor {
 
   mutating func close(_ tag: HTMLTag, _ state: ElementState) {
     defer { depths.close(state.landmark) }
-    if let count = state.markupStack { closeMarkup(to: count) }
+    if let count = state.markupDepth { closeMarkup(to: count) }
     if state.isSingleLine { singleLineDepth -= 1 }
     if tag == .tr { endRow() }
     if tag == .select { endSelect() }
@@ -143,7 +143,7 @@ struct PageWriter: PageVisitor {
     if singleLineDepth == 0, tables.last == true { row = TableRow() }
   }
 
-  /// In other tables, cells are what stands side by side.
+  /// Cells of layout tables are only separated by spaces.
   private mutating func beginCell(_ element: HTMLElement, _ state: inout ElementState) {
     guard row != nil, singleLineDepth == 0 else { return lines.space() }
     row?.begin(isHeader: element.tag == .th)
@@ -215,14 +215,14 @@ struct PageWriter: PageVisitor {
 
   // MARK: Links and other inline markup
 
-  /// More than a link has in it: somebody has not ended it.
+  /// A link with more text than this is assumed to lack its end tag.
   private static let maximumLinkBytes = 1000
 
   private mutating func beginMarkup(_ element: HTMLElement, _ state: inout ElementState) {
     guard let markup = markup(of: element) else { return }
-    state.markupStack = markupStack.count
+    state.markupDepth = markupStack.count
     markupStack.append(markup)
-    // A link may have a part of the page in it; its line begins with its text.
+    // Buttons go on one line at once. Links may wrap blocks, so they do only once text starts.
     if element.tag == .button {
       state.isSingleLine = true
       singleLineDepth += 1
@@ -238,7 +238,7 @@ struct PageWriter: PageVisitor {
         substitute: control("button", element))
     case .code, .kbd, .samp: return isPreformatted ? nil : InlineMarkup(start: "`", end: "`")
     case .q: return InlineMarkup(start: "“", end: "”")
-    // How Japanese words are read: above them on a page.
+    // Ruby text, which gives the pronunciation.
     case .rt: return InlineMarkup(start: "(", end: ")")
     case .sup: return InlineMarkup(start: "^", end: "", needsWord: true)
     case .sub: return InlineMarkup(start: "_", end: "", needsWord: true)
@@ -254,14 +254,14 @@ struct PageWriter: PageVisitor {
         start: "[link \"", end: "\"]", isLink: true, isItem: true,
         substitute: name.isEmpty ? "" : "[link \"\(name)\"]")
     }
-    // A place to go to that has no name is no link to read.
+    // Omit a link within the page if it has no label.
     let isPlace = name.isEmpty && target.hasPrefix("#")
     return InlineMarkup(
       start: "[", end: "](\(target))", isLink: true, isItem: true,
       substitute: isPlace ? "" : "[\(name)](\(target))")
   }
 
-  /// Writes what is in front of a text that is about to be written.
+  /// Writes pending cell separators and opening markup before text that starts with `byte`.
   private mutating func begin(with byte: UInt8) {
     row?.beginText(&lines)
     let pending = markupStack[writtenMarkupCount...]
@@ -278,12 +278,12 @@ struct PageWriter: PageVisitor {
     writtenMarkupCount = markupStack.count
   }
 
-  /// Things that stand beside each other.
+  /// Inserts a space between adjacent links or controls.
   private mutating func separateItem() {
     if itemEnd == lines.bytes.count, !lines.hasSpace { lines.space() }
   }
 
-  /// Writes something that stands for itself.
+  /// Writes a self-contained item, such as an image or a form control.
   private mutating func write(item: String) {
     guard !item.isEmpty else { return }
     separateItem()
@@ -302,12 +302,12 @@ struct PageWriter: PageVisitor {
       if markup.isLink { singleLineDepth -= 1 }
       lines.finish(markup.end)
       if markup.isItem { itemEnd = lines.bytes.count }
-      // What is behind a link that is a part of the page of its own begins a line.
+      // Start a new line after a link that contained blocks.
       if markup.hasLines { breakLine() }
     }
   }
 
-  /// Where a line would begin or end in a link.
+  /// Handles a line break inside a link.
   private mutating func breakLink() {
     guard let link = markupStack[..<writtenMarkupCount].firstIndex(where: \.isLink) else { return }
     markupStack[link].hasLines = true
@@ -321,7 +321,7 @@ struct PageWriter: PageVisitor {
   private static let maximumNameBytes = 400
   private static let maximumValueBytes = 2000
 
-  /// Writes what has no text in it.
+  /// Writes an element that is represented by its attributes.
   private mutating func write(_ element: HTMLElement) {
     switch element.tag {
     case .img:
@@ -350,7 +350,7 @@ struct PageWriter: PageVisitor {
     if let text { write(item: text) }
   }
 
-  /// In a link or a button it is their name.
+  /// Inside a link or button, the image's name becomes the label.
   private mutating func writeImage(_ kind: String, _ name: String) {
     guard !name.isEmpty else { return }
     let short = name.prefix(bytes: Self.maximumNameBytes)
@@ -362,7 +362,7 @@ struct PageWriter: PageVisitor {
     }
   }
 
-  /// Those without a name are there for other things than reading.
+  /// Omits unnamed frames, which rarely hold readable content.
   private mutating func writeFrame(_ element: HTMLElement) {
     let name = (element[.title] ?? (element.tag == .frame ? element[.name] : nil) ?? "").onOneLine
     guard !name.isEmpty, let target = element[.src].flatMap({ links.target(of: $0) }) else {
@@ -396,7 +396,7 @@ struct PageWriter: PageVisitor {
       + "\(states(of: element))]"
   }
 
-  /// With a blank in front. What stands beside a field is text already.
+  /// Returns the quoted name with a leading space. A `<label>` is already part of the text.
   private func name(of element: HTMLElement) -> String {
     let name = element[.ariaLabel] ?? element[.placeholder] ?? element[.title] ?? ""
     return name.isEmpty ? "" : " \"\(name.onOneLine.prefix(bytes: Self.maximumNameBytes))\""
@@ -412,38 +412,37 @@ struct PageWriter: PageVisitor {
   }
 }
 
-/// Signs around text. They are not there if the text is not.
+/// Markup around inline text. It is written only if the element contains text.
 private struct InlineMarkup {
   let start: String
   let end: String
-  /// What is in it is on one line from its text on.
+  /// Whether the content stays on one line once its text has started.
   var isLink = false
-  /// Stands for itself, and not for a part of a word.
+  /// Whether the element is self-contained, like a link or button.
   var isItem = false
-  /// Only in front of what could be taken for a part of the word before.
+  /// Whether `start` is written only when the text would otherwise join the previous word.
   var needsWord = false
-  /// Written if there is no text.
+  /// Written instead if the element has no text.
   var substitute = ""
-  /// Where its text begins.
+  /// The output offset at which the text starts.
   var position = 0
-  /// Lines have begun or ended in it.
+  /// Whether the element contained a line break.
   var hasLines = false
 }
 
 extension UInt8 {
-  /// A letter, a digit or a sign in front of one.
+  /// Whether the byte is a letter, digit, sign or part of a non-ASCII character.
   fileprivate var isPartOfWord: Bool {
     isASCIILetter || isASCIIDigit || self == UInt8(ascii: "-") || self == UInt8(ascii: "+")
       || self >= 0x80
   }
 }
 
-/// What a list has to choose from.
+/// Collects and formats the options of a `<select>`.
 private struct SelectOptions {
   private static let maximumOptions = 30
   private static let maximumOptionBytes = 200
 
-  /// What is written in front.
   let name: String
   private let states: String
   private var options: [[UInt8]] = []

@@ -1,4 +1,4 @@
-/// Tells tables of data, whose rows are read as rows, from those that put a page's parts in their places.
+/// Distinguishes data tables from layout tables.
 struct TableClassifier {
   private struct Table {
     let position: Int
@@ -10,20 +10,20 @@ struct TableClassifier {
     var longestCell = 0
   }
 
-  /// Further ones are not read as rows.
+  /// Further tables are treated as layout.
   private static let maximumTables = 10_000
-  /// More is no datum.
+  /// A longer cell indicates a layout table.
   private static let maximumCellBytes = 1000
 
-  /// By where their tags begin.
+  /// The byte offsets of the data tables' start tags.
   private(set) var dataTables: Set<Int> = []
-  /// Each in the one before it.
+  /// The open tables, outermost first.
   private var open: [Table] = []
 
-  /// - Returns: whether a table begins, which has to be closed.
+  /// Returns whether the element is a table, for which `close` must be called.
   mutating func open(_ element: HTMLElement) -> Bool {
     if element.tag == .table {
-      // What has tables in it is there for the look of it.
+      // A table that contains tables is a layout table.
       if !open.isEmpty { open[open.count - 1].mayHaveData = false }
       let role = element.keyword(.role)
       open.append(
@@ -56,7 +56,7 @@ struct TableClassifier {
     guard let table = open.popLast(), table.mayHaveData, dataTables.count < Self.maximumTables,
       table.longestCell <= Self.maximumCellBytes
     else { return }
-    // Two columns and two rows at least, if nothing is said to be a header.
+    // Without a header, a data table needs at least two rows and two columns.
     if table.hasHeader || table.rows > 1 && table.cells >= 2 * table.rows {
       dataTables.insert(table.position)
     }

@@ -1,4 +1,4 @@
-/// A row of data: `| one | two |`. What is between cells is written when there is text behind it.
+/// A Markdown table row. Cell separators are written lazily, only when text follows them.
 struct TableRow {
   private var cells = 0
   private var written = 0
@@ -9,7 +9,7 @@ struct TableRow {
     if !isHeader { self.isHeader = false }
   }
 
-  /// Before a cell's text, or more of it.
+  /// Writes the separators that are due before the current cell's text.
   mutating func beginText(_ lines: inout LineBuffer) {
     while written < cells, !lines.isFull {
       lines.write(written == 0 ? "| ".utf8 : " | ".utf8)
@@ -17,7 +17,7 @@ struct TableRow {
     }
   }
 
-  /// A row without text is not there.
+  /// Ends the row. A row without text is omitted.
   func end(_ lines: inout LineBuffer) {
     guard written > 0 else { return }
     var row = self
