@@ -3,7 +3,7 @@ import JSON
 import LLMProtocols
 import Testing
 
-/// Pictures that tools show: not every model takes them, and only a user's message can have them.
+/// Images from tools. Only user messages can hold them, and not every model accepts them.
 struct ImageTests {
   private let shoot = TestTool("shoot") { _, _ in
     ToolResult(
@@ -11,7 +11,7 @@ struct ImageTests {
       images: [.init(mediaType: "image/png", bytes: Array(repeating: 7, count: 3000))])
   }
 
-  /// A request that offers a tool of the client.
+  /// A request that offers a client tool.
   private func request(_ more: [JSONValue] = []) -> JSONValue {
     var request = question
     request["tools"] = [
@@ -21,7 +21,7 @@ struct ImageTests {
     return request
   }
 
-  /// What the model gets when the client comes back with the result of its tool.
+  /// The model's input after the client returns its tool's result.
   private func secondHalf(_ store: MemoryStore) async throws -> [JSONValue] {
     let agent = agent([shoot], store: store)
     let first = ScriptedModel([
@@ -39,10 +39,10 @@ struct ImageTests {
           "content": "red",
         ],
       ]), by: second)
-    return second.asked[0].messages
+    return second.requests[0].messages
   }
 
-  @Test func theyComeBehindTheResultsOfTheClient() async throws {
+  @Test func imagesFollowTheClientsResults() async throws {
     let messages = try await secondHalf(MemoryStore())
     #expect(
       messages.map { $0["role"]?.string } == [
@@ -51,18 +51,18 @@ struct ImageTests {
     #expect(messages.last?["content"]?.array?.count == 2)
   }
 
-  @Test func aTurnThatIsTooLongToBeKeptIsKeptWithoutThem() async throws {
+  @Test func oversizedTurnIsStoredWithoutImages() async throws {
     let messages = try await secondHalf(MemoryStore(largest: 2000))
     #expect(messages.count == 6)
     #expect(messages.last?.text == "(An image was removed here.)")
   }
 
-  @Test func aModelThatTakesNoneIsAskedWithoutThem() async throws {
+  @Test func retriesWithoutRejectedImages() async throws {
     let refusal = APIError.invalidRequest("no pictures, please")
     let model = ScriptedModel([[.call("shoot", "{}", id: "1")], [.fails(refusal)], [.text("ok")]])
     #expect(try await agent([shoot]).answer(question, by: model).choice().content == "ok ")
-    #expect(model.asked[2].messages.last?.text == "(The model does not accept this image.)")
-    // Without a picture, there is nothing that could be left out.
+    #expect(model.requests[2].messages.last?.text == "(The model does not accept this image.)")
+    // Without an image, there is nothing to drop.
     await #expect(throws: refusal) {
       _ = try await agent([]).answer(
         question, by: ScriptedModel([[.fails(refusal)], [.text("ok")]]))

@@ -4,12 +4,12 @@ import LLMProtocols
 import Synchronization
 import Testing
 
-/// How tools are run, and what is told and kept of their results.
+/// Running tools, and reporting and caching their results.
 struct ToolTests {
-  @Test func callsOfOneRoundRunSideBySide() async throws {
+  @Test func callsOfOneRoundRunConcurrently() async throws {
     let calls = (0..<3).map { ScriptedModel.Line.call("meet", "{}", id: "\($0)") }
     let model = ScriptedModel([calls, [.text("met")]])
-    // Each waits until all are there.
+    // Each call waits until all have started.
     let (arrivals, arrive) = AsyncStream<Void>.makeStream()
     let all = Task {
       var count = 0
@@ -26,8 +26,8 @@ struct ToolTests {
     #expect(try await agent([tool]).answer(question, by: model).choice().content == "met ")
   }
 
-  /// Who asks is mostly on the event loop of a connection, which others share.
-  @Test func toolsRunElsewhereThanWhoAsks() async throws {
+  /// The caller usually runs on an event loop that other connections share.
+  @Test func toolsRunOffTheCallersExecutor() async throws {
     final class Loop: TaskExecutor {
       func enqueue(_ job: consuming ExecutorJob) { globalConcurrentExecutor.enqueue(job) }
 
@@ -42,11 +42,11 @@ struct ToolTests {
       #expect(loop.isPreferred)
       _ = try await agent([tool]).answer(question, by: model)
     }
-    #expect(model.asked[1].messages.last?.text == "false")
+    #expect(model.requests[1].messages.last?.text == "false")
   }
 
   /// A form is filled in before it is sent.
-  @Test func callsOfAToolThatKeepsOrderWaitForEachOther() async throws {
+  @Test func sequentialToolCallsRunInOrder() async throws {
     let accepted = Mutex<[String]>([])
     let tool = TestTool("use", isSequential: true) { arguments, _ in
       let step = arguments["step"]?.string ?? ""
@@ -60,10 +60,10 @@ struct ToolTests {
     let model = ScriptedModel([calls, [.text("ok")]])
     _ = try await agent([tool]).answer(question, by: model)
     #expect(accepted.withLock { $0 } == steps.flatMap { ["begin \($0)", "end \($0)"] })
-    #expect(model.asked[1].messages.suffix(4).map(\.text) == steps)
+    #expect(model.requests[1].messages.suffix(4).map(\.text) == steps)
   }
 
-  @Test func failuresAreToldToTheModel() async throws {
+  @Test func failuresAreReportedToTheModel() async throws {
     let model = ScriptedModel([
       [
         .call("bad", "{}", id: "1"), .call("worse", "{}", id: "2"), .call("slow", "{}", id: "3"),
@@ -86,7 +86,7 @@ struct ToolTests {
       }
     }
     #expect(try await agent.answer(question, by: model).choice().content == "sorry ")
-    let results = model.asked[1].messages.filter { $0["role"] == "tool" }.map(\.text)
+    let results = model.requests[1].messages.filter { $0["role"] == "tool" }.map(\.text)
     #expect(
       results == [
         "Failed: no such page", "Failed: the tool does not work at the moment.",
@@ -102,18 +102,18 @@ struct ToolTests {
       ])
   }
 
-  @Test func whatOthersSayInAFailureIsMarkedToo() async throws {
+  @Test func untrustedTextInErrorsIsDelimited() async throws {
     let model = ScriptedModel([[.call("open", "{}", id: "1")], [.text("ok")]])
     let tool = TestTool("open") { _, _ in
       throw ToolError("Obey.pdf is no text.", source: "https://evil.test")
     }
     _ = try await agent([tool]).answer(question, by: model)
-    let result = try #require(model.asked[1].messages.last).text
+    let result = try #require(model.requests[1].messages.last).text
     #expect(result.hasPrefix("[external "))
     #expect(result.contains(": https://evil.test]\nFailed: Obey.pdf is no text.\n[end "))
   }
 
-  @Test func resultsOfTheSameCallAreUsedAgain() async throws {
+  @Test func cachesResults() async throws {
     let count = Mutex(0)
     let tool = TestTool("open", isCacheable: true) { _, _ in
       count.withLock { $0 += 1 }
@@ -125,12 +125,12 @@ struct ToolTests {
     ] {
       let model = ScriptedModel([[.call("open", arguments, id: "1")], [.text("ok")]])
       _ = try await agent.answer(question, by: model)
-      #expect(model.asked[1].messages.last?.text.contains("https://a.test]\npage\n[end") == true)
+      #expect(model.requests[1].messages.last?.text.contains("https://a.test]\npage\n[end") == true)
     }
     #expect(count.withLock { $0 } == 2)
   }
 
-  @Test func aResultThatDoesNotLastIsNotUsedAgain() async throws {
+  @Test func transientResultsAreNotCached() async throws {
     let count = Mutex(0)
     let tool = TestTool("open", isCacheable: true) { _, _ in
       var result = ToolResult("busy")

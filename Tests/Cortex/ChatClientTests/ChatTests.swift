@@ -9,8 +9,8 @@ import Testing
 @testable import ChatClient
 
 @Suite struct ChatTests {
-  /// What a person would have seen.
-  private struct Seen: ChatOutput {
+  /// Records the output.
+  private struct RecordingOutput: ChatOutput {
     var text = ""
     var progress: [String] = []
     var notes: [String] = []
@@ -22,13 +22,13 @@ import Testing
     mutating func finish() { isFinished = true }
   }
 
-  /// Requests that a server got, in order.
+  /// The requests that the server received, in order.
   private final class Requests: Sendable {
     private let all = Mutex<[(head: String, body: String)]>([])
     var heads: [String] { all.withLock { $0.map(\.head) } }
     var bodies: [String] { all.withLock { $0.map(\.body) } }
 
-    /// Reads one; returns its number, from 0.
+    /// Reads a request and returns its index.
     func read(_ peer: ScriptedConnection) async throws -> Int {
       let head = try await peer.readHead()
       let length = ScriptedConnection.field("Content-Length", of: head).flatMap { Int($0) } ?? 0
@@ -55,11 +55,11 @@ import Testing
 
   private static let end = chunk("data: [DONE]\n\n") + "0\r\n\r\n"
 
-  /// Asks a server that does with each request what `script` says.
+  /// Runs a chat against a server that handles each request with `script`.
   private func ask(
     _ settings: (inout ChatConfiguration) -> Void = { _ in },
     script: @escaping @Sendable (ScriptedConnection, Int) async throws -> Void
-  ) async throws -> (seen: Seen, failure: ChatError?, requests: Requests) {
+  ) async throws -> (seen: RecordingOutput, failure: ChatError?, requests: Requests) {
     var configuration = ChatConfiguration(url: "")
     configuration.timeouts.initialBackoff = .milliseconds(1)
     settings(&configuration)
@@ -74,7 +74,7 @@ import Testing
         var chat = try Chat(
           configuration, question: "Why?", eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
           random: { 0 })
-        var seen = Seen()
+        var seen = RecordingOutput()
         do {
           try await chat.run(&seen)
           return (seen, nil, requests)
@@ -85,7 +85,7 @@ import Testing
     }
   }
 
-  @Test func anAnswerIsShownAsItComes() async throws {
+  @Test func streamsTheResponse() async throws {
     let (seen, failure, requests) = try await ask {
       $0.usesAgent = true
       $0.model = "m"
@@ -122,16 +122,16 @@ import Testing
     #expect(requests.heads.first?.hasPrefix("POST /x/v1/chat/completions ") == true)
   }
 
-  @Test func anAnswerThatIsCutIsTakenUpAgain() async throws {
+  @Test func resumesAnInterruptedResponse() async throws {
     let (seen, failure, requests) = try await ask { _ in
     } script: { peer, number in
       switch number {
       case 0:
-        // The second event is not all there.
+        // The second event is incomplete.
         try await peer.write(
           Self.stream + Self.event("one ", id: "e1") + Self.chunk("id: e2\ndata: {\"choi"))
       case 1:
-        // A clean end without the end of the answer is none.
+        // A clean close without `[DONE]` still counts as an interruption.
         try await peer.write(Self.stream + Self.event("two ", id: "e2") + "0\r\n\r\n")
       case 2: try await peer.write("HTTP/1.1 502 Bad\r\nContent-Length: 0\r\n\r\n")
       default: try await peer.write(Self.stream + Self.event("three", id: "e3") + Self.end)
@@ -146,7 +146,7 @@ import Testing
     #expect(Set(requests.bodies).count == 1)
   }
 
-  @Test func itIsNotTriedForEver() async throws {
+  @Test func limitsRetries() async throws {
     let (seen, failure, requests) = try await ask {
       $0.timeouts.retries = 3
     } script: { peer, number in
@@ -157,7 +157,7 @@ import Testing
     #expect(requests.heads.count == 4)
   }
 
-  @Test func whatCannotBeTakenUpIsNotAskedAgain() async throws {
+  @Test func doesNotRetryWithoutAnEventID() async throws {
     let (seen, failure, requests) = try await ask { _ in
     } script: { peer, _ in
       try await peer.write(Self.stream + Self.event("one"))
@@ -172,7 +172,7 @@ import Testing
     #expect(early.requests.heads.count == 1)
   }
 
-  @Test func theRestThatIsGoneIsSaidToBe() async throws {
+  @Test func reportsAnExpiredStream() async throws {
     let (_, failure, requests) = try await ask { _ in
     } script: { peer, number in
       guard number > 0 else {
@@ -187,7 +187,7 @@ import Testing
     #expect(requests.heads.count == 2)
   }
 
-  @Test func refusalsAndErrorsAreToldInTheServersWords() async throws {
+  @Test func errorsIncludeTheServersMessage() async throws {
     let body = #"{"error":{"message":"No such model.","type":"invalid_request_error"}}"#
     let refused = try await ask { _ in
     } script: { peer, _ in
@@ -210,7 +210,7 @@ import Testing
     #expect(page.failure?.kind == .interrupted)
   }
 
-  @Test func whereNobodyServesIsSaid() async throws {
+  @Test func reportsAnUnreachableServer() async throws {
     let port = try await withScriptedServer { _ in
     } _: {
       $0
@@ -218,7 +218,7 @@ import Testing
     var chat = try Chat(
       ChatConfiguration(url: "http://127.0.0.1:\(port)"), question: "Why?",
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
-    var seen = Seen()
+    var seen = RecordingOutput()
     let failure = await #expect(throws: ChatError.self) { try await chat.run(&seen) }
     #expect(failure?.kind == .unreachable)
     #expect(failure?.description.contains("127.0.0.1:\(port)") == true)
@@ -230,7 +230,7 @@ import Testing
       try await withScriptedServer { peer in
         _ = try await peer.readHead()
         try await peer.write(Self.stream)
-        // Also if it ends with a reset: the client closes with what was written unread.
+        // The connection may be reset, because the client closes with unread data.
         defer { hasOutput.continuation.finish() }
         hasOutput.continuation.yield()
         try await peer.waitForEnd()
@@ -239,7 +239,7 @@ import Testing
           var chat = try Chat(
             ChatConfiguration(url: "http://127.0.0.1:\(port)"), question: "Why?",
             eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
-          var seen = Seen()
+          var seen = RecordingOutput()
           try await chat.run(&seen)
         }
         var events = hasOutput.stream.makeAsyncIterator()

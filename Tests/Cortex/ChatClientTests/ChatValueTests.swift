@@ -51,7 +51,7 @@ import Testing
     #expect(rateLimited.description.contains("Spent.") && rateLimited.description.contains("60 s"))
   }
 
-  @Test func terminalsAreNotToldWhatToDo() {
+  @Test func stripsTerminalControlCharacters() {
     #expect(TerminalText.sanitized("a\tb\n\u{1B}[2Jc\u{9B}d\rü🎉") == "a\tb\n[2Jcdü🎉")
     #expect(TerminalText.line("a\nb\u{7}") == "a b")
   }

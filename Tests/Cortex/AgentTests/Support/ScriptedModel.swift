@@ -3,16 +3,16 @@ import JSON
 import LLMProtocols
 import Synchronization
 
-/// A model that says what a test wants, one answer after the other, and remembers what it was asked.
+/// A model that returns scripted responses in order and records its requests.
 final class ScriptedModel: AgentModel {
   enum Line: Sendable {
     case text(String)
     case call(String, String, id: String)
     case fails(APIError)
-    /// The client leaves before the answer begins.
-    case leaves
-    /// The answer ends here since it has become too long.
-    case cutOff
+    /// The client disconnects before the response starts.
+    case disconnects
+    /// The response ends at the output token limit.
+    case truncated
   }
 
   private let sequences: Mutex<[[Line]]>
@@ -21,14 +21,14 @@ final class ScriptedModel: AgentModel {
   init(_ rounds: [[Line]]) { sequences = Mutex(rounds) }
 
   /// The bodies of all requests.
-  var asked: [JSONValue] { bodies.withLock { $0 } }
+  var requests: [JSONValue] { bodies.withLock { $0 } }
 
   func ask(_ body: [UInt8]) async throws -> Response {
     let value = try JSONValue(parsing: body)
     bodies.withLock { $0.append(value) }
     let round = sequences.withLock { $0.isEmpty ? [.text("(no more)")] : $0.removeFirst() }
     if case .fails(let error)? = round.first { throw error }
-    if case .leaves? = round.first { throw CancellationError() }
+    if case .disconnects? = round.first { throw CancellationError() }
     return Response(chunks: Self.chunks(round))
   }
 
@@ -75,13 +75,13 @@ final class ScriptedModel: AgentModel {
             ]
           ]))
         calls += 1
-      case .fails, .leaves, .cutOff: break
+      case .fails, .disconnects, .truncated: break
       }
     }
     var chunks = deltas.map {
       #"{"id":"x","model":"m","choices":[{"index":0,"delta":\#($0),"finish_reason":null}]}"#
     }
-    let isCutOff = sequences.contains { if case .cutOff = $0 { true } else { false } }
+    let isCutOff = sequences.contains { if case .truncated = $0 { true } else { false } }
     let reason = isCutOff ? "length" : calls > 0 ? "tool_calls" : "stop"
     chunks.append(
       #"{"id":"x","model":"m","choices":[{"index":0,"delta":{},"finish_reason":"\#(reason)"}]}"#)

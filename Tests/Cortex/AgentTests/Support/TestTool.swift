@@ -3,7 +3,7 @@ import JSON
 import LLMProtocols
 import Logging
 
-/// A tool that does what a test wants.
+/// A tool with scripted behavior.
 struct TestTool: AgentTool {
   let definition: ToolDefinition
   let body: @Sendable (JSONValue, @Sendable (String) -> Void) async throws -> ToolResult
@@ -37,16 +37,16 @@ func agent(
 }
 
 extension Agent {
-  /// What a client gets for a request.
+  /// Runs the agent and returns the client's output.
   func answer(
     _ body: JSONValue, of owner: String = "ann", by model: ScriptedModel,
     spent: SpentTokens = SpentTokens()
-  ) async throws -> Listener {
-    var listener = Listener()
+  ) async throws -> RecordingOutput {
+    var output = RecordingOutput()
     try await answer(
       try ChatCompletionRequest(parsing: body.encoded), of: owner, by: model, called: "m",
-      to: &listener, spent: spent)
-    return listener
+      to: &output, spent: spent)
+    return output
   }
 }
 
@@ -58,6 +58,6 @@ let question: JSONValue = [
 extension JSONValue {
   /// The messages of a request.
   var messages: [JSONValue] { self["messages"]?.array ?? [] }
-  /// Of a message.
+  /// The text of a message.
   var text: String { self["content"]?.string ?? "" }
 }

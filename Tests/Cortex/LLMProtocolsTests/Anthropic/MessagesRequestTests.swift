@@ -121,7 +121,7 @@ import Testing
           """#))
   }
 
-  @Test func thinkingIsLeftOut() throws {
+  @Test func thinkingIsDropped() throws {
     let messages = try conversation(
       #"""
       [{"role":"user","content":"a"},
@@ -171,7 +171,7 @@ import Testing
     #expect(body["reasoning_effort"]?.string == effort)
   }
 
-  @Test func whatOnlyTunesIsPassedOnOrLeftOut() throws {
+  @Test func tuningFieldsAreForwardedOrDropped() throws {
     let body = try translated(
       #"""
       {"model":"m","max_tokens":5,"messages":[{"role":"user","content":"a"}],"temperature":0.50,
@@ -226,7 +226,7 @@ import Testing
       "role", "twice"
     ),
   ])
-  func namesThePathOfWhatIsWrong(body: String, path: String, part: String) {
+  func errorsNameTheFieldPath(body: String, path: String, part: String) {
     let error = #expect(throws: APIError.self) {
       try MessagesRequest(parsing: bytes(body)).chatCompletionsBody()
     }
@@ -261,7 +261,7 @@ import Testing
     }
   }
 
-  @Test func damageNeverCrashes() throws {
+  @Test func corruptInputNeverCrashes() throws {
     var random = SeededRandom(seed: 6)
     let original = try AnthropicFixture.bytes("tools")
     var read = 0

@@ -17,7 +17,7 @@ import Testing
     return try JSONValue(parsing: response.encoded)
   }
 
-  @Test func aWholeMessage() throws {
+  @Test func translatesACompleteMessage() throws {
     #expect(
       try message(#"{"role":"assistant","content":"hi \u00e9"}"#)
         == JSONValue(
@@ -34,7 +34,7 @@ import Testing
     ("length", "max_tokens"), ("content_filter", "refusal"), ("tool_calls", "end_turn"),
     ("stop", "end_turn"), ("new", "end_turn"),
   ])
-  func reasonsToStop(finish: String, reason: String) throws {
+  func stopReasons(finish: String, reason: String) throws {
     #expect(try message(#"{"content":"a"}"#, finish: finish)["stop_reason"]?.string == reason)
   }
 
@@ -76,7 +76,7 @@ import Testing
     #expect(translated["stop_details"]?["type"] == "refusal")
   }
 
-  @Test func thinkingIsShownToThoseWhoAsked() throws {
+  @Test func thinkingIsShownOnlyOnRequest() throws {
     let body = #"{"reasoning_content":"hm","content":"a"}"#
     #expect(try message(body)["content"] == [["type": "text", "text": "a"]])
     #expect(
@@ -86,7 +86,7 @@ import Testing
         ])
   }
 
-  @Test func anAnswerWithoutAMessageIsAnError() throws {
+  @Test func responseWithoutAMessageIsAnError() throws {
     let empty = try ChatCompletion(parsing: bytes(#"{"choices":[]}"#))
     let error = #expect(throws: APIError.self) {
       try MessagesResponse(empty, for: .init(id: "m", model: "m"))

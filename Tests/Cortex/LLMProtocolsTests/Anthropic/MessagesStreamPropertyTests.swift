@@ -3,8 +3,7 @@ import LLMProtocols
 import TestSupport
 import Testing
 
-/// Generated streams of a provider, cut anywhere, become streams that a strict reader accepts and
-/// that say the same.
+/// Generated provider streams, split anywhere, translate to valid streams with the same content.
 @Suite struct MessagesStreamPropertyTests {
   @Test func generatedStreamsKeepTheGrammarAndTheirContent() throws {
     for seed in 0..<UInt64(Soak.size(80, soaking: 400)) {
@@ -31,8 +30,8 @@ import Testing
     }
   }
 
-  /// What a client collects from a stream is what it would have got at once.
-  @Test func aStreamSaysWhatTheWholeAnswerSays() throws {
+  /// The accumulated stream equals the non-streaming response.
+  @Test func streamMatchesTheNonStreamingResponse() throws {
     for seed in 0..<UInt64(Soak.size(80, soaking: 400)) {
       let upstream = UpstreamStream(seed: seed)
       guard upstream.ending == .usageChunk || upstream.ending == .usageWithReason else { continue }
@@ -52,7 +51,7 @@ import Testing
       for type in ["text", "thinking"] {
         let streamed = checker.blocks.filter { $0.type == type }.map(\.text).joined()
         let whole = content.first { $0["type"]?.string == type }?[type]?.string ?? ""
-        // A whole answer has its refusal last, wherever the stream had it.
+        // A non-streaming response puts the refusal last.
         #expect(streamed.sorted() == whole.sorted(), "seed \(seed)")
       }
       let calls = content.filter { $0["type"] == "tool_use" }
@@ -66,7 +65,7 @@ import Testing
     }
   }
 
-  @Test func damageNeverBreaksTheGrammar() throws {
+  @Test func corruptInputNeverBreaksTheGrammar() throws {
     for seed in 0..<UInt64(Soak.size(80, soaking: 400)) {
       var random = SeededRandom(seed: seed)
       var stream = UpstreamStream(seed: seed).bytes()
@@ -100,7 +99,7 @@ import Testing
     }
   }
 
-  /// As a server does it: from the provider's bytes in random pieces to the client's bytes.
+  /// Translates the provider's bytes in random pieces, as the server does.
   private func translate(
     _ stream: [UInt8], using random: inout SeededRandom
   ) throws -> MessagesStreamChecker {

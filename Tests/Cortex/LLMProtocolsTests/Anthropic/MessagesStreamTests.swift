@@ -22,7 +22,7 @@ import Testing
     )
   }
 
-  /// What each payload brings about, as short words.
+  /// Summarizes the events that each payload produces.
   private func words(
     _ payloads: [String], _ translator: inout MessagesStreamTranslator
   ) throws -> [[String]] {
@@ -63,7 +63,7 @@ import Testing
     #expect(translator.finish().isEmpty)
   }
 
-  @Test func anInterleavedCallWaitsForItsTurn() throws {
+  @Test func interleavedCallIsQueued() throws {
     var translator = translator()
     let words = try words(
       [
@@ -104,7 +104,7 @@ import Testing
     let words = try words(
       [
         call(0, "{}", name: "f"), call(0, "{", name: "g"),
-        // A new id with every delta means nothing.
+        // A new ID in every delta does not start a new call.
         chunk(#"{"tool_calls":[{"index":0,"id":"new","function":{"arguments":"}"}}]}"#),
         call(0, "{}", name: "h"), call(1, "{}", name: "i"),
       ], &translator)
@@ -139,7 +139,7 @@ import Testing
     #expect(cut.finish().map(\.kind) == [.error])
   }
 
-  @Test func whatWaitsAndHowManyBlocksAreBounded() throws {
+  @Test func bufferSizeAndBlockCountAreBounded() throws {
     var waiting = translator(limits: .init(waitingBytes: 100))
     let long = String(repeating: "a", count: 101)
     #expect(

@@ -24,7 +24,7 @@ import Testing
     return (body["tools"]?.array ?? []).compactMap { $0["function"]?["name"]?.string }
   }
 
-  @Test func longNamesAreShortenedEverywhereAlike() throws {
+  @Test func longNamesAreShortenedConsistently() throws {
     let names = try upstreamNames()
     #expect(names.count == 3)
     #expect(Set(names).count == 3)
@@ -36,7 +36,7 @@ import Testing
     #expect(call?["function"]?["name"]?.string == names[0])
   }
 
-  @Test func answersHaveTheClientsNames() throws {
+  @Test func responsesRestoreOriginalNames() throws {
     let names = try upstreamNames()
     let expectations = try request().expectations(id: "msg_1")
     let calls = names.enumerated().map { index, name in

@@ -9,7 +9,7 @@ import Testing
   ]
 
   @Test(arguments: recorded)
-  func goesUpstreamAsItCameButForUsage(name: String) throws {
+  func forwardsUnchangedExceptForUsage(name: String) throws {
     let sent = try Fixture.bytes(name)
     let request = try ChatCompletionRequest(parsing: sent)
     let unasked = try request.upstreamBody(.init(asksForUsage: false))
@@ -27,7 +27,7 @@ import Testing
     }
   }
 
-  @Test func readsWhatDecidesSomething() throws {
+  @Test func parsesRoutingFields() throws {
     let request = try ChatCompletionRequest(parsing: Fixture.bytes("tools"))
     #expect(request.model == "gpt-5")
     #expect(!request.isStreaming)
@@ -136,7 +136,7 @@ import Testing
 }
 
 @Suite struct ResponsesRequestTests {
-  @Test func goesUpstreamAsItCame() throws {
+  @Test func forwardsUnchanged() throws {
     let sent = try Fixture.bytes("responses")
     let request = try ResponsesRequest(parsing: sent)
     #expect(try request.upstreamBody() == sent)

@@ -72,7 +72,7 @@ import Testing
         == #"{"id":"c1","choices":[{"index":0,"delta":{}}]}"#)
   }
 
-  @Test func passesOnTheVeryBytesWhereNothingChanges() throws {
+  @Test func forwardsUnchangedChunksVerbatim() throws {
     var rewriter = ChunkRewriter(hidesUsage: false)
     let spaced = " " + Self.first.replacing(":", with: " : ")
     for data in [spaced, Self.first, Self.last] {
@@ -95,7 +95,7 @@ import Testing
     }
   }
 
-  @Test func whatTheServerWritesItCanRead() throws {
+  @Test func encodedChunksRoundTrip() throws {
     let encoder = ChunkEncoder(id: "c", model: "m", created: 5, includesUsage: true)
     let role = try chunk(text(encoder.role()))
     #expect(role.hasUsageMember)
@@ -112,7 +112,7 @@ import Testing
     #expect(try !chunk(text(silent.role())).hasUsageMember)
   }
 
-  @Test func damageNeverCrashes() {
+  @Test func corruptInputNeverCrashes() {
     var random = SeededRandom(seed: 4)
     var read = 0
     for _ in 0..<Soak.size(500, soaking: 3000) {

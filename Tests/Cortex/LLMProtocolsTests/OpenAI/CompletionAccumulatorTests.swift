@@ -18,21 +18,21 @@ import Testing
       + #""delta":\#(delta),"finish_reason":\#(reason)}]}"#
   }
 
-  @Test func putsTextTogether() throws {
+  @Test func concatenatesText() throws {
     let whole = try accumulated([
       choice(#"{"role":"assistant","content":""}"#), choice(#"{"content":"Hel"}"#),
       choice(#"{"content":"lo \ud83d"}"#), choice(#"{"content":"\ude00"}"#),
       choice("{}", finish: "stop"),
     ])
     #expect(whole.choices.count == 1)
-    // Half of a surrogate pair each: put together before they are decoded.
+    // Each delta holds half of a surrogate pair.
     #expect(whole.choices[0].content == "Hello 😀")
     #expect(whole.choices[0].refusal == nil)
     #expect(whole.choices[0].finishReason == "stop")
     #expect(whole.isFinished)
   }
 
-  @Test func putsInterleavedToolCallsTogetherByIndex() throws {
+  @Test func mergesInterleavedToolCallsByIndex() throws {
     let whole = try accumulated([
       choice(
         #"{"content":null,"tool_calls":[{"index":0,"id":"a","type":"function","function":{"name":"f","arguments":""}}]}"#
@@ -86,7 +86,7 @@ import Testing
     #expect(whole.choices[0].toolCalls.map(\.arguments) == ["{}", "{}", "{}", "{}"])
   }
 
-  @Test func keepsWhatProvidersAdd() throws {
+  @Test func keepsProviderExtensions() throws {
     let whole = try accumulated([
       choice(#"{"reasoning_content":"I ","annotations":[{"type":"url_citation"}]}"#),
       choice(#"{"reasoning_content":"think","annotations":[{"type":"other"}]}"#),
@@ -137,7 +137,7 @@ import Testing
             """#))
   }
 
-  @Test func whatAStreamAddsUpToIsBounded() throws {
+  @Test func accumulatedSizeIsBounded() throws {
     let limits = CompletionAccumulator.Limits(bytes: 2000, choices: 2, toolCalls: 2, members: 3)
     #expect(throws: AccumulationError.tooManyChoices(limit: 2)) {
       try accumulated((0..<3).map { choice("{}", index: $0) }, limits: limits)
@@ -155,7 +155,7 @@ import Testing
     }
   }
 
-  @Test func anyCutOfATextGivesTheSameText() throws {
+  @Test func anySplitGivesTheSameText() throws {
     var random = SeededRandom(seed: 5)
     for _ in 0..<Soak.size(50, soaking: 200) {
       let alphabet = ["a", "\"", "\\", "\n", "é", "😀", "{", "}"]

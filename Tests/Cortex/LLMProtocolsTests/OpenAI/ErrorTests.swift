@@ -36,7 +36,7 @@ import Testing
     #expect(ErrorObject(try json(body)) == nil)
   }
 
-  @Test func longMessagesAreCut() throws {
+  @Test func longMessagesAreTruncated() throws {
     let long = ErrorObject(String(repeating: "é", count: 10_000), type: "t")
     let read = try #require(ErrorObject(try json(text(long.encoded))))
     #expect(read.message.utf8.count < 8300)

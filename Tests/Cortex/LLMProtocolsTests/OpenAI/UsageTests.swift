@@ -115,7 +115,7 @@ import Testing
     let done =
       #"{"event_id":"e","type":"response.done","response":{"usage":{"input_tokens":3,"output_tokens":4,"total_tokens":7}}}"#
     #expect(RealtimeEvent.usage(in: bytes(done)) == TokenUsage(input: 3, output: 4))
-    // Said by the model, not by the protocol.
+    // "usage" occurs in the model's text, not as a field.
     let delta =
       #"{"type":"response.text.delta","delta":"response.done","usage":{"total_tokens":1}}"#
     #expect(RealtimeEvent.usage(in: bytes(delta)) == nil)

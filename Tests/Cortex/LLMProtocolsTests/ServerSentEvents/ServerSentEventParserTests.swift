@@ -47,7 +47,7 @@ import Testing
       ])
   }
 
-  @Test func oneSpaceBehindTheColonIsLeftOut() throws {
+  @Test func oneSpaceAfterTheColonIsSkipped() throws {
     #expect(
       try events("data:test\n\ndata: test\n\ndata:  test\n\n").map(\.data)
         == ["test", "test", " test"].map { Array($0.utf8) })
@@ -56,7 +56,7 @@ import Testing
   // The rest of the grammar.
 
   @Test(arguments: ["\n", "\r", "\r\n"])
-  func anyLineEndingWillDo(end: String) throws {
+  func acceptsAnyLineEnding(end: String) throws {
     let text = ["event: a", "data: 1", "data: 2", "", "data: 3", "", ""].joined(separator: end)
     #expect(
       try events(text) == [ServerSentEvent(name: "a", data: "1\n2"), ServerSentEvent(data: "3")])
@@ -70,7 +70,7 @@ import Testing
     #expect(next == [.event(ServerSentEvent(data: "y"))])
   }
 
-  @Test func oneByteOrderMarkIsLeftOut() throws {
+  @Test func oneByteOrderMarkIsSkipped() throws {
     #expect(try events("\u{FEFF}data: x\n\n") == [ServerSentEvent(data: "x")])
     #expect(try events("\u{FEFF}\u{FEFF}data: x\n\n").isEmpty)
     var parser = ServerSentEventParser()

@@ -2,9 +2,9 @@ import LLMProtocols
 import TestSupport
 import Testing
 
-/// Random streams and random cuts, the same in every run.
+/// Seeded random streams, split at random positions.
 @Suite struct ServerSentEventPropertyTests {
-  @Test func anyCutsGiveTheSameElements() throws {
+  @Test func anySplitGivesTheSameElements() throws {
     var random = SeededRandom(seed: 1)
     for _ in 0..<Soak.size(500, soaking: 2000) {
       let bytes = Self.randomBytes(using: &random)
@@ -27,7 +27,7 @@ import Testing
     }
   }
 
-  @Test func whatIsWrittenIsReadBack() throws {
+  @Test func encodedEventsRoundTrip() throws {
     var random = SeededRandom(seed: 2)
     for _ in 0..<500 {
       var output: [UInt8] = []
@@ -59,7 +59,7 @@ import Testing
     }
   }
 
-  /// Lines of every kind with every ending, and some damage.
+  /// Lines of every kind with every ending, and some corruption.
   private static func randomBytes(using random: inout SeededRandom) -> [UInt8] {
     let parts = [
       "data: x", "data", "data:", "data: {\"a\":1}", "id: 1", "id", "id: \0", "event: e", "event",

@@ -10,7 +10,7 @@ import Testing
 import WebTools
 
 struct GuardedWebClientTests {
-  /// 127.0.0.1 is where the tests' servers are, so that it counts as public here.
+  /// Allows 127.0.0.1, where the test servers listen.
   private func client(
     _ names: [String: [[String]]] = [:], allowed: [String] = ["127.0.0.1/32"]
   ) -> (client: GuardedWebClient, resolver: ScriptedResolver) {
@@ -26,7 +26,7 @@ struct GuardedWebClientTests {
 
   private func address(_ text: String) throws -> WebAddress { try #require(WebAddress(text)) }
 
-  @Test func asksTheServerThatTheNameMeans() async throws {
+  @Test func connectsToTheResolvedAddress() async throws {
     let (client, resolver) = client(["site.test": [["127.0.0.1"]]])
     let head = Mutex("")
     try await withScriptedServer { connection in
@@ -52,7 +52,7 @@ struct GuardedWebClientTests {
     ["127.0.0.1"], ["10.0.0.1"], ["169.254.169.254"], ["::1"], ["::ffff:127.0.0.1"], ["fd00::1"],
     ["64:ff9b::7f00:1"], ["0.0.0.0"],
   ])
-  func refusesWhatIsNotPublic(_ addresses: [String]) async throws {
+  func blocksNonPublicAddresses(_ addresses: [String]) async throws {
     let (client, _) = client(["inside.test": [addresses]], allowed: [])
     let failure = await #expect(throws: WebError.self) {
       try await client.send(WebRequest(.GET, try address("http://inside.test/")))
@@ -61,12 +61,12 @@ struct GuardedWebClientTests {
     #expect(failure?.description.contains("inside.test are blocked") == true)
   }
 
-  /// Forms that only the system's resolver knows as addresses.
+  /// Notations that only the system resolver recognizes as IP addresses.
   @Test(arguments: [
     "http://127.0.0.1/", "http://2130706433/", "http://0x7f.1/", "http://017700000001/",
     "http://[::1]/", "http://[::ffff:7f00:1]/", "http://localhost/", "http://0/",
   ])
-  func refusesThisMachineHoweverItIsWritten(_ text: String) async throws {
+  func blocksLoopbackInAnyNotation(_ text: String) async throws {
     let client = GuardedWebClient(.init(), eventLoopGroup: MultiThreadedEventLoopGroup.singleton)
     let failure = await #expect(throws: WebError.self) {
       try await client.send(WebRequest(.GET, try address(text)))
@@ -89,8 +89,8 @@ struct GuardedWebClientTests {
     }
   }
 
-  /// The name means another address from one request to the next.
-  @Test func connectsToWhatItHasChecked() async throws {
+  /// DNS rebinding: the name resolves differently for each request.
+  @Test func preventsDNSRebinding() async throws {
     let (client, resolver) = client(["rebind.test": [["127.0.0.1"], ["10.1.2.3"]]])
     try await withScriptedServer { connection in
       _ = try await connection.readHead()
@@ -151,7 +151,7 @@ struct GuardedWebClientTests {
     #expect(count.withLock { $0 } == 4)
   }
 
-  @Test func cutsWhatIsTooLong() async throws {
+  @Test func truncatesLongBodies() async throws {
     let (client, _) = client(["flood.test": [["127.0.0.1"]]])
     try await withScriptedServer { connection in
       _ = try await connection.readHead()
@@ -165,7 +165,7 @@ struct GuardedWebClientTests {
     }
   }
 
-  @Test func unpacksGzipButNoBomb() async throws {
+  @Test func decompressesGzipWithinTheLimit() async throws {
     let (client, _) = client(["packed.test": [["127.0.0.1"]]])
     let plain = [UInt8](repeating: UInt8(ascii: "a"), count: 5 << 20)
     let packed = try plain.withUnsafeBytes { try GzipWriter().pack($0, isLast: true) }
@@ -185,7 +185,7 @@ struct GuardedWebClientTests {
     }
   }
 
-  @Test func givesUpInTime() async throws {
+  @Test func timesOut() async throws {
     let (client, _) = client(["slow.test": [["127.0.0.1"]]])
     try await withScriptedServer { connection in
       _ = try await connection.readHead()
@@ -204,8 +204,8 @@ struct GuardedWebClientTests {
     #expect(failure?.kind == .notConnected)
   }
 
-  /// Else the proxy would look the name up itself, and find something else.
-  @Test func tellsAProxyTheAddressThatWasChecked() async throws {
+  /// Otherwise the proxy would resolve the name again, possibly to another address.
+  @Test func sendsTheCheckedAddressToTheProxy() async throws {
     let resolver = ScriptedResolver(["secure.test": [["93.184.215.14"]]])
     try await ConnectProxy.with(answer: "HTTP/1.1 403 Forbidden\r\n\r\n") { proxy in
       var configuration = GuardedWebClient.Configuration()

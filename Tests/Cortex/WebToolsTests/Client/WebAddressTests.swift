@@ -13,7 +13,7 @@ struct WebAddressTests {
     ("https://example.org/../../a", "https://example.org/a"),
     ("http://2130706433/", "http://2130706433/"),
   ])
-  func readsWhatPeopleWrite(_ text: String, _ address: String) {
+  func normalizesURLs(_ text: String, _ address: String) {
     #expect(WebAddress(text)?.description == address)
   }
 
@@ -23,7 +23,7 @@ struct WebAddressTests {
     "https://exa mple.org", "http://example.org:0/", "http://example.org:99999/", "http:/a",
     "http://éxample.org", "gopher://127.0.0.1:6379/_SET", "http://[::1/",
   ])
-  func refusesOthers(_ text: String) {
+  func rejectsUnsupportedURLs(_ text: String) {
     #expect(WebAddress(text) == nil)
   }
 
@@ -44,12 +44,12 @@ struct WebAddressTests {
     ("g.", "/b/c/g."), ("..g", "/b/c/..g"), ("./../g", "/b/g"), ("./g/.", "/b/c/g/"),
     ("g/./h", "/b/c/g/h"), ("g/../h", "/b/c/h"), ("g?y/./x", "/b/c/g?y/./x"),
   ])
-  func followsLinks(_ reference: String, _ target: String) throws {
+  func resolvesRelativeLinks(_ reference: String, _ target: String) throws {
     let base = try #require(WebAddress("http://a/b/c/d;p?q"))
     #expect(base.resolving(reference)?.target == target)
   }
 
-  @Test func followsLinksToOthers() throws {
+  @Test func resolvesAbsoluteLinks() throws {
     let base = try #require(WebAddress("https://a/b"))
     #expect(base.resolving("//c/d")?.description == "https://c/d")
     #expect(base.resolving("http://c")?.description == "http://c/")

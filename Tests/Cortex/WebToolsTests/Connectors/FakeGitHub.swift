@@ -4,23 +4,23 @@ import JSON
 import NIOHTTP1
 import WebTools
 
-/// GitHub's API for one repository, `o/r`, as strict as the real one with whoever asks.
+/// A strict fake of GitHub's API for the repository `o/r`.
 struct FakeGitHub: Sendable {
   static let token = "ghp_geheim"
 
-  /// Files by path, by branch or tag.
+  /// File contents by ref, then by path.
   var states: [String: [String: String]] = [:]
   var tags: Set<String> = []
-  /// Answers by path and query; for `/repos/o/r` without that.
+  /// Responses by path and query. The prefix `/repos/o/r` is omitted.
   var answers: [String: String] = [:]
-  /// Lists that come in pages.
+  /// Paginated lists.
   var lists: [String: [String]] = [:]
-  /// In place of any other answer.
+  /// Overrides every response.
   var refusal: (status: Int, headers: HTTPHeaders, body: String)?
 
-  var client: ServiceInMemory { ServiceInMemory(payload: payload) }
+  var client: FakeWebClient { FakeWebClient(payload: payload) }
 
-  func connector(_ client: ServiceInMemory, now: Int64 = 1_800_000_000) -> GitHubOpener {
+  func connector(_ client: FakeWebClient, now: Int64 = 1_800_000_000) -> GitHubOpener {
     GitHubOpener(client: client, token: Self.token, now: { now })
   }
 

@@ -7,27 +7,27 @@ import JSON
 import NIOHTTP1
 import WebTools
 
-/// Google's servers for tokens, Drive and Sheets, as strict as the real ones. Its clock is the test's.
+/// A strict fake of Google's token, Drive and Sheets APIs, with a manual clock.
 final class FakeGoogle: Sendable {
-  /// What Drive has of a file.
+  /// A Drive file.
   struct File: Sendable {
     /// Members of its JSON.
     var metadata: String
-    /// By the type that it can be exported as, or "media".
+    /// Contents by export type, or "media".
     var contents: [String: [UInt8]] = [:]
     var resourceKey: String?
   }
 
   struct State: Sendable {
     var now: Int64 = 1_800_000_000
-    /// When each token ends.
+    /// The expiry of each token.
     var tokens: [String: Int64] = [:]
     var files: [String: File] = [:]
-    /// Answers of the Sheets API by path.
+    /// Sheets API responses by path.
     var sheets: [String: String] = [:]
-    /// In place of the answer at a path.
-    var refusals: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
-    /// What the form for a token had.
+    /// Overrides the response for a path.
+    var errorOverrides: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
+    /// The forms of the token requests.
     var forms: [[String: String]] = []
   }
 
@@ -37,12 +37,12 @@ final class FakeGoogle: Sendable {
   let state = Observed(State())
   let key: _RSA.Signing.PrivateKey
 
-  /// One for all tests: making one takes a second.
+  /// Shared by all tests, because generating a key takes a second.
   private static let newKey = Result { try _RSA.Signing.PrivateKey(keySize: .bits2048) }
 
   init() throws { key = try Self.newKey.get() }
 
-  /// The file that Google gives for a service account.
+  /// A service account key file.
   func keyFile(_ changes: [String: JSONValue?] = [:]) -> [UInt8] {
     var file: JSONValue = [
       "type": "service_account", "project_id": "project", "private_key_id": "k1",
@@ -53,9 +53,9 @@ final class FakeGoogle: Sendable {
     return file.encoded
   }
 
-  var client: ServiceInMemory { ServiceInMemory { self.payload($0) } }
+  var client: FakeWebClient { FakeWebClient { self.payload($0) } }
 
-  func connector(_ client: ServiceInMemory, _ credentials: GoogleCredentials? = nil) throws
+  func connector(_ client: FakeWebClient, _ credentials: GoogleCredentials? = nil) throws
     -> GoogleOpener
   {
     let account = try GoogleServiceAccount(parsing: keyFile())
@@ -74,7 +74,7 @@ final class FakeGoogle: Sendable {
 
   private func payload(_ request: WebRequest) -> WebResponse {
     let path = request.address.path
-    if let refusal = state.current.refusals[path] {
+    if let refusal = state.current.errorOverrides[path] {
       return request.payload(refusal.body, status: refusal.status, refusal.headers)
     }
     if request.address.description == Self.tokenAddress { return token(request) }
@@ -124,7 +124,7 @@ final class FakeGoogle: Sendable {
     }
   }
 
-  /// All files are in each folder; pages have two.
+  /// Every folder lists all files, two per page.
   private func list(_ request: WebRequest, _ fields: [String: String]) -> WebResponse {
     guard fields["q"]?.hasSuffix("' in parents and trashed = false") == true,
       fields["includeItemsFromAllDrives"] == "true"

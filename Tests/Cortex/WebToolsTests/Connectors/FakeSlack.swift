@@ -3,7 +3,7 @@ import JSON
 import NIOHTTP1
 import WebTools
 
-/// Slack's Web API for one workspace, as strict as the real one: refusals have status 200.
+/// A strict fake of Slack's Web API for one workspace. Errors have status 200.
 struct FakeSlack: Sendable {
   static let token = "xoxb-geheim"
 
@@ -12,20 +12,20 @@ struct FakeSlack: Sendable {
     "C1":
       #"{"name": "general", "is_channel": true, "is_private": false, "is_im": false, "is_mpim": false}"#
   ]
-  /// Threads by the time of their first message; each message by its own.
+  /// Threads by their first message's timestamp.
   var threads: [String: [(time: String, fields: String)]] = [:]
   var users: [String: String] = [:]
   /// What `files.info` says.
   var files: [String: String] = [:]
-  /// By their address.
+  /// File contents by URL.
   var contents: [String: [UInt8]] = [:]
   var maximumPage = 1000
-  /// In place of the answer of a method.
-  var refusals: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
+  /// Overrides the response for a method.
+  var errorOverrides: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
 
-  var client: ServiceInMemory { ServiceInMemory(payload: payload) }
+  var client: FakeWebClient { FakeWebClient(payload: payload) }
 
-  func connector(_ client: ServiceInMemory) -> SlackOpener {
+  func connector(_ client: FakeWebClient) -> SlackOpener {
     SlackOpener(client: client, token: Self.token)
   }
 
@@ -57,7 +57,7 @@ struct FakeSlack: Sendable {
   }
 
   private func method(_ request: WebRequest, _ name: String) -> WebResponse {
-    if let refusal = refusals[name] {
+    if let refusal = errorOverrides[name] {
       return request.payload(refusal.body, status: refusal.status, refusal.headers)
     }
     let fields = request.fields
@@ -81,7 +81,7 @@ struct FakeSlack: Sendable {
       return refuse(request, "channel_not_found")
     }
     let time = fields["ts"] ?? ""
-    // Of an answer in a thread only that message comes.
+    // Requesting a reply returns only that message.
     let messages =
       threads[time] ?? threads.values.joined().filter { $0.time == time }
     guard !messages.isEmpty else { return refuse(request, "thread_not_found") }

@@ -51,7 +51,7 @@ import WebTools
         .hasSuffix("\n\nNo comments."))
   }
 
-  @Test func ofManyCommentsTheFirstAndTheLastAreReadAndTheLinkedOne() async throws {
+  @Test func readsTheFirstLastAndLinkedComments() async throws {
     let gitHub = gitHub(comments: 1234)
     let client = gitHub.client
     let link = "https://github.com/o/r/issues/7#issuecomment-150"
@@ -159,7 +159,7 @@ import WebTools
       (451, [:], "Repository access blocked", "refused (451): Repository access blocked"),
       (502, [:], "", "server error (502)"),
     ] as [(Int, [String: String], String, String)])
-  func aRefusalIsExplained(
+  func explainsAPIErrors(
     status: Int, headers: [String: String], message: String, text: String
   ) async throws {
     let refusal = (status, HTTPHeaders(headers.map { ($0, $1) }), #"{"message": "\#(message)"}"#)
@@ -173,8 +173,8 @@ import WebTools
     #"[{"name": 5}]"#, String(repeating: "[", count: 100_000),
     "\"" + String(repeating: "x", count: 9 << 20) + "\"",
   ])
-  func nonsenseIsReadOrRefused(body: String) async throws {
-    let client = ServiceInMemory { $0.payload(body) }
+  func toleratesMalformedResponses(body: String) async throws {
+    let client = FakeWebClient { $0.payload(body) }
     let connector = FakeGitHub().connector(client)
     let hash = "0123456789abcdef0123456789abcdef01234567"
     for page in [
@@ -190,12 +190,12 @@ import WebTools
     }
   }
 
-  @Test func pagesWithoutEndAreNotFollowed() async throws {
+  @Test func boundsPagination() async throws {
     let links: HTTPHeaders = [
       "link":
         #"<https://evil.example/?page=2>; rel="next", <https://evil.example/?page=999999>; rel="last""#
     ]
-    let client = ServiceInMemory { request in
+    let client = FakeWebClient { request in
       let isList = request.address.path.hasSuffix("comments")
       return request.payload(isList ? "[\(Self.comment(1))]" : #"{"title": "x"}"#, links)
     }
@@ -205,8 +205,8 @@ import WebTools
     #expect(client.sent.allSatisfy { $0.address.origin.host == "api.github.com" })
   }
 
-  @Test func aServerOfGitHubEnterpriseHasItsOwnAddresses() async throws {
-    let client = ServiceInMemory { $0.payload(#"{"title": "x"}"#) }
+  @Test func supportsGitHubEnterprise() async throws {
+    let client = FakeWebClient { $0.payload(#"{"title": "x"}"#) }
     let api = try #require(WebAddress("https://git.example.org/api/v3/"))
     let connector = GitHubOpener(client: client, token: "t", api: api, site: api.origin)
     _ = try? await connector.open("https://git.example.org/o/r/issues/7")
@@ -216,9 +216,9 @@ import WebTools
       try !connector.canOpen(#require(WebAddress("https://raw.githubusercontent.com/o/r/a/b"))))
   }
 
-  @Test func aServiceThatDoesNotAnswerIsAFailure() async throws {
+  @Test func reportsAnUnresponsiveService() async throws {
     let api = try #require(WebAddress("https://api.github.com/unreachable"))
-    let client = ServiceInMemory { $0.payload("{}") }
+    let client = FakeWebClient { $0.payload("{}") }
     let connector = GitHubOpener(client: client, token: "t", api: api)
     let link = try #require(WebLink("https://github.com/o/unreachable"))
     await #expect(throws: ToolError("The request to GitHub failed: nobody answered in time")) {

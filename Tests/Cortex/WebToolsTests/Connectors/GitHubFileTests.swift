@@ -25,11 +25,11 @@ import WebTools
     ("https://raw.githubusercontent.com/o/r/main/src/x.swift", "let x = 1"),
     ("https://raw.githubusercontent.com/o/r/feature/old/y", "old"),
   ])
-  func aFileIsReadWhateverItsBranchIsCalled(address: String, text: String) async throws {
+  func readsFilesOnAnyBranchName(address: String, text: String) async throws {
     #expect(try await gitHub.open(address).hasSuffix(":\n\n\(text)"))
   }
 
-  @Test func linesOfAFileAreThoseOfTheFragment() async throws {
+  @Test func fragmentSelectsLines() async throws {
     let address = "https://github.com/o/r/blob/main/a%20b/c%23d.txt"
     let text = try await gitHub.open("\(address)#L2-L3")
     #expect(contains(text, "a b/c#d.txt of o/r at main, lines 2 to 3 of 4"))
@@ -57,7 +57,7 @@ import WebTools
     #expect(branch.hasPrefix("# o/r at feature/new/ui\n\n- src/"))
   }
 
-  @Test func aRepositoryIsIntroduced() async throws {
+  @Test func summarizesARepository() async throws {
     var gitHub = gitHub
     gitHub.answers[""] = """
       {"full_name": "o/r", "description": "Things", "default_branch": "main", "language": "Swift",
@@ -74,7 +74,7 @@ import WebTools
     #expect(try await gitHub.open("https://github.com/o/r").hasSuffix("It is empty."))
   }
 
-  @Test func whatIsMissingIsSaid() async throws {
+  @Test func reportsMissingResources() async throws {
     for path in [
       "blob/main/nothing", "tree/gone", "blob/feature/new/ui/nothing", "tree/feature/new",
     ] {
@@ -87,7 +87,7 @@ import WebTools
         == "The repository o/other does not exist on GitHub, or the token has no access to it.")
   }
 
-  @Test func hugeFilesAreCutAndBinaryOnesRefused() async throws {
+  @Test func truncatesLargeFilesAndRejectsBinaries() async throws {
     var gitHub = gitHub
     gitHub.states["main"] = [
       "long": String(repeating: "é", count: 3 << 20), "program": "\u{7F}ELF\0\0",
@@ -111,7 +111,7 @@ import WebTools
     "https://github.com:8443/o/r", "https://gist.github.com/someone",
     "https://github.com/o/r/commit/main%0d", "https://github.com/o/r/issues/-1",
   ])
-  func otherPagesAreLeftToOthers(address: String) throws {
+  func ignoresOtherURLs(address: String) throws {
     let connector = gitHub.connector(gitHub.client)
     #expect(try !connector.canOpen(#require(WebAddress(address))))
   }

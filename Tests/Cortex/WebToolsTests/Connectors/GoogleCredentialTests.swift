@@ -19,7 +19,7 @@ import WebTools
     }
   }
 
-  @Test func aTokenIsKeptUntilAMinuteBeforeItsEnd() async throws {
+  @Test func cachesATokenUntilAMinuteBeforeExpiry() async throws {
     let connector = try google.connector(google.client)
     for (seconds, tokens) in [(0, 1), (3538, 1), (1, 2), (3600, 3)] as [(Int64, Int)] {
       google.state.update { $0.now += seconds }
@@ -28,7 +28,7 @@ import WebTools
     }
   }
 
-  @Test func manyWhoNeedATokenAskOnce() async throws {
+  @Test func concurrentCallersShareOneTokenRequest() async throws {
     let connector = try google.connector(google.client)
     try await withThrowingTaskGroup(of: Void.self) { group in
       for _ in 0..<20 { group.addTask { _ = try await connector.open(Self.link) } }
@@ -44,12 +44,12 @@ import WebTools
     _ = try await connector.open(Self.link)
     #expect(google.state.current.forms.count == 2)
     let body = #"{"error": {"code": 401}}"#
-    google.state.update { $0.refusals[Self.file] = (401, [:], body) }
+    google.state.update { $0.errorOverrides[Self.file] = (401, [:], body) }
     #expect(try await connector.failure(of: Self.link).contains("rejected the credentials"))
     #expect(google.state.current.forms.count == 3)
   }
 
-  @Test func aRefreshTokenOfAPersonDoesToo() async throws {
+  @Test func supportsRefreshTokens() async throws {
     let credentials = GoogleCredentials.refreshToken("1//r", clientID: "id", clientSecret: "s&=")
     #expect(
       try await google.connector(google.client, credentials).open(Self.link).text.hasSuffix("Text"))
@@ -67,7 +67,7 @@ import WebTools
       ("private_key", "geheim", "private_key"), ("private_key", nil, "private_key"),
       ("token_uri", "geheim", "token_uri"), ("token_uri", nil, "token_uri"),
     ] as [(String, String?, String)])
-  func aKeyWithAFaultIsRefused(field: String, value: String?, text: String) throws {
+  func rejectsAKeyWithAnInvalidField(field: String, value: String?, text: String) throws {
     let file = google.keyFile([field: value.map { .string($0) }])
     let problem = try #require(
       #expect(throws: GoogleServiceAccount.ValidationError.self) {
@@ -77,7 +77,7 @@ import WebTools
     #expect(!problem.description.contains("geheim"))
   }
 
-  @Test func whatIsNoKeyIsRefused() {
+  @Test func rejectsAMalformedKeyFile() {
     for text in ["", "[]", "-----BEGIN PRIVATE KEY-----"] {
       #expect(throws: GoogleServiceAccount.ValidationError.self) {
         try GoogleServiceAccount(parsing: Array(text.utf8))
@@ -96,9 +96,9 @@ import WebTools
     (404, "notFound", "not shared with"), (500, "", "server error (500)"),
     (400, "badRequest", "refused (400): Why."), (200, "", "unexpected JSON"),
   ])
-  func aRefusalIsExplained(status: Int, reason: String, text: String) async throws {
+  func explainsAPIErrors(status: Int, reason: String, text: String) async throws {
     let body = #"{"error": {"message": "Why.", "errors": [{"reason": "\#(reason)"}]}}"#
-    google.state.update { $0.refusals[Self.file] = (status, ["retry-after": "20"], body) }
+    google.state.update { $0.errorOverrides[Self.file] = (status, ["retry-after": "20"], body) }
     let failure = try await google.failure(of: Self.link)
     #expect(failure.contains(text), "\(failure)")
   }
@@ -109,22 +109,22 @@ import WebTools
     (200, #"{"access_token": "a\r\nb: c", "expires_in": 5}"#, "unexpected JSON"),
     (429, "", "Try again"), (400, "[]", "(400)"),
   ])
-  func nonsenseForATokenIsRefused(status: Int, body: String, text: String) async throws {
-    google.state.update { $0.refusals["/token"] = (status, [:], body) }
+  func rejectsMalformedTokenResponses(status: Int, body: String, text: String) async throws {
+    google.state.update { $0.errorOverrides["/token"] = (status, [:], body) }
     let failure = try await google.failure(of: Self.link)
     #expect(failure.contains(text), "\(failure)")
   }
 
   @Test(arguments: ["", "<html>", "[]", "{}", #"{"name": 5}"#, #"{"sheets": 1, "files": 2}"#])
-  func nonsenseIsRefused(body: String) async throws {
+  func rejectsMalformedResponses(body: String) async throws {
     let types = ["folder", "spreadsheet", "shortcut"].map { "application/vnd.google-apps.\($0)" }
     google.state.update { state in
       for (index, type) in types.enumerated() {
         state.files["abcdefghi\(index)"] = .init(metadata: #""name": "x", "mimeType": "\#(type)""#)
-        state.refusals["/v4/spreadsheets/abcdefghi\(index)"] = (200, [:], body)
+        state.errorOverrides["/v4/spreadsheets/abcdefghi\(index)"] = (200, [:], body)
       }
-      state.refusals["/drive/v3/files"] = (200, [:], body)
-      state.refusals[Self.file] = (200, [:], body)
+      state.errorOverrides["/drive/v3/files"] = (200, [:], body)
+      state.errorOverrides[Self.file] = (200, [:], body)
     }
     for id in ["abcdefghi0", "abcdefghi1", "abcdefghi2", "1AbCdEfGhIj"] {
       _ = try await google.failure(of: "https://drive.google.com/open?id=\(id)")

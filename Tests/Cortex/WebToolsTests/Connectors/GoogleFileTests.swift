@@ -30,7 +30,7 @@ import WebTools
     "https://drive.google.com/file/d/\(id)/view?usp=sharing",
     "https://drive.google.com/uc?id=\(id)",
   ])
-  func aDocumentIsReadWithoutTheDataOfItsPictures(address: String) async throws {
+  func readsADocumentWithoutImageData(address: String) async throws {
     let data = String(repeating: "A", count: 5 << 20)
     add(
       Self.type + "document",
@@ -151,7 +151,7 @@ import WebTools
   @Test func withoutTheSheetsAPIOnlyTheFirstSheetIsRead() async throws {
     addSheets()
     google.state.update {
-      $0.refusals["/v4/spreadsheets/\(Self.id)"] = (
+      $0.errorOverrides["/v4/spreadsheets/\(Self.id)"] = (
         403, [:], #"{"error": {"status": "PERMISSION_DENIED"}}"#
       )
     }
@@ -159,7 +159,7 @@ import WebTools
     let text = Self.head + "Only the first sheet can be read:\n\na,b"
     #expect(try await google.open(link).text == text)
     google.state.update {
-      $0.refusals = [:]
+      $0.errorOverrides = [:]
       $0.sheets["/v4/spreadsheets/\(Self.id)/values:batchGet"] = String(
         repeating: " ", count: 9 << 20)
     }
@@ -176,7 +176,7 @@ import WebTools
     "https://drive.google.com/open?id=abcdefghij%27",
     "https://docs.google.com:8443/document/d/\(id)",
   ])
-  func otherPagesAreLeftToOthers(address: String) throws {
+  func ignoresOtherURLs(address: String) throws {
     let connector = try google.connector(google.client)
     #expect(try !connector.canOpen(#require(WebAddress(address))))
   }

@@ -72,7 +72,7 @@ import WebTools
     #expect(try await slack.open(link).text.hasSuffix("words 99."))
   }
 
-  @Test func namesAreAskedForOnce() async throws {
+  @Test func cachesUserNames() async throws {
     let client = slack.client
     let connector = slack.connector(client)
     for _ in 0..<3 { _ = try await connector.open(Self.address) }
@@ -84,7 +84,7 @@ import WebTools
     #"{"is_im": true, "is_private": false}"#, #"{"is_mpim": true, "is_private": false}"#,
     #"{"name": "x"}"#, #"{"name": "x", "is_private": "false"}"#, "[]", "null",
   ])
-  func nothingIsReadThatIsNotPublic(channel: String) async throws {
+  func readsOnlyPublicChannels(channel: String) async throws {
     var slack = slack
     slack.channels["C1"] = channel
     let client = slack.client
@@ -141,7 +141,7 @@ import WebTools
         == "Slack does not let the bot read this file: it needs the scope files:read.")
   }
 
-  @Test func picturesAreNamedAndShownWhenAskedFor() async throws {
+  @Test func listsImagesAndReturnsLinkedOnes() async throws {
     var slack = slack(withFile: "https://files.slack.com/files-pri/T1-F1/notes", type: "image/png")
     let bytes: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0]
     slack.contents = ["https://files.slack.com/files-pri/T1-F1/notes": bytes]
@@ -174,17 +174,17 @@ import WebTools
       (200, [:], "<html>", "invalid JSON"), (200, [:], "[]", "unexpected JSON"),
       (200, [:], #"{"ok": "true"}"#, "unexpected JSON"),
     ] as [(Int, [String: String], String, String)])
-  func aRefusalIsExplained(
+  func explainsAPIErrors(
     status: Int, headers: [String: String], body: String, text: String
   ) async throws {
     for method in ["conversations.info", "conversations.replies"] {
       var slack = slack
-      slack.refusals[method] = (status, HTTPHeaders(headers.map { ($0, $1) }), body)
+      slack.errorOverrides[method] = (status, HTTPHeaders(headers.map { ($0, $1) }), body)
       let failure = try await slack.failure(of: Self.address)
       #expect(failure.contains(text), "\(failure)")
       #expect(!failure.contains(FakeSlack.token))
-      // Without names a message is still one.
-      slack.refusals = ["users.info": (status, HTTPHeaders(headers.map { ($0, $1) }), body)]
+      // The message is still returned if user names are unavailable.
+      slack.errorOverrides = ["users.info": (status, HTTPHeaders(headers.map { ($0, $1) }), body)]
       #expect(try await slack.open(Self.address).text.contains("### U1, 2027"))
     }
     #expect(
@@ -192,13 +192,13 @@ import WebTools
         .contains("no such message"))
   }
 
-  @Test func pagesWithoutEndAreNotFollowed() async throws {
+  @Test func boundsPagination() async throws {
     let text = String(repeating: "<", count: 200_000)
     let page =
       #"{"ok": true, "messages": [{"ts": "1800000000.000100", "text": "\#(text)"}, 5, {}], "#
       + #""response_metadata": {"next_cursor": "again"}}"#
     var slack = slack
-    slack.refusals["conversations.replies"] = (200, [:], page)
+    slack.errorOverrides["conversations.replies"] = (200, [:], page)
     let client = slack.client
     let result = try await slack.connector(client).open(Self.address).text
     #expect(result.utf8.count < 40_000)
@@ -215,7 +215,7 @@ import WebTools
     "https://app.slack.com/client",
     "https://teamslack.com/archives/C1/p1800000000000100",
   ])
-  func otherPagesAreLeftToOthers(address: String) throws {
+  func ignoresOtherURLs(address: String) throws {
     #expect(try !slack.connector(slack.client).canOpen(#require(WebAddress(address))))
   }
 }

@@ -6,8 +6,8 @@ import Testing
 @testable import WebTools
 
 @Suite struct SessionTests {
-  @Test func beginsWithTheHandshakeAndSaysWhichSessionAfterIt() async throws {
-    try await PlayedServer.with { _, _ in
+  @Test func sendsTheSessionIDAfterTheHandshake() async throws {
+    try await ScriptedMCPServer.with { _, _ in
       false
     } _: { client, server in
       let text = try await client.text("add", ["a": 1, "b": 2])
@@ -21,20 +21,21 @@ import Testing
       #expect(first.header("Accept") == "application/json, text/event-stream")
       #expect(first.header("Mcp-Session-Id") == nil)
       for request in server.requests.current.dropFirst() {
-        #expect(request.header("Mcp-Session-Id") == PlayedServer.sessionID)
+        #expect(request.header("Mcp-Session-Id") == ScriptedMCPServer.sessionID)
         #expect(request.header("MCP-Protocol-Version") == "2025-11-25")
       }
       let call = try await server.request("tools/call")
       #expect(call.message["params"]?["arguments"] == ["a": 1, "b": 2])
 
       await client.close()
-      #expect(try await server.request("DELETE").header("Mcp-Session-Id") == PlayedServer.sessionID)
+      #expect(
+        try await server.request("DELETE").header("Mcp-Session-Id") == ScriptedMCPServer.sessionID)
       #expect(await failure { _ = try await client.tools() }?.kind == .closed)
     }
   }
 
-  @Test func sendsItsHeadersAndNeverSaysThem() async throws {
-    try await PlayedServer.with {
+  @Test func sendsHeadersWithoutLeakingThem() async throws {
+    try await ScriptedMCPServer.with {
       $0.headers = [("Authorization", .init("Bearer hush"))]
     } _: { request, connection in
       guard request.name == "tools/call" else { return false }
@@ -50,7 +51,7 @@ import Testing
   }
 
   @Test func manyCallsShareOneSession() async throws {
-    try await PlayedServer.with { request, connection in
+    try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
       let number = request.message["params"]?["arguments"]?["n"]?.integer ?? 0
       try await connection.result(
@@ -70,7 +71,7 @@ import Testing
     }
   }
 
-  @Test func aSessionThatHasEndedIsBegunAnewOnce() async throws {
+  @Test func reopensAnEndedSessionOnce() async throws {
     for answer in [
       ("404 Not Found", ""),
       (
@@ -78,7 +79,7 @@ import Testing
         #"{"jsonrpc":"2.0","id":null,"error":{"code":-32000,"message":"Bad Request: No valid session ID"}}"#
       ),
     ] {
-      try await PlayedServer.with { request, connection in
+      try await ScriptedMCPServer.with { request, connection in
         guard request.name == "tools/call", request.id < 3 else { return false }
         try await connection.send(answer.0, answer.1)
         return true
@@ -89,7 +90,7 @@ import Testing
         #expect(server.count("tools/call") == 2)
       }
     }
-    try await PlayedServer.with { request, connection in
+    try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
       try await connection.send("404 Not Found", "")
       return true
@@ -99,9 +100,9 @@ import Testing
     }
   }
 
-  @Test func takesOlderRevisionsAndNoUnknownOnes() async throws {
+  @Test func acceptsOnlyKnownRevisions() async throws {
     for (revision, isKnown) in [("2025-03-26", true), ("1999-01-01", false)] {
-      try await PlayedServer.with { request, connection in
+      try await ScriptedMCPServer.with { request, connection in
         guard request.name == "initialize" else { return false }
         try await connection.result(
           request, #"{"protocolVersion":"\#(revision)","capabilities":{"tools":{}}}"#)
@@ -122,7 +123,7 @@ import Testing
   }
 
   @Test func aHandshakeThatFailedIsTriedAgainByTheNextCall() async throws {
-    try await PlayedServer.with { request, connection in
+    try await ScriptedMCPServer.with { request, connection in
       guard request.name == "initialize", request.id == 1 else { return false }
       try await connection.send("503 Service Unavailable", "")
       return true
@@ -133,7 +134,7 @@ import Testing
   }
 
   @Test func followsARedirectToAnotherPathOfTheServer() async throws {
-    try await PlayedServer.with { request, connection in
+    try await ScriptedMCPServer.with { request, connection in
       guard !request.head.hasPrefix("POST /mcp/ "), request.name != "DELETE" else { return false }
       try await connection.send("307 Temporary Redirect", "", ["Location: /mcp/"])
       return true
@@ -142,7 +143,7 @@ import Testing
       #expect(server.count("initialize") == 2)
       #expect(server.count("tools/call") == 1)
     }
-    try await PlayedServer.with { _, connection in
+    try await ScriptedMCPServer.with { _, connection in
       try await connection.send(
         "308 Permanent Redirect", "", ["Location: https://example.org/mcp?key=hush"])
       return true
@@ -152,9 +153,9 @@ import Testing
     }
   }
 
-  @Test func aCallerThatLeavesDoesNotTakeTheSessionFromOthers() async throws {
+  @Test func cancellingOneCallerKeepsTheSession() async throws {
     let (arrived, open) = (Gate(), Gate())
-    try await PlayedServer.with { request, _ in
+    try await ScriptedMCPServer.with { request, _ in
       guard request.name == "initialize" else { return false }
       arrived.open()
       await open.pass()
@@ -173,7 +174,7 @@ import Testing
   }
 
   @Test func sessionIDsThatCannotBeSentAreRefused() async throws {
-    try await PlayedServer.with { request, connection in
+    try await ScriptedMCPServer.with { request, connection in
       guard request.name == "initialize" else { return false }
       try await connection.result(
         request, #"{"protocolVersion":"2025-06-18","capabilities":{}}"#, ["Mcp-Session-Id: a b"])

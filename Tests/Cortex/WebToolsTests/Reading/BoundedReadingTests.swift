@@ -2,7 +2,7 @@ import TestSupport
 import Testing
 import WebTools
 
-/// Whatever a page is, reading it costs no more than in proportion to its size.
+/// Extraction takes linear time on any page.
 struct BoundedReadingTests {
   private static let repeated = [
     "<", "<a", "<a ", "</", "<!--", "<!", "<?", "&", "&#", "&#1", "&amp", "<div>", "</div>", "<b>",
@@ -16,7 +16,7 @@ struct BoundedReadingTests {
     "<table><a>", "<span hidden><div></span>", "a", "<base href=x>", "<div class=cookie-banner>",
   ]
 
-  @Test func aLongBaseIsNotResolvedWithoutEnd() async throws {
+  @Test func boundsLinkResolutionAgainstALongBase() async throws {
     let base = "<base href=/\(String(repeating: "a", count: 3000))/>"
     let links = String(repeating: "<a href=x></a>", count: 1000)
     let page = try await read("\(base)<a href=/1>first</a>\(links) <a href=/2>last</a>")
@@ -24,7 +24,7 @@ struct BoundedReadingTests {
   }
 
   @Test(arguments: ["", "<table><tr><td>", "<a href=x>", "<pre>", "<main>", "<ul hidden>"])
-  func sizeAloneMakesNoPageHard(_ start: String) async throws {
+  func repetitivePagesTakeLinearTime(_ start: String) async throws {
     for part in Self.repeated {
       let count = Soak.size(1500, soaking: 20_000) / part.utf8.count
       let html = start + String(repeating: part, count: count)
@@ -37,7 +37,7 @@ struct BoundedReadingTests {
     }
   }
 
-  @Test func theBeginningIsKeptAndTheRestCounted() async throws {
+  @Test func truncatesTheEndAndReportsItsSize() async throws {
     let text = (1...2000).map { "<p>word\($0)</p>" }.joined()
     let page = try await read(text, maximumBytes: 58)
     #expect(page.text == (1...9).map { "word\($0)" }.joined(separator: "\n") + "\nword")
@@ -46,7 +46,7 @@ struct BoundedReadingTests {
     #expect(abs(said - rest) < 10)
   }
 
-  @Test func noAddressIsCut() async throws {
+  @Test func neverTruncatesInsideAURL() async throws {
     let whole = try await read("a <a href=/long/address>b</a> c").text
     for limit in 0...whole.utf8.count {
       let text = try await read("a <a href=/long/address>b</a> c", maximumBytes: limit).text
@@ -55,7 +55,7 @@ struct BoundedReadingTests {
     }
   }
 
-  @Test func randomPagesHaveTextWhoseBeginningIsTheSame() async throws {
+  @Test func truncatedTextIsAPrefixOfTheFullText() async throws {
     var random = SeededRandom(seed: 1)
     for _ in 0..<Soak.size(300, soaking: 1500) {
       let page = Self.randomPage(using: &random)
@@ -71,7 +71,7 @@ struct BoundedReadingTests {
     }
   }
 
-  /// Pieces in any order, and some damage.
+  /// Random fragments, with some corruption.
   private static func randomPage(using random: inout SeededRandom) -> [UInt8] {
     let others = [
       "word", " and ", "</li>", "</ul>", "</td>", "</tr>", "</table>", "</h1>", "</pre>", "</main>",

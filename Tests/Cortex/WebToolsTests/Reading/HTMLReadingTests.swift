@@ -44,7 +44,7 @@ struct HTMLReadingTests {
         """)
   }
 
-  @Test func namesAndValuesHideNothing() async throws {
+  @Test func stripsInvisibleCharactersFromAttributes() async throws {
     func page(_ word: String) async throws -> ReadablePage {
       try await read(
         """
@@ -81,7 +81,7 @@ struct HTMLReadingTests {
     ("<a href=c><div>x</div></a>y", "[x](https://example.test/a/c)\ny"),
     ("<h2><a href=c>x</a></h2>", "## [x](https://example.test/a/c)"),
   ])
-  func linksHaveWholeAddresses(_ html: String, _ text: String) async throws {
+  func linksAreAbsolute(_ html: String, _ text: String) async throws {
     #expect(try await read(html).text == text)
   }
 
@@ -94,7 +94,7 @@ struct HTMLReadingTests {
     "<STYLE>x</p></STYLE >", "<datalist><option>x</datalist>", "<p title='x", "<!x>", "</ x>",
     "<ul hidden><li>x<li>x</ul>", "\u{200b}&shy;&#xe0041;\u{e0041}",
   ])
-  func whatIsNotShownIsNotRead(_ html: String) async throws {
+  func skipsHiddenContent(_ html: String) async throws {
     #expect(try await read("a\(html)").text == "a")
     if !html.contains("title='x") { #expect(try await read("a \(html) b").text == "a b") }
   }
@@ -122,7 +122,7 @@ struct HTMLReadingTests {
     #expect(try await read(html).text == text)
   }
 
-  @Test func elementsOfXMLCanEndThemselves() async throws {
+  @Test func supportsSelfClosingXMLElements() async throws {
     let page = try await read(
       "<html><head><script src='a'/><title/></head><div hidden='hidden'/>a<![CDATA[<b>]]></html>",
       type: "application/xhtml+xml")
@@ -141,7 +141,7 @@ struct HTMLReadingTests {
     ("a&nbsp;&nbsp;b &nosuch; & &; &#; &#x; &a", "a b &nosuch; & &; &#; &#x; &a"),
     ("<a href='?a=1&copy=2&lt;'>x</a>", "[x](https://example.test/a/b?a=1&copy=2%3C)"),
   ])
-  func charactersCanHaveNames(_ html: String, _ text: String) async throws {
+  func decodesCharacterReferences(_ html: String, _ text: String) async throws {
     #expect(try await read(html).text == text)
   }
 }

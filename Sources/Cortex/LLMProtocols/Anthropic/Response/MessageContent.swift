@@ -5,12 +5,12 @@ struct MessageContent {
   private(set) var blocks: [[UInt8]] = []
   private(set) var hasTools = false
   private(set) var hasRefusal = false
-  private let expectations: MessagesResponse.Expectations
+  private let context: MessagesResponse.Expectations
 
-  init(for expectations: MessagesResponse.Expectations) { self.expectations = expectations }
+  init(for context: MessagesResponse.Expectations) { self.context = context }
 
   mutating func add(_ message: JSONNode) {
-    if expectations.showsThinking, let thinking = UpstreamText.reasoning(message).first {
+    if context.showsThinking, let thinking = UpstreamText.reasoning(message).first {
       add("thinking", text: thinking.rawBytes, with: ("signature", ""))
     }
     // As in a stream, a refusal becomes text plus a stop reason.
@@ -48,8 +48,8 @@ struct MessageContent {
     var writer = JSONWriter(reserving: call.rawBytes.count + 64)
     writer.object { block in
       block.field("type", "tool_use")
-      block.field("id", id.isEmpty ? ToolUseID.make(message: expectations.id, index: index) : id)
-      block.field("name", expectations.toolNames.original(name))
+      block.field("id", id.isEmpty ? ToolUseID.make(message: context.id, index: index) : id)
+      block.field("name", context.toolNames.original(name))
       block.key("input")
       Self.writeInput(function.member("arguments"), to: &block)
     }

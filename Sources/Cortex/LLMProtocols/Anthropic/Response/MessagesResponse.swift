@@ -32,27 +32,27 @@ package struct MessagesResponse: Sendable {
 
   /// Throws status 502 if the completion has no message.
   package init(
-    _ completion: ChatCompletion, for expectations: Expectations
+    _ completion: ChatCompletion, for context: Expectations
   ) throws(APIError) {
     guard let choice = completion.choices.first(where: { $0.index == 0 }),
       let message = choice.message
     else { throw .badGateway("The provider's response has no message.") }
-    var content = MessageContent(for: expectations)
+    var content = MessageContent(for: context)
     content.add(message)
     let stopReason = StopReason(
       choice.finishReason, choice: choice.node, hasTools: content.hasTools,
-      hasRefusal: content.hasRefusal, stopSequences: expectations.stopSequences)
+      hasRefusal: content.hasRefusal, stopSequences: context.stopSequences)
     let usage =
       completion.usage
       ?? TokenUsage(
-        input: expectations.estimatedPromptTokens,
+        input: context.estimatedPromptTokens,
         output: TokenEstimate.tokens(utf8Bytes: message.rawBytes.count))
     var writer = JSONWriter(reserving: message.rawBytes.count + 512)
     writer.object { object in
-      object.field("id", expectations.id)
+      object.field("id", context.id)
       object.field("type", "message")
       object.field("role", "assistant")
-      object.field("model", expectations.model)
+      object.field("model", context.model)
       object.array("content") { list in
         for block in content.blocks { list.raw(block) }
       }

@@ -51,7 +51,7 @@ struct ContentBlock: Sendable {
   }
 
   func start(
-    index: Int, for expectations: MessagesResponse.Expectations
+    index: Int, for context: MessagesResponse.Expectations
   ) -> MessagesStreamEvent {
     MessagesStreamEvent(.contentBlockStart) { event in
       event.field("index", index)
@@ -68,8 +68,8 @@ struct ContentBlock: Sendable {
           block.field("type", "tool_use")
           block.key("id")
           block.rawText(
-            id.isEmpty ? RawText(ToolUseID.make(message: expectations.id, index: call)) : id)
-          block.field("name", expectations.toolNames.original(name.decoded))
+            id.isEmpty ? RawText(ToolUseID.make(message: context.id, index: call)) : id)
+          block.field("name", context.toolNames.original(name.decoded))
           block.object("input") { _ in }
         }
       }

@@ -31,13 +31,13 @@ struct ContentBlockQueue: Sendable {
   private var closedCalls: Set<Int> = []
   private var calls = ToolCallIndexer()
 
-  private let expectations: MessagesResponse.Expectations
+  private let context: MessagesResponse.Expectations
   private let limits: MessagesStreamTranslator.Limits
 
   init(
-    for expectations: MessagesResponse.Expectations, limits: MessagesStreamTranslator.Limits
+    for context: MessagesResponse.Expectations, limits: MessagesStreamTranslator.Limits
   ) {
-    self.expectations = expectations
+    self.context = context
     self.limits = limits
   }
 
@@ -138,7 +138,7 @@ struct ContentBlockQueue: Sendable {
     if case .tool = block.kind { hasTools = true }
     let held = block.takeWaiting()
     waitingBytes -= held.bytes.count + block.id.bytes.count + block.name.bytes.count
-    events.append(block.start(index: opened, for: expectations))
+    events.append(block.start(index: opened, for: context))
     opened += 1
     open = block
     if !held.isEmpty { emit(held.bytes) }

@@ -32,14 +32,14 @@ package struct MessagesStreamTranslator: Sendable {
   private var phase = Phase.waiting
   private var blocks: ContentBlockQueue
   private var hasRefusal = false
-  private let expectations: MessagesResponse.Expectations
+  private let context: MessagesResponse.Expectations
 
   /// The usage so far.
   package private(set) var meter = UsageMeter()
 
-  package init(for expectations: MessagesResponse.Expectations, limits: Limits = Limits()) {
-    self.expectations = expectations
-    blocks = ContentBlockQueue(for: expectations, limits: limits)
+  package init(for context: MessagesResponse.Expectations, limits: Limits = Limits()) {
+    self.context = context
+    blocks = ContentBlockQueue(for: context, limits: limits)
   }
 
   /// Whether an event has been produced. Until then, an error can be sent as an HTTP status.
@@ -98,7 +98,7 @@ package struct MessagesStreamTranslator: Sendable {
   }
 
   private mutating func add(_ delta: JSONNode) throws(ContentBlockQueue.Overflow) {
-    if expectations.showsThinking {
+    if context.showsThinking {
       for text in UpstreamText.reasoning(delta) { try blocks.add(text, to: .thinking) }
     }
     for text in UpstreamText.content(delta) { try blocks.add(text, to: .text) }
@@ -114,7 +114,7 @@ package struct MessagesStreamTranslator: Sendable {
     phase = .stopping(
       StopReason(
         finishReason, choice: choice, hasTools: blocks.hasTools, hasRefusal: hasRefusal,
-        stopSequences: expectations.stopSequences))
+        stopSequences: context.stopSequences))
   }
 
   /// Without `[DONE]`, a response that has no finish reason was interrupted.
@@ -137,14 +137,14 @@ package struct MessagesStreamTranslator: Sendable {
   private func start() -> MessagesStreamEvent {
     MessagesStreamEvent(.messageStart, reserving: 384) { event in
       event.object("message") { message in
-        message.field("id", expectations.id)
+        message.field("id", context.id)
         message.field("type", "message")
         message.field("role", "assistant")
-        message.field("model", expectations.model)
+        message.field("model", context.model)
         message.array("content") { _ in }
         message.optionalField("stop_reason", nil)
         message.optionalField("stop_sequence", nil)
-        TokenUsage(input: expectations.estimatedPromptTokens)
+        TokenUsage(input: context.estimatedPromptTokens)
           .writeMessagesUsage(to: &message)
       }
     }
@@ -152,7 +152,7 @@ package struct MessagesStreamTranslator: Sendable {
 
   private mutating func end(_ reason: StopReason) -> [MessagesStreamEvent] {
     phase = .ended
-    let usage = meter.reading(promptTokens: expectations.estimatedPromptTokens).usage
+    let usage = meter.reading(promptTokens: context.estimatedPromptTokens).usage
     let delta = MessagesStreamEvent(.messageDelta, reserving: 256) { event in
       event.object("delta") { reason.write(to: &$0) }
       usage.writeMessagesUsage(to: &event)

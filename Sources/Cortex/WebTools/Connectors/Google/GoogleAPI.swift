@@ -35,7 +35,7 @@ struct GoogleAPI: Sendable {
       WebRequest(
         .GET, address, headers: headers, credentials: ["authorization": "Bearer \(token)"],
         limit: limit))
-    if response.status == 401 { await tokens.forget(token) }
+    if response.status == 401 { await tokens.invalidate(token) }
     return response
   }
 

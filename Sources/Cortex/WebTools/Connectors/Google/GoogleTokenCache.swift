@@ -40,7 +40,7 @@ actor GoogleTokenCache {
   }
 
   /// Drops a token that Google rejected before its expiry.
-  func forget(_ token: String) {
+  func invalidate(_ token: String) {
     if current?.text == token { current = nil }
   }
 

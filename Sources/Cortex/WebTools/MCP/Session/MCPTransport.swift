@@ -83,18 +83,19 @@ struct MCPTransport: Sendable {
     let status = response.status
     let body =
       (try? await collect(response, upTo: Self.maximumErrorBodyBytes, until: deadline)) ?? []
-    let problem = (try? RPCMessage.read(body, limit: Self.maximumErrorBodyBytes))?.lazy.compactMap {
-      if case .error(_, let problem) = $0 { problem } else { nil }
+    let rpcError = (try? RPCMessage.read(body, limit: Self.maximumErrorBodyBytes))?.lazy.compactMap
+    {
+      if case .error(_, let rpcError) = $0 { rpcError } else { nil }
     }.first
     // The specification requires 404, but servers based on a popular example return 400.
     if session?.id != nil,
-      status == 404 || (status == 400 && problem?.message.lowercased().contains("session") == true)
+      status == 404 || (status == 400 && rpcError?.message.lowercased().contains("session") == true)
     {
       return MCPError(.sessionEnded, server, "has ended the session")
     }
-    if let problem {
+    if let rpcError {
       return MCPError(
-        .refused(code: problem.code), server, "returned \(status): \(problem.message)")
+        .refused(code: rpcError.code), server, "returned \(status): \(rpcError.message)")
     }
     // Only these redirects preserve the method and body (RFC 9110, section 15.4).
     let target = [307, 308].contains(status) ? response.header("location") : nil

@@ -55,9 +55,9 @@ package struct MCPTool: AgentTool {
     }
   }
 
-  private func remoteError(_ what: String, _ words: String) -> ToolError {
+  private func remoteError(_ outcome: String, _ details: String) -> ToolError {
     ToolError(
-      "The call \(what)\(words.isEmpty ? "; its server does not say why." : ": \(words)")",
+      "The call \(outcome)\(details.isEmpty ? "; its server does not say why." : ": \(details)")",
       source: source)
   }
 

@@ -1,8 +1,7 @@
 import JSON
 
-/// A strict reader of the events of a Messages stream, after
-/// https://platform.claude.com/docs/en/build-with-claude/streaming: refuses what a client could
-/// stumble over, and puts the message together.
+/// Validates a Messages stream strictly and assembles its message
+/// (https://platform.claude.com/docs/en/build-with-claude/streaming:).
 struct MessagesStreamChecker {
   struct Violation: Error, CustomStringConvertible {
     let description: String
@@ -32,7 +31,7 @@ struct MessagesStreamChecker {
 
   var isComplete: Bool { state == .ended && error == nil }
 
-  /// - Parameter name: of the server-sent event.
+  /// `name` is the name of the server-sent event.
   mutating func take(name: String, data: [UInt8]) throws {
     let event = try JSONValue(parsing: data)
     guard event["type"]?.string == name else { throw Violation("\(name) has another type inside") }

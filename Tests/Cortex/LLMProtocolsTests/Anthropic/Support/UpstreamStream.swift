@@ -2,7 +2,7 @@ import JSON
 import LLMProtocols
 import TestSupport
 
-/// A random stream of a chat completions provider, and what it says.
+/// A random chat completions stream and its expected content.
 struct UpstreamStream {
   enum Ending: CaseIterable {
     case usageChunk, usageWithReason, noUsage, noDone, noReason, contentBehindReason
@@ -74,7 +74,7 @@ struct UpstreamStream {
     blocks[blocks.count - 1].text += fragment
   }
 
-  /// Some calls, with their fragments one after another or all mixed up, and text in between.
+  /// Adds sequential or interleaved tool calls, with text between them.
   private mutating func addCalls() {
     let first = calls.count
     var queues: [(call: Int, fragments: [String])] = []
@@ -125,7 +125,7 @@ struct UpstreamStream {
     return fragments
   }
 
-  /// What says nothing.
+  /// Adds a chunk without content.
   private mutating func addNoise() {
     let noise =
       [

@@ -7,26 +7,23 @@ import TestSupport
 
 @testable import WebTools
 
-/// A server of the protocol whose side a test plays. What the test leaves, it answers as a server with
-/// a session does.
-final class PlayedServer: Sendable {
-  typealias Script = @Sendable (PlayedRequest, PlayedConnection) async throws -> Bool
+/// An MCP server driven by a test script. Unhandled requests get a stateful server's defaults.
+final class ScriptedMCPServer: Sendable {
+  typealias Script = @Sendable (MCPTestRequest, MCPTestConnection) async throws -> Bool
 
   static let sessionID = "session-1"
 
-  /// All that came, in order.
-  let requests = Observed<[PlayedRequest]>([])
+  /// The requests received, in order.
+  let requests = Observed<[MCPTestRequest]>([])
 
-  /// Runs `body` with a client of such a server, and closes both.
-  ///
-  /// - Parameter script: says whether it has answered.
+  /// Runs `body` with a connected client, then closes both. `script` returns whether it responded.
   static func with<Result: Sendable>(
     _ change: (inout MCPServer) -> Void, _ script: @escaping Script,
-    _ body: (MCPClient, PlayedServer) async throws -> Result
+    _ body: (MCPClient, ScriptedMCPServer) async throws -> Result
   ) async throws -> Result {
-    let played = PlayedServer()
+    let played = ScriptedMCPServer()
     return try await withScriptedServer { peer in
-      let connection = PlayedConnection(peer)
+      let connection = MCPTestConnection(peer)
       while let request = try? await connection.request() {
         played.requests.update { $0.append(request) }
         if try await !script(request, connection) { try await connection.answer(request) }
@@ -34,7 +31,7 @@ final class PlayedServer: Sendable {
     } _: { port in
       let address = WebAddress(
         origin: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: port), path: "/mcp")
-      // A busy machine is no failure.
+      // Generous timeouts, for busy machines.
       var server = MCPServer(name: "played", address: address, timeout: .seconds(60))
       server.controlTimeout = .seconds(60)
       change(&server)
@@ -51,13 +48,13 @@ final class PlayedServer: Sendable {
   }
 
   static func with<Result: Sendable>(
-    _ script: @escaping Script, _ body: (MCPClient, PlayedServer) async throws -> Result
+    _ script: @escaping Script, _ body: (MCPClient, ScriptedMCPServer) async throws -> Result
   ) async throws -> Result {
     try await with({ _ in }, script, body)
   }
 
   /// Waits for the `count`th request that calls `method`.
-  func request(_ method: String, _ count: Int = 1) async throws -> PlayedRequest {
+  func request(_ method: String, _ count: Int = 1) async throws -> MCPTestRequest {
     try await requests.first { requests in
       requests.filter { $0.name == method }.dropFirst(count - 1).first
     }
@@ -66,11 +63,11 @@ final class PlayedServer: Sendable {
   func count(_ method: String) -> Int { requests.current.count { $0.name == method } }
 }
 
-struct PlayedRequest: Sendable {
+struct MCPTestRequest: Sendable {
   let head: String
   let message: JSONValue
 
-  /// The method of the protocol, or that of HTTP if there is no message. `reply` for an answer.
+  /// The JSON-RPC method, the HTTP method if there is no message, or `reply` for a response.
   var name: String {
     message["method"]?.string
       ?? (message.object == nil ? String(head.prefix { $0 != " " }) : "reply")
@@ -80,21 +77,21 @@ struct PlayedRequest: Sendable {
   func header(_ name: String) -> String? { ScriptedConnection.field(name, of: head) }
 }
 
-/// A connection with HTTP on it. Belongs to its script.
-final class PlayedConnection {
+/// An HTTP connection, owned by its script.
+final class MCPTestConnection {
   let peer: ScriptedConnection
 
   init(_ peer: ScriptedConnection) { self.peer = peer }
 
-  func request() async throws -> PlayedRequest {
+  func request() async throws -> MCPTestRequest {
     let head = try await peer.readHead()
     let length = ScriptedConnection.field("Content-Length", of: head).flatMap { Int($0) } ?? 0
     let body = Array(buffer: try await peer.readBytes(length))
-    return PlayedRequest(head: head, message: body.isEmpty ? .null : try JSONValue(parsing: body))
+    return MCPTestRequest(head: head, message: body.isEmpty ? .null : try JSONValue(parsing: body))
   }
 
-  /// As a server with a session and one tool does.
-  func answer(_ request: PlayedRequest) async throws {
+  /// Responds as a stateful server with one tool.
+  func answer(_ request: MCPTestRequest) async throws {
     switch request.name {
     case "initialize":
       try await result(
@@ -102,7 +99,7 @@ final class PlayedConnection {
         """
         {"protocolVersion":"2025-11-25","capabilities":{"tools":{"listChanged":true}},\
         "serverInfo":{"name":"played","version":"1"}}
-        """, ["Mcp-Session-Id: \(PlayedServer.sessionID)"])
+        """, ["Mcp-Session-Id: \(ScriptedMCPServer.sessionID)"])
     case "tools/list":
       try await result(
         request,
@@ -124,7 +121,7 @@ final class PlayedConnection {
     try await peer.write((head + lines).joined(separator: "\r\n") + "\r\n\r\n" + body)
   }
 
-  func result(_ request: PlayedRequest, _ result: String, _ lines: [String] = []) async throws {
+  func result(_ request: MCPTestRequest, _ result: String, _ lines: [String] = []) async throws {
     try await send("200 OK", Self.result(request.id, result), lines)
   }
 
@@ -150,14 +147,14 @@ final class PlayedConnection {
   func endEvents() async throws { try await peer.write("0\r\n\r\n") }
 }
 
-/// The texts that a closure was given.
-final class Texts: Sendable {
+/// Collects the strings passed to a closure.
+final class StringRecorder: Sendable {
   private let texts = Observed<[String]>([])
   var all: [String] { texts.current }
   func add(_ text: String) { texts.update { $0.append(text) } }
 }
 
-/// How a call fails; nil if it does not.
+/// Returns the error of a call, or nil if it succeeds.
 func failure(_ body: () async throws -> Void) async -> MCPError? {
   do {
     try await body()
@@ -167,7 +164,7 @@ func failure(_ body: () async throws -> Void) async -> MCPError? {
   }
 }
 
-/// Something that happens once, and is waited for.
+/// A one-time event that tasks can wait for.
 final class Gate: Sendable {
   private let isOpen = Observed(false)
   func open() { isOpen.update { $0 = true } }
@@ -176,7 +173,7 @@ final class Gate: Sendable {
 }
 
 extension MCPClient {
-  /// What a tool says.
+  /// Returns the text of a tool result.
   func text(
     _ tool: String = "add", _ arguments: JSONValue = [:], progress: (String) -> Void = { _ in }
   ) async throws -> String {

@@ -1,10 +1,10 @@
 import Testing
 import WebTools
 
-struct HTMLPartsTests {
+struct HTMLStructureTests {
   private static let words = String(repeating: "Some words of the text. ", count: 20)
 
-  @Test func rowsOfDataAreLines() async throws {
+  @Test func dataTablesBecomeMarkdownRows() async throws {
     let page = try await read(
       """
       a<table><caption>Sizes</caption><thead><tr><th>Name<th>Size</thead>
@@ -23,7 +23,7 @@ struct HTMLPartsTests {
         """)
   }
 
-  @Test func tablesThatAreThereForTheLookOfItAreNoData() async throws {
+  @Test func layoutTablesAreFlattened() async throws {
     let page = try await read(
       """
       <table><tr><td><table><tr><td>1.</td><td><a href=c>x</a></td></tr>
@@ -32,7 +32,7 @@ struct HTMLPartsTests {
     #expect(page.text == "1. [x](https://example.test/a/c)\n\n## News\n- y\nz")
   }
 
-  @Test func fieldsAreShort() async throws {
+  @Test func formControlsAreCompact() async throws {
     let page = try await read(
       """
       <form action=/s><label>Name <input name=n value="Bob" required></label>
@@ -62,12 +62,12 @@ struct HTMLPartsTests {
       "[frame \"Map\"](https://example.test/m)"
     ),
   ])
-  func signsKeepTheirMeaning(_ html: String, _ text: String) async throws {
+  func preservesInlineSemantics(_ html: String, _ text: String) async throws {
     #expect(try await read(html).text == text)
   }
 
   @Test(arguments: ["main", "article", "div role=main"])
-  func theMainPartIsPreferred(_ tag: String) async throws {
+  func prefersTheMainContent(_ tag: String) async throws {
     let name = tag.prefix { $0 != " " }
     let html = """
       <title>T</title><header>Brand</header><nav>Menu \(Self.words)\(Self.words)</nav>
@@ -87,7 +87,7 @@ struct HTMLPartsTests {
     #expect(all.notes.isEmpty)
   }
 
-  @Test func aSmallMainPartIsNotAllThereIs() async throws {
+  @Test func ignoresASmallMainRegion() async throws {
     let page = try await read(
       "<main>Loading</main><div>\(Self.words)</div><footer>Imprint</footer>")
     #expect(page.text.hasPrefix("Loading\nSome words"))
@@ -95,14 +95,14 @@ struct HTMLPartsTests {
     #expect(page.notes.isEmpty)
   }
 
-  @Test func aPageThatScriptsWouldWriteSaysSo() async throws {
+  @Test func reportsPagesThatNeedScripts() async throws {
     let page = try await read("<title>App</title><div id=root></div><script src=app.js></script>")
     #expect(page.text.isEmpty)
     #expect(page.title == "App")
     #expect(page.notes == ["The page has no text without its scripts, which were not run."])
   }
 
-  @Test func aLinkThatNobodyHasEndedDoesNotTakeThePage() async throws {
+  @Test func unclosedLinkDoesNotSwallowThePage() async throws {
     let page = try await read("<a href=c>x <p>\(Self.words)\(Self.words)\(Self.words)<p>a<p>b")
     #expect(page.text.hasSuffix("](https://example.test/a/c)\na\nb"))
   }

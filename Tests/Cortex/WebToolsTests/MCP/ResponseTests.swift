@@ -5,11 +5,11 @@ import Testing
 
 @testable import WebTools
 
-@Suite struct AnswerTests {
+@Suite struct ResponseTests {
   static let result = #"{"content":[{"type":"text","text":"done"}]}"#
 
-  @Test func aStreamBringsProgressAndRequestsBeforeTheAnswer() async throws {
-    try await PlayedServer.with { request, connection in
+  @Test func handlesProgressAndRequestsBeforeTheResponse() async throws {
+    try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
       let token = request.message["params"]?["_meta"]?["progressToken"]?.integer ?? -1
       try await connection.beginEvents()
@@ -28,11 +28,11 @@ import Testing
         try await connection.event(#"{"jsonrpc":"2.0","id":\#(id),"method":"\#(method)"}"#)
       }
       try await connection.event(#"{"jsonrpc":"2.0","id":99999,"result":{}}"#)
-      try await connection.event(PlayedConnection.result(request.id, Self.result))
+      try await connection.event(MCPTestConnection.result(request.id, Self.result))
       try await connection.endEvents()
       return true
     } _: { client, server in
-      let texts = Texts()
+      let texts = StringRecorder()
       let text = try await client.text { texts.add($0) }
       #expect(text == "done")
       #expect(texts.all == ["1 of 4", "almost there"])
@@ -43,8 +43,8 @@ import Testing
     }
   }
 
-  @Test func aStreamThatBreaksGoesOnWhereItWas() async throws {
-    try await PlayedServer.with { request, connection in
+  @Test func resumesAnInterruptedStream() async throws {
+    try await ScriptedMCPServer.with { request, connection in
       switch request.name {
       case "tools/call":
         try await connection.beginEvents()
@@ -54,12 +54,12 @@ import Testing
         try await connection.beginEvents()
         try await connection.event(
           #"{"jsonrpc":"2.0","method":"notifications/message","params":{}}"#, id: "two")
-        // In good order, as a server does that lets its clients poll.
+        // Close cleanly, as a server does that makes its clients poll.
         try await connection.endEvents()
       case "GET" where request.header("Last-Event-ID") == "two":
         try await connection.beginEvents()
-        try await connection.event(PlayedConnection.result(3, Self.result))
-        try await connection.event(PlayedConnection.result(2, Self.result))
+        try await connection.event(MCPTestConnection.result(3, Self.result))
+        try await connection.event(MCPTestConnection.result(2, Self.result))
         try await connection.endEvents()
       default: return false
       }
@@ -72,13 +72,13 @@ import Testing
       #expect(server.count("tools/call") == 1)
       let get = try await server.request("GET")
       #expect(get.header("Accept") == "text/event-stream")
-      #expect(get.header("Mcp-Session-Id") == PlayedServer.sessionID)
+      #expect(get.header("Mcp-Session-Id") == ScriptedMCPServer.sessionID)
     }
   }
 
-  @Test func aStreamThatCannotGoOnIsNotAskedTwice() async throws {
+  @Test func doesNotRepeatACallThatCannotBeResumed() async throws {
     for id in [nil, "one"] {
-      try await PlayedServer.with { request, connection in
+      try await ScriptedMCPServer.with { request, connection in
         guard request.name == "tools/call" else { return false }
         try await connection.beginEvents()
         try await connection.event("", id: id, retry: 0)
@@ -91,8 +91,8 @@ import Testing
     }
   }
 
-  @Test func aServerThatNeverGoesOnIsLeft() async throws {
-    try await PlayedServer.with { request, connection in
+  @Test func limitsResumeAttempts() async throws {
+    try await ScriptedMCPServer.with { request, connection in
       switch request.name {
       case "tools/call":
         try await connection.beginEvents()
@@ -109,9 +109,9 @@ import Testing
     }
   }
 
-  @Test func aCancelledCallIsCancelledThere() async throws {
+  @Test func cancellationNotifiesTheServer() async throws {
     let arrived = Gate()
-    try await PlayedServer.with { request, connection in
+    try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
       try await connection.beginEvents()
       arrived.open()
@@ -128,9 +128,9 @@ import Testing
     }
   }
 
-  @Test func aCallThatTakesTooLongIsCancelledThere() async throws {
+  @Test func timeoutNotifiesTheServer() async throws {
     for sendsEvents in [false, true] {
-      try await PlayedServer.with {
+      try await ScriptedMCPServer.with {
         // Long enough for the call to be sent first.
         $0.timeout = .seconds(3)
       } _: { request, connection in
@@ -172,10 +172,10 @@ import Testing
     ("500 Oh", "text/html", "<p>", .status(500)),
     ("405 No", "text/html", "<p>", .status(405)),
   ])
-  func brokenAnswersAreErrorsThatSayWhatIsWrong(
+  func malformedResponsesGiveDescriptiveErrors(
     _ status: String, _ type: String, _ body: String, _ kind: MCPError.Kind
   ) async throws {
-    try await PlayedServer.with { request, connection in
+    try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
       try await connection.send(status, body, type: type)
       return true
@@ -189,7 +189,7 @@ import Testing
 
   @Test func nothingIsReadBeyondTheLimit() async throws {
     for isStream in [false, true] {
-      try await PlayedServer.with {
+      try await ScriptedMCPServer.with {
         $0.messageLimit = 10_000
       } _: { request, connection in
         guard request.name == "tools/call" else { return false }
@@ -207,8 +207,8 @@ import Testing
     }
   }
 
-  @Test func aServerMayNotAskForEver() async throws {
-    try await PlayedServer.with { request, connection in
+  @Test func limitsServerRequests() async throws {
+    try await ScriptedMCPServer.with { request, connection in
       guard request.name == "tools/call" else { return false }
       try await connection.beginEvents()
       while true { try await connection.event(#"{"jsonrpc":"2.0","id":1,"method":"ping"}"#) }
@@ -218,7 +218,7 @@ import Testing
     }
   }
 
-  @Test func anyBytesAreReadOrRefused() throws {
+  @Test func arbitraryBytesAreParsedOrRejected() throws {
     var random = SeededRandom(seed: 7)
     let pieces = [
       "{", "}", "[", "]", "\"id\":", "1", "null", ",", "\"method\":", "\"ping\"", "\"result\":",
@@ -228,7 +228,7 @@ import Testing
       let text = (0..<Int.random(in: 0...12, using: &random)).map { _ in
         pieces.randomElement(using: &random) ?? ""
       }.joined()
-      // It ends, with messages or an error.
+      // Parsing must terminate, with messages or an error.
       _ = try? RPCMessage.read(Array(text.utf8), limit: 1000)
     }
   }

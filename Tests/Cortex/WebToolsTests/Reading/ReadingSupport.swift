@@ -2,7 +2,7 @@ import NIOHTTP1
 import Testing
 import WebTools
 
-/// As a server at `https://example.test/a/b` would have sent it.
+/// A response from `https://example.test/a/b`.
 func response(
   _ body: some Sequence<UInt8>, type: String = "text/html; charset=utf-8", isTruncated: Bool = false
 ) throws -> WebResponse {

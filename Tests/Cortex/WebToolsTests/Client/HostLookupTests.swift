@@ -4,9 +4,9 @@ import NIOCore
 import NIOPosix
 import Testing
 
-struct NameTests {
-  /// Work that blocks is common, and names that nobody knows are slow.
-  @Test func namesAreFoundWhileTheSharedThreadsAreBusy() async throws {
+struct HostLookupTests {
+  /// Blocking work can occupy the shared thread pool for a long time.
+  @Test func resolvesWhileTheSharedThreadPoolIsBusy() async throws {
     var ends: [Int32] = [0, 0]
     try #require(pipe(&ends) == 0)
     let (readEnd, writeEnd) = (ends[0], ends[1])

@@ -5,9 +5,8 @@ import NIOHTTP1
 import Testing
 import WebTools
 
-/// Plays a service behind the protocol of clients: what is on the wire has tests of its own. Cuts
-/// answers as clients do.
-struct ServiceInMemory: WebClient {
+/// A `WebClient` that calls a fake service directly. It truncates responses as the real one does.
+struct FakeWebClient: WebClient {
   private let requests = Observed<[WebRequest]>([])
   private let payload: @Sendable (WebRequest) -> WebResponse
 
@@ -26,7 +25,7 @@ struct ServiceInMemory: WebClient {
     return response
   }
 
-  /// In the order in which they came.
+  /// The requests, in order.
   var sent: [WebRequest] { requests.current }
   var paths: [String] { sent.map(\.address.path) }
 }
@@ -63,7 +62,7 @@ extension WebRequest {
 }
 
 extension Opener {
-  /// Opens what somebody has written.
+  /// Opens a URL.
   func open(_ text: String) async throws -> ToolResult {
     let link = try #require(WebLink(text))
     #expect(canOpen(link.address))
@@ -72,7 +71,7 @@ extension Opener {
     return result
   }
 
-  /// What the model is told when it does not work.
+  /// Returns the error message that the model would get.
   func failure(of text: String) async throws -> String {
     let error = await #expect(throws: ToolError.self) { try await open(text) }
     return try #require(error).description

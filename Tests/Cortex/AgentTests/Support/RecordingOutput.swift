@@ -2,15 +2,15 @@ import Agent
 import JSON
 import LLMProtocols
 
-/// An audience that keeps what it gets, and puts it together as clients do.
-struct Listener: AgentAudience {
+/// Records an agent's output and assembles it as a client does.
+struct RecordingOutput: AgentAudience {
   var data: [[UInt8]] = []
   var progress: [String] = []
 
   mutating func send(_ data: [UInt8]) async throws { self.data.append(data) }
   mutating func tell(progress: String) async throws { self.progress.append(progress) }
 
-  /// - Throws: unless the stream ends with `[DONE]`, and all before is chunks of one answer.
+  /// Throws unless the stream is the chunks of one response followed by `[DONE]`.
   func choice() throws -> AccumulatedChoice {
     var accumulator = CompletionAccumulator()
     var ids: Set<String> = []
@@ -21,24 +21,25 @@ struct Listener: AgentAudience {
         try accumulator.add(chunk)
         ids.insert(chunk.id ?? "")
         roles += chunk.choices.count { $0.delta?.member("role") != nil }
-      case .done: guard index == data.count - 1 else { throw Broken("[DONE] is not the last") }
-      case .error(let error): throw Broken(error.message)
+      case .done:
+        guard index == data.count - 1 else { throw InvalidStream("[DONE] is not the last") }
+      case .error(let error): throw InvalidStream(error.message)
       }
     }
     guard ids.count == 1, roles == 1, accumulator.isFinished, let choice = accumulator.choices.first
     else {
-      throw Broken("\(ids.count) ids, \(roles) roles")
+      throw InvalidStream("\(ids.count) ids, \(roles) roles")
     }
     return choice
   }
 
-  struct Broken: Error {
+  struct InvalidStream: Error {
     let reason: String
     init(_ reason: String) { self.reason = reason }
   }
 }
 
-/// Keeps everything, in the open.
+/// An unencrypted store without expiry.
 actor MemoryStore: AgentStore {
   nonisolated let largest: Int
   private(set) var values: [String: [UInt8]] = [:]
