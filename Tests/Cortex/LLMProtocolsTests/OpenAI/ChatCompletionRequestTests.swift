@@ -12,7 +12,7 @@ import Testing
   func forwardsUnchangedExceptForUsage(name: String) throws {
     let sent = try Fixture.bytes(name)
     let request = try ChatCompletionRequest(parsing: sent)
-    let unasked = try request.upstreamBody(.init(asksForUsage: false))
+    let unasked = try request.upstreamBody(.init(requestsUsage: false))
     #expect(unasked == sent)
     let body = try request.upstreamBody(.init())
     switch name {

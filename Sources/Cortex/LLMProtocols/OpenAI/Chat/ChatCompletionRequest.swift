@@ -63,12 +63,12 @@ package struct ChatCompletionRequest: Sendable {
     package var serviceTier: String?
     /// Whether to request a stream's usage even if the client did not. A ``ChunkRewriter`` must
     /// then hide it from the client.
-    package var asksForUsage: Bool
+    package var requestsUsage: Bool
 
-    package init(model: String? = nil, serviceTier: String? = nil, asksForUsage: Bool = true) {
+    package init(model: String? = nil, serviceTier: String? = nil, requestsUsage: Bool = true) {
       self.model = model
       self.serviceTier = serviceTier
-      self.asksForUsage = asksForUsage
+      self.requestsUsage = requestsUsage
     }
   }
 
@@ -77,7 +77,7 @@ package struct ChatCompletionRequest: Sendable {
     var edits = JSONObjectEdits(root)
     if let model = changes.model, model != self.model { edits.set("model", to: model) }
     if let tier = changes.serviceTier, tier != serviceTier { edits.set("service_tier", to: tier) }
-    if changes.asksForUsage, isStreaming, !includesUsage {
+    if changes.requestsUsage, isStreaming, !includesUsage {
       edits.set("stream_options", to: try streamOptionsWithUsage())
     }
     return try edits.applied(toBody: bytes)

@@ -167,7 +167,8 @@ struct MCPExchange: Sendable {
       case .result(let id, let result): if id == self.id { return result }
       case .error(let id, let rpcError):
         guard id == nil || id == self.id else { continue }
-        throw MCPError(.refused(code: rpcError.code), server, "refuses: \(rpcError.message)")
+        throw MCPError(
+          .refused(code: rpcError.code), server, "returned an error: \(rpcError.message)")
       case .notification("notifications/tools/list_changed", _): onToolListChanged()
       case .notification("notifications/progress", let params):
         if let text = params.flatMap({ ProgressUpdate($0, of: self.id) })?.text { progress(text) }
