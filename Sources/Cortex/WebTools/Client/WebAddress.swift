@@ -3,8 +3,8 @@ package import HTTPClient
 
 /// An `http` or `https` URL without user information or a fragment.
 ///
-/// `URLComponents` is not used here: it re-encodes brackets and stray percent signs, which browsers
-/// send unchanged and which some servers depend on.
+/// `ServerURL` validates the host and port. The path and query bypass `URLComponents`, because it
+/// re-encodes brackets and stray percent signs, which browsers send unchanged.
 package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
   package let origin: HTTPOrigin
   /// The percent-encoded path. It starts with a slash.
@@ -21,7 +21,7 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
   /// Parses a URL as a browser does: ignores surrounding whitespace and the fragment, and
   /// percent-encodes unsafe characters.
   ///
-  /// - Returns: Nil for another scheme, user information, an invalid port or a non-ASCII host.
+  /// - Returns: Nil for another scheme, user information, or an invalid host or port.
   package init?(_ text: some StringProtocol) {
     let text = text.trimmed
     guard let colon = text.firstIndex(of: ":") else { return nil }
@@ -30,10 +30,11 @@ package struct WebAddress: Sendable, Hashable, CustomStringConvertible {
     guard ["http", "https"].contains(scheme), rest.hasPrefix("//") else { return nil }
     let withoutSlashes = rest.dropFirst(2)
     let authority = withoutSlashes.prefix { !"/?#\\".contains($0) }
-    guard !authority.contains("@"), authority.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }),
-      let (host, port) = HostAndPort.split(authority)
-    else { return nil }
-    let origin = HTTPOrigin(usesTLS: scheme == "https", host: host.lowercased(), port: port)
+    guard let server = try? ServerURL("\(scheme)://\(authority)"), server.user == nil else {
+      return nil
+    }
+    let origin = HTTPOrigin(
+      usesTLS: scheme == "https", host: server.host.lowercased(), port: server.port)
     self.init(origin: origin, rest: withoutSlashes[authority.endIndex...])
   }
 

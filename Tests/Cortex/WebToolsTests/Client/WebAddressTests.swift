@@ -27,7 +27,7 @@ struct WebAddressTests {
     #expect(WebAddress(text) == nil)
   }
 
-  /// This is why `WebAddress` does not use `URLComponents`.
+  /// This is why the path and query bypass `URLComponents`.
   @Test(arguments: ["/?a[]=1", "/?a=%20&b=100%"])
   func keepsWhatURLComponentsWouldEncodeAgain(_ target: String) {
     let text = "https://example.org\(target)"
