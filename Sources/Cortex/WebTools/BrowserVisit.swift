@@ -3,11 +3,11 @@ package import ChromeDevTools
 package import Core
 package import NIOCore
 
-/// The browser of one answer of an agent: begun when a tool first needs it, and gone with the answer.
+/// The browser of one agent response. It connects on first use and disconnects when ``run()`` ends.
 package final class BrowserVisit: Sendable {
   private enum State: Sendable {
     case idle
-    case wanted
+    case requested
     case ready(Browser)
     case failed(String)
   }
@@ -17,8 +17,8 @@ package final class BrowserVisit: Sendable {
   private let group: any EventLoopGroup
   private let state = Observed(State.idle)
 
-  /// - Parameter lookup: which addresses may be opened. The browser's server has to see to all that pages
-  ///   load themselves.
+  /// `lookup` checks the URLs that tools open. The browser server must guard the requests that
+  /// pages make themselves.
   package init(
     _ endpoint: BrowserEndpoint, lookup: GuardedLookup, eventLoopGroup: any EventLoopGroup
   ) {
@@ -27,13 +27,13 @@ package final class BrowserVisit: Sendable {
     group = eventLoopGroup
   }
 
-  /// Keeps the browser until the task is cancelled; another one if it ends before and is needed again.
+  /// Connects on demand, and again after a disconnect, until the task is cancelled.
   package func run() async {
     while !Task.isCancelled {
-      let isWanted = try? await state.first { state in
-        if case .wanted = state { true } else { nil }
+      let isRequested = try? await state.first { state in
+        if case .requested = state { true } else { nil }
       }
-      guard isWanted == true else { return }
+      guard isRequested == true else { return }
       do {
         let browser = try await Browser.connect(
           to: endpoint, configuration: CDPConfiguration(), on: group)
@@ -49,46 +49,81 @@ package final class BrowserVisit: Sendable {
   func browser() async throws -> Browser {
     state.update { state in
       switch state {
-      case .idle, .failed: state = .wanted
-      case .wanted, .ready: break
+      case .idle, .failed: state = .requested
+      case .requested, .ready: break
       }
     }
-    let outcome: Result<Browser, ToolFailure> = try await state.first { state in
+    let outcome: Result<Browser, ToolError> = try await state.first { state in
       switch state {
       case .ready(let browser): .success(browser)
       case .failed(let reason):
-        .failure(ToolFailure("There is no browser at the moment: \(reason)."))
-      case .idle, .wanted: nil
+        .failure(ToolError("The browser is unavailable: \(reason)."))
+      case .idle, .requested: nil
       }
     }
     return try outcome.get()
   }
 
-  /// Loads a page, if its address may be opened.
+  /// Navigates to a URL if the SSRF guard allows it.
   ///
-  /// - Returns: nil if it was not ready in time; what is there can be read.
-  /// - Throws: ``ToolFailure`` with the reason.
+  /// - Returns: Nil on timeout. The content loaded so far can still be read.
+  /// - Throws: `ToolError` if the URL is blocked or navigation fails.
   func open(_ address: WebAddress, in page: Page) async throws -> Navigation? {
     do {
       _ = try await lookup.reachable(
         address.host, before: .now() + .seconds(10), on: group.next()
       ).get()
     } catch let refusal as AddressGuard.Refusal {
-      throw ToolFailure("\(address.host) may not be opened: \(refusal).")
+      throw ToolError("\(address.host) may not be opened: \(refusal).")
     } catch {
-      // The browser may know a way to it, such as a proxy.
+      // The lookup failed here, but the browser may reach the host through a proxy.
     }
     do throws(CDPError) {
       return try await page.navigate(to: address.description)
     } catch  where error.kind == .timedOut {
       return nil
     } catch {
-      throw ToolFailure(error)
+      throw ToolError(error)
     }
+  }
+
+  /// Loads a URL in a new page and returns its text.
+  ///
+  /// - Returns: Nil for a download, a failed load or an unavailable browser.
+  /// - Throws: `CancellationError`.
+  func text(at address: WebAddress) async throws -> PageText? {
+    do {
+      let page = try await browser().openPage()
+      let text: Result<PageText?, any Error>
+      do { text = .success(try await read(address, in: page)) } catch { text = .failure(error) }
+      await page.close()
+      return try text.get()
+    } catch {
+      try Task.checkCancellation()
+      return nil
+    }
+  }
+
+  private func read(_ address: WebAddress, in page: Page) async throws -> PageText? {
+    let navigation = try await open(address, in: page)
+    guard navigation?.download == nil else { return nil }
+    var options = AccessibleText.Options()
+    options.maximumBytes = 100_000
+    let text = try await page.accessibleText(options)
+    return PageText(
+      text: text.text + (text.isCut ? "\n[… there is more on the page …]" : ""),
+      status: navigation?.status)
   }
 }
 
-extension ToolFailure {
-  /// Without its cause, which may say where the browser is.
-  init(_ error: CDPError) { self.init("The browser says: \(error.message).") }
+extension ToolError {
+  /// Omits the underlying cause, which may reveal the browser's address.
+  init(_ error: CDPError) { self.init("Browser error: \(error.message).") }
+}
+
+/// The text of a page as rendered by a browser.
+struct PageText: Sendable {
+  let text: String
+  /// The HTTP status. Nil if loading timed out or there was no response.
+  let status: Int?
 }

@@ -1,8 +1,7 @@
 package import JSON
 
-/// The JSON object that a client sent, read field by field with errors that name the field.
-///
-/// A field that is null counts as one that is not there.
+/// A client's JSON request body, with accessors whose errors name the field. Null counts as
+/// missing.
 package struct RequestBody: Sendable {
   package let root: JSONNode
 
@@ -17,7 +16,7 @@ package struct RequestBody: Sendable {
     }
   }
 
-  /// - Parameter parent: the object that has the field; nil for the body itself.
+  /// Returns a field of `parent`, or of the body if `parent` is nil.
   package func field(_ name: String, in parent: JSONNode? = nil) throws(APIError) -> JSONNode? {
     do {
       guard let value = try (parent ?? root).field(name), !value.isNull else { return nil }
@@ -27,10 +26,10 @@ package struct RequestBody: Sendable {
     }
   }
 
-  /// The model that is asked for.
+  /// Returns the requested model.
   ///
-  /// - Throws: 400 also for `Model` and the like: some providers read any spelling of a name, and the
-  ///   last of them, so that the model here would not be the one that answers.
+  /// - Throws: Status 400 for other spellings such as `Model`. Some providers match keys
+  ///   case-insensitively and use the last, so a different model than the checked one would run.
   package func model() throws(APIError) -> String? {
     for (key, _) in root.members where key != "model" && key.lowercased() == "model" {
       throw .invalidRequest("The field is called model, not \(key).", param: key)
@@ -40,13 +39,13 @@ package struct RequestBody: Sendable {
 
   package func string(_ name: String, in parent: JSONNode? = nil) throws(APIError) -> String? {
     guard let value = try field(name, in: parent) else { return nil }
-    guard let string = value.string else { throw Self.wrong(name, "a string") }
+    guard let string = value.string else { throw Self.typeMismatch(name, "a string") }
     return string
   }
 
   package func bool(_ name: String, in parent: JSONNode? = nil) throws(APIError) -> Bool? {
     guard let value = try field(name, in: parent) else { return nil }
-    guard let bool = value.bool else { throw Self.wrong(name, "true or false") }
+    guard let bool = value.bool else { throw Self.typeMismatch(name, "true or false") }
     return bool
   }
 
@@ -58,27 +57,27 @@ package struct RequestBody: Sendable {
     let number = value.integer ?? value.number.flatMap { Double($0) }.flatMap { Int(exactly: $0) }
     guard let integer = number, range.contains(integer) else {
       let bound = range.upperBound == .max ? "or more" : "to \(range.upperBound)"
-      throw Self.wrong(name, "a whole number, \(range.lowerBound) \(bound)")
+      throw Self.typeMismatch(name, "a whole number, \(range.lowerBound) \(bound)")
     }
     return integer
   }
 
   package func object(_ name: String) throws(APIError) -> JSONNode? {
     guard let value = try field(name) else { return nil }
-    guard value.isObject else { throw Self.wrong(name, "an object") }
+    guard value.isObject else { throw Self.typeMismatch(name, "an object") }
     return value
   }
 
   package func array(_ name: String, atMost limit: Int) throws(APIError) -> JSONNode? {
     guard let value = try field(name) else { return nil }
-    guard value.isArray else { throw Self.wrong(name, "an array") }
+    guard value.isArray else { throw Self.typeMismatch(name, "an array") }
     guard value.elements.count <= limit else {
       throw .invalidRequest("\(name) has more than \(limit) elements.", param: name)
     }
     return value
   }
 
-  private static func wrong(_ name: String, _ allowed: String) -> APIError {
+  private static func typeMismatch(_ name: String, _ allowed: String) -> APIError {
     .invalidRequest("\(name) must be \(allowed).", param: name, code: "invalid_type")
   }
 }

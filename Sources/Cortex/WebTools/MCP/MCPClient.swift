@@ -2,28 +2,28 @@ import Core
 package import HTTPClient
 package import JSON
 package import NIOCore
+import NIOHTTP1
 import Synchronization
 
-/// A client of one remote server of the Model Context Protocol, for any number of calls at once.
+/// A client for one remote Model Context Protocol (MCP) server. It supports concurrent calls.
 ///
-/// It begins a session when it first needs one, and again when the server has forgotten it.
+/// It opens a session on first use, and a new one when the server has dropped it.
 package final class MCPClient: Sendable {
-  enum Stage: Sendable {
-    case absent
-    case beginning
+  private enum State: Sendable {
+    case idle
+    case connecting
     case open(MCPSession)
     case failed(MCPError)
     case closed
   }
 
   package let server: MCPServer
-  let transport: MCPTransport
-  let stage = Observed(Stage.absent)
-  let listing = Mutex(ToolListing())
+  private let transport: MCPTransport
+  private let state = Observed(State.idle)
+  private let toolCache = Mutex(ToolListCache())
   private let lastID = Atomic(0)
 
-  /// - Parameter proxy: for a server on `https`.
-  /// - Throws: ``HTTPUpstreamError`` (`configuration`) if the authorities cannot be read.
+  /// `proxy` applies to `https` servers. Throws if the CA file cannot be read.
   package init(
     _ server: MCPServer, proxy: HTTPProxy? = nil, eventLoopGroup: any EventLoopGroup
   ) throws(HTTPUpstreamError) {
@@ -32,9 +32,9 @@ package final class MCPClient: Sendable {
       origin: server.address.origin, authorityFile: server.authorityFile)
     configuration.proxy = proxy
     configuration.connectTimeout = .seconds(10)
-    // A tool that works may be silent. What ends its call is the time for all of it.
-    configuration.bodyIdleTimeout = max(server.timeout, server.choreTimeout) + .seconds(1)
-    // A message that was cut is no JSON, so its end needs no other proof.
+    // A running tool may send nothing, so only the overall timeout should end its call.
+    configuration.bodyIdleTimeout = max(server.timeout, server.controlTimeout) + .seconds(1)
+    // A truncated message is invalid JSON, so truncation is detected without a length.
     configuration.takesBodiesOfUnknownLength = true
     transport = MCPTransport(
       server: server,
@@ -42,25 +42,23 @@ package final class MCPClient: Sendable {
       timers: eventLoopGroup)
   }
 
-  /// Ends the session and what is under way on it. Calls that come later fail.
+  /// Ends the session and aborts calls in flight. Later calls fail.
   package func close() async {
-    let session = stage.update { stage -> MCPSession? in
-      defer { stage = .closed }
-      return if case .open(let session) = stage { session } else { nil }
+    let session = state.update { state -> MCPSession? in
+      defer { state = .closed }
+      return if case .open(let session) = state { session } else { nil }
     }
     if let session { await end(session) }
     transport.upstream.abort()
   }
 
-  /// Calls a tool (https://modelcontextprotocol.io/specification/2025-11-25/server/tools).
+  /// Calls a tool by its name on the server
+  /// (https://modelcontextprotocol.io/specification/2025-11-25/server/tools).
   ///
-  /// Never sent twice, unless the server cannot have acted on it. When the task is cancelled, the server
-  /// is told.
+  /// The call is retried only if the server cannot have run it. If the task is cancelled, the
+  /// server is notified. `progress` receives the server's progress notifications.
   ///
-  /// - Parameters:
-  ///   - tool: by the server's name for it.
-  ///   - progress: told what the server says of how far it is.
-  /// - Returns: the result as it came, which may be that the tool has failed (`isError`).
+  /// - Returns: The raw result, which may report a tool failure in `isError`.
   package func call(
     _ tool: String, _ arguments: JSONValue, progress: (String) -> Void = { _ in }
   ) async throws(MCPError) -> JSONNode {
@@ -71,8 +69,8 @@ package final class MCPClient: Sendable {
       within: server.timeout, progress: progress)
   }
 
-  /// Sends a request on the session, and once more on a new one if the server has ended that.
-  func request(
+  /// Sends a request. If the session has ended, retries once on a new one.
+  private func request(
     _ request: RPCRequest, within limit: Duration, progress: (String) -> Void = { _ in }
   ) async throws(MCPError) -> JSONNode {
     let session = try await session()
@@ -93,19 +91,195 @@ package final class MCPClient: Sendable {
     do throws(MCPError) {
       return try await exchange.run(request.encoded(id: exchange.id), progress: progress).result
     } catch {
-      if [.cancelled, .timedOut].contains(error.kind) { giveUp(exchange.id, on: session) }
+      if [.cancelled, .timedOut].contains(error.kind) {
+        sendCancellation(exchange.id, on: session)
+      }
       throw error
     }
   }
 
-  func exchange(
+  private func exchange(
     on session: MCPSession?, at address: WebAddress, within limit: Duration
   ) -> MCPExchange {
     MCPExchange(
       transport: transport, session: session, address: address,
       id: lastID.add(1, ordering: .relaxed).newValue, deadline: .now() + TimeAmount(limit)
     ) { [weak self] in
-      self?.listing.withLock { $0.noteChange() }
+      self?.toolCache.withLock { $0.invalidate() }
     }
+  }
+
+  // MARK: Sessions
+
+  private static let notificationTimeout = TimeAmount.seconds(5)
+  private static let maximumRedirects = 3
+
+  /// Returns the open session, or opens one. `ended` is a session to replace.
+  private func session(after ended: MCPSession? = nil) async throws(MCPError) -> MCPSession {
+    let shouldConnect = state.update { state in
+      switch state {
+      case .open(let session) where session.number == ended?.number: break
+      case .idle, .failed: break
+      case .open, .connecting, .closed: return false
+      }
+      state = .connecting
+      return true
+    }
+    // Unstructured, because other callers wait for the same session. It has its own deadlines.
+    if shouldConnect { Task { await connect(after: ended) } }
+    let outcome: Result<MCPSession, MCPError>
+    do {
+      outcome = try await state.first { [server] state in
+        switch state {
+        case .idle, .connecting: nil
+        case .open(let session): .success(session)
+        case .failed(let error): .failure(error)
+        case .closed: .failure(MCPError(.closed, server, "the client is closed"))
+        }
+      }
+    } catch {
+      throw MCPError(.cancelled, server, "the request was cancelled")
+    }
+    return try outcome.get()
+  }
+
+  private func connect(after ended: MCPSession?) async {
+    let outcome: State
+    do throws(MCPError) {
+      outcome = .open(try await handshake(number: (ended?.number ?? 0) + 1))
+    } catch {
+      outcome = .failed(error)
+    }
+    let isWanted = state.update { state in
+      if case .closed = state { return false }
+      state = outcome
+      return true
+    }
+    if !isWanted, case .open(let session) = outcome { await end(session) }
+  }
+
+  /// Negotiates the protocol revision
+  /// (https://modelcontextprotocol.io/specification/2025-11-25/basic/lifecycle).
+  private func handshake(number: Int) async throws(MCPError) -> MCPSession {
+    let request = RPCRequest(
+      method: "initialize",
+      params: [
+        "protocolVersion": .string(MCPSession.revisions[0]), "capabilities": [:],
+        "clientInfo": ["name": "hippocampus", "version": "1"],
+      ])
+    var address = server.address
+    var redirects = 0
+    while true {
+      let exchange = exchange(on: nil, at: address, within: server.controlTimeout)
+      let response: MCPResponse
+      do throws(MCPError) {
+        response = try await exchange.run(request.encoded(id: exchange.id))
+      } catch {
+        // Follow same-origin redirects, which usually add or remove a trailing slash.
+        guard let next = error.redirectTarget, next.origin == address.origin,
+          redirects < Self.maximumRedirects
+        else { throw error }
+        redirects += 1
+        address = next
+        continue
+      }
+      let session = try MCPSession(response, from: server, number: number, address: address)
+      try await transport.notify(
+        RPCRequest.notification("notifications/initialized"), on: session, until: exchange.deadline)
+      return session
+    }
+  }
+
+  /// Notifies the server that a request is cancelled.
+  private func sendCancellation(_ id: Int, on session: MCPSession) {
+    // Unstructured, because a cancelled task cannot send. It has its own deadline.
+    Task { [transport] in
+      try? await transport.notify(
+        RPCRequest.notification(
+          "notifications/cancelled",
+          ["requestId": .number(String(id)), "reason": "The request was cancelled"]),
+        on: session, until: .now() + Self.notificationTimeout)
+    }
+  }
+
+  /// Asks the server to end the session, and ignores the response.
+  private func end(_ session: MCPSession) async {
+    guard session.id != nil else { return }
+    // Unstructured, because the caller may be cancelled. It is awaited and has its own deadline.
+    await Task { [transport] in
+      let response = try? await transport.send(
+        .DELETE, to: session.address, on: session, until: .now() + Self.notificationTimeout)
+      response?.close()
+    }.value
+  }
+
+  // MARK: Tool list
+
+  /// Stops a server that returns cursors forever.
+  private static let maximumPages = 64
+
+  /// Returns the server's tools. The list is cached until it expires or the server reports a
+  /// change.
+  package func tools() async throws(MCPError) -> MCPToolList {
+    let (known, generation) = toolCache.withLock {
+      ($0.current(lifetime: server.listLifetime), $0.generation)
+    }
+    if let known { return known }
+    let list = try await readTools()
+    toolCache.withLock { $0.keep(list, generation: generation) }
+    return list
+  }
+
+  /// Fetches the pages of the tool list
+  /// (https://modelcontextprotocol.io/specification/2025-11-25/server/utilities/pagination).
+  private func readTools() async throws(MCPError) -> MCPToolList {
+    guard try await session().offersTools else {
+      return MCPToolList(leftOut: ["all tools: the server does not declare the tools capability"])
+    }
+    var reader = ToolListReader(server)
+    var cursor: String?
+    for _ in 0..<Self.maximumPages {
+      let request = RPCRequest(
+        method: "tools/list", params: cursor.map { ["cursor": .string($0)] })
+      let page = try await self.request(request, within: server.controlTimeout)
+      do throws(JSONError) {
+        for entry in try page.field("tools")?.elements ?? [] { reader.add(entry) }
+        let next = try page.field("nextCursor")?.string
+        guard let next, !next.isEmpty, next != cursor, !reader.isFull else {
+          return reader.list(for: self)
+        }
+        cursor = next
+      } catch {
+        throw MCPError(.malformed, server, "sent an invalid tool list", cause: error)
+      }
+    }
+    return reader.list(for: self)
+  }
+}
+
+/// The usable tools of a server.
+package struct MCPToolList: Sendable {
+  package var tools: [MCPTool] = []
+  /// Log messages that explain why other tools were skipped.
+  package var leftOut: [String] = []
+}
+
+/// The most recently fetched tool list.
+private struct ToolListCache: Sendable {
+  private var list: (tools: MCPToolList, readAt: NIODeadline, generation: Int)?
+  /// The number of change notifications received.
+  private(set) var generation = 0
+
+  mutating func invalidate() { generation += 1 }
+
+  /// Pass the `generation` from before the fetch, so that a concurrent change invalidates the list.
+  mutating func keep(_ tools: MCPToolList, generation: Int) { list = (tools, .now(), generation) }
+
+  func current(lifetime: Duration) -> MCPToolList? {
+    guard let list, list.generation == generation, .now() - list.readAt < TimeAmount(lifetime)
+    else {
+      return nil
+    }
+    return list.tools
   }
 }

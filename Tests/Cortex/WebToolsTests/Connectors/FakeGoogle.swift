@@ -7,27 +7,27 @@ import JSON
 import NIOHTTP1
 import WebTools
 
-/// Google's servers for tokens, Drive and Sheets, as strict as the real ones. Its clock is the test's.
+/// A strict fake of Google's token, Drive and Sheets APIs, with a manual clock.
 final class FakeGoogle: Sendable {
-  /// What Drive has of a file.
+  /// A Drive file.
   struct File: Sendable {
     /// Members of its JSON.
-    var about: String
-    /// By the type that it can be exported as, or "media".
+    var metadata: String
+    /// Contents by export type, or "media".
     var contents: [String: [UInt8]] = [:]
     var resourceKey: String?
   }
 
   struct State: Sendable {
     var now: Int64 = 1_800_000_000
-    /// When each token ends.
+    /// The expiry of each token.
     var tokens: [String: Int64] = [:]
     var files: [String: File] = [:]
-    /// Answers of the Sheets API by path.
+    /// Sheets API responses by path.
     var sheets: [String: String] = [:]
-    /// In place of the answer at a path.
-    var refusals: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
-    /// What the form for a token had.
+    /// Overrides the response for a path.
+    var errorOverrides: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
+    /// The forms of the token requests.
     var forms: [[String: String]] = []
   }
 
@@ -37,12 +37,12 @@ final class FakeGoogle: Sendable {
   let state = Observed(State())
   let key: _RSA.Signing.PrivateKey
 
-  /// One for all tests: making one takes a second.
+  /// Shared by all tests, because generating a key takes a second.
   private static let newKey = Result { try _RSA.Signing.PrivateKey(keySize: .bits2048) }
 
   init() throws { key = try Self.newKey.get() }
 
-  /// The file that Google gives for a service account.
+  /// A service account key file.
   func keyFile(_ changes: [String: JSONValue?] = [:]) -> [UInt8] {
     var file: JSONValue = [
       "type": "service_account", "project_id": "project", "private_key_id": "k1",
@@ -53,9 +53,9 @@ final class FakeGoogle: Sendable {
     return file.encoded
   }
 
-  var client: ServiceInMemory { ServiceInMemory { self.answer($0) } }
+  var client: FakeWebClient { FakeWebClient { self.payload($0) } }
 
-  func opener(_ client: ServiceInMemory, _ credentials: GoogleCredentials? = nil) throws
+  func connector(_ client: FakeWebClient, _ credentials: GoogleCredentials? = nil) throws
     -> GoogleOpener
   {
     let account = try GoogleServiceAccount(parsing: keyFile())
@@ -64,18 +64,18 @@ final class FakeGoogle: Sendable {
       now: { self.state.current.now })
   }
 
-  func open(_ text: String) async throws -> ToolResult { try await opener(client).open(text) }
+  func open(_ text: String) async throws -> ToolResult { try await connector(client).open(text) }
 
   func failure(of text: String) async throws -> String {
-    try await opener(client).failure(of: text)
+    try await connector(client).failure(of: text)
   }
 
   // MARK: Answers
 
-  private func answer(_ request: WebRequest) -> WebResponse {
+  private func payload(_ request: WebRequest) -> WebResponse {
     let path = request.address.path
-    if let refusal = state.current.refusals[path] {
-      return request.answer(refusal.body, status: refusal.status, refusal.headers)
+    if let refusal = state.current.errorOverrides[path] {
+      return request.payload(refusal.body, status: refusal.status, refusal.headers)
     }
     if request.address.description == Self.tokenAddress { return token(request) }
     let now = state.current.now
@@ -88,14 +88,14 @@ final class FakeGoogle: Sendable {
       return drive(
         request, path.dropFirst("/drive/v3/files".count).split(separator: "/").map(String.init))
     case "https://sheets.googleapis.com":
-      return state.current.sheets[path].map { request.answer($0) }
+      return state.current.sheets[path].map { request.payload($0) }
         ?? refuse(request, 404, "notFound")
-    default: return request.answer("a token went to a stranger", status: 500)
+    default: return request.payload("a token went to a stranger", status: 500)
     }
   }
 
   private func refuse(_ request: WebRequest, _ status: Int, _ reason: String) -> WebResponse {
-    request.answer(
+    request.payload(
       #"{"error": {"code": \#(status), "message": "It is \#(reason).", "errors": [{"reason": "\#(reason)"}]}}"#,
       status: status)
   }
@@ -114,26 +114,26 @@ final class FakeGoogle: Sendable {
       guard let bytes = file.contents[fields["mimeType"] ?? ""] else {
         return refuse(request, 400, "badRequest")
       }
-      return request.answer(bytes, type: fields["mimeType"] ?? "")
+      return request.payload(bytes, type: fields["mimeType"] ?? "")
     case (nil, "media"?):
       guard let bytes = file.contents["media"] else {
         return refuse(request, 403, "fileNotDownloadable")
       }
-      return request.answer(bytes, type: "application/octet-stream")
-    default: return request.answer("{\(file.about)}")
+      return request.payload(bytes, type: "application/octet-stream")
+    default: return request.payload("{\(file.metadata)}")
     }
   }
 
-  /// All files are in each folder; pages have two.
+  /// Every folder lists all files, two per page.
   private func list(_ request: WebRequest, _ fields: [String: String]) -> WebResponse {
     guard fields["q"]?.hasSuffix("' in parents and trashed = false") == true,
       fields["includeItemsFromAllDrives"] == "true"
     else { return refuse(request, 400, "badRequest") }
     let start = fields["pageToken"].flatMap { Int($0.dropFirst()) } ?? 0
-    let files = state.current.files.sorted { $0.key < $1.key }.map { "{\($0.value.about)}" }
+    let files = state.current.files.sorted { $0.key < $1.key }.map { "{\($0.value.metadata)}" }
     let page = files.dropFirst(start).prefix(2).joined(separator: ",")
     let next = start + 2 < files.count ? #", "nextPageToken": "~\#(start + 2)""# : ""
-    return request.answer(#"{"files": [\#(page)]\#(next)}"#)
+    return request.payload(#"{"files": [\#(page)]\#(next)}"#)
   }
 
   // MARK: Tokens
@@ -143,12 +143,12 @@ final class FakeGoogle: Sendable {
     guard request.method == .POST, request.credentials.isEmpty,
       request.headers["content-type"] == ["application/x-www-form-urlencoded"],
       isAllowed(form, now: state.current.now)
-    else { return request.answer(#"{"error": "invalid_grant"}"#, status: 400) }
+    else { return request.payload(#"{"error": "invalid_grant"}"#, status: 400) }
     return state.update { state in
       state.forms.append(form)
       let token = "ya29.\(state.forms.count)"
       state.tokens[token] = state.now + 3600
-      return request.answer(
+      return request.payload(
         #"{"access_token": "\#(token)", "expires_in": 3599, "token_type": "Bearer"}"#)
     }
   }

@@ -12,12 +12,12 @@ import WebTools
   init() throws { google = try FakeGoogle() }
 
   private func add(_ type: String, _ contents: [String: String] = [:], more: String = "") {
-    let about = """
+    let metadata = """
       "name": "Plan", "mimeType": "\(type)", "modifiedTime": "2027-01-01T00:00:00.000Z",
       "lastModifyingUser": {"displayName": "Ann"}, "webViewLink": "https://docs.google.com/x"\(more)
       """
     google.state.update {
-      $0.files[Self.id] = .init(about: about, contents: contents.mapValues { Array($0.utf8) })
+      $0.files[Self.id] = .init(metadata: metadata, contents: contents.mapValues { Array($0.utf8) })
     }
   }
 
@@ -30,7 +30,7 @@ import WebTools
     "https://drive.google.com/file/d/\(id)/view?usp=sharing",
     "https://drive.google.com/uc?id=\(id)",
   ])
-  func aDocumentIsReadWithoutTheDataOfItsPictures(address: String) async throws {
+  func readsADocumentWithoutImageData(address: String) async throws {
     let data = String(repeating: "A", count: 5 << 20)
     add(
       Self.type + "document",
@@ -51,17 +51,17 @@ import WebTools
     #expect(
       contains(
         try await google.open(link).text, "more bytes]", "[cut: only the first 5 MB were read]"))
-    let picture: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0]
+    let image: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0]
     for (type, format) in [(Self.type + "drawing", "image/png"), ("image/png", "media")] {
       add(type)
-      google.state.update { $0.files[Self.id]?.contents = [format: picture] }
+      google.state.update { $0.files[Self.id]?.contents = [format: image] }
       #expect(
-        try await google.open(link).pictures == [.init(mediaType: "image/png", bytes: picture)])
+        try await google.open(link).images == [.init(mediaType: "image/png", bytes: image)])
     }
     add("application/zip", more: #", "size": "2000000""#)
     #expect(
       try await google.failure(of: link)
-        == "Plan is neither text nor a picture that can be shown (application/zip, 2 MB).")
+        == "Plan is neither text nor a supported image (application/zip, 2 MB).")
     add(Self.type + "form")
     #expect(try await google.failure(of: link).contains("Plan is a form of Google"))
   }
@@ -71,7 +71,7 @@ import WebTools
     google.state.update { state in
       for number in 1...4 {
         state.files["\(number)"] = .init(
-          about: #""name": "f\#(number)", "mimeType": "text/plain", "size": "1500""#)
+          metadata: #""name": "f\#(number)", "mimeType": "text/plain", "size": "1500""#)
       }
     }
     let link = "https://drive.google.com/drive/u/0/folders/\(Self.id)"
@@ -84,7 +84,7 @@ import WebTools
         - f4 (text/plain, 2 KB)
         """)
     google.state.update { state in
-      for number in 10...20 { state.files["\(number)"] = .init(about: #""name": "x""#) }
+      for number in 10...20 { state.files["\(number)"] = .init(metadata: #""name": "x""#) }
     }
     #expect(try await google.open(link).text.hasSuffix("\n[cut: there is more]"))
   }
@@ -94,7 +94,7 @@ import WebTools
     google.state.update { state in
       state.files[Self.id]?.resourceKey = "0-key"
       state.files["shortcut-1"] = .init(
-        about: """
+        metadata: """
           "name": "S", "mimeType": "\(Self.type)shortcut",
           "shortcutDetails": {"targetId": "\(Self.id)", "targetResourceKey": "0-key"}
           """)
@@ -131,7 +131,7 @@ import WebTools
     let client = google.client
     let link = "https://docs.google.com/spreadsheets/d/\(Self.id)/edit?gid=7#gid=7"
     #expect(
-      try await google.opener(client).open(link).text == """
+      try await google.connector(client).open(link).text == """
         \(Self.head)## Ann's
 
         a,"b,c"
@@ -151,7 +151,7 @@ import WebTools
   @Test func withoutTheSheetsAPIOnlyTheFirstSheetIsRead() async throws {
     addSheets()
     google.state.update {
-      $0.refusals["/v4/spreadsheets/\(Self.id)"] = (
+      $0.errorOverrides["/v4/spreadsheets/\(Self.id)"] = (
         403, [:], #"{"error": {"status": "PERMISSION_DENIED"}}"#
       )
     }
@@ -159,7 +159,7 @@ import WebTools
     let text = Self.head + "Only the first sheet can be read:\n\na,b"
     #expect(try await google.open(link).text == text)
     google.state.update {
-      $0.refusals = [:]
+      $0.errorOverrides = [:]
       $0.sheets["/v4/spreadsheets/\(Self.id)/values:batchGet"] = String(
         repeating: " ", count: 9 << 20)
     }
@@ -176,8 +176,8 @@ import WebTools
     "https://drive.google.com/open?id=abcdefghij%27",
     "https://docs.google.com:8443/document/d/\(id)",
   ])
-  func otherPagesAreLeftToOthers(address: String) throws {
-    let opener = try google.opener(google.client)
-    #expect(try !opener.canOpen(#require(WebAddress(address))))
+  func ignoresOtherURLs(address: String) throws {
+    let connector = try google.connector(google.client)
+    #expect(try !connector.canOpen(#require(WebAddress(address))))
   }
 }

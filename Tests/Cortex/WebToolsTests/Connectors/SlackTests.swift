@@ -63,7 +63,7 @@ import WebTools
     slack.threads = [messages[0].time: messages]
     let link = "https://team.slack.com/archives/C1/p1800000100000100"
     let client = slack.client
-    let text = try await slack.opener(client).open(link).text
+    let text = try await slack.connector(client).open(link).text
     #expect(contains(text, "words 0.", "words 1.", "words 74.", "[cut: the thread is longer]"))
     #expect(client.paths.filter { $0 == "/api/conversations.replies" }.count == 5)
     let late = try await slack.open("https://team.slack.com/archives/C1/p1800000190000100")
@@ -72,10 +72,10 @@ import WebTools
     #expect(try await slack.open(link).text.hasSuffix("words 99."))
   }
 
-  @Test func namesAreAskedForOnce() async throws {
+  @Test func cachesUserNames() async throws {
     let client = slack.client
-    let opener = slack.opener(client)
-    for _ in 0..<3 { _ = try await opener.open(Self.address) }
+    let connector = slack.connector(client)
+    for _ in 0..<3 { _ = try await connector.open(Self.address) }
     #expect(client.paths.filter { $0 == "/api/users.info" }.count == 2)
   }
 
@@ -84,12 +84,12 @@ import WebTools
     #"{"is_im": true, "is_private": false}"#, #"{"is_mpim": true, "is_private": false}"#,
     #"{"name": "x"}"#, #"{"name": "x", "is_private": "false"}"#, "[]", "null",
   ])
-  func nothingIsReadThatIsNotPublic(channel: String) async throws {
+  func readsOnlyPublicChannels(channel: String) async throws {
     var slack = slack
     slack.channels["C1"] = channel
     let client = slack.client
-    let failure = try await slack.opener(client).failure(of: Self.address)
-    #expect(failure.contains("private channel or a direct conversation"))
+    let failure = try await slack.connector(client).failure(of: Self.address)
+    #expect(failure.contains("private channel or a direct message"))
     #expect(client.paths == ["/api/conversations.info"])
   }
 
@@ -131,7 +131,7 @@ import WebTools
     let slack = slack(withFile: address)
     let client = slack.client
     #expect(
-      try await slack.opener(client).open(Self.address).text.hasSuffix("[it could not be read]"))
+      try await slack.connector(client).open(Self.address).text.hasSuffix("[it could not be read]"))
     #expect(
       client.sent.allSatisfy {
         ["https://slack.com", "https://files.slack.com"].contains("\($0.address.origin)")
@@ -141,50 +141,50 @@ import WebTools
         == "Slack does not let the bot read this file: it needs the scope files:read.")
   }
 
-  @Test func picturesAreNamedAndShownWhenAskedFor() async throws {
+  @Test func listsImagesAndReturnsLinkedOnes() async throws {
     var slack = slack(withFile: "https://files.slack.com/files-pri/T1-F1/notes", type: "image/png")
     let bytes: [UInt8] = [0x89, 0x50, 0x4e, 0x47, 0x0d, 0x0a, 0x1a, 0x0a, 0]
     slack.contents = ["https://files.slack.com/files-pri/T1-F1/notes": bytes]
     #expect(try await slack.open(Self.address).text.hasSuffix("/files/U1/F1/notes"))
     let result = try await slack.open("https://team.slack.com/files/U1/F1/notes")
-    #expect(result.pictures == [.init(mediaType: "image/png", bytes: bytes)])
+    #expect(result.images == [.init(mediaType: "image/png", bytes: bytes)])
     slack.files["F1"] = #"{"is_public": false, "url_private": "x"}"#
     #expect(
       try await slack.failure(of: "https://team.slack.com/files/U1/F1/notes")
-        .contains("in no public channel"))
+        .contains("not in a public Slack channel"))
   }
 
   // MARK: Refusals
 
   @Test(
     arguments: [
-      (200, [:], #"{"ok": false, "error": "channel_not_found"}"#, "cannot see this channel"),
-      (200, [:], #"{"ok": false, "error": "not_in_channel"}"#, "has to invite it"),
+      (200, [:], #"{"ok": false, "error": "channel_not_found"}"#, "cannot see this Slack channel"),
+      (200, [:], #"{"ok": false, "error": "not_in_channel"}"#, "must invite it"),
       (
         200, [:], #"{"ok": false, "error": "missing_scope", "needed": "channels:read"}"#,
         "lacks the scope channels:read."
       ),
-      (200, [:], #"{"ok": false, "error": "token_revoked"}"#, "does not accept the token"),
+      (200, [:], #"{"ok": false, "error": "token_revoked"}"#, "rejected the token"),
       (200, ["retry-after": "30"], #"{"ok": false, "error": "ratelimited"}"#, "in 30 seconds."),
       (200, [:], #"{"ok": false, "error": "fatal_error"}"#, "Slack refused: fatal_error"),
-      (200, [:], #"{"ok": false}"#, "Slack refused: for no reason"),
+      (200, [:], #"{"ok": false}"#, "Slack refused: unknown error"),
       (429, ["retry-after": "240"], "", "Try again in 4 minutes."),
-      (503, [:], "", "has trouble (503)"),
+      (503, [:], "", "server error (503)"),
       (302, ["location": "https://evil.example"], "", "refused (302)"),
-      (200, [:], "<html>", "no valid JSON"), (200, [:], "[]", "unexpected JSON"),
+      (200, [:], "<html>", "invalid JSON"), (200, [:], "[]", "unexpected JSON"),
       (200, [:], #"{"ok": "true"}"#, "unexpected JSON"),
     ] as [(Int, [String: String], String, String)])
-  func aRefusalIsExplained(
+  func explainsAPIErrors(
     status: Int, headers: [String: String], body: String, text: String
   ) async throws {
     for method in ["conversations.info", "conversations.replies"] {
       var slack = slack
-      slack.refusals[method] = (status, HTTPHeaders(headers.map { ($0, $1) }), body)
+      slack.errorOverrides[method] = (status, HTTPHeaders(headers.map { ($0, $1) }), body)
       let failure = try await slack.failure(of: Self.address)
       #expect(failure.contains(text), "\(failure)")
       #expect(!failure.contains(FakeSlack.token))
-      // Without names a message is still one.
-      slack.refusals = ["users.info": (status, HTTPHeaders(headers.map { ($0, $1) }), body)]
+      // The message is still returned if user names are unavailable.
+      slack.errorOverrides = ["users.info": (status, HTTPHeaders(headers.map { ($0, $1) }), body)]
       #expect(try await slack.open(Self.address).text.contains("### U1, 2027"))
     }
     #expect(
@@ -192,15 +192,15 @@ import WebTools
         .contains("no such message"))
   }
 
-  @Test func pagesWithoutEndAreNotFollowed() async throws {
+  @Test func boundsPagination() async throws {
     let text = String(repeating: "<", count: 200_000)
     let page =
       #"{"ok": true, "messages": [{"ts": "1800000000.000100", "text": "\#(text)"}, 5, {}], "#
       + #""response_metadata": {"next_cursor": "again"}}"#
     var slack = slack
-    slack.refusals["conversations.replies"] = (200, [:], page)
+    slack.errorOverrides["conversations.replies"] = (200, [:], page)
     let client = slack.client
-    let result = try await slack.opener(client).open(Self.address).text
+    let result = try await slack.connector(client).open(Self.address).text
     #expect(result.utf8.count < 40_000)
     #expect(result.hasSuffix("[cut: the thread is longer]"))
     #expect(client.sent.count == 6)
@@ -215,7 +215,7 @@ import WebTools
     "https://app.slack.com/client",
     "https://teamslack.com/archives/C1/p1800000000000100",
   ])
-  func otherPagesAreLeftToOthers(address: String) throws {
-    #expect(try !slack.opener(slack.client).canOpen(#require(WebAddress(address))))
+  func ignoresOtherURLs(address: String) throws {
+    #expect(try !slack.connector(slack.client).canOpen(#require(WebAddress(address))))
   }
 }

@@ -3,10 +3,10 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// GitHub's REST API (https://docs.github.com/rest).
+/// A client for GitHub's REST API (https://docs.github.com/rest).
 struct GitHubAPI: Sendable {
   static let json = "application/vnd.github+json"
-  /// The contents of a file as they are.
+  /// The media type that requests a file's raw contents.
   static let raw = "application/vnd.github.raw+json"
 
   let service: ServiceAPI
@@ -19,11 +19,12 @@ struct GitHubAPI: Sendable {
     self.now = now
   }
 
-  /// - Parameter path: escaped.
-  /// - Returns: nil if there is no such thing, or the token may not see it: GitHub does not say which.
+  /// Sends a GET request for a percent-encoded path.
+  ///
+  /// - Returns: Nil on 404. GitHub does not distinguish a missing resource from a forbidden one.
   func find(
     _ path: String, _ query: [(String, String)] = [], accept: String = json,
-    limit: Int = ServiceAPI.maximumAnswer
+    limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse? {
     let response = try await service.send(
       WebRequest(
@@ -37,79 +38,81 @@ struct GitHubAPI: Sendable {
     }
   }
 
-  /// - Parameter what: is missing if there is nothing, `The file a/b`.
+  /// Like `find`, but throws on 404. `subject` names the resource in the error: `The file a/b`.
   func get(
-    _ path: String, _ query: [(String, String)] = [], _ what: String
+    _ path: String, _ query: [(String, String)] = [], _ subject: String
   ) async throws -> JSONValue {
-    guard let response = try await find(path, query) else { throw Self.missing(what) }
+    guard let response = try await find(path, query) else { throw Self.missing(subject) }
     return try service.json(response)
   }
 
-  static func missing(_ what: String) -> ToolFailure {
-    ToolFailure("\(what) does not exist on GitHub, or the token in use may not see it.")
+  static func missing(_ subject: String) -> ToolError {
+    ToolError("\(subject) does not exist on GitHub, or the token has no access to it.")
   }
 
-  private func failure(_ response: WebResponse) -> ToolFailure {
+  private func failure(_ response: WebResponse) -> ToolError {
     let message = ((try? service.json(response))?["message"]?.string ?? "").oneLine()
     switch response.status {
     case 401:
-      return ToolFailure(
-        "GitHub does not accept the token in use: whoever runs this must renew it.")
+      return ToolError(
+        "GitHub rejected the token: the operator must renew it.")
     case 403, 429:
       // https://docs.github.com/rest/using-the-rest-api/rate-limits-for-the-rest-api
-      if let seconds = WaitingTime.seconds(of: response) { return service.busy(for: seconds) }
+      if let seconds = RetryDelay.seconds(of: response) { return service.rateLimited(for: seconds) }
       if response.header("x-ratelimit-remaining") == "0" {
         let reset = response.header("x-ratelimit-reset").flatMap { Int64($0) }
-        return service.busy(for: reset.map { $0.subtractingReportingOverflow(now()).partialValue })
+        return service.rateLimited(
+          for: reset.map { $0.subtractingReportingOverflow(now()).partialValue })
       }
       if response.status == 429 || message.lowercased().contains("rate limit") {
-        return service.busy(for: nil)
+        return service.rateLimited(for: nil)
       }
-      return ToolFailure("The token in use may not read this on GitHub: \(message)")
-    case 410: return ToolFailure("This was deleted on GitHub: \(message)")
-    case 500...: return ToolFailure("GitHub has trouble (\(response.status)). Try again later.")
-    default: return ToolFailure("GitHub refused (\(response.status)): \(message)")
+      return ToolError("The token may not read this on GitHub: \(message)")
+    case 410: return ToolError("This was deleted on GitHub: \(message)")
+    case 500...:
+      return ToolError("GitHub returned a server error (\(response.status)). Try again later.")
+    default: return ToolError("GitHub refused (\(response.status)): \(message)")
     }
   }
 }
 
-/// Entries of a list that may be long: how it began, and its end.
+/// The first and last pages of a paginated list.
 struct GitHubList {
   static let pageSize = 100
 
   var first: [JSONValue]
-  /// How many are missing between the first and the last ones.
-  var leftOut: Int
+  /// The number of entries between `first` and `last`.
+  var omittedCount: Int
   var last: [JSONValue]
 
   var all: [JSONValue] { first + last }
 }
 
 extension GitHubAPI {
-  /// - Parameter pages: the most that are asked for.
+  /// Fetches at most `pages` pages: the first one and the last ones.
   func list(_ path: String, pages: Int = 3) async throws -> GitHubList {
     let (first, count) = try await page(1, of: path)
-    var list = GitHubList(first: first, leftOut: 0, last: [])
+    var list = GitHubList(first: first, omittedCount: 0, last: [])
     guard count > 1 else { return list }
     let start = max(2, count - pages + 2)
-    list.leftOut = (start - 2) * GitHubList.pageSize
+    list.omittedCount = (start - 2) * GitHubList.pageSize
     for number in start..<start + min(pages - 1, count - start + 1) {
       list.last += try await page(number, of: path).entries
     }
     return list
   }
 
-  /// - Returns: also how many pages there are.
+  /// Returns the entries of one page and the total number of pages.
   private func page(_ number: Int, of path: String) async throws -> (
     entries: [JSONValue], count: Int
   ) {
     let query = [("per_page", String(GitHubList.pageSize)), ("page", String(number))]
     guard let response = try await find(path, query) else { return ([], number) }
-    guard let entries = try service.json(response).array else { throw service.surprise }
+    guard let entries = try service.json(response).array else { throw service.unexpectedResponse }
     return (Array(entries.prefix(GitHubList.pageSize)), Self.lastPage(response.header("link")))
   }
 
-  /// The number of the page that is linked as the last one
+  /// Returns the number of the last page from a `Link` header
   /// (https://docs.github.com/rest/using-the-rest-api/using-pagination-in-the-rest-api).
   static func lastPage(_ links: String?) -> Int {
     let link = links?.split(separator: ",").first { $0.contains("rel=\"last\"") }

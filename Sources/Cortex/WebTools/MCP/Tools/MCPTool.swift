@@ -2,10 +2,10 @@ package import Agent
 package import JSON
 import ServiceKit
 
-/// A tool of a remote server.
+/// An agent tool that runs on an MCP server.
 package struct MCPTool: AgentTool {
   package let definition: ToolDefinition
-  /// The server's name for it.
+  /// The tool's name on the server.
   package let remoteName: String
   private let client: MCPClient
 
@@ -19,7 +19,7 @@ package struct MCPTool: AgentTool {
     _ arguments: JSONValue, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
     let server = client.server.name
-    guard arguments.object != nil else { throw ToolFailure("The arguments have to be an object.") }
+    guard arguments.object != nil else { throw ToolError("The arguments have to be an object.") }
     let result: JSONNode
     do throws(MCPError) {
       result = try await client.call(remoteName, arguments) { progress("\(server): \($0)") }
@@ -31,33 +31,33 @@ package struct MCPTool: AgentTool {
       content = try ToolContent(result)
       hasFailed = try result.field("isError")?.bool == true
     } catch {
-      throw MCPError(.malformed, client.server, "sends a result that cannot be read", cause: error)
+      throw MCPError(.malformed, client.server, "sent an invalid result", cause: error)
     }
-    if hasFailed { throw saying("has failed", content.text) }
+    if hasFailed { throw remoteError("has failed", content.text) }
     return ToolResult(
       content.text.isEmpty ? "(no text)" : content.text, source: source,
-      pictures: content.pictures)
+      images: content.images)
   }
 
-  /// What the model can do something about.
-  private func failure(_ error: MCPError) -> ToolFailure? {
+  /// Returns a message for the model, or nil if the model cannot act on the error.
+  private func failure(_ error: MCPError) -> ToolError? {
     switch error.kind {
-    case .refused: saying("was refused", error.message)
+    case .refused: remoteError("was refused", error.message)
     case .timedOut:
-      ToolFailure(
-        "The tool took longer than \(client.server.timeout.text). It may have done its work all the same."
+      ToolError(
+        "The tool took longer than \(client.server.timeout.text). It may still have taken effect."
       )
-    case .brokenOff:
-      ToolFailure("The tool's answer was lost on its way. It may have done its work all the same.")
+    case .interrupted:
+      ToolError("The tool's response was lost. The call may still have taken effect.")
     case .notConnected:
-      ToolFailure("The tool's server cannot be reached just now: do without it.")
+      ToolError("The tool's server is unreachable: continue without it.")
     case .cancelled, .status, .malformed, .sessionEnded, .closed: nil
     }
   }
 
-  private func saying(_ what: String, _ words: String) -> ToolFailure {
-    ToolFailure(
-      "The call \(what)\(words.isEmpty ? "; its server does not say why." : ": \(words)")",
+  private func remoteError(_ outcome: String, _ details: String) -> ToolError {
+    ToolError(
+      "The call \(outcome)\(details.isEmpty ? "; its server does not say why." : ": \(details)")",
       source: source)
   }
 

@@ -1,0 +1,128 @@
+import Core
+import Glibc
+import Subprocess
+import SystemPackage
+
+/// Extracts PDF text with `pdftotext` from poppler-utils. It uses reading order, because layout
+/// mode interleaves columns.
+package struct PDFToText: Sendable {
+  package var executable = "pdftotext"
+  /// The timeout per document.
+  package var timeout = Duration.seconds(30)
+  /// The address space limit in KiB. A small document can demand any amount of memory.
+  private static let memory = 1 << 20
+
+  package init() {}
+
+  /// Returns the program's output, which may exceed `limit` by one buffer.
+  func run(_ document: [UInt8], limit: Int) async throws(ExtractionError) -> [UInt8] {
+    _ = Self.ignoreBrokenPipes
+    let end: End
+    do {
+      end = try await withDeadline(.now + timeout) { try await read(document, limit: limit) }
+    } catch is DeadlinePassed {
+      end = .timedOut
+    } catch let error as SubprocessError where error.code == .executableNotFound {
+      end = .missing
+    } catch {
+      throw Task.isCancelled
+        ? ExtractionError(.cancelled, "Reading the PDF was cancelled.")
+        : ExtractionError(.unreadable, "The PDF could not be read: \(error)")
+    }
+    if Task.isCancelled { throw ExtractionError(.cancelled, "Reading the PDF was cancelled.") }
+    return try text(of: end)
+  }
+
+  private enum End {
+    case text([UInt8])
+    case missing
+    case timedOut
+    case failed(TerminationStatus)
+  }
+
+  private func text(of end: End) throws(ExtractionError) -> [UInt8] {
+    switch end {
+    case .text(let text): return text
+    case .missing:
+      throw ExtractionError(
+        .missingProgram,
+        "PDF cannot be read here: \(executable) is not installed (package poppler-utils).")
+    case .timedOut:
+      throw ExtractionError(.timedOut, "The PDF could not be read within \(timeout).")
+    case .failed(.exited(3)):
+      throw ExtractionError(.unreadable, "The PDF does not permit copying its text.")
+    case .failed:
+      throw ExtractionError(
+        .unreadable, "The PDF cannot be read: it is broken, too large, or needs a password.")
+    }
+  }
+
+  private func read(_ document: [UInt8], limit: Int) async throws -> End {
+    let result = try await Subprocess.run(
+      configuration, input: .inputWriter, output: .sequence, error: .discarded
+    ) { execution in
+      async let isWritten: Void = Self.write(document, to: execution.standardInputWriter)
+      var text: [UInt8] = []
+      for try await buffer in execution.standardOutput {
+        buffer.withUnsafeBytes { text += $0 }
+        if text.count > limit {
+          try? execution.send(signal: .kill)
+          break
+        }
+      }
+      await isWritten
+      return text
+    }
+    let text = result.closureResult
+    // Output beyond the limit means that the process was killed above.
+    if result.terminationStatus.isSuccess || text.count > limit { return .text(text) }
+    return result.terminationStatus == .exited(127) ? .missing : .failed(result.terminationStatus)
+  }
+
+  /// Ignores errors, because the process may exit before it has read all input.
+  private static func write(_ document: [UInt8], to writer: StandardInputWriter) async {
+    _ = try? await writer.write(document)
+    try? await writer.finish()
+  }
+
+  /// Makes a write to an exited process fail instead of killing this one. NIO does the same.
+  private static let ignoreBrokenPipes: Void = { signal(SIGPIPE, SIG_IGN) }()
+
+  /// Uses a shell to set the memory limit. Only `PATH` is passed on, because a malicious document
+  /// may compromise the process.
+  private var configuration: Configuration {
+    let path = getenv("PATH").map { String(cString: $0) } ?? "/usr/local/bin:/usr/bin:/bin"
+    return Configuration(
+      executable: .path("/bin/sh"),
+      arguments: [
+        "-c", "ulimit -v \(Self.memory); exec \"$0\" \"$@\"", executable, "-q", "-enc", "UTF-8",
+        "-",
+        "-",
+      ],
+      environment: .custom(["PATH": path]), workingDirectory: "/")
+  }
+}
+
+/// Formats PDF text, with page numbers if there are several pages.
+enum PDFPages {
+  /// `output` comes from `pdftotext`, which ends each page with a form feed.
+  static func text(_ output: [UInt8]) -> String {
+    var pages = output.split(separator: 0x0c, omittingEmptySubsequences: false)
+    if pages.last?.allSatisfy(\.isHTMLSpace) == true { pages.removeLast() }
+    var text = ""
+    for (index, page) in pages.enumerated() {
+      if pages.count > 1 { text += "\(text.isEmpty ? "" : "\n")[page \(index + 1)]\n" }
+      var isBlank = true
+      for line in String(decoding: page, as: UTF8.self).split(
+        omittingEmptySubsequences: false, whereSeparator: \.isNewline)
+      {
+        let isEmpty = line.allSatisfy(\.isWhitespace)
+        if !isEmpty { text += "\(line)\n" } else if !isBlank { text += "\n" }
+        isBlank = isEmpty
+      }
+      while text.hasSuffix("\n\n") { text.removeLast() }
+    }
+    while text.last == "\n" { text.removeLast() }
+    return text
+  }
+}
