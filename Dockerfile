@@ -10,6 +10,9 @@ ARG PRODUCT
 FROM swift:6.3-bookworm AS build
 ARG TARGETARCH
 ARG PRODUCT
+RUN apt-get update \
+    && apt-get install --yes --no-install-recommends libexpat1-dev libgumbo-dev libyaml-dev zlib1g-dev \
+    && rm -rf /var/lib/apt/lists/*
 WORKDIR /source
 COPY Package.swift ./
 COPY Benchmarks Benchmarks

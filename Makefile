@@ -99,6 +99,7 @@ docs: build-tests ## Write the API reference of the libraries (DocC) into .build
 build: $(addprefix dist-,$(PRODUCTS)) ## Build optimised, static, stripped binaries into .build/dist
 
 dist-%:
+	@scripts/install c-libraries
 	@mkdir -p $(DIST)
 	@scripts/with-progress release-$* swift build $(STATIC) --product $*
 	@strip --strip-all -o $(DIST)/$* .build/static/release/$*
