@@ -1,4 +1,4 @@
-"""What tests of agents have in common: a site to open, real browsers, and what models got to see."""
+"""Fixtures for agent tests: a website, real browsers, and access to what the model received."""
 
 import contextlib
 import http.server
@@ -14,11 +14,13 @@ from servers import Process, get
 from test_openai import SDK
 from testbed import PROGRAMS, eventually, free_port
 
-ASK = [{"role": "user", "content": "What does the page say?"}]
+PROMPT = [{"role": "user", "content": "What does the page say?"}]
 
 
 class Site(http.server.ThreadingHTTPServer):
-    """Pages by their paths: `(type, text)`, or a function of the request that answers it."""
+    """A website. `pages` maps each path to `(type, text)` or to a function that handles the
+    request.
+    """
 
     daemon_threads = True
 
@@ -36,7 +38,7 @@ class Site(http.server.ThreadingHTTPServer):
         self.server_close()
 
     def handle_error(self, *_):
-        """Clients may leave."""
+        """Ignores client disconnects."""
 
 
 class Pages(http.server.BaseHTTPRequestHandler):
@@ -47,13 +49,13 @@ class Pages(http.server.BaseHTTPRequestHandler):
         page = self.server.pages.get(self.path)
         if callable(page):
             return page(self)
-        self.answer(page or ("text/plain", "no such page"), 200 if page else 404)
+        self.respond(page or ("text/plain", "no such page"), 200 if page else 404)
 
-    def answer(self, page, status=200, **fields):
+    def respond(self, page, status=200, **headers):
         kind, data = page
         data = data.encode() if isinstance(data, str) else data
         self.send_response(status)
-        for name, value in {"Content-Type": kind, "Content-Length": len(data), **fields}.items():
+        for name, value in {"Content-Type": kind, "Content-Length": len(data), **headers}.items():
             self.send_header(name, value)
         self.end_headers()
         self.wfile.write(data)
@@ -63,7 +65,7 @@ class Pages(http.server.BaseHTTPRequestHandler):
 
 
 class Browsers(Process):
-    """The browsers of the same build."""
+    """The chrome-devtools-protocol-server of this build."""
 
     def __init__(self, *options):
         self.port, self.monitor = free_port(), free_port()
@@ -121,28 +123,28 @@ class AgentCase(SDK):
 
     def agent(self, **more):
         return self.create(
-            **{"messages": ASK, "extra_headers": {"Cortex-Mode": "true"}, **more})
+            **{"messages": PROMPT, "extra_headers": {"Cortex-Mode": "true"}, **more})
 
     def call(self, *calls):
         """The model calls tools: pairs of a name and a dictionary of arguments."""
-        self.provider.answer(
+        self.provider.enqueue(
             shapes.chat(None, tools=[(name, json.dumps(given)) for name, given in calls]))
 
     def open(self, address):
         """The result of `open_url`, as the model gets it."""
         self.call(("open_url", {"url": address}))
-        self.provider.answer(shapes.chat("Done."))
+        self.provider.enqueue(shapes.chat("Done."))
         self.assertEqual(self.agent().choices[0].message.content, "Done.")
         [result] = self.results(1)
         self.provider.reset()
         return result
 
     def offered(self, index=0):
-        """The tools that the model was told of with a request."""
+        """Returns the names of the tools offered in a request to the model."""
         tools = self.provider.request(index).json.get("tools", [])
         return {tool["function"]["name"] for tool in tools}
 
     def results(self, index):
-        """Of the tools, as the model got them with a request."""
+        """Returns the tool results in a request to the model."""
         return [message["content"] for message in self.provider.request(index).json["messages"]
                 if message["role"] == "tool"]

@@ -1,4 +1,4 @@
-"""The grammar of Anthropic's streams, by a parser that takes nothing else."""
+"""A strict parser for Anthropic's event streams."""
 
 import json
 
@@ -35,7 +35,7 @@ def check_start(start):
 
 
 def block(values, index):
-    """Takes one block away from the front."""
+    """Removes the first content block from `values` and returns it."""
     start = values.pop(0)
     assert start["type"] == "content_block_start" and start["index"] == index, start
     kind, filling = start["content_block"]["type"], []

@@ -1,9 +1,8 @@
-"""A scripted provider: it speaks OpenAI's protocol over HTTP/1.1 and does what a test tells it to.
+"""A scripted provider that speaks OpenAI's protocol over HTTP/1.1.
 
-A script is what goes out for one request: bytes as they are, and the steps of steps.py. It is taken
-from those that a test has lined up, else from those for the request's model, else it is what the
-real provider would say. All that comes in is kept, byte for byte, with when and in which phase the
-other side went away.
+A script is the response to one request: raw bytes and the steps of steps.py. The provider uses the
+next queued script, else the script for the request's model, else a realistic default. It records
+every request byte for byte, and when and in which phase the peer disconnected.
 """
 
 import asyncio
@@ -15,15 +14,15 @@ import time
 
 import realtime
 import shapes
-from steps import CLOSE, RESET, Endless, Gate, Gone, Slowly
+from steps import CLOSE, RESET, Endless, Gate, PeerClosed, Slowly
 from testbed import TIMEOUT, eventually
 
 
 class Request:
-    """What came in, and how it went on.
+    """A received request and its progress.
 
     The phase is "reading" until the request is complete, "waiting" until the first byte of the
-    answer, "answering" until its last, then "done".
+    response, "responding" until its last, and then "done".
     """
 
     def __init__(self, head, connection):
@@ -38,8 +37,8 @@ class Request:
         self.phase = "reading"
         self.complete = threading.Event()
         self.ended = threading.Event()
-        self.gone = threading.Event()
-        self.gone_at = self.gone_phase = None
+        self.disconnected = threading.Event()
+        self.disconnected_at = self.disconnected_phase = None
 
     def values(self, name):
         return [value for key, value in self.headers if key.lower() == name.lower()]
@@ -51,14 +50,14 @@ class Request:
     def json(self):
         return json.loads(self.body)
 
-    def leave(self):
+    def disconnect(self):
         if self.phase != "done":
-            self.gone_at, self.gone_phase = time.monotonic(), self.phase
-            self.gone.set()
+            self.disconnected_at, self.disconnected_phase = time.monotonic(), self.phase
+            self.disconnected.set()
 
 
 class Connection(asyncio.Protocol):
-    """One connection: requests are read one after the other, and answered as their scripts say."""
+    """One connection. Reads requests in sequence and plays their scripts."""
 
     def __init__(self, provider):
         self.provider = provider
@@ -81,10 +80,10 @@ class Connection(asyncio.Protocol):
         self.more.set()
 
     def eof_received(self):
-        self.leave()
+        self.disconnect()
 
     def connection_lost(self, _):
-        self.leave()
+        self.disconnect()
 
     def pause_writing(self):
         self.writable.clear()
@@ -92,12 +91,12 @@ class Connection(asyncio.Protocol):
     def resume_writing(self):
         self.writable.set()
 
-    def leave(self):
+    def disconnect(self):
         if not self.lost.done():
             self.lost.set_result(None)
             self.provider.open.discard(self)
             if self.request:
-                self.request.leave()
+                self.request.disconnect()
             self.more.set()
             self.writable.set()
 
@@ -107,10 +106,10 @@ class Connection(asyncio.Protocol):
                 self.request = await self.read()
                 await self.play(self.provider.script(self.request))
                 self.finish()
-        except Gone:
+        except PeerClosed:
             pass
         except Exception as error:
-            self.provider.faults.append(error)
+            self.provider.errors.append(error)
             self.transport.abort()
 
     def finish(self):
@@ -121,7 +120,7 @@ class Connection(asyncio.Protocol):
 
     async def receive(self):
         if self.lost.done():
-            raise Gone()
+            raise PeerClosed()
         self.more.clear()
         await self.more.wait()
 
@@ -166,13 +165,13 @@ class Connection(asyncio.Protocol):
         await self.until(b"\r\n")
         return b"".join(chunks)
 
-    # Answering.
+    # Responding.
 
     async def play(self, script):
         if callable(script):
             script = script(self.request)
         if script is shapes.REALTIME:
-            return await realtime.converse(self)
+            return await realtime.serve_session(self)
         for step in script:
             await self.step(step)
         await self.writable.wait()
@@ -185,7 +184,7 @@ class Connection(asyncio.Protocol):
             await asyncio.wait([asyncio.wrap_future(step.future), self.lost],
                                return_when=asyncio.FIRST_COMPLETED)
             if self.lost.done():
-                raise Gone()
+                raise PeerClosed()
         elif isinstance(step, Slowly):
             for piece in step.pieces:
                 await self.write(piece)
@@ -202,20 +201,20 @@ class Connection(asyncio.Protocol):
                 self.transport.abort()
             else:
                 self.transport.close()
-            raise Gone()
+            raise PeerClosed()
         else:
             raise TypeError(f"not a step: {step!r}")
 
     async def write(self, data):
         if self.lost.done():
-            raise Gone()
-        self.request.phase = "answering"
+            raise PeerClosed()
+        self.request.phase = "responding"
         self.transport.write(data)
         await self.writable.wait()
 
 
 class Provider:
-    """The provider, on a free port and a thread of its own; what it keeps is safe to look at."""
+    """The provider, on a free port and its own thread. Tests may read its records at any time."""
 
     def __init__(self):
         self.changed = threading.Condition()
@@ -231,8 +230,8 @@ class Provider:
 
     def reset(self):
         with self.changed:
-            self.requests, self.faults = [], []
-            self.lined_up, self.models = [], {}
+            self.requests, self.errors = [], []
+            self.queued, self.models = [], {}
 
     def stop(self):
         async def end():
@@ -257,24 +256,24 @@ class Provider:
 
     def script(self, request):
         with self.changed:
-            if self.lined_up:
-                return self.lined_up.pop(0)
-            return self.models.get(shapes.model(request), shapes.answer)
+            if self.queued:
+                return self.queued.pop(0)
+            return self.models.get(shapes.model(request), shapes.default_response)
 
     # For tests.
 
-    def answer(self, *scripts):
-        """What the next requests get, one script each."""
+    def enqueue(self, *scripts):
+        """Queues one script for each of the next requests."""
         with self.changed:
-            self.lined_up += scripts
+            self.queued += scripts
 
-    def answer_model(self, model, script):
-        """What every request for a model gets."""
+    def script_model(self, model, script):
+        """Sets the script for every request for a model."""
         with self.changed:
             self.models[model] = script
 
     def request(self, index=0, timeout=TIMEOUT):
-        """A request since the last reset, once all of it is here."""
+        """Waits until a request is complete and returns it. `index` counts from the last reset."""
         with self.changed:
             if not self.changed.wait_for(lambda: len(self.requests) > index, timeout):
                 raise AssertionError(f"the provider got {len(self.requests)} requests")

@@ -1,4 +1,4 @@
-"""A client that sends bytes as they are and hands an answer on piece by piece, as it came."""
+"""An HTTP client that sends raw bytes and reads responses chunk by chunk."""
 
 import json
 import socket
@@ -8,12 +8,12 @@ import time
 from testbed import TIMEOUT
 
 
-class Lost(Exception):
-    """The connection ended where more was due."""
+class ConnectionLost(Exception):
+    """The connection ended before the expected data."""
 
 
 class Event:
-    """A server-sent event: its lines as bytes, and what they say."""
+    """A server-sent event: its raw bytes and parsed fields."""
 
     def __init__(self, raw):
         self.raw = raw
@@ -63,12 +63,12 @@ class Wire:
         self.socket.close()
 
     def reset(self):
-        """As if its machine had gone away with an RST."""
+        """Closes the connection with an RST."""
         self.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         self.socket.close()
 
     def limit(self, seconds):
-        """All that is read from now on has to be there by then, whatever comes in between."""
+        """Sets one deadline for all further reads."""
         self.end = time.monotonic() + seconds
         return self
 
@@ -78,16 +78,16 @@ class Wire:
         self.socket.sendall(data)
         return self
 
-    def post(self, path, body, *fields, **more):
-        """A request with a length; more fields as "Name: value" or, with underscores, by name."""
-        return self.ask("POST", path, body, *fields, **more)
+    def post(self, path, body, *headers, **more):
+        """A request with a length; more headers as "Name: value" or, with underscores, by name."""
+        return self.request("POST", path, body, *headers, **more)
 
-    def ask(self, method, path, body=b"", *fields, **more):
+    def request(self, method, path, body=b"", *headers, **more):
         if not isinstance(body, bytes):
             body = json.dumps(body).encode()
         more = [f"{name.replace('_', '-')}: {value}" for name, value in more.items()]
         lines = [f"{method} {path} HTTP/1.1", "Host: gateway", "Content-Type: application/json",
-                 f"Content-Length: {len(body)}", *fields, *more, "", ""]
+                 f"Content-Length: {len(body)}", *headers, *more, "", ""]
         return self.send("\r\n".join(lines).encode() + body)
 
     def would_accept(self, path, length):
@@ -104,7 +104,7 @@ class Wire:
             self.socket.settimeout(max(0.001, min(self.timeout, self.end - time.monotonic())))
         data = self.socket.recv(1 << 20)
         if not data:
-            raise Lost(f"after {self.buffer[:200]!r}")
+            raise ConnectionLost(f"after {self.buffer[:200]!r}")
         self.buffer += data
 
     def take(self, count):
@@ -119,52 +119,52 @@ class Wire:
         return self.take(at + len(end))
 
     def head(self):
-        """The status; the fields are kept, by their names in lower case."""
+        """The status; the headers are kept, by their names in lower case."""
         while True:
-            first, *fields = self.until(b"\r\n\r\n").decode("latin-1").split("\r\n")
-            self.fields = {name.lower(): value.strip() for name, _, value in
-                           (field.partition(":") for field in fields if field)}
+            first, *headers = self.until(b"\r\n\r\n").decode("latin-1").split("\r\n")
+            self.headers = {name.lower(): value.strip() for name, _, value in
+                            (field.partition(":") for field in headers if field)}
             self.status = int(first.split(" ")[1])
-            # 1xx come before the answer.
+            # Skip informational responses.
             if self.status >= 200 or self.status == 101:
                 return self.status
 
-    def piece(self):
-        """The next chunk of the body, or nothing at its end."""
+    def read_chunk(self):
+        """Returns the next chunk of the body, or empty bytes at its end."""
         size = int(self.until(b"\r\n").split(b";")[0], 16)
         data = self.take(size + 2)
         if data[-2:] != b"\r\n":
-            raise Lost(f"a chunk without its end: {data[-20:]!r}")
+            raise ConnectionLost(f"a chunk without its end: {data[-20:]!r}")
         return data[:-2]
 
     def body(self):
-        if "content-length" in self.fields:
-            return self.take(int(self.fields["content-length"]))
-        return b"".join(iter(self.piece, b""))
+        if "content-length" in self.headers:
+            return self.take(int(self.headers["content-length"]))
+        return b"".join(iter(self.read_chunk, b""))
 
-    def answer(self):
-        """Status and body of an answer."""
+    def response(self):
+        """Returns the status and body of the next response."""
         self.head()
         return self.status, self.body()
 
     def events(self):
-        """The events of a stream as they come; what is left over without an end is an error."""
+        """Yields events as they arrive. Raises if the stream ends inside an event."""
         text = b""
-        while data := self.piece():
+        while data := self.read_chunk():
             text += data
             while (at := text.find(b"\n\n")) >= 0:
                 event, text = Event(text[:at]), text[at + 2:]
                 if event.data is not None:
                     yield event
         if Event(text).fields:
-            raise Lost(f"half an event: {text!r}")
+            raise ConnectionLost(f"half an event: {text!r}")
 
     def is_closed(self):
         """Whether the other side has closed, once all that it sent is read."""
         try:
             while True:
                 self.receive()
-        except (Lost, ConnectionError):
+        except (ConnectionLost, ConnectionError):
             return True
         except TimeoutError:
             return False

@@ -18,13 +18,13 @@ def choose(_, offered):
     return "realtime" if "realtime" in offered else None
 
 
-async def converse(connection):
+async def serve_session(connection):
     """Takes the connection over until one side ends it.
 
     A text "close CODE" makes the provider close with that code; bytes come back as they are.
     """
     protocol = ServerProtocol(select_subprotocol=choose, max_size=None)
-    # With a Host of its own: what the sans-I/O side needs to see is the head as it came.
+    # Give the sans-I/O protocol the request head exactly as it arrived.
     protocol.receive_data(connection.request.head + b"\r\n\r\n")
     request = protocol.events_received()[0]
     protocol.send_response(protocol.accept(request))
@@ -47,7 +47,7 @@ async def converse(connection):
 
 
 class Session:
-    """What the provider says to what it is told."""
+    """Responds to the client's events."""
 
     def __init__(self, protocol):
         self.protocol = protocol
@@ -70,9 +70,9 @@ class Session:
         elif self.message.startswith(b"close "):
             self.protocol.send_close(int(self.message[6:]), "as you say")
         else:
-            self.answer(json.loads(self.message))
+            self.respond(json.loads(self.message))
 
-    def answer(self, event):
+    def respond(self, event):
         kind = event.get("type")
         if kind == "session.update":
             self.say("session.updated", session=event["session"])

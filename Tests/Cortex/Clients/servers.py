@@ -27,15 +27,15 @@ LIBC = ctypes.CDLL(None)
 def get(url):
     """Status and text, whatever the status."""
     try:
-        with urllib.request.urlopen(url, timeout=TIMEOUT) as answer:
-            return answer.status, answer.read().decode()
+        with urllib.request.urlopen(url, timeout=TIMEOUT) as response:
+            return response.status, response.read().decode()
     except urllib.error.HTTPError as error:
         with error:
             return error.code, error.read().decode()
 
 
 def end_with_parent():
-    """Who is killed, as by the deadline of a test, leaves no servers behind."""
+    """Ends the child when the test process dies, so that no server is left behind."""
     LIBC.prctl(1, signal.SIGTERM)
 
 
@@ -78,7 +78,7 @@ class Process:
 
 
 class Redis(Process):
-    """A real Redis that keeps what it was told, also over a restart: that takes no fsync."""
+    """A real Redis whose data survives a restart of the process, which needs no fsync."""
 
     def __init__(self):
         self.port = free_port()
@@ -87,7 +87,7 @@ class Redis(Process):
         self.wait()
 
     def wait(self):
-        eventually(lambda: self("PING") == b"+PONG", "redis answers")
+        eventually(lambda: self("PING") == b"+PONG", "Redis replies")
 
     def restart(self):
         self.kill()
@@ -95,7 +95,7 @@ class Redis(Process):
         self.wait()
 
     def __call__(self, *words):
-        """The first line of the answer to a command."""
+        """Sends a command and returns the first line of its reply."""
         with Wire(f"127.0.0.1:{self.port}") as wire:
             wire.send(b"*%d\r\n" % len(words) + b"".join(
                 b"$%d\r\n%b\r\n" % (len(word), word.encode()) for word in words))
@@ -139,7 +139,8 @@ class Gateway(Process):
 
 
 class Case(unittest.TestCase):
-    """A provider and a gateway for a class of tests; the provider forgets between them."""
+    """Shares a provider and a gateway within a test class, and resets the provider for each test.
+    """
 
     options, variables = (), {}
 
@@ -151,7 +152,7 @@ class Case(unittest.TestCase):
 
     @classmethod
     def start(cls, *options, **variables):
-        """One more, until the end of the class."""
+        """Starts another gateway, which runs until the end of the class."""
         gateway = Gateway(cls.provider, *cls.options, *options, **{**cls.variables, **variables})
         cls.addClassCleanup(gateway.stop)
         return gateway
@@ -161,10 +162,10 @@ class Case(unittest.TestCase):
 
     def tearDown(self):
         self.gateway.check()
-        self.assertEqual(self.provider.faults, [])
+        self.assertEqual(self.provider.errors, [])
 
     def gate(self):
-        """One that is open at the end, whatever the test does."""
+        """Returns a gate that is opened during cleanup."""
         gate = Gate()
         self.addCleanup(gate.open)
         return gate
@@ -174,14 +175,14 @@ class Case(unittest.TestCase):
         self.addCleanup(wire.close)
         return wire
 
-    def refused(self, wire, status, **wanted):
-        """The answer is an error in OpenAI's shape, with this in it."""
-        found, body = wire.answer()
+    def assert_error(self, wire, status, **wanted):
+        """Asserts that the response is an error in OpenAI's format with the given fields."""
+        found, body = wire.response()
         self.assertEqual(found, status, body)
         error = json.loads(body)["error"]
         self.assertEqual(set(error), {"message", "type", "param", "code"}, body)
         self.assertTrue(error["message"] and error["type"], body)
         for name, value in wanted.items():
             self.assertEqual(error[name], value, body)
-        self.assertTrue(wire.fields.get("x-request-id"), wire.fields)
+        self.assertTrue(wire.headers.get("x-request-id"), wire.headers)
         return error

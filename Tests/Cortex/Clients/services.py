@@ -1,4 +1,5 @@
-"""GitHub, Slack and Google on one port of this machine, as strict with whoever asks as the real ones."""
+"""Fake GitHub, Slack and Google APIs on one local port. They check credentials like the real ones.
+"""
 
 import base64
 import json
@@ -10,7 +11,7 @@ from cryptography.exceptions import InvalidSignature
 from cryptography.hazmat.primitives import hashes, serialization
 from cryptography.hazmat.primitives.asymmetric import padding, rsa
 
-GITHUB_TOKEN, SLACK_TOKEN = "ghp_geheim", "xoxb-geheim"
+GITHUB_TOKEN, SLACK_TOKEN = "ghp_s3cret", "xoxb-s3cret"
 EMAIL = "reader@project.iam.gserviceaccount.com"
 COMMENTS = [
     {"id": number, "user": {"login": "bob"}, "created_at": "2027-01-02T03:04:05Z",
@@ -25,7 +26,7 @@ class Services(Site):
 
     @property
     def key_file(self):
-        """What Google gives for a service account."""
+        """The service account's key file."""
         return json.dumps({
             "type": "service_account", "private_key_id": "k1", "client_email": EMAIL,
             "token_uri": f"{self.url}/token",
@@ -54,8 +55,8 @@ class Handler(Pages):
             return self.token()
         self.json({"message": "no such thing"}, 404)
 
-    def json(self, value, status=200, **fields):
-        self.answer(("application/json", json.dumps(value)), status, **fields)
+    def json(self, value, status=200, **headers):
+        self.respond(("application/json", json.dumps(value)), status, **headers)
 
     def has(self, token):
         return self.headers["Authorization"] == f"Bearer {token}"
@@ -104,17 +105,17 @@ class Handler(Pages):
             assert self.form["grant_type"] == "urn:ietf:params:oauth:grant-type:jwt-bearer"
         except (AssertionError, InvalidSignature):
             return self.json({"error": "invalid_grant"}, 400)
-        self.json({"access_token": "ya29.geheim", "expires_in": 3599, "token_type": "Bearer"})
+        self.json({"access_token": "ya29.s3cret", "expires_in": 3599, "token_type": "Bearer"})
 
     def drive(self, path):
-        if not self.has("ya29.geheim"):
+        if not self.has("ya29.s3cret"):
             return self.json({"error": {"code": 401, "message": "Invalid Credentials"}}, 401)
         if path == "1abcdefghijklmnopqrstuvwxyz":
             return self.json({
                 "name": "Plan", "mimeType": "application/vnd.google-apps.document",
                 "modifiedTime": "2027-01-02T03:04:05Z"})
         if path == "1abcdefghijklmnopqrstuvwxyz/export" and self.query["mimeType"] == "text/markdown":
-            return self.answer(("text/markdown", "First **bread**, then butter."))
+            return self.respond(("text/markdown", "First **bread**, then butter."))
         self.json({"error": {"code": 404, "message": "File not found"}}, 404)
 
 

@@ -1,4 +1,4 @@
-"""What OpenAI's API says: heads, completions, chunks, responses and errors, in its own shapes."""
+"""Builds responses in OpenAI's formats: heads, completions, chunks and errors."""
 
 import base64
 import json
@@ -30,7 +30,7 @@ def dump(value):
 
 
 def head(status=200, length=None, kind="application/json", **fields):
-    """The head of an answer; without a length its body comes in chunks."""
+    """A response head. Without a length, the body is chunked."""
     fields = {
         "Date": "Sat, 28 Jun 2025 08:00:00 GMT", "Content-Type": kind, "Server": "cloudflare",
         "openai-organization": "org-of-the-server", "openai-processing-ms": "187",
@@ -44,14 +44,14 @@ def head(status=200, length=None, kind="application/json", **fields):
     ).encode()
 
 
-def whole(value, status=200, **fields):
-    """A script: an answer that is complete at once."""
+def buffered(value, status=200, **fields):
+    """A script for a response with a known length."""
     body = value if isinstance(value, bytes) else dump(value)
     return [head(status, len(body), **fields) + body]
 
 
-def piece(data):
-    """One chunk of a body of chunks."""
+def http_chunk(data):
+    """One chunk of a chunked body."""
     return b"%x\r\n%b\r\n" % (len(data), data)
 
 
@@ -66,17 +66,17 @@ def event(value, name=None):
 
 def stream(*steps, done=True):
     """A script: the head of a stream, its events (other steps stay as they are), and its end."""
-    steps = [piece(step) if isinstance(step, bytes) else step for step in steps]
-    end = [piece(event(b"[DONE]")), LAST] if done else [LAST]
+    steps = [http_chunk(step) if isinstance(step, bytes) else step for step in steps]
+    end = [http_chunk(event(b"[DONE]")), LAST] if done else [LAST]
     return [head(kind="text/event-stream; charset=utf-8"), *steps, *end]
 
 
 def error(status, message="It went wrong.", type="invalid_request_error", param=None, code=None,
           **fields):
-    """A script: a refusal."""
+    """A script for an error response."""
     value = {"error": {"message": message, "type": type, "param": param, "code": code}}
     # Indented, as the real one has them.
-    return whole(json.dumps(value, indent=4).encode(), status, **fields)
+    return buffered(json.dumps(value, indent=4).encode(), status, **fields)
 
 
 def model(request):
@@ -96,28 +96,28 @@ def words(text):
 
 # Chat completions.
 
-def completion(asked, choices, usage=USAGE):
+def completion(params, choices, usage=USAGE):
     return {
         "id": "chatcmpl-provider", "object": "chat.completion", "created": CREATED,
-        "model": asked["model"], "choices": choices, "usage": usage, "service_tier": "default",
+        "model": params["model"], "choices": choices, "usage": usage, "service_tier": "default",
         "system_fingerprint": "fp_50cad350e4"}
 
 
-def chunk(asked, delta, index=0, finish=None):
+def chunk(params, delta, index=0, finish=None):
     value = {
         "id": "chatcmpl-provider", "object": "chat.completion.chunk", "created": CREATED,
-        "model": asked["model"], "service_tier": "default",
+        "model": params["model"], "service_tier": "default",
         "system_fingerprint": "fp_50cad350e4",
         "choices": [{"index": index, "delta": delta, "logprobs": None, "finish_reason": finish}]}
-    return {**value, "usage": None} if counted(asked) else value
+    return {**value, "usage": None} if counted(params) else value
 
 
-def usage_chunk(asked, usage=USAGE):
-    return {**chunk(asked, {}), "choices": [], "usage": usage}
+def usage_chunk(params, usage=USAGE):
+    return {**chunk(params, {}), "choices": [], "usage": usage}
 
 
-def counted(asked):
-    return bool((asked.get("stream_options") or {}).get("include_usage"))
+def counted(params):
+    return bool((params.get("stream_options") or {}).get("include_usage"))
 
 
 def call(number, name, arguments):
@@ -125,47 +125,47 @@ def call(number, name, arguments):
             "function": {"name": name, "arguments": arguments}}
 
 
-def chunks(asked, text=TEXT, tools=(), refusal=None, finish=None, usage=USAGE):
-    """The chunks of a streamed answer; several tool calls take turns, a piece of each at a time."""
+def chunks(params, text=TEXT, tools=(), refusal=None, finish=None, usage=USAGE):
+    """The chunks of a streamed completion. The pieces of several tool calls are interleaved."""
     finish = finish or ("tool_calls" if tools else "stop")
-    choices = range(asked.get("n") or 1)
+    choices = range(params.get("n") or 1)
     for index in choices:
-        yield chunk(asked, {"role": "assistant", "content": None if tools else "", "refusal": None},
+        yield chunk(params, {"role": "assistant", "content": None if tools else "", "refusal": None},
                     index)
     for word in [] if tools or refusal else words(text):
         for index in choices:
-            yield chunk(asked, {"content": word}, index)
+            yield chunk(params, {"content": word}, index)
     for word in words(refusal or ""):
-        yield chunk(asked, {"refusal": word})
+        yield chunk(params, {"refusal": word})
     for number, (name, _) in enumerate(tools):
-        yield chunk(asked, {"tool_calls": [{"index": number, **call(number, name, "")}]})
+        yield chunk(params, {"tool_calls": [{"index": number, **call(number, name, "")}]})
     rest = [arguments for _, arguments in tools]
     while any(rest):
         for number, arguments in enumerate(rest):
             if arguments:
                 delta = {"index": number, "function": {"arguments": arguments[:5]}}
-                yield chunk(asked, {"tool_calls": [delta]})
+                yield chunk(params, {"tool_calls": [delta]})
                 rest[number] = arguments[5:]
     for index in choices:
-        yield chunk(asked, {}, index, finish)
-    if counted(asked):
-        yield usage_chunk(asked, usage)
+        yield chunk(params, {}, index, finish)
+    if counted(params):
+        yield usage_chunk(params, usage)
 
 
 def chat(text=TEXT, tools=(), refusal=None, finish=None, usage=USAGE):
-    """A script: the answer of a chat completion, streamed if that is asked for."""
+    """A script for a chat completion, streamed if the request asks for that."""
     def script(request):
-        asked = request.json
-        if asked.get("stream"):
-            return stream(*map(event, chunks(asked, text, tools, refusal, finish, usage)))
+        params = request.json
+        if params.get("stream"):
+            return stream(*map(event, chunks(params, text, tools, refusal, finish, usage)))
         message = {"role": "assistant", "content": None if tools or refusal else text,
                    "refusal": refusal, "annotations": []}
         if tools:
             message["tool_calls"] = [call(number, *tool) for number, tool in enumerate(tools)]
         reason = finish or ("tool_calls" if tools else "stop")
-        return whole(completion(asked, [
+        return buffered(completion(params, [
             {"index": index, "message": message, "logprobs": None, "finish_reason": reason}
-            for index in range(asked.get("n") or 1)], usage))
+            for index in range(params.get("n") or 1)], usage))
 
     return script
 
@@ -173,19 +173,19 @@ def chat(text=TEXT, tools=(), refusal=None, finish=None, usage=USAGE):
 # Responses.
 
 def response(request, text=TEXT):
-    asked = request.json
+    params = request.json
     part = {"type": "output_text", "text": text, "annotations": [], "logprobs": []}
     item = {"id": "msg_1", "type": "message", "role": "assistant", "status": "completed"}
     begun = {
         "id": "resp_provider", "object": "response", "created_at": CREATED, "status": "in_progress",
-        "model": asked["model"], "output": [], "usage": None, "error": None, "tools": [],
+        "model": params["model"], "output": [], "usage": None, "error": None, "tools": [],
         "incomplete_details": None, "instructions": None, "metadata": {}, "tool_choice": "auto",
         "parallel_tool_calls": True, "temperature": 1.0, "top_p": 1.0}
     full = {**begun, "status": "completed", "output": [{**item, "content": [part]}], "usage": {
         "input_tokens": 19, "input_tokens_details": {"cached_tokens": 0}, "output_tokens": 23,
         "output_tokens_details": {"reasoning_tokens": 0}, "total_tokens": 42}}
-    if not asked.get("stream"):
-        return whole(full)
+    if not params.get("stream"):
+        return buffered(full)
     place = {"item_id": "msg_1", "output_index": 0, "content_index": 0}
     events = [
         ("response.created", {"response": begun}),
@@ -205,13 +205,13 @@ def response(request, text=TEXT):
 # The others.
 
 def embeddings(request):
-    asked = request.json
-    given = asked["input"] if isinstance(asked["input"], list) else [asked["input"]]
+    params = request.json
+    given = params["input"] if isinstance(params["input"], list) else [params["input"]]
     values = [(0.5, -0.25, len(str(text)) / 1024) for text in given]
-    if asked.get("encoding_format") == "base64":
+    if params.get("encoding_format") == "base64":
         values = [base64.b64encode(struct.pack("<3f", *value)).decode() for value in values]
-    return whole({
-        "object": "list", "model": asked["model"],
+    return buffered({
+        "object": "list", "model": params["model"],
         "data": [{"object": "embedding", "index": index, "embedding": value}
                  for index, value in enumerate(values)],
         "usage": {"prompt_tokens": 8, "total_tokens": 8}})
@@ -230,15 +230,15 @@ IMAGE = {
               "input_tokens_details": {"text_tokens": 10, "image_tokens": 40}}}
 
 
-def answer(request):
-    """What the real provider would say."""
+def default_response(request):
+    """The response that the real provider would send."""
     path = request.path.removeprefix("/v1")
     if request.method == "POST" and path in POSTS:
         return POSTS[path](request)
     if path == "/models":
-        return whole({"object": "list", "data": [named_model("gpt-4.1"), named_model("o3")]})
+        return buffered({"object": "list", "data": [named_model("gpt-4.1"), named_model("o3")]})
     if path.startswith("/models/"):
-        return whole(named_model(path.removeprefix("/models/")))
+        return buffered(named_model(path.removeprefix("/models/")))
     if path == "/realtime" and request.value("upgrade"):
         return REALTIME
     return error(404, f"Invalid URL ({request.method} {request.target})")
@@ -248,11 +248,11 @@ POSTS = {
     "/chat/completions": chat(),
     "/responses": response,
     "/embeddings": embeddings,
-    "/images/generations": lambda request: whole(IMAGE),
-    "/audio/transcriptions": lambda request: whole({
+    "/images/generations": lambda request: buffered(IMAGE),
+    "/audio/transcriptions": lambda request: buffered({
         "text": "What was said.", "usage": {"type": "tokens", "input_tokens": 14,
                                             "output_tokens": 4, "total_tokens": 18}}),
     "/audio/speech": lambda request: [
-        head(kind="audio/mpeg"), *(piece(SPEECH[at:at + 1000])
+        head(kind="audio/mpeg"), *(http_chunk(SPEECH[at:at + 1000])
                                    for at in range(0, len(SPEECH), 1000)), LAST],
 }

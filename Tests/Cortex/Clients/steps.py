@@ -1,4 +1,4 @@
-"""What a script of the provider consists of, apart from bytes."""
+"""The steps of a provider script, other than raw bytes."""
 
 import concurrent.futures
 import threading
@@ -18,7 +18,7 @@ class Gate:
             self.future.set_result(None)
 
     def wait(self, timeout=TIMEOUT):
-        """Until the provider has come here: all that stands before it is sent."""
+        """Waits until the provider has sent everything before the gate."""
         if not self.reached.wait(timeout):
             raise AssertionError("the provider has not come to the gate")
 
@@ -32,7 +32,7 @@ class Slowly:
 
 
 class Endless:
-    """A step: the same again and again, as fast as it is taken, until the other side has gone."""
+    """A step that repeats its data as fast as the peer reads, until the peer disconnects."""
 
     def __init__(self, data):
         self.data = data
@@ -42,5 +42,5 @@ class Endless:
 CLOSE, RESET = "close", "reset"
 
 
-class Gone(Exception):
+class PeerClosed(Exception):
     """The other side has closed the connection."""

@@ -13,7 +13,7 @@ from servers import CLIENT_KEY, SERVER_KEY, Case
 from shapes import CALLS
 from testbed import TIMEOUT, size
 
-ASK = [{"role": "user", "content": "How does it begin?"}]
+PROMPT = [{"role": "user", "content": "How does it begin?"}]
 TOOLS = [{"name": name, "description": "Says it.", "input_schema": {
     "type": "object", "properties": {"city": {"type": "string"}}}}
     for name in ("get_weather", "get_time")]
@@ -32,14 +32,14 @@ class AnthropicCase(Case):
 
     def create(self, **more):
         return self.client.messages.create(
-            **{"model": "gpt-4.1", "max_tokens": 100, "messages": ASK, **more})
+            **{"model": "gpt-4.1", "max_tokens": 100, "messages": PROMPT, **more})
 
     def stream(self, **more):
         return self.client.messages.stream(
-            **{"model": "gpt-4.1", "max_tokens": 100, "messages": ASK, **more})
+            **{"model": "gpt-4.1", "max_tokens": 100, "messages": PROMPT, **more})
 
-    def asked(self, index=0):
-        """What the provider was asked."""
+    def params(self, index=0):
+        """The JSON body that the provider received."""
         request = self.provider.request(index)
         self.assertEqual(request.target, "/v1/chat/completions")
         self.assertEqual(request.values("authorization"), [f"Bearer {SERVER_KEY}"])
@@ -58,10 +58,10 @@ class Messages(AnthropicCase):
         self.assertEqual((message.role, message.stop_reason), ("assistant", "end_turn"))
         self.assertEqual(message.model, "gpt-4.1")
         self.assertEqual((message.usage.input_tokens, message.usage.output_tokens), (19, 23))
-        asked = self.asked()
-        self.assertEqual(asked["messages"], ASK)
-        self.assertEqual(asked.get("max_completion_tokens", asked.get("max_tokens")), 100)
-        self.assertEqual((asked["temperature"], asked["top_p"]), (0.5, 0.9))
+        params = self.params()
+        self.assertEqual(params["messages"], PROMPT)
+        self.assertEqual(params.get("max_completion_tokens", params.get("max_tokens")), 100)
+        self.assertEqual((params["temperature"], params["top_p"]), (0.5, 0.9))
 
     def test_streamed(self):
         with self.stream() as stream:
@@ -69,9 +69,9 @@ class Messages(AnthropicCase):
             message = stream.get_final_message()
         self.assertEqual(message.stop_reason, "end_turn")
         self.assertEqual((message.usage.input_tokens, message.usage.output_tokens), (19, 23))
-        self.assertTrue(self.asked()["stream_options"]["include_usage"])
+        self.assertTrue(self.params()["stream_options"]["include_usage"])
 
-    def test_the_request_has_a_name(self):
+    def test_response_has_a_request_id(self):
         # The SDK reads Anthropic's own header.
         self.assertTrue(self.create()._request_id)
 
@@ -79,26 +79,26 @@ class Messages(AnthropicCase):
         gates, steps = [self.gate() for _ in range(10)], []
         for number, gate in enumerate(gates):
             steps += [shapes.event(shapes.chunk({"model": "m"}, {"content": f"{number} "})), gate]
-        self.provider.answer(shapes.stream(*steps))
+        self.provider.enqueue(shapes.stream(*steps))
         with self.stream() as stream:
             for number, word in enumerate(stream.text_stream):
                 self.assertEqual(word, f"{number} ")
                 gates[number].open()
 
     def test_several_tools_at_once(self):
-        self.provider.answer(*[shapes.chat(tools=CALLS)] * 2)
+        self.provider.enqueue(*[shapes.chat(tools=CALLS)] * 2)
         message = self.create(tools=TOOLS)
         self.assertEqual((self.blocks(message), message.stop_reason), (USES, "tool_use"))
         with self.stream(tools=TOOLS) as stream:
             message = stream.get_final_message()
         self.assertEqual((self.blocks(message), message.stop_reason), (USES, "tool_use"))
         self.assertEqual(len({block.id for block in message.content}), 3)
-        self.assertEqual(self.asked(1)["tools"][0]["function"]["parameters"],
+        self.assertEqual(self.params(1)["tools"][0]["function"]["parameters"],
                          TOOLS[0]["input_schema"])
 
-    def test_results_of_tools(self):
+    def test_tool_results(self):
         conversation = [
-            *ASK,
+            *PROMPT,
             {"role": "assistant", "content": [
                 {"type": "text", "text": "I look."},
                 {"type": "tool_use", "id": "toolu_1", "name": "get_weather",
@@ -110,7 +110,7 @@ class Messages(AnthropicCase):
                  "content": [{"type": "text", "text": "no clock"}]},
                 {"type": "text", "text": "And now?"}]}]
         self.create(messages=conversation, tools=TOOLS)
-        first, assistant, one, two, last = self.asked()["messages"]
+        first, assistant, one, two, last = self.params()["messages"]
         self.assertEqual(assistant["content"], "I look.")
         self.assertEqual([(call["id"], call["function"]["name"],
                            json.loads(call["function"]["arguments"]))
@@ -122,15 +122,15 @@ class Messages(AnthropicCase):
         self.assertIn("no clock", json.dumps(two["content"]))
         self.assertEqual((last["role"], last["content"]), ("user", "And now?"))
 
-    def test_choices_of_tools(self):
+    def test_tool_choice(self):
         one = {"type": "function", "function": {"name": "get_time"}}
         for index, (choice, wanted) in enumerate([
                 ({"type": "auto"}, "auto"), ({"type": "any"}, "required"),
                 ({"type": "none"}, "none"), ({"type": "tool", "name": "get_time"}, one)]):
             self.create(tools=TOOLS, tool_choice=choice)
-            self.assertEqual(self.asked(index)["tool_choice"], wanted)
+            self.assertEqual(self.params(index)["tool_choice"], wanted)
         self.create(tools=TOOLS, tool_choice={"type": "auto", "disable_parallel_tool_use": True})
-        self.assertIs(self.asked(4)["parallel_tool_calls"], False)
+        self.assertIs(self.params(4)["parallel_tool_calls"], False)
 
     def test_images(self):
         data = base64.b64encode(shapes.PNG).decode()
@@ -139,7 +139,7 @@ class Messages(AnthropicCase):
              "source": {"type": "base64", "media_type": "image/png", "data": data}},
             {"type": "image", "source": {"type": "url", "url": "https://example.org/a.png"}},
             {"type": "text", "text": "What is this?"}]}])
-        first, second, text = self.asked()["messages"][0]["content"]
+        first, second, text = self.params()["messages"][0]["content"]
         self.assertEqual(first["image_url"]["url"], f"data:image/png;base64,{data}")
         self.assertEqual(second["image_url"]["url"], "https://example.org/a.png")
         self.assertEqual(text, {"type": "text", "text": "What is this?"})
@@ -149,18 +149,18 @@ class Messages(AnthropicCase):
         self.create(system=[{"type": "text", "text": "Be brief.",
                              "cache_control": {"type": "ephemeral"}},
                             {"type": "text", "text": "Be kind."}])
-        system, user = self.asked()["messages"]
+        system, user = self.params()["messages"]
         self.assertIn(system["role"], ("system", "developer"))
-        self.assertEqual((system["content"], user), ("Be brief.", ASK[0]))
-        self.assertIn("Be kind.", json.dumps(self.asked(1)["messages"][:-1]))
-        self.assertNotIn("cache_control", json.dumps(self.asked(1)))
+        self.assertEqual((system["content"], user), ("Be brief.", PROMPT[0]))
+        self.assertIn("Be kind.", json.dumps(self.params(1)["messages"][:-1]))
+        self.assertNotIn("cache_control", json.dumps(self.params(1)))
 
-    def test_why_it_stopped(self):
-        self.provider.answer(shapes.chat("So", finish="length"), shapes.chat("So", finish="stop"),
+    def test_stop_reasons(self):
+        self.provider.enqueue(shapes.chat("So", finish="length"), shapes.chat("So", finish="stop"),
                              shapes.chat(refusal="I cannot."), shapes.chat(refusal="I cannot."))
         self.assertEqual(self.create().stop_reason, "max_tokens")
         self.create(stop_sequences=["\n\n", "END"])
-        self.assertEqual(self.asked(1)["stop"], ["\n\n", "END"])
+        self.assertEqual(self.params(1)["stop"], ["\n\n", "END"])
         message = self.create()
         self.assertEqual((self.blocks(message), message.stop_reason),
                          ([("text", "I cannot.")], "refusal"))
@@ -169,9 +169,9 @@ class Messages(AnthropicCase):
         self.assertEqual((self.blocks(message), message.stop_reason),
                          ([("text", "I cannot.")], "refusal"))
 
-    def test_usage_counts_what_was_cached_apart(self):
+    def test_usage_separates_cached_tokens(self):
         usage = {**shapes.USAGE, "prompt_tokens_details": {"cached_tokens": 9}}
-        self.provider.answer(*[shapes.chat(usage=usage)] * 2)
+        self.provider.enqueue(*[shapes.chat(usage=usage)] * 2)
         with self.stream() as stream:
             for message in (self.create(), stream.get_final_message()):
                 self.assertEqual((message.usage.input_tokens, message.usage.cache_read_input_tokens,
@@ -182,7 +182,7 @@ class Messages(AnthropicCase):
 
         async def one(client, number):
             async with client.messages.stream(
-                    model=f"model-{number}", max_tokens=9, messages=ASK) as stream:
+                    model=f"model-{number}", max_tokens=9, messages=PROMPT) as stream:
                 return await stream.get_final_text()
 
         async def all_of_them():
@@ -190,14 +190,14 @@ class Messages(AnthropicCase):
                 return await asyncio.gather(*(one(client, number) for number in range(count)))
 
         for number in range(count):
-            self.provider.answer_model(f"model-{number}", shapes.chat(f"I am number {number}."))
+            self.provider.script_model(f"model-{number}", shapes.chat(f"I am number {number}."))
         self.assertEqual(asyncio.run(all_of_them()),
                          [f"I am number {number}." for number in range(count)])
 
 
 class Models(AnthropicCase):
     def list(self, *names):
-        self.provider.answer(shapes.whole({"object": "list", "data": [
+        self.provider.enqueue(shapes.buffered({"object": "list", "data": [
             {**shapes.named_model(name), "created": 1_700_000_000 + number}
             for number, name in enumerate(names)]}))
 
@@ -230,7 +230,7 @@ class Models(AnthropicCase):
         self.assertEqual((model.type, model.id), ("model", "ft:gpt-4.1:acme::a1"))
 
     def test_errors(self):
-        self.provider.answer(shapes.error(404, "No such model."))
+        self.provider.enqueue(shapes.error(404, "No such model."))
         with self.assertRaises(anthropic.NotFoundError) as raised:
             self.client.models.retrieve("none")
         self.assertEqual(raised.exception.body["error"],
@@ -238,9 +238,9 @@ class Models(AnthropicCase):
         with self.assertRaises(anthropic.BadRequestError) as raised:
             self.client.models.list(after_id="none")
         self.assertEqual(raised.exception.body["error"]["type"], "invalid_request_error")
-        self.provider.answer(shapes.whole([]))
+        self.provider.enqueue(shapes.buffered([]))
         self.assertEqual(self.client.models.list().data, [])
-        self.provider.answer(shapes.whole(b"no"))
+        self.provider.enqueue(shapes.buffered(b"no"))
         with self.assertRaises(anthropic.InternalServerError) as raised:
             self.client.models.list()
         self.assertEqual(raised.exception.body["error"]["type"], "api_error")
@@ -260,7 +260,7 @@ class Errors(AnthropicCase):
         for stream in (False, True):
             for status, (kind, name) in self.KINDS.items():
                 with self.subTest(status=status, stream=stream):
-                    self.provider.answer_model(f"m{status}", shapes.error(
+                    self.provider.script_model(f"m{status}", shapes.error(
                         status, "That is why."))
                     with self.assertRaises(kind) as raised:
                         self.create(model=f"m{status}", stream=stream)
@@ -269,7 +269,7 @@ class Errors(AnthropicCase):
                     self.assertIn("That is why.", raised.exception.api_message)
                     self.assertEqual(raised.exception.body["type"], "error")
 
-    def test_a_spent_budget_is_a_rate_limit_error(self):
+    def test_exhausted_budget_is_a_rate_limit_error(self):
         gateway = self.start(RATE_LIMIT_PER_INTERVAL=str(shapes.USAGE["total_tokens"]))
         self.client = self.client.with_options(base_url=f"http://{gateway.address}")
         self.create()
@@ -277,7 +277,7 @@ class Errors(AnthropicCase):
             self.create()
         self.assertEqual(raised.exception.type, "rate_limit_error")
 
-    def test_requests_that_are_none(self):
+    def test_invalid_requests(self):
         for name, value in (("max_tokens", anthropic.omit), ("max_tokens", 0), ("messages", []),
                             ("messages", [{"role": "robot", "content": "x"}]), ("model", 7)):
             with self.subTest(name, value=value):
@@ -287,8 +287,8 @@ class Errors(AnthropicCase):
                 self.assertIn(name, raised.exception.api_message)
         self.assertEqual(self.provider.requests, [])
 
-    def test_malformed_json_says_where(self):
-        status, body = self.wire().post("/v1/messages", b'{"model":\n}').answer()
+    def test_malformed_json_error_has_the_position(self):
+        status, body = self.wire().post("/v1/messages", b'{"model":\n}').response()
         error = json.loads(body)
         self.assertEqual((status, error["type"], error["error"]["type"]),
                          (400, "error", "invalid_request_error"))
@@ -299,7 +299,7 @@ class Errors(AnthropicCase):
         failure = {"error": {"message": "It broke.", "type": "server_error", "code": None}}
         for script in (shapes.stream(start, shapes.event(failure)),
                        [*shapes.stream(start)[:2], "close"], [*shapes.stream(start)[:2], "reset"]):
-            self.provider.answer(script)
+            self.provider.enqueue(script)
             with self.assertRaises(anthropic.APIStatusError) as raised:
                 with self.stream() as stream:
                     stream.until_done()
@@ -309,21 +309,21 @@ class Errors(AnthropicCase):
 class Grammar(AnthropicCase):
     """Generated streams: text, tools that take turns, empty deltas, refusals, length stops."""
 
-    def generate(self, chance):
-        """Deltas, and what they say."""
+    def generate(self, rng):
+        """Returns random deltas and the content that they add up to."""
         deltas, said = [{"role": "assistant", "content": ""}], ""
-        for _ in range(chance.randrange(6)):
-            word = chance.choice(["", "a ", "ü", "🎉", "\\n\"", "   "])
+        for _ in range(rng.randrange(6)):
+            word = rng.choice(["", "a ", "ü", "🎉", "\\n\"", "   "])
             said += word
-            deltas.append({chance.choice(["content", "content", "refusal"]): word})
-        tools = [[f"tool_{number}", json.dumps({"x": ["é\\u0000"] * chance.randrange(9)})]
-                 for number in range(chance.randrange(5))]
+            deltas.append({rng.choice(["content", "content", "refusal"]): word})
+        tools = [[f"tool_{number}", json.dumps({"x": ["é\\u0000"] * rng.randrange(9)})]
+                 for number in range(rng.randrange(5))]
         for number, (name, _) in enumerate(tools):
             deltas.append({"tool_calls": [{"index": number, **shapes.call(number, name, "")}]})
         rest = {number: arguments for number, (_, arguments) in enumerate(tools)}
         while rest:
-            number = chance.choice(list(rest))
-            size = chance.randrange(12)
+            number = rng.choice(list(rest))
+            size = rng.randrange(12)
             deltas.append({"tool_calls": [
                 {"index": number, "function": {"arguments": rest[number][:size]}}]})
             rest[number] = rest[number][size:]
@@ -333,16 +333,16 @@ class Grammar(AnthropicCase):
 
     def test_generated_streams(self):
         for seed in range(size(25, 300)):
-            chance = random.Random(seed)
-            deltas, said, tools = self.generate(chance)
-            finish = chance.choice(["stop", "length", "content_filter", "tool_calls"])
-            asked = {"model": "m", "stream_options": {"include_usage": True}}
-            steps = [shapes.chunk(asked, delta) for delta in deltas]
-            steps += [shapes.chunk(asked, {}, finish=finish), shapes.usage_chunk(asked)]
+            rng = random.Random(seed)
+            deltas, said, tools = self.generate(rng)
+            finish = rng.choice(["stop", "length", "content_filter", "tool_calls"])
+            params = {"model": "m", "stream_options": {"include_usage": True}}
+            steps = [shapes.chunk(params, delta) for delta in deltas]
+            steps += [shapes.chunk(params, {}, finish=finish), shapes.usage_chunk(params)]
             with self.subTest(seed=seed):
-                self.provider.answer(shapes.stream(*map(shapes.event, steps)))
+                self.provider.enqueue(shapes.stream(*map(shapes.event, steps)))
                 wire = self.wire().post("/v1/messages", {
-                    "model": "m", "max_tokens": 9, "messages": ASK, "stream": True})
+                    "model": "m", "max_tokens": 9, "messages": PROMPT, "stream": True})
                 self.assertEqual(wire.head(), 200)
                 blocks, reason, usage = messages.parse(wire.events())
                 text = "".join(block[1] for block in blocks if block[0] == "text")

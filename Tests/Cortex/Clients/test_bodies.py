@@ -1,10 +1,10 @@
-"""Bodies of requests: what all of them together may take, and for how long."""
+"""The byte budget of request bodies, and how long a body stays in memory."""
 
 import json
 
 import shapes
 from servers import Case
-from test_errors import ASK, CHAT, OPEN, STREAM
+from test_errors import PROMPT, CHAT, OPEN, STREAM
 from testbed import eventually, size
 
 MIB = 1 << 20
@@ -18,13 +18,13 @@ def filled(body, length):
     return shapes.dump({**body, "user": "x" * length})
 
 
-class Room(Case):
+class BodyBudget(Case):
     variables = {"MAX_BODY_BYTES_IN_FLIGHT": str(32 * MIB)}
 
-    def refused_for_room(self, wire):
-        error = self.refused(wire, 503, code="server_overloaded")
+    def assert_overloaded(self, wire):
+        error = self.assert_error(wire, 503, code="server_overloaded")
         self.assertIn("--max-body-bytes-in-flight", error["message"])
-        self.assertGreater(int(wire.fields["retry-after"]), 0)
+        self.assertGreater(int(wire.headers["retry-after"]), 0)
 
     def announce(self, path, length):
         return self.wire().send(
@@ -34,52 +34,52 @@ class Room(Case):
     def held(self):
         return self.gateway.metrics()["cortex_request_body_bytes"]
 
-    def test_beyond_it_requests_are_refused_until_there_is_room(self):
+    def test_requests_are_rejected_while_the_budget_is_full(self):
         before, after = self.gate(), self.gate()
-        self.provider.answer([before, OPEN, after])
+        self.provider.enqueue([before, OPEN, after])
         first = self.wire().post(CHAT, filled(STREAM, HELD))
         before.wait()
         self.assertGreater(self.held(), HELD)
-        # Before it is sent.
-        self.refused_for_room(self.announce(CHAT, TOO_MUCH))
+        # Rejected before the body is sent.
+        self.assert_overloaded(self.announce(CHAT, TOO_MUCH))
         self.assertFalse(self.wire().would_accept(CHAT, TOO_MUCH))
         for path in ("/v1/messages", "/v1/responses", "/v1/embeddings"):
             wire = self.announce(path, TOO_MUCH)
-            self.assertEqual(wire.answer()[0], 503)
-        self.assertEqual(self.wire().post(CHAT, filled(ASK, size(1000, 8 * MIB))).answer()[0], 200)
+            self.assertEqual(wire.response()[0], 503)
+        self.assertEqual(self.wire().post(CHAT, filled(PROMPT, size(1000, 8 * MIB))).response()[0], 200)
         before.open()
-        # Its answer has begun: nobody else will have to get the request.
+        # Once the response has begun, the body is no longer needed for failover.
         self.assertEqual(first.head(), 200)
-        eventually(lambda: self.held() == 0, "all room is given back")
+        eventually(lambda: self.held() == 0, "all bytes are released")
         self.assertTrue(self.wire().would_accept(CHAT, TOO_MUCH))
-        eventually(lambda: self.held() == 0, "no room is left reserved")
+        eventually(lambda: self.held() == 0, "no bytes stay reserved")
 
-    def test_a_body_that_grows_beyond_it(self):
+    def test_chunked_body_that_exceeds_the_budget(self):
         gate = self.gate()
-        self.provider.answer([gate, *shapes.whole(shapes.completion(ASK, []))])
-        first = self.wire().post(CHAT, filled(ASK, HELD))
+        self.provider.enqueue([gate, *shapes.buffered(shapes.completion(PROMPT, []))])
+        first = self.wire().post(CHAT, filled(PROMPT, HELD))
         gate.wait()
         wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: a\r\n"
                                 "Transfer-Encoding: chunked\r\n\r\n".encode())
         try:
             for _ in range(16):
-                wire.send(shapes.piece(b" " * (TOO_MUCH // 16)))
+                wire.send(shapes.http_chunk(b" " * (TOO_MUCH // 16)))
         except ConnectionError:
             pass
-        self.refused_for_room(wire)
+        self.assert_overloaded(wire)
         gate.open()
-        self.assertEqual(first.answer()[0], 200)
-        eventually(lambda: self.held() == 0, "all room is given back")
+        self.assertEqual(first.response()[0], 200)
+        eventually(lambda: self.held() == 0, "all bytes are released")
 
-    def test_who_leaves_gives_its_room_back(self):
+    def test_disconnect_releases_the_budget(self):
         gate = self.gate()
-        self.provider.answer([gate])
-        wire = self.wire().post(CHAT, filled(ASK, HELD))
+        self.provider.enqueue([gate])
+        wire = self.wire().post(CHAT, filled(PROMPT, HELD))
         gate.wait()
         wire.close()
-        eventually(lambda: self.held() == 0, "all room is given back")
+        eventually(lambda: self.held() == 0, "all bytes are released")
 
-    def test_prompts_are_gone_while_their_answers_come(self):
+    def test_prompts_are_freed_while_responses_stream(self):
         created = shapes.event({"type": "response.created", "response": {}}, "response.created")
         before, wires, prompt = self.gateway.memory(), [], size(100_000, 4 * MIB)
         for resumable in ("true", "false"):
@@ -88,8 +88,8 @@ class Room(Case):
                                                   "stream": True})):
                 for _ in range(size(1, 4)):
                     gate = self.gate()
-                    begun = [OPEN] if "messages" in body else [HEAD, shapes.piece(created)]
-                    self.provider.answer([*begun, gate])
+                    begun = [OPEN] if "messages" in body else [HEAD, shapes.http_chunk(created)]
+                    self.provider.enqueue([*begun, gate])
                     wire = self.wire().post(path, filled_field(path, body, prompt),
                                             Cortex_Resumable=resumable)
                     self.assertEqual(wire.head(), 200)
@@ -99,17 +99,17 @@ class Room(Case):
         # Under soak, the prompts are 96 MiB.
         eventually(lambda: self.gateway.memory() - before < 48 << 10, "KiB more than before")
 
-    def test_long_answers_are_looked_into_one_after_the_other(self):
+    def test_large_responses_are_parsed_a_few_at_a_time(self):
         numbers = shapes.dump([{"embedding": [0.015625] * 1000}] * size(40, 400))
         usage = b'"usage":{"prompt_tokens":1,"total_tokens":1}}'
-        answer = b'{"object":"list","model":"e","data":' + numbers + b"," + usage
-        self.provider.answer_model("e", [shapes.head(length=len(answer)), answer])
+        response = b'{"object":"list","model":"e","data":' + numbers + b"," + usage
+        self.provider.script_model("e", [shapes.head(length=len(response)), response])
         before, wires = self.gateway.memory(), []
         for _ in range(size(4, 24)):
             wires.append(self.wire().post("/v1/embeddings", {"model": "e", "input": "x"}))
         for wire in wires:
-            self.assertEqual(wire.answer(), (200, answer))
-        # Under soak, 24 answers of 4 MiB, whose values take more than their text.
+            self.assertEqual(wire.response(), (200, response))
+        # Under soak, 24 responses of 4 MiB, which take more memory parsed than as text.
         self.assertLess(self.gateway.memory("VmHWM") - before, 96 << 10, "KiB more than before")
 
 
@@ -120,6 +120,6 @@ def filled_field(path, body, length):
 
 
 class Options(Case):
-    def test_it_is_no_less_than_one_body(self):
+    def test_budget_must_fit_one_body(self):
         with self.assertRaisesRegex(AssertionError, "max-body-bytes-in-flight"):
             self.start(MAX_BODY_BYTES_IN_FLIGHT="1000")

@@ -1,4 +1,4 @@
-"""A client that leaves: the provider hears of it at once, in every phase."""
+"""A client disconnect cancels the provider request at once, in every phase."""
 
 import statistics
 import threading
@@ -6,39 +6,40 @@ import time
 
 import shapes
 from servers import Case
-from test_errors import ASK, CHAT, OPEN, STREAM
+from test_errors import PROMPT, CHAT, OPEN, STREAM
 from testbed import SOAK, TIMEOUT, eventually, size
 
 # The median time until the provider sees the end, in seconds. Asserted only under soak.
-MOST = 0.1
+MAX_SECONDS = 0.1
 TIMES = size(2, 20)
 
 
 class Cancellation(Case):
-    def leave(self, script, body, phase, path=CHAT, read=lambda wire: None, **fields):
-        """Leaves in `phase` several times, and checks that the provider sees each end."""
+    def disconnect(self, script, body, phase, path=CHAT, read=lambda wire: None, **headers):
+        """Disconnects in `phase` several times, and checks that the provider sees each disconnect.
+        """
         taken = []
         for number in range(TIMES):
             gate = self.gate()
-            self.provider.answer([*script, gate])
-            wire = self.wire().post(path, body, **fields)
+            self.provider.enqueue([*script, gate])
+            wire = self.wire().post(path, body, **headers)
             gate.wait()
             read(wire)
             request = self.provider.request(number)
             # With a FIN and with an RST in turn.
             end = time.monotonic()
             wire.reset() if number % 2 else wire.close()
-            self.assertTrue(request.gone.wait(TIMEOUT), "the provider did not see the end")
-            self.assertEqual(request.gone_phase, phase)
-            taken.append(request.gone_at - end)
+            self.assertTrue(request.disconnected.wait(TIMEOUT), "the provider did not see the end")
+            self.assertEqual(request.disconnected_phase, phase)
+            taken.append(request.disconnected_at - end)
         if SOAK:
-            self.assertLess(statistics.median(taken), MOST)
+            self.assertLess(statistics.median(taken), MAX_SECONDS)
 
     def test_before_the_first_token_of_a_stream(self):
-        self.leave([], STREAM, "waiting", Cortex_Resumable="false")
+        self.disconnect([], STREAM, "waiting", Cortex_Resumable="false")
 
     def test_between_head_and_first_token(self):
-        self.leave([shapes.head(kind="text/event-stream")], STREAM, "answering",
+        self.disconnect([shapes.head(kind="text/event-stream")], STREAM, "responding",
                    Cortex_Resumable="false")
 
     def test_in_the_middle_of_a_stream(self):
@@ -46,40 +47,40 @@ class Cancellation(Case):
             wire.head()
             next(wire.events())
 
-        self.leave([OPEN], STREAM, "answering", read=read, Cortex_Resumable="false")
+        self.disconnect([OPEN], STREAM, "responding", read=read, Cortex_Resumable="false")
 
     def test_without_a_stream(self):
-        self.leave([], ASK, "waiting")
+        self.disconnect([], PROMPT, "waiting")
 
     def test_without_a_stream_in_the_body(self):
-        self.leave([shapes.head() + shapes.piece(b"{")], ASK, "answering")
+        self.disconnect([shapes.head() + shapes.http_chunk(b"{")], PROMPT, "responding")
 
     def test_responses(self):
-        self.leave([], {"model": "gpt-4.1", "input": "Hi"}, "waiting", "/v1/responses")
+        self.disconnect([], {"model": "gpt-4.1", "input": "Hi"}, "waiting", "/v1/responses")
         self.provider.reset()
-        self.leave([OPEN], {"model": "gpt-4.1", "input": "Hi", "stream": True}, "answering",
+        self.disconnect([OPEN], {"model": "gpt-4.1", "input": "Hi", "stream": True}, "responding",
                    "/v1/responses", Cortex_Resumable="false")
 
     def test_images(self):
-        self.leave([], {"model": "gpt-image-1", "prompt": "A dot."}, "waiting",
+        self.disconnect([], {"model": "gpt-image-1", "prompt": "A dot."}, "waiting",
                    "/v1/images/generations")
 
     def test_messages(self):
-        ask = {**ASK, "max_tokens": 100}
-        self.leave([], ask, "waiting", "/v1/messages", anthropic_version="2023-06-01")
+        body = {**PROMPT, "max_tokens": 100}
+        self.disconnect([], body, "waiting", "/v1/messages", anthropic_version="2023-06-01")
         self.provider.reset()
-        self.leave([OPEN], {**ask, "stream": True}, "answering", "/v1/messages",
+        self.disconnect([OPEN], {**body, "stream": True}, "responding", "/v1/messages",
                    anthropic_version="2023-06-01", Cortex_Resumable="false")
 
-    def test_who_leaves_while_it_still_sends(self):
+    def test_disconnect_during_the_upload(self):
         wire = self.wire().send(f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nContent-Length: 1000\r\n\r\n"
                                 "{".encode())
         wire.reset()
-        self.assertEqual(self.wire().post(CHAT, ASK).answer()[0], 200)
+        self.assertEqual(self.wire().post(CHAT, PROMPT).response()[0], 200)
 
     def test_many_at_once(self):
         gates = [self.gate() for _ in range(size(20, 100))]
-        self.provider.answer(*([OPEN, gate] for gate in gates))
+        self.provider.enqueue(*([OPEN, gate] for gate in gates))
         wires = [self.wire().post(CHAT, STREAM, Cortex_Resumable="false") for _ in gates]
         for gate in gates:
             gate.wait()
@@ -89,17 +90,17 @@ class Cancellation(Case):
             thread.start()
         for thread in threads:
             thread.join()
-        eventually(lambda: all(request.gone.is_set() for request in requests), "all have ended")
+        eventually(lambda: all(request.disconnected.is_set() for request in requests), "all have ended")
 
-    def test_the_others_go_on(self):
+    def test_other_streams_continue(self):
         gate = self.gate()
-        rest = shapes.stream(shapes.event(shapes.chunk(ASK, {"content": " on"})))[1:]
-        self.provider.answer([OPEN, self.gate()], [OPEN, gate, *rest])
+        rest = shapes.stream(shapes.event(shapes.chunk(PROMPT, {"content": " on"})))[1:]
+        self.provider.enqueue([OPEN, self.gate()], [OPEN, gate, *rest])
         first, second = self.wire(), self.wire()
         first.post(CHAT, STREAM, Cortex_Resumable="false").head()
         second.post(CHAT, STREAM, Cortex_Resumable="false").head()
         first.reset()
-        self.assertTrue(self.provider.request(0).gone.wait(TIMEOUT))
+        self.assertTrue(self.provider.request(0).disconnected.wait(TIMEOUT))
         gate.open()
         self.assertEqual(list(second.events())[-1].data, b"[DONE]")
-        self.assertFalse(self.provider.request(1).gone.is_set())
+        self.assertFalse(self.provider.request(1).disconnected.is_set())

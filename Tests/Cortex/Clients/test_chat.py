@@ -15,8 +15,8 @@ from testbed import TIMEOUT, free_port
 
 
 class Chat(Case):
-    def ask(self, *arguments, gateway=None, stdin="", **variables):
-        """What the command ends with and says."""
+    def call_api(self, *arguments, gateway=None, stdin="", **variables):
+        """Runs the command and returns its exit status and output."""
         address = gateway or self.gateway.address
         return subprocess.run(
             [SERVER, "chat", "--url", f"http://{address}", *arguments], input=stdin, text=True,
@@ -31,46 +31,46 @@ class Chat(Case):
         self.addCleanup(process.kill)
         return process
 
-    def test_an_answer_is_all_that_is_on_standard_output(self):
-        done = self.ask("How does it begin?", "--system", "Be brief.")
+    def test_stdout_has_only_the_response(self):
+        done = self.call_api("How does it begin?", "--system", "Be brief.")
         self.assertEqual((done.returncode, done.stdout, done.stderr),
                          (0, shapes.TEXT + "\n", ""))
-        asked = json.loads(self.provider.request().body)
-        self.assertEqual([message["content"] for message in asked["messages"]],
+        params = json.loads(self.provider.request().body)
+        self.assertEqual([message["content"] for message in params["messages"]],
                          ["Be brief.", "How does it begin?"])
-        self.assertEqual(asked["model"], "gpt-4.1")
+        self.assertEqual(params["model"], "gpt-4.1")
 
-    def test_a_question_on_standard_input(self):
-        self.assertEqual(self.ask("-", stdin="How does\nit begin?\n").returncode, 0)
-        asked = json.loads(self.provider.request().body)
-        self.assertEqual(asked["messages"][0]["content"], "How does\nit begin?\n")
+    def test_prompt_on_stdin(self):
+        self.assertEqual(self.call_api("-", stdin="How does\nit begin?\n").returncode, 0)
+        params = json.loads(self.provider.request().body)
+        self.assertEqual(params["messages"][0]["content"], "How does\nit begin?\n")
 
-    def test_each_part_is_there_when_it_is_sent(self):
+    def test_output_is_not_buffered(self):
         gate = self.gate()
         sent = [shapes.event(shapes.chunk(STREAM, {"content": word})) for word in ("So", " on")]
-        self.provider.answer(shapes.stream(sent[0], gate, sent[1]))
+        self.provider.enqueue(shapes.stream(sent[0], gate, sent[1]))
         process = self.begin("Go on", stdout=subprocess.PIPE)
         self.addCleanup(process.stdout.close)
         self.assertEqual(process.stdout.read(2), b"So")
         gate.open()
         self.assertEqual(process.stdout.read(), b" on\n")
 
-    def test_what_is_wrong_is_told_in_words_and_by_the_exit_code(self):
+    def test_errors_have_a_message_and_an_exit_status(self):
         for status, code in ((400, 65), (404, 65), (429, 75), (500, 69)):
             self.provider.reset()
-            self.provider.answer(*[shapes.error(status, "That was wrong.")] * 3)
-            done = self.ask("Why?")
+            self.provider.enqueue(*[shapes.error(status, "That was wrong.")] * 3)
+            done = self.call_api("Why?")
             self.assertEqual((done.returncode, done.stdout), (code, ""), done.stderr)
             self.assertIn("That was wrong.", done.stderr)
-        nobody = self.ask("Why?", gateway=f"127.0.0.1:{free_port()}")
+        nobody = self.call_api("Why?", gateway=f"127.0.0.1:{free_port()}")
         self.assertEqual(nobody.returncode, 68)
         self.assertIn("Nobody answers", nobody.stderr)
-        self.assertEqual(self.ask("  ").returncode, 65)
-        self.assertEqual(self.ask("Why?", "--nonsense").returncode, 64)
+        self.assertEqual(self.call_api("  ").returncode, 65)
+        self.assertEqual(self.call_api("Why?", "--nonsense").returncode, 64)
 
-    def test_an_interrupt_ends_it(self):
+    def test_sigint_ends_the_command(self):
         gate = self.gate()
-        self.provider.answer(
+        self.provider.enqueue(
             shapes.stream(shapes.event(shapes.chunk(STREAM, {"content": "So"})), gate))
         process = self.begin("Go on", stdout=subprocess.PIPE)
         self.addCleanup(process.stdout.close)
@@ -78,27 +78,27 @@ class Chat(Case):
         process.send_signal(signal.SIGINT)
         self.assertEqual(process.wait(TIMEOUT), -signal.SIGINT)
 
-    def test_who_reads_no_more_ends_it(self):
+    def test_closed_stdout_ends_the_command(self):
         gate = self.gate()
         sent = [shapes.event(shapes.chunk(STREAM, {"content": word})) for word in ("So", " on")]
-        self.provider.answer(shapes.stream(sent[0], gate, sent[1]))
+        self.provider.enqueue(shapes.stream(sent[0], gate, sent[1]))
         process = self.begin("Go on", stdout=subprocess.PIPE, stderr=subprocess.DEVNULL)
         self.assertEqual(process.stdout.read(2), b"So")
         process.stdout.close()
         gate.open()
         self.assertEqual(process.wait(TIMEOUT), 74)
 
-    def test_a_terminal_does_not_obey_answers(self):
-        self.provider.answer(shapes.stream(
+    def test_terminal_escapes_are_removed(self):
+        self.provider.enqueue(shapes.stream(
             shapes.event(shapes.chunk(STREAM, {"content": "a\x1b[2Jb\n"}))))
-        ours_, theirs = pty.openpty()
-        self.addCleanup(os.close, ours_)
-        process = self.begin("Go on", stdout=theirs, stderr=theirs)
-        os.close(theirs)
+        primary, secondary = pty.openpty()
+        self.addCleanup(os.close, primary)
+        process = self.begin("Go on", stdout=secondary, stderr=secondary)
+        os.close(secondary)
         seen, end = b"", time.monotonic() + TIMEOUT
-        while time.monotonic() < end and select.select([ours_], [], [], TIMEOUT)[0]:
+        while time.monotonic() < end and select.select([primary], [], [], TIMEOUT)[0]:
             try:
-                seen += os.read(ours_, 4096)
+                seen += os.read(primary, 4096)
             except OSError:
                 break
         self.assertEqual(process.wait(TIMEOUT), 0)

@@ -8,7 +8,7 @@ from agents import AgentCase
 from servers import CLIENT_KEY
 from shapes import TEXT
 from steps import Gate
-from test_openai import ASK
+from test_openai import PROMPT
 from testbed import TIMEOUT
 
 HEARTBEATS = [
@@ -55,13 +55,13 @@ class KeepAlive(AgentCase):
     def insert(self, steps):
         """Scripts the usual stream, with its sixth event replaced by `steps(event)`."""
         def script(request):
-            head, *events = shapes.answer(request)
+            head, *events = shapes.default_response(request)
             event = events[5].partition(b"\r\n")[2][:-2]
-            events[5:6] = [step if isinstance(step, Gate) else shapes.piece(step)
+            events[5:6] = [step if isinstance(step, Gate) else shapes.http_chunk(step)
                            for step in steps(event)]
             return [head, *events]
 
-        self.provider.answer(script)
+        self.provider.enqueue(script)
 
     # Each reader returns the text of one streamed response.
 
@@ -82,7 +82,7 @@ class KeepAlive(AgentCase):
         return "".join(event.delta for event in events if event.type.endswith(".delta"))
 
     def messages(self):
-        with self.anthropic.messages.stream(model="gpt-4.1", max_tokens=99, messages=ASK) as stream:
+        with self.anthropic.messages.stream(model="gpt-4.1", max_tokens=99, messages=PROMPT) as stream:
             return stream.get_final_text()
 
     def check_all_streams(self, steps):
@@ -105,7 +105,7 @@ class KeepAlive(AgentCase):
     def test_a_pause_in_a_resumed_stream(self):
         self.insert(lambda event: [self.pause, event])
         wire = self.wire().post(
-            "/v1/chat/completions", {"model": "gpt-4.1", "messages": ASK, "stream": True})
+            "/v1/chat/completions", {"model": "gpt-4.1", "messages": PROMPT, "stream": True})
         self.assertEqual(wire.head(), 200)
         first = next(wire.events())
         wire.close()
@@ -119,6 +119,6 @@ class KeepAlive(AgentCase):
             return shapes.stream(*map(shapes.event, chunks))
 
         self.site.pages["/"] = "text/plain", "Nine."
-        self.provider.answer(speak_and_call, shapes.chat("At nine."))
+        self.provider.enqueue(speak_and_call, shapes.chat("At nine."))
         self.assertRegex(self.agent_chat(), r"^Reading\.\s+At nine\.$")
         self.assertIn(b"\n: reading 127.0.0.1", self.body.received)

@@ -15,7 +15,7 @@ from servers import CLIENT_KEY, SERVER_KEY, Case
 from shapes import CALLS
 from testbed import TIMEOUT, size
 
-ASK = [{"role": "user", "content": "How does it begin?"}]
+PROMPT = [{"role": "user", "content": "How does it begin?"}]
 WEATHER = [{"type": "function", "function": {
     "name": name, "description": "Says it.", "parameters": {
         "type": "object", "properties": {"city": {"type": "string"}}, "required": ["city"]}}}
@@ -34,17 +34,17 @@ class SDK(Case):
 
     def create(self, **more):
         return self.client.chat.completions.create(
-            **{"model": "gpt-4.1", "messages": ASK, **more})
+            **{"model": "gpt-4.1", "messages": PROMPT, **more})
 
 
 class Chat(SDK):
     def test_plain(self):
-        answer = self.create()
-        self.assertEqual(answer.choices[0].message.content, shapes.TEXT)
-        self.assertEqual(answer.choices[0].finish_reason, "stop")
-        self.assertEqual(answer.usage.total_tokens, 42)
-        self.assertEqual(answer.model, "gpt-4.1")
-        self.assertTrue(answer._request_id)
+        response = self.create()
+        self.assertEqual(response.choices[0].message.content, shapes.TEXT)
+        self.assertEqual(response.choices[0].finish_reason, "stop")
+        self.assertEqual(response.usage.total_tokens, 42)
+        self.assertEqual(response.model, "gpt-4.1")
+        self.assertTrue(response._request_id)
 
     def test_streamed(self):
         with self.create(stream=True) as stream:
@@ -53,8 +53,8 @@ class Chat(SDK):
                          shapes.TEXT)
         self.assertEqual(chunks[0].choices[0].delta.role, "assistant")
         self.assertEqual(chunks[-1].choices[0].finish_reason, "stop")
-        for same in ("id", "created", "model"):
-            self.assertEqual(len({getattr(chunk, same) for chunk in chunks}), 1, same)
+        for assert_complete in ("id", "created", "model"):
+            self.assertEqual(len({getattr(chunk, assert_complete) for chunk in chunks}), 1, assert_complete)
         # It was not asked for, so it is not there, and no chunk without a choice either.
         self.assertEqual([chunk.usage for chunk in chunks if chunk.usage], [])
 
@@ -65,8 +65,8 @@ class Chat(SDK):
         self.assertEqual(chunks[-1].usage.completion_tokens, 23)
 
     def test_several_choices(self):
-        answer = self.create(n=2)
-        self.assertEqual([choice.index for choice in answer.choices], [0, 1])
+        response = self.create(n=2)
+        self.assertEqual([choice.index for choice in response.choices], [0, 1])
         texts = ["", ""]
         for chunk in self.create(n=2, stream=True):
             for choice in chunk.choices:
@@ -74,30 +74,30 @@ class Chat(SDK):
         self.assertEqual(texts, [shapes.TEXT] * 2)
 
     def test_parallel_tool_calls(self):
-        self.provider.answer(shapes.chat(tools=CALLS))
-        answer = self.create(tools=WEATHER)
-        self.assertEqual(answer.choices[0].finish_reason, "tool_calls")
+        self.provider.enqueue(shapes.chat(tools=CALLS))
+        response = self.create(tools=WEATHER)
+        self.assertEqual(response.choices[0].finish_reason, "tool_calls")
         self.assertEqual([(call.function.name, call.function.arguments)
-                          for call in answer.choices[0].message.tool_calls], CALLS)
+                          for call in response.choices[0].message.tool_calls], CALLS)
 
     def test_parallel_tool_calls_in_a_stream(self):
-        self.provider.answer(shapes.chat(tools=CALLS))
+        self.provider.enqueue(shapes.chat(tools=CALLS))
         with self.client.chat.completions.stream(
-                model="gpt-4.1", messages=ASK, tools=WEATHER) as stream:
+                model="gpt-4.1", messages=PROMPT, tools=WEATHER) as stream:
             done = [event for event in stream if event.type == "tool_calls.function.arguments.done"]
             message = stream.get_final_completion().choices[0].message
         self.assertEqual([(call.function.name, call.function.arguments)
                           for call in message.tool_calls], CALLS)
         self.assertEqual(sorted(event.index for event in done), [0, 1, 2])
 
-    def test_answers_of_tools_go_back(self):
+    def test_tool_results_are_forwarded(self):
         conversation = [
-            *ASK, {"role": "assistant", "content": None, "tool_calls": [
+            *PROMPT, {"role": "assistant", "content": None, "tool_calls": [
                 shapes.call(number, *call) for number, call in enumerate(CALLS)]},
             *({"role": "tool", "tool_call_id": f"call_{number}", "content": "fine"}
               for number in range(3))]
-        answer = self.create(messages=conversation, tools=WEATHER)
-        self.assertEqual(answer.choices[0].finish_reason, "stop")
+        response = self.create(messages=conversation, tools=WEATHER)
+        self.assertEqual(response.choices[0].finish_reason, "stop")
         self.assertEqual(self.provider.request().json["messages"], conversation)
 
     def test_structured_output(self):
@@ -105,19 +105,19 @@ class Chat(SDK):
             name: str
             age: int
 
-        self.provider.answer(*[shapes.chat('{"name":"Ada","age":36}')] * 2)
-        answer = self.client.chat.completions.parse(
-            model="gpt-4.1", messages=ASK, response_format=Person)
-        self.assertEqual(answer.choices[0].message.parsed, Person(name="Ada", age=36))
-        asked = self.provider.request().json["response_format"]
-        self.assertEqual((asked["type"], asked["json_schema"]["strict"]), ("json_schema", True))
+        self.provider.enqueue(*[shapes.chat('{"name":"Ada","age":36}')] * 2)
+        response = self.client.chat.completions.parse(
+            model="gpt-4.1", messages=PROMPT, response_format=Person)
+        self.assertEqual(response.choices[0].message.parsed, Person(name="Ada", age=36))
+        params = self.provider.request().json["response_format"]
+        self.assertEqual((params["type"], params["json_schema"]["strict"]), ("json_schema", True))
         with self.client.chat.completions.stream(
-                model="gpt-4.1", messages=ASK, response_format=Person) as stream:
+                model="gpt-4.1", messages=PROMPT, response_format=Person) as stream:
             parsed = stream.get_final_completion().choices[0].message.parsed
         self.assertEqual(parsed, Person(name="Ada", age=36))
 
     def test_refusals_and_length_stops(self):
-        self.provider.answer(*[shapes.chat(refusal="I cannot help with that.")] * 2,
+        self.provider.enqueue(*[shapes.chat(refusal="I cannot help with that.")] * 2,
                              shapes.chat("So", finish="length"))
         self.assertEqual(self.create().choices[0].message.refusal, "I cannot help with that.")
         said = [chunk.choices[0].delta.refusal or "" for chunk in self.create(stream=True)]
@@ -132,26 +132,26 @@ class Chat(SDK):
         self.create(messages=messages)
         self.assertEqual(self.provider.request().json["messages"], messages)
 
-    def test_unknown_fields_go_up_and_come_back(self):
-        self.provider.answer(lambda request: shapes.whole({
+    def test_unknown_fields_are_forwarded(self):
+        self.provider.enqueue(lambda request: shapes.buffered({
             **shapes.completion(request.json, []), "citations": ["https://example.org"]}))
-        answer = self.create(reasoning_effort="high", verbosity="low", service_tier="priority",
+        response = self.create(reasoning_effort="high", verbosity="low", service_tier="priority",
                              extra_body={"safe_prompt": True})
-        self.assertEqual(answer.citations, ["https://example.org"])
-        asked = self.provider.request().json
-        self.assertEqual((asked["verbosity"], asked["safe_prompt"]), ("low", True))
+        self.assertEqual(response.citations, ["https://example.org"])
+        params = self.provider.request().json
+        self.assertEqual((params["verbosity"], params["safe_prompt"]), ("low", True))
 
     def test_cancelling_a_stream(self):
         gate = self.gate()
-        self.provider.answer(lambda request: shapes.stream(
+        self.provider.enqueue(lambda request: shapes.stream(
             shapes.event(shapes.chunk(request.json, {"role": "assistant", "content": "So"})), gate))
         stream = self.create(stream=True, extra_headers={"Cortex-Resumable": "false"})
         self.assertEqual(next(stream).choices[0].delta.content, "So")
         gate.wait()
         stream.close()
         request = self.provider.request()
-        self.assertTrue(request.gone.wait(TIMEOUT))
-        self.assertEqual(request.gone_phase, "answering")
+        self.assertTrue(request.disconnected.wait(TIMEOUT))
+        self.assertEqual(request.disconnected_phase, "responding")
 
     def test_many_at_once(self):
         count = size(10, 50)
@@ -159,9 +159,9 @@ class Chat(SDK):
         async def one(client, number):
             name = f"model-{number}"
             if number % 2:
-                answer = await client.chat.completions.create(model=name, messages=ASK)
-                return answer.choices[0].message.content, answer.model
-            stream = await client.chat.completions.create(model=name, messages=ASK, stream=True)
+                response = await client.chat.completions.create(model=name, messages=PROMPT)
+                return response.choices[0].message.content, response.model
+            stream = await client.chat.completions.create(model=name, messages=PROMPT, stream=True)
             chunks = [chunk async for chunk in stream]
             text = "".join(chunk.choices[0].delta.content or "" for chunk in chunks)
             return text, chunks[0].model
@@ -171,7 +171,7 @@ class Chat(SDK):
                 return await asyncio.gather(*(one(client, number) for number in range(count)))
 
         for number in range(count):
-            self.provider.answer_model(f"model-{number}", shapes.chat(f"I am number {number}."))
+            self.provider.script_model(f"model-{number}", shapes.chat(f"I am number {number}."))
         self.assertEqual(asyncio.run(all_of_them()), [
             (f"I am number {number}.", f"model-{number}") for number in range(count)])
 
@@ -183,12 +183,12 @@ class Errors(SDK):
         422: openai.UnprocessableEntityError, 429: openai.RateLimitError,
         500: openai.InternalServerError, 503: openai.InternalServerError}
 
-    def test_each_status_is_the_exception_that_it_was(self):
+    def test_each_status_raises_its_exception(self):
         for stream in (False, True):
             for status, kind in self.KINDS.items():
                 with self.subTest(status=status, stream=stream):
                     # Whatever is retried gets the same.
-                    self.provider.answer_model(f"m{status}", shapes.error(
+                    self.provider.script_model(f"m{status}", shapes.error(
                         status, "That is why.", "some_type", "messages[0].content", "some_code"))
                     with self.assertRaises(kind) as raised:
                         self.create(model=f"m{status}", stream=stream)
@@ -199,15 +199,15 @@ class Errors(SDK):
                         "some_type", "messages[0].content", "some_code"))
                     self.assertTrue(error.request_id)
 
-    def test_when_to_come_again(self):
-        self.provider.answer_model("busy", shapes.error(
+    def test_retry_after(self):
+        self.provider.script_model("busy", shapes.error(
             429, "Rate limit reached.", "tokens", code="rate_limit_exceeded", Retry_After="7",
             x_ratelimit_remaining_tokens="0", x_ratelimit_reset_tokens="7s"))
         with self.assertRaises(openai.RateLimitError) as raised:
             self.create(model="busy")
         self.assertEqual(raised.exception.response.headers["retry-after"], "7")
 
-    def test_a_spent_budget_is_a_rate_limit_error(self):
+    def test_exhausted_budget_is_a_rate_limit_error(self):
         gateway = self.start(RATE_LIMIT_PER_INTERVAL=str(shapes.USAGE["total_tokens"]))
         self.client = self.client.with_options(base_url=gateway.url)
         self.create()
@@ -222,22 +222,22 @@ class Errors(SDK):
         with self.assertRaises(openai.AuthenticationError):
             self.client.with_options(base_url=gateway.url).models.list()
 
-    def test_the_sdk_retries_what_it_may(self):
-        self.provider.answer(shapes.error(429, Retry_After="0.01"))
+    def test_sdk_retries_transient_errors(self):
+        self.provider.enqueue(shapes.error(429, Retry_After="0.01"))
         client = self.connect(openai.OpenAI, max_retries=2)
-        self.assertTrue(client.chat.completions.create(model="gpt-4.1", messages=ASK).choices)
+        self.assertTrue(client.chat.completions.create(model="gpt-4.1", messages=PROMPT).choices)
 
     def test_an_error_in_the_middle_of_a_stream(self):
         failure = {"error": {"message": "The server had an error.", "type": "server_error",
                              "param": None, "code": None}}
-        self.provider.answer(lambda request: shapes.stream(
+        self.provider.enqueue(lambda request: shapes.stream(
             shapes.event(shapes.chunk(request.json, {"content": "So"})), shapes.event(failure)))
         with self.assertRaises(openai.APIError) as raised:
             list(self.create(stream=True))
         self.assertEqual(raised.exception.message, "The server had an error.")
 
-    def test_a_stream_that_breaks_off_is_an_error(self):
-        self.provider.answer(lambda request: [*shapes.stream(
+    def test_truncated_stream_is_an_error(self):
+        self.provider.enqueue(lambda request: [*shapes.stream(
             shapes.event(shapes.chunk(request.json, {"content": "So"})))[:2], "close"])
         stream = self.create(stream=True)
         self.assertEqual(next(stream).choices[0].delta.content, "So")
@@ -255,16 +255,16 @@ class Endpoints(SDK):
 
     def test_embeddings(self):
         # The SDK asks for base64 by itself.
-        answer = self.client.embeddings.create(model="text-embedding-3-small", input=["a", "bc"])
-        self.assertEqual([list(one.embedding[:2]) for one in answer.data], [[0.5, -0.25]] * 2)
+        response = self.client.embeddings.create(model="text-embedding-3-small", input=["a", "bc"])
+        self.assertEqual([list(one.embedding[:2]) for one in response.data], [[0.5, -0.25]] * 2)
         plain = self.client.embeddings.create(
             model="text-embedding-3-small", input="a", encoding_format="float")
         self.assertEqual(plain.data[0].embedding, [0.5, -0.25, 1 / 1024])
 
     def test_responses(self):
-        answer = self.client.responses.create(model="gpt-4.1", input="How does it begin?")
-        self.assertEqual(answer.output_text, shapes.TEXT)
-        self.assertEqual(answer.usage.total_tokens, 42)
+        response = self.client.responses.create(model="gpt-4.1", input="How does it begin?")
+        self.assertEqual(response.output_text, shapes.TEXT)
+        self.assertEqual(response.usage.total_tokens, 42)
 
     def test_responses_in_a_stream(self):
         events = list(self.client.responses.create(
@@ -278,47 +278,47 @@ class Endpoints(SDK):
             self.assertEqual(stream.get_final_response().output_text, shapes.TEXT)
 
     def test_images(self):
-        answer = self.client.images.generate(model="gpt-image-1", prompt="A dot.")
-        self.assertEqual(base64.b64decode(answer.data[0].b64_json), shapes.PNG)
-        self.assertEqual(answer.usage.total_tokens, 100)
+        response = self.client.images.generate(model="gpt-image-1", prompt="A dot.")
+        self.assertEqual(base64.b64decode(response.data[0].b64_json), shapes.PNG)
+        self.assertEqual(response.usage.total_tokens, 100)
 
     def test_transcriptions(self):
-        sound = bytes(range(256)) * size(400, 2000)
-        file = io.BytesIO(sound)
+        audio = bytes(range(256)) * size(400, 2000)
+        file = io.BytesIO(audio)
         file.name = "said.wav"
-        answer = self.client.audio.transcriptions.create(model="gpt-4o-transcribe", file=file)
-        self.assertEqual(answer.text, "What was said.")
+        response = self.client.audio.transcriptions.create(model="gpt-4o-transcribe", file=file)
+        self.assertEqual(response.text, "What was said.")
         request = self.provider.request()
         self.assertTrue(request.value("content-type").startswith("multipart/form-data; boundary="))
-        self.assertIn(b"\r\n\r\n" + sound + b"\r\n--", request.body)
+        self.assertIn(b"\r\n\r\n" + audio + b"\r\n--", request.body)
 
     def test_speech(self):
         with self.client.audio.speech.with_streaming_response.create(
-                model="gpt-4o-mini-tts", voice="coral", input="Hello") as answer:
-            self.assertEqual(answer.headers["content-type"], "audio/mpeg")
-            self.assertEqual(b"".join(answer.iter_bytes()), shapes.SPEECH)
+                model="gpt-4o-mini-tts", voice="coral", input="Hello") as response:
+            self.assertEqual(response.headers["content-type"], "audio/mpeg")
+            self.assertEqual(b"".join(response.iter_bytes()), shapes.SPEECH)
 
-    def test_what_nobody_knows(self):
+    def test_unknown_endpoint(self):
         with self.assertRaises(openai.NotFoundError) as raised:
             self.client.get("/no/such/thing", cast_to=object)
         self.assertIn("Invalid URL", raised.exception.message)
-        self.provider.answer(shapes.whole({"object": "list", "data": [], "has_more": False}))
+        self.provider.enqueue(shapes.buffered({"object": "list", "data": [], "has_more": False}))
         self.assertEqual(self.client.files.list(purpose="batch", limit=3).data, [])
         self.assertEqual(self.provider.request(1).target, "/v1/files?limit=3&purpose=batch")
-        self.provider.answer(shapes.whole({"id": "file-1", "object": "file", "deleted": True}))
+        self.provider.enqueue(shapes.buffered({"id": "file-1", "object": "file", "deleted": True}))
         self.assertTrue(self.client.files.delete("file-1").deleted)
 
-    def test_methods_that_could_tell_the_key_or_mean_nothing(self):
+    def test_unsupported_methods(self):
         for method in ("TRACE", "OPTIONS", "LINK", "PURGE"):
             for path in ("/v1/models", "/v1/chat/completions", "/v1/no/such/thing"):
-                wire = self.wire().ask(method, path)
-                self.refused(wire, 405, code="method_not_allowed")
-                self.assertIn("POST", wire.fields["allow"])
+                wire = self.wire().request(method, path)
+                self.assert_error(wire, 405, code="method_not_allowed")
+                self.assertIn("POST", wire.headers["allow"])
         self.assertEqual(self.provider.requests, [])
 
-    def test_the_key_of_the_client_stays_here(self):
+    def test_client_key_is_not_forwarded(self):
         self.client.models.list()
-        self.client.chat.completions.create(model="gpt-4.1", messages=ASK)
+        self.client.chat.completions.create(model="gpt-4.1", messages=PROMPT)
         for request in self.provider.requests:
             self.assertEqual(request.values("authorization"), [f"Bearer {SERVER_KEY}"])
             self.assertNotIn(CLIENT_KEY.encode(), request.head + request.body)
@@ -346,26 +346,26 @@ class Realtime(SDK):
         return connect(f"ws://{self.gateway.address}/v1/realtime?model=gpt-realtime", proxy=None,
                        max_size=None, open_timeout=TIMEOUT, **options)
 
-    def test_keys_of_the_providers_are_not_given_out(self):
-        def ask(client):
+    def test_ephemeral_keys_are_not_issued(self):
+        def key_requests(client):
             return [lambda: client.realtime.client_secrets.create(),
                     *(lambda path=path: client.post(f"/{path}", body={}, cast_to=object)
                       for path in ("realtime/sessions", "realtime/transcription_sessions",
                                    "realtime/calls", "chatkit/sessions"))]
 
-        for request in ask(self.client):
+        for request in key_requests(self.client):
             with self.assertRaises(openai.PermissionDeniedError) as raised:
                 request()
             self.assertIn("--allow-uncounted", raised.exception.message)
         self.assertEqual(self.provider.requests, [])
         gateway = self.start("--allow-uncounted")
         with openai.OpenAI(base_url=gateway.url, api_key=CLIENT_KEY, max_retries=0) as client:
-            for request in ask(client):
-                self.provider.answer(shapes.whole({"value": "ek_1", "expires_at": 1}))
+            for request in key_requests(client):
+                self.provider.enqueue(shapes.buffered({"value": "ek_1", "expires_at": 1}))
                 request()
         self.assertEqual(len(self.provider.requests), 5)
 
-    def test_as_browsers_do_with_the_key_in_a_subprotocol(self):
+    def test_key_in_a_subprotocol(self):
         with self.connect(subprotocols=[
                 "realtime", f"openai-insecure-api-key.{CLIENT_KEY}"]) as socket:
             self.assertEqual(socket.subprotocol, "realtime")
@@ -386,7 +386,7 @@ class Realtime(SDK):
             socket.send([b"a", b"b", b"c"])
             self.assertEqual(socket.recv(TIMEOUT), b"abc")
 
-    def test_how_the_provider_ends_it_is_how_it_ends(self):
+    def test_close_code_is_forwarded(self):
         with self.connect() as socket:
             socket.recv(TIMEOUT)
             socket.send("close 4001")
@@ -395,8 +395,8 @@ class Realtime(SDK):
         self.assertEqual((raised.exception.rcvd.code, raised.exception.rcvd.reason),
                          (4001, "as you say"))
 
-    def test_what_is_refused_there_is_refused_here(self):
-        self.provider.answer(shapes.error(404, "No such model.", code="model_not_found"))
+    def test_provider_rejection_is_forwarded(self):
+        self.provider.enqueue(shapes.error(404, "No such model.", code="model_not_found"))
         with self.assertRaises(InvalidStatus) as raised:
             self.connect()
         self.assertEqual(raised.exception.response.status_code, 404)

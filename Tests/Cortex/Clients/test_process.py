@@ -1,4 +1,4 @@
-"""The process: how it ends, what it says of itself, and Azure's way of asking."""
+"""Shutdown, logs and metrics, and Azure's request format."""
 
 import json
 import re
@@ -7,36 +7,36 @@ import signal
 import shapes
 from raw import text
 from servers import CLIENT_KEY, SERVER_KEY, Case, Gateway, Redis, get
-from test_errors import ASK, CHAT, OPEN, STREAM
+from test_errors import PROMPT, CHAT, OPEN, STREAM
 from testbed import TIMEOUT, eventually, size
 
 SECRET = "a-zebra-that-nobody-may-read"
 
 
 class ProcessCase(Case):
-    def another(self, *options, **variables):
+    def start_gateway(self, *options, **variables):
         gateway = Gateway(self.provider, *options, **variables)
         self.addCleanup(gateway.stop)
         return gateway
 
 
-class Ending(ProcessCase):
+class Shutdown(ProcessCase):
     def with_grace_period(self, **variables):
         """Starts a gateway with the shortest grace period that leaves it the full 3 s to exit."""
-        return self.another(TERMINATION_GRACE_PERIOD_SECONDS="9", **variables)
+        return self.start_gateway(TERMINATION_GRACE_PERIOD_SECONDS="9", **variables)
 
     def end(self, gateway):
         gateway.process.send_signal(signal.SIGTERM)
 
-    def test_what_is_in_flight_is_brought_to_its_end(self):
-        gateway = self.another()
+    def test_requests_in_flight_complete(self):
+        gateway = self.start_gateway()
         gates = self.gate(), self.gate()
         sent = [shapes.event(shapes.chunk(STREAM, {"content": word})) for word in ("So", " on")]
-        self.provider.answer(shapes.stream(sent[0], gates[0], sent[1]),
-                             [gates[1], *shapes.whole(shapes.completion(ASK, []))])
+        self.provider.enqueue(shapes.stream(sent[0], gates[0], sent[1]),
+                             [gates[1], *shapes.buffered(shapes.completion(PROMPT, []))])
         stream = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="false")
         gates[0].wait()
-        plain = self.wire(gateway).post(CHAT, ASK)
+        plain = self.wire(gateway).post(CHAT, PROMPT)
         gates[1].wait()
         self.end(gateway)
         eventually(lambda: get(f"http://{gateway.monitor}/readyz")[0] != 200, "it says that it ends")
@@ -44,12 +44,12 @@ class Ending(ProcessCase):
             gate.open()
         stream.head()
         self.assertEqual(text(stream.events()), "So on")
-        self.assertEqual(plain.answer()[0], 200)
+        self.assertEqual(plain.response()[0], 200)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
 
-    def test_what_takes_too_long_is_told_so(self):
+    def test_slow_requests_get_gateway_stopping(self):
         gateway = self.with_grace_period()
-        self.provider.answer([OPEN, self.gate()], [OPEN, self.gate()], [self.gate()])
+        self.provider.enqueue([OPEN, self.gate()], [OPEN, self.gate()], [self.gate()])
         streams = [self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable=resumable)
                    for resumable in ("false", "true")]
         events = []
@@ -57,44 +57,44 @@ class Ending(ProcessCase):
             self.assertEqual(stream.head(), 200)
             events.append(stream.events())
             next(events[-1])
-        plain = self.wire(gateway).post(CHAT, ASK)
+        plain = self.wire(gateway).post(CHAT, PROMPT)
         self.assertTrue(eventually(lambda: len(self.provider.requests) == 3, "it is asked"))
         self.end(gateway)
         for stream in events:
             last = list(stream)[-1]
             self.assertEqual(json.loads(last.data)["error"]["code"], "gateway_stopping")
-        self.refused(plain, 503, code="gateway_stopping")
+        self.assert_error(plain, 503, code="gateway_stopping")
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
         for request in self.provider.requests:
-            self.assertTrue(request.gone.wait(TIMEOUT))
+            self.assertTrue(request.disconnected.wait(TIMEOUT))
 
-    def test_a_client_that_takes_nothing_does_not_keep_it(self):
+    def test_client_that_does_not_read_does_not_delay_exit(self):
         gateway = self.with_grace_period()
-        words = shapes.piece(shapes.event(shapes.chunk(STREAM, {"content": "x" * 100_000})))
-        self.provider.answer([OPEN, *[words] * 200, self.gate()])
+        words = shapes.http_chunk(shapes.event(shapes.chunk(STREAM, {"content": "x" * 100_000})))
+        self.provider.enqueue([OPEN, *[words] * 200, self.gate()])
         wire = self.wire(gateway).post(CHAT, STREAM, Cortex_Resumable="false")
         wire.head()
         self.end(gateway)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
 
-    def test_streams_that_nobody_can_come_back_to_do_not_keep_it(self):
-        gateway = self.another()
-        self.provider.answer([OPEN, self.gate()])
+    def test_unresumable_streams_do_not_delay_exit(self):
+        gateway = self.start_gateway()
+        self.provider.enqueue([OPEN, self.gate()])
         wire = self.wire(gateway).post(CHAT, STREAM)
         wire.head()
         next(wire.events())
         wire.reset()
         self.end(gateway)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
-        self.assertTrue(self.provider.request().gone.wait(TIMEOUT))
+        self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
 
-    def test_what_was_spent_until_then_is_counted(self):
+    def test_usage_of_aborted_streams_is_counted(self):
         redis = Redis()
         self.addCleanup(redis.stop)
         limits = {"RATE_LIMIT_PER_INTERVAL": "1000000", "redis": redis}
         gateway = self.with_grace_period(**limits)
-        words = shapes.piece(shapes.event(shapes.chunk(STREAM, {"content": "spent " * 4_000})))
-        self.provider.answer([OPEN, words, self.gate()], [OPEN, words, self.gate()])
+        words = shapes.http_chunk(shapes.event(shapes.chunk(STREAM, {"content": "spent " * 4_000})))
+        self.provider.enqueue([OPEN, words, self.gate()], [OPEN, words, self.gate()])
         attended = self.wire(gateway).post(CHAT, STREAM)
         left = self.wire(gateway).post(CHAT, STREAM)
         streams = []
@@ -111,35 +111,35 @@ class Ending(ProcessCase):
                      "return tonumber(keys[1] and redis.call('HGET', keys[1], 'used') or 0)", "0")
         self.assertGreater(int(used[1:]), 2 * 4_000)
 
-    def test_with_nothing_to_do_it_does_not_wait_for_the_grace_period(self):
-        gateway = self.another()
+    def test_idle_gateway_exits_at_once(self):
+        gateway = self.start_gateway()
         idle = self.wire(gateway)
-        idle.post(CHAT, ASK).answer()
+        idle.post(CHAT, PROMPT).response()
         self.end(gateway)
         self.assertEqual(gateway.process.wait(TIMEOUT), 0)
         self.assertTrue(idle.is_closed())
 
 
-class Telling(ProcessCase):
-    def test_prompts_answers_and_keys_are_in_no_log_and_no_metric(self):
-        gateway = self.another(LOG_LEVEL="trace")
+class Observability(ProcessCase):
+    def test_logs_and_metrics_contain_no_prompts_or_keys(self):
+        gateway = self.start_gateway(LOG_LEVEL="trace")
         messages = [{"role": "user", "content": SECRET}]
-        self.provider.answer(
+        self.provider.enqueue(
             shapes.chat(SECRET), shapes.chat(SECRET), shapes.error(500, SECRET),
-            shapes.stream(shapes.event(SECRET.encode())), shapes.whole(SECRET.encode()))
+            shapes.stream(shapes.event(SECRET.encode())), shapes.buffered(SECRET.encode()))
         for stream in (False, True, False, True, False):
-            self.wire(gateway).post(CHAT, {**ASK, "messages": messages, "stream": stream},
-                                    Authorization=f"Bearer {CLIENT_KEY}").answer()
-        self.wire(gateway).post(CHAT, f'{{"model": "{SECRET}'.encode()).answer()
+            self.wire(gateway).post(CHAT, {**PROMPT, "messages": messages, "stream": stream},
+                                    Authorization=f"Bearer {CLIENT_KEY}").response()
+        self.wire(gateway).post(CHAT, f'{{"model": "{SECRET}'.encode()).response()
         said = gateway.text + get(f"http://{gateway.monitor}/metrics")[1]
         for secret in (SECRET, CLIENT_KEY, SERVER_KEY):
             self.assertNotIn(secret, said)
 
     def test_tokens_are_counted_by_model_user_and_kind(self):
-        gateway = self.another("--trust-user-header")
-        for body in (ASK, STREAM, {**STREAM, "stream_options": {"include_usage": True}}):
+        gateway = self.start_gateway("--trust-user-header")
+        for body in (PROMPT, STREAM, {**STREAM, "stream_options": {"include_usage": True}}):
             wire = self.wire(gateway).post(CHAT, body, X_Auth_Request_User="ada")
-            self.assertEqual(wire.answer()[0], 200)
+            self.assertEqual(wire.response()[0], 200)
 
         def counted():
             found = {}
@@ -154,20 +154,20 @@ class Telling(ProcessCase):
         self.assertIn(3 * 19.0, found.values())
         self.assertIn(3 * 23.0, found.values())
 
-    def test_many_users_are_told_apart(self):
-        gateway = self.another("--trust-user-header")
+    def test_each_user_has_its_own_series(self):
+        gateway = self.start_gateway("--trust-user-header")
         for number in range(300):
-            self.wire(gateway).post(CHAT, ASK, X_Auth_Request_User=f"u{number}").answer()
+            self.wire(gateway).post(CHAT, PROMPT, X_Auth_Request_User=f"u{number}").response()
 
-        def told_apart():
+        def has_all_users():
             names = " ".join(name for name in gateway.metrics() if name.startswith("processed_tokens_total{"))
             self.assertNotIn("overflow", names)
             return len(set(re.findall('user="(u[0-9]+)"', names))) == 300
 
-        eventually(told_apart, "each has series")
+        eventually(has_all_users, "each has series")
 
-    def test_metrics_that_dashboards_build_on(self):
-        self.wire().post(CHAT, STREAM).answer()
+    def test_metrics_that_dashboards_use(self):
+        self.wire().post(CHAT, STREAM).response()
 
         def there():
             names = {re.split(r"[{ ]", name)[0] for name in self.gateway.metrics()}
@@ -178,10 +178,10 @@ class Telling(ProcessCase):
 
         eventually(there, "the metrics are there")
 
-    def test_who_asks_cannot_make_metrics_without_end(self):
+    def test_metric_cardinality_is_bounded(self):
         for number in range(size(520, 1_000)):
-            self.provider.answer_model(f"m{number}", shapes.chat())
-            self.wire().post(CHAT, {**ASK, "model": f"m{number}"}).answer()
+            self.provider.script_model(f"m{number}", shapes.chat())
+            self.wire().post(CHAT, {**PROMPT, "model": f"m{number}"}).response()
         models = {labels for name in self.gateway.metrics()
                   for labels in re.findall(r'model="([^"]*)"', name)}
         self.assertLess(len(models), 500)
@@ -190,11 +190,11 @@ class Telling(ProcessCase):
 class Azure(ProcessCase):
     def test_deployments_and_a_key_in_its_own_header(self):
         base = self.provider.url.removesuffix("/v1")
-        gateway = self.another(OPENAI_API_TYPE="azure", OPENAI_BASE_URL=base,
+        gateway = self.start_gateway(OPENAI_API_TYPE="azure", OPENAI_BASE_URL=base,
                                OPENAI_API_VERSION="2024-12-01-preview")
-        self.provider.answer(shapes.chat())
+        self.provider.enqueue(shapes.chat())
         self.assertEqual(self.wire(gateway).post(
-            CHAT, ASK, Authorization=f"Bearer {CLIENT_KEY}").answer()[0], 200)
+            CHAT, PROMPT, Authorization=f"Bearer {CLIENT_KEY}").response()[0], 200)
         request = self.provider.request()
         self.assertEqual(request.target, "/openai/deployments/gpt-4.1/chat/completions"
                                          "?api-version=2024-12-01-preview")

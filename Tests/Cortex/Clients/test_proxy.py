@@ -1,4 +1,4 @@
-"""The way to providers through a proxy, as HTTPS_PROXY and NO_PROXY say."""
+"""Reaching providers through a proxy, with HTTPS_PROXY and NO_PROXY."""
 
 import base64
 import socket
@@ -6,7 +6,7 @@ import threading
 import types
 
 from servers import Case
-from test_errors import ASK, CHAT
+from test_errors import PROMPT, CHAT
 from testbed import free_port
 
 PASSWORD = "a-zebra@that:nobody/may-read"
@@ -14,7 +14,7 @@ ESCAPED = "a-zebra%40that%3Anobody%2Fmay-read"
 
 
 class Proxy:
-    """Refuses to open tunnels, and keeps what it was asked."""
+    """A proxy that rejects every CONNECT and records the requests."""
 
     def __init__(self, status):
         self.status, self.heads = status, []
@@ -46,16 +46,16 @@ class Proxies(Case):
         return proxy
 
     def behind(self, proxy, host="provider.invalid", **variables):
-        """Names that end in .invalid have no address: who looks one up fails."""
+        """Names under .invalid never resolve, so a direct connection would fail."""
         provider = types.SimpleNamespace(url=f"https://{host}:8443/v1")
         return self.start(OPENAI_BASE_URL=provider.url,
                           HTTPS_PROXY=f"http://us%20er:{ESCAPED}@127.0.0.1:{proxy.port}",
                           LOG_LEVEL="trace", **variables)
 
-    def test_it_is_asked_for_a_tunnel_with_its_credentials(self):
+    def test_connect_request_has_the_credentials(self):
         proxy = self.proxy(407)
         gateway = self.behind(proxy)
-        error = self.refused(self.wire(gateway).post(CHAT, ASK), 502, code="upstream_error")
+        error = self.assert_error(self.wire(gateway).post(CHAT, PROMPT), 502, code="upstream_error")
         self.assertNotIn("127.0.0.1", error["message"])
         credentials = base64.b64encode(f"us er:{PASSWORD}".encode()).decode()
         self.assertEqual(set(proxy.heads), {
@@ -66,28 +66,28 @@ class Proxies(Case):
         for secret in (PASSWORD, ESCAPED, credentials):
             self.assertNotIn(secret, gateway.text)
 
-    def test_realtime_goes_the_same_way(self):
+    def test_realtime_uses_the_proxy(self):
         proxy = self.proxy(403)
         gateway = self.behind(proxy)
         wire = self.wire(gateway).send(
             b"GET /v1/realtime?model=m HTTP/1.1\r\nHost: a\r\nConnection: Upgrade\r\n"
             b"Upgrade: websocket\r\nSec-WebSocket-Version: 13\r\n"
             b"Sec-WebSocket-Key: dGhlIHNhbXBsZSBub25jZQ==\r\n\r\n")
-        self.refused(wire, 502)
+        self.assert_error(wire, 502)
         self.assertEqual(len(proxy.heads), 1)
         self.assertIn("403", gateway.text)
 
-    def test_exceptions_and_plain_http_do_not(self):
+    def test_no_proxy_and_plain_http_bypass_it(self):
         proxy = self.proxy(403)
         for host, exceptions in (("provider.invalid", "a.example, .invalid"), ("b.invalid", "*"),
                                  ("127.0.0.1", "127.0.0.0/8"), ("[::1]", "::1")):
             gateway = self.behind(proxy, host, NO_PROXY=exceptions)
-            self.refused(self.wire(gateway).post(CHAT, ASK), 502)
+            self.assert_error(self.wire(gateway).post(CHAT, PROMPT), 502)
         gateway = self.start(HTTPS_PROXY=f"http://127.0.0.1:{proxy.port}")
-        self.assertEqual(self.wire(gateway).post(CHAT, ASK).answer()[0], 200)
+        self.assertEqual(self.wire(gateway).post(CHAT, PROMPT).response()[0], 200)
         self.assertEqual(proxy.heads, [])
 
-    def test_what_is_no_proxy_is_said_without_its_password(self):
+    def test_invalid_proxy_error_hides_the_password(self):
         for address in (f"https://u:{ESCAPED}@proxy:1", f"http://u:{ESCAPED}@proxy", "proxy:3128"):
             with self.assertRaises(AssertionError) as caught:
                 self.start(HTTPS_PROXY=address)

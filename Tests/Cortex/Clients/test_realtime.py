@@ -48,20 +48,20 @@ class Realtime(Case):
         return connect(f"ws://{address}{path or self.path}", proxy=None, max_size=None,
                        open_timeout=TIMEOUT, **options)
 
-    def raw(self, **fields):
+    def raw(self, **headers):
         """A connection that has asked for a session."""
-        return self.wire().send(self.request(**fields))
+        return self.wire().send(self.request(**headers))
 
-    def request(self, **fields):
-        lines = [f"{name}: {value}" for name, value in {**UPGRADE, **fields}.items()]
+    def request(self, **headers):
+        lines = [f"{name}: {value}" for name, value in {**UPGRADE, **headers}.items()]
         return "\r\n".join(
             [f"GET {self.path} HTTP/1.1", "Host: here", *lines, "", ""]).encode()
 
-    def test_what_is_no_websocket_is_refused_here(self):
-        for fields, status in (({"Sec-WebSocket-Version": "8"}, 426),
+    def test_invalid_handshakes_are_rejected(self):
+        for headers, status in (({"Sec-WebSocket-Version": "8"}, 426),
                                ({"Sec-WebSocket-Key": "short"}, 400),
                                ({"Sec-WebSocket-Protocol": "a b"}, 400)):
-            self.refused(self.raw(**fields), status)
+            self.assert_error(self.raw(**headers), status)
         for path in ("/v1/realtime?model=a&model=b", "/v1/realtime?model="):
             with self.assertRaises(InvalidStatus) as raised:
                 self.connect(path=path)
@@ -79,26 +79,26 @@ class Realtime(Case):
         self.assertNotIn(b"mine", request.head)
         self.assertFalse(request.values("sec-websocket-extensions"))
 
-    def test_a_client_that_leaves_in_the_handshake_is_gone_there_at_once(self):
-        self.provider.answer([self.gate()])
+    def test_reset_during_the_handshake_cancels_the_provider_request(self):
+        self.provider.enqueue([self.gate()])
         wire = self.raw()
         request = self.provider.request()
         left = time.monotonic()
         wire.reset()
-        self.assertTrue(request.gone.wait(TIMEOUT))
+        self.assertTrue(request.disconnected.wait(TIMEOUT))
         if SOAK:
-            self.assertLess(request.gone_at - left, 1)
+            self.assertLess(request.disconnected_at - left, 1)
 
-    def test_a_client_that_ends_its_side_in_the_handshake_is_gone_there_at_once(self):
-        self.provider.answer([self.gate()])
+    def test_half_close_during_the_handshake_cancels_the_provider_request(self):
+        self.provider.enqueue([self.gate()])
         wire = self.raw()
         request = self.provider.request()
         wire.socket.shutdown(1)
-        self.assertTrue(request.gone.wait(TIMEOUT))
+        self.assertTrue(request.disconnected.wait(TIMEOUT))
 
-    def test_what_comes_before_the_handshake_is_answered_is_bounded(self):
+    def test_data_sent_before_the_handshake_completes_is_bounded(self):
         gateway = self.start()
-        self.provider.answer([self.gate()])
+        self.provider.enqueue([self.gate()])
         wire = self.wire(gateway)
         wire.send(self.request())
         self.provider.request()
@@ -109,20 +109,20 @@ class Realtime(Case):
                 wire.socket.sendall(bytes(1 << 20))
         self.assertLess(gateway.memory() - before, 32 << 10)
 
-    def test_a_client_that_leaves_in_the_middle_is_gone_there_at_once(self):
+    def test_disconnect_closes_the_provider_connection(self):
         socket = self.connect()
         socket.recv(TIMEOUT)
         socket.send([b"no end"])
         left = time.monotonic()
         socket.socket.shutdown(2)
         request = self.provider.request()
-        self.assertTrue(request.gone.wait(TIMEOUT))
+        self.assertTrue(request.disconnected.wait(TIMEOUT))
         if SOAK:
-            self.assertLess(request.gone_at - left, 1)
+            self.assertLess(request.disconnected_at - left, 1)
 
-    def test_a_provider_that_ends_without_a_word_is_told_of(self):
+    def test_provider_disconnect_closes_with_1011(self):
         gate = self.gate()
-        self.provider.answer(lambda request: [
+        self.provider.enqueue(lambda request: [
             b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
             b"Sec-WebSocket-Accept: " + accept(request) + b"\r\n\r\n"
             + frame(1, b"{}", mask=False), gate, CLOSE])
@@ -133,15 +133,15 @@ class Realtime(Case):
                 socket.recv(TIMEOUT)
         self.assertEqual(raised.exception.rcvd.code, 1011)
 
-    def test_what_is_no_answer_to_the_handshake(self):
+    def test_invalid_handshake_response(self):
         for script in ([b"HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nhi"],
                        [b"220 mail.test ESMTP\r\n\r\n"], [CLOSE],
                        [b"HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
                         b"Sec-WebSocket-Accept: wrong\r\n\r\n"]):
-            self.provider.answer(script)
-            self.refused(self.raw(), 502)
+            self.provider.enqueue(script)
+            self.assert_error(self.raw(), 502)
 
-    def test_a_provider_that_never_answers_is_not_waited_for_for_ever(self):
+    def test_handshake_timeout(self):
         silent = self.enterContext(create_server(("127.0.0.1", 0)))
         gateway = self.start(OPENAI_BASE_URL=f"http://127.0.0.1:{silent.getsockname()[1]}/v1",
                              UPSTREAM_TIMEOUT="300ms")
@@ -149,17 +149,17 @@ class Realtime(Case):
             self.connect(gateway)
         self.assertEqual(raised.exception.response.status_code, 504)
 
-    def test_a_refusal_in_chunks(self):
+    def test_chunked_error_response(self):
         body = json.dumps({"error": {"message": "Later.", "type": "tokens", "param": None,
                                      "code": "rate_limit_exceeded"}}).encode()
-        self.provider.answer([
+        self.provider.enqueue([
             b"HTTP/1.1 429 Too Many Requests\r\nRetry-After: 7\r\nTransfer-Encoding: chunked\r\n"
             b"Content-Type: application/json\r\n\r\n%x\r\n%b\r\n0\r\n\r\n" % (len(body), body)])
         wire = self.raw()
-        self.refused(wire, 429, code="rate_limit_exceeded")
-        self.assertEqual(wire.fields["retry-after"], "7")
+        self.assert_error(wire, 429, code="rate_limit_exceeded")
+        self.assertEqual(wire.headers["retry-after"], "7")
 
-    def test_frames_that_break_the_protocol_end_it(self):
+    def test_invalid_frames_close_the_session(self):
         for bad in (frame(1, b"{}", mask=False), frame(3), frame(9, b"", final=False),
                     b"\x82\xff" + struct.pack("!Q", 1 << 62) + b"\1\2\3\4"):
             self.provider.reset()
@@ -170,10 +170,10 @@ class Realtime(Case):
             wire.until(b"\x88")
             self.assertTrue(self.provider.request().ended.wait(TIMEOUT))
 
-    def test_nobody_who_does_not_read_fills_the_memory(self):
+    def test_client_that_does_not_read_uses_bounded_memory(self):
         gateway = self.start()
         big = b"\x82\x7f" + struct.pack("!Q", 1 << 16) + bytes(1 << 16)
-        self.provider.answer(lambda request: [
+        self.provider.enqueue(lambda request: [
             b"HTTP/1.1 101 Switching Protocols\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
             b"Sec-WebSocket-Accept: " + accept(request) + b"\r\n\r\n", Endless(big)])
         wire = self.wire(gateway)
@@ -184,7 +184,7 @@ class Realtime(Case):
         time.sleep(1)
         self.assertLess(gateway.memory() - before, 32 << 10)
 
-    def test_costs_are_counted_while_the_session_goes_on(self):
+    def test_usage_of_all_responses_is_counted(self):
         with contextlib.closing(self.connect()) as socket:
             socket.recv(TIMEOUT)
             for _ in range(3):
@@ -197,7 +197,7 @@ class Realtime(Case):
                           if "processed_tokens_total" in key and "gpt-realtime" in key
                           and '"input"' in key), f"{name} is {wanted}")
 
-    def test_who_leaves_before_the_end_of_an_answer_has_had_what_there_was(self):
+    def test_unfinished_response_is_estimated(self):
         gateway = self.start()
         with self.connect(gateway) as socket:
             socket.send('{"type":"response.create","response":{"metadata":{"end":"never"}}}')
@@ -210,7 +210,7 @@ class Realtime(Case):
 
         eventually(lambda: counted() == 3, "three words are counted")
 
-    def test_who_has_spent_all_is_told_and_has_to_stop(self):
+    def test_exhausted_budget_closes_the_session(self):
         gateway = self.start(RATE_LIMIT_PER_INTERVAL=str(USAGE["total_tokens"]))
         events = []
         with self.connect(gateway) as socket:
@@ -225,7 +225,7 @@ class Realtime(Case):
             self.connect(gateway)
         self.assertEqual(raised.exception.response.status_code, 429)
 
-    def test_a_gateway_that_stops_says_goodbye(self):
+    def test_shutdown_closes_with_1001(self):
         gateway = Gateway(self.provider, TERMINATION_GRACE_PERIOD_SECONDS="9")
         self.addCleanup(gateway.stop)
         socket = self.connect(gateway)
@@ -293,7 +293,7 @@ class Secure(unittest.TestCase):
                 self.assertEqual(len(socket.recv(TIMEOUT)), length)
         self.assertTrue(self.left.wait(TIMEOUT))
 
-    def test_a_certificate_of_nobody(self):
+    def test_untrusted_certificate(self):
         with self.assertRaises(InvalidStatus) as raised:
             connect(self.gateway(), proxy=None, open_timeout=TIMEOUT)
         self.assertEqual(raised.exception.response.status_code, 502)

@@ -1,6 +1,6 @@
 import Synchronization
 
-/// Time that a test moves.
+/// A clock that tests advance by hand.
 final class FakeClock: Sendable {
   private let value: Mutex<Duration>
 

@@ -36,7 +36,7 @@ struct AgentFactory: Sendable {
     var web = GuardedWebClient.Configuration()
     web.lookup = lookup
     web.proxies = proxies
-    web.authorityFile = configuration.authorityFile
+    web.authorityFile = configuration.caFile
     let client = GuardedWebClient(web, eventLoopGroup: eventLoopGroup)
     let connectors = configuration.accounts.connectors(client)
     let documents = DocumentTurns()
@@ -62,7 +62,7 @@ struct AgentFactory: Sendable {
   ) throws(FatalError) -> [any AgentTool] {
     guard let (origin, path) = configuration.search else { return [] }
     var settings = HTTPUpstreamConfiguration(
-      origin: origin, authorityFile: configuration.authorityFile)
+      origin: origin, authorityFile: configuration.caFile)
     settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
     do throws(HTTPUpstreamError) {
       let upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: group)
@@ -77,7 +77,7 @@ struct AgentFactory: Sendable {
   ) throws(FatalError) -> [MCPClient] {
     try configuration.remoteServers.map { server throws(FatalError) in
       var server = server
-      server.authorityFile = configuration.authorityFile
+      server.authorityFile = configuration.caFile
       let origin = server.address.origin
       do throws(HTTPUpstreamError) {
         return try MCPClient(

@@ -33,10 +33,10 @@ struct EncryptedAgentStore: AgentStore {
     }
   }
 
-  private static func derive(_ secret: String, _ use: String) -> SymmetricKey {
+  private static func derive(_ secret: String, _ purpose: String) -> SymmetricKey {
     HKDF<SHA256>.deriveKey(
       inputKeyMaterial: SymmetricKey(data: Array(secret.utf8)),
-      info: Array("cortex-api agent, version 1: \(use)".utf8), outputByteCount: 32)
+      info: Array("cortex-api agent, version 1: \(purpose)".utf8), outputByteCount: 32)
   }
 }
 

@@ -18,11 +18,6 @@ struct APIKeys: Sendable {
   let all: [APIKey]
   private let byDigest: [SHA256Hash: APIKey]
 
-  init() {
-    all = []
-    byDigest = [:]
-  }
-
   /// - Throws: Every problem in the file. No entry of an invalid file is used.
   init(parsing bytes: [UInt8]) throws(APIKeysError) {
     byDigest = try APIKeysReader.read(bytes)

@@ -18,5 +18,5 @@ struct AgentConfiguration: Sendable {
   var accounts = AgentAccounts()
   var remoteServers: [MCPServer] = []
   /// The PEM file of the CAs to trust for all agent requests; `nil` uses the system's.
-  var authorityFile: String?
+  var caFile: String?
 }

@@ -45,7 +45,7 @@ package struct GatewayConfiguration: Sendable {
 
   /// How long a token reservation lasts if it is never settled.
   var maximumResponseTime: Duration {
-    let timeouts = providers.map { $0.answerTimeout + $0.idleTimeout }
+    let timeouts = providers.map { $0.responseTimeout + $0.idleTimeout }
     return timeouts.max() ?? .seconds(900)
   }
 }
@@ -69,11 +69,11 @@ struct ProviderConfiguration: Sendable {
   /// The models it serves; empty means all.
   var models: [ModelPattern] = []
   /// Maps clients' model names to the provider's.
-  var names: [String: String] = [:]
+  var modelNames: [String: String] = [:]
   /// The PEM file of the CAs to trust; `nil` uses the system's.
-  var authorityFile: String?
+  var caFile: String?
   /// The timeout from the end of a request to the response head.
-  var answerTimeout = Duration.seconds(600)
+  var responseTimeout = Duration.seconds(600)
   /// The timeout between two chunks of a response body.
   var idleTimeout = Duration.seconds(300)
 

@@ -56,16 +56,16 @@ package struct ProviderOptions: ParsableArguments {
     provider.key = reader.secret("openai-api-key", file: openaiAPIKeyFile)
     provider.style = reader.choice("openai-api-type", flag: openaiAPIType, default: .openai)
     provider.apiVersion = reader.string("openai-api-version", flag: openaiAPIVersion)
-    provider.authorityFile = reader.string("ssl-cert-file", flag: sslCertFile)
-    provider.answerTimeout = reader.duration(
-      "upstream-timeout", flag: upstreamTimeout, default: provider.answerTimeout,
+    provider.caFile = reader.string("ssl-cert-file", flag: sslCertFile)
+    provider.responseTimeout = reader.duration(
+      "upstream-timeout", flag: upstreamTimeout, default: provider.responseTimeout,
       in: .milliseconds(100)...(.seconds(86_400)))
     provider.idleTimeout = reader.duration(
       "upstream-idle-timeout", flag: upstreamIdleTimeout, default: provider.idleTimeout,
       in: .milliseconds(100)...(.seconds(86_400)))
     configuration.model = reader.string("model", flag: model)
     configuration.providers = [provider]
-    configuration.agents.authorityFile = provider.authorityFile
+    configuration.agents.caFile = provider.caFile
     configuration.proxies = proxies(&reader)
     if let path = reader.string("upstreams", flag: upstreams) {
       do {

@@ -72,12 +72,10 @@ final class GatewayMetrics: Sendable {
         let labels = [("cause", cause.rawValue)]
         return (cause, Counter(label: "cortex_broken_streams_total", dimensions: labels))
       })
-    var failovers: [String: Counter] = [:]
-    for name in providers {
-      failovers[name] = Counter(
+    failovers = providers.reduce(into: [:]) { counters, name in
+      counters[name] = Counter(
         label: "cortex_provider_failovers_total", dimensions: [("provider", name)])
     }
-    self.failovers = failovers
   }
 
   func requestBegan() { inFlight.increment() }

@@ -41,12 +41,7 @@ enum Endpoint: String, CaseIterable, Sendable {
   }
 
   /// Whether its streams are buffered for clients that reconnect.
-  var isResumable: Bool {
-    switch self {
-    case .chat, .messages, .responses: true
-    default: false
-    }
-  }
+  var isResumable: Bool { [.chat, .messages, .responses].contains(self) }
 
   /// Whether a request that a provider may have processed can be sent again. For these endpoints
   /// that costs tokens but has no side effects.

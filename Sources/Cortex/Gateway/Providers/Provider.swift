@@ -27,12 +27,12 @@ final class Provider: Sendable {
     self.configuration = configuration
     basePath = path
     var settings = HTTPUpstreamConfiguration(
-      origin: origin, authorityFile: configuration.authorityFile)
+      origin: origin, authorityFile: configuration.caFile)
     settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
     // Responses take minutes, and each one occupies a connection.
     settings.maximumConnections = 4096
     settings.maximumWaiting = 4096
-    settings.answerTimeout = configuration.answerTimeout
+    settings.answerTimeout = configuration.responseTimeout
     settings.bodyIdleTimeout = configuration.idleTimeout
     // Some compatible servers use HTTP/1.0. Truncation is detected from the content instead.
     settings.takesBodiesOfUnknownLength = true
@@ -65,7 +65,9 @@ final class Provider: Sendable {
   }
 
   /// Maps a client's name for a model to this provider's.
-  func upstreamName(of model: String?) -> String? { model.map { configuration.names[$0] ?? $0 } }
+  func upstreamName(of model: String?) -> String? {
+    model.map { configuration.modelNames[$0] ?? $0 }
+  }
 
   /// Returns the path and query to request.
   func target(of call: ProviderCall) -> String {
@@ -114,7 +116,7 @@ final class Provider: Sendable {
     settings.subprotocols = subprotocols
     settings.tls = upstream.tls
     settings.proxy = upstream.configuration.proxy
-    settings.connectTimeout = min(Self.handshakeTimeout, configuration.answerTimeout)
+    settings.connectTimeout = min(Self.handshakeTimeout, configuration.responseTimeout)
     settings.maximumRefusalBytes = Self.maximumErrorBytes
     let origin = upstream.configuration.origin
     let url = WebSocketURL(

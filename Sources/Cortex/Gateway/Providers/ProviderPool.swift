@@ -21,7 +21,9 @@ final class ProviderPool: Sendable {
   /// Whether the model affects where a request goes or how it is written.
   var routesByModel: Bool {
     providers.count > 1
-      || providers.contains { !$0.configuration.names.isEmpty || $0.configuration.style == .azure }
+      || providers.contains {
+        !$0.configuration.modelNames.isEmpty || $0.configuration.style == .azure
+      }
   }
 
   /// Returns the providers that serve a model, or throws a 404 if there are none.

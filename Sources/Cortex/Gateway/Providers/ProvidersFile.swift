@@ -88,7 +88,7 @@ struct ProvidersFile {
         }
         provider.style = style
       case "api_version": provider.apiVersion = text
-      case "ca_file": provider.authorityFile = text
+      case "ca_file": provider.caFile = text
       case "models":
         provider.models = value.elements.compactMap { $0.string.flatMap(ModelPattern.init) }
         if provider.models.isEmpty || provider.models.count != value.elements.count {
@@ -100,7 +100,7 @@ struct ProvidersFile {
             report(entry, name, "must be an object of strings")
             break
           }
-          provider.names[clientName] = upstreamName
+          provider.modelNames[clientName] = upstreamName
         }
       default:
         report(entry, name, "is unknown; allowed: \(Self.fields.joined(separator: ", "))")

@@ -7,22 +7,21 @@ import WebSocket
 /// Frames are forwarded in the pieces in which they arrive. For backpressure, one side is not read
 /// while the other is not writable. The relay is confined to one event loop.
 final class RealtimeRelay: WebSocketRelay {
-  struct Timeouts {
+  private enum Timeouts {
     /// A peer that is silent for this long gets a ping, and has the same time to respond.
-    var idle = TimeAmount.seconds(30)
+    static let idle = TimeAmount.seconds(30)
     /// How long writes to a peer may stay blocked.
-    var stall = TimeAmount.seconds(60)
+    static let stall = TimeAmount.seconds(60)
     /// From the first close frame until both connections are closed.
-    var closeHandshake = TimeAmount.seconds(5)
+    static let closeHandshake = TimeAmount.seconds(5)
     /// For the client to read pending frames before its connection is closed.
-    var drain = TimeAmount.seconds(2)
+    static let drain = TimeAmount.seconds(2)
   }
 
   /// Clients may send 15 MiB of audio in one message.
   static let maximumMessageBytes = 64 << 20
 
   private let eventLoop: any EventLoop
-  private let timeouts: Timeouts
   private var clientPeer: RealtimePeer
   private var providerPeer: RealtimePeer
   private var client: RelayChannel?
@@ -39,14 +38,13 @@ final class RealtimeRelay: WebSocketRelay {
   let usageUpdates: AsyncStream<Void>
   private let usageContinuation: AsyncStream<Void>.Continuation
 
-  init(on eventLoop: any EventLoop, timeouts: Timeouts = Timeouts()) {
+  init(on eventLoop: any EventLoop) {
     self.eventLoop = eventLoop
-    self.timeouts = timeouts
     func peer(_ sender: WebSocketSide) -> RealtimePeer {
       RealtimePeer(
         scanner: WebSocketFrameScanner(
           sentBy: sender, maximumMessageBytes: Self.maximumMessageBytes),
-        idleTimeout: timeouts.idle, lastRead: eventLoop.now)
+        idleTimeout: Timeouts.idle, lastRead: eventLoop.now)
     }
     (clientPeer, providerPeer) = (peer(.client), peer(.server))
     (usageUpdates, usageContinuation) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
@@ -126,7 +124,7 @@ final class RealtimeRelay: WebSocketRelay {
   }
 
   private func scheduleLivenessCheck() {
-    let step = min(timeouts.idle, timeouts.stall)
+    let step = min(Timeouts.idle, Timeouts.stall)
     timer = client?.after(.nanoseconds(step.nanoseconds / 2)) { [self] in
       checkLiveness()
       if !isClosing, !isHandshakingClose { scheduleLivenessCheck() }
@@ -141,10 +139,10 @@ final class RealtimeRelay: WebSocketRelay {
   private func checkLiveness() {
     guard !isClosing else { return }
     let now = eventLoop.now
-    if let since = clientPeer.blockedSince, since + timeouts.stall <= now {
+    if let since = clientPeer.blockedSince, since + Timeouts.stall <= now {
       return fail(.client, "does not read")
     }
-    if let since = providerPeer.blockedSince, since + timeouts.stall <= now {
+    if let since = providerPeer.blockedSince, since + Timeouts.stall <= now {
       return fail(.server, "does not read")
     }
     if clientPeer.isDead(isReading: mayRead(.client), at: now) {
@@ -193,7 +191,7 @@ final class RealtimeRelay: WebSocketRelay {
   private func end() {
     isClosing = true
     provider?.close()
-    client?.closeWhenSent(within: timeouts.drain)
+    client?.closeWhenSent(within: Timeouts.drain)
     provider?.readOn()
     client?.readOn()
   }
@@ -203,7 +201,7 @@ final class RealtimeRelay: WebSocketRelay {
     guard !isHandshakingClose else { return }
     isHandshakingClose = true
     timer?.cancel()
-    timer = client?.after(timeouts.closeHandshake) { [self] in
+    timer = client?.after(Timeouts.closeHandshake) { [self] in
       if !isClosing { end() }
     }
   }

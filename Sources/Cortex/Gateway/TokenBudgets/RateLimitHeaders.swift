@@ -13,16 +13,9 @@ struct RateLimitHeaders: Sendable, Hashable {
     reset = Self.duration(status.timeUntilReset)
   }
 
-  init(_ refusal: TokenRefusal) {
-    self.init(refusal.status)
-    retryAfter = refusal.retryAfter.map(Self.seconds)
-  }
-
   init(_ admission: TokenAdmission) {
-    switch admission {
-    case .admitted(_, let status): self.init(status)
-    case .refused(let refusal): self.init(refusal)
-    }
+    self.init(admission.status)
+    if case .refused(let refusal) = admission { retryAfter = refusal.retryAfter.map(Self.seconds) }
   }
 
   var headers: [(name: String, value: String)] {

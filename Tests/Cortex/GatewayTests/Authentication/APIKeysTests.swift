@@ -16,7 +16,7 @@ import Testing
       keys(#"{"keys": [{"sha256": "\#(Self.reader)", "owner": "ann", \#(field)}]}"#).all.first)
   }
 
-  @Test func aKeyIsFoundByItsHash() throws {
+  @Test func findsAKeyByItsHash() throws {
     let keys = try keys(
       """
       {"keys": [
@@ -42,10 +42,10 @@ import Testing
     ] {
       #expect(keys.find(unknown) == nil)
     }
-    #expect(APIKeys().find("sk-reader") == nil)
+    #expect(try self.keys(#"{"keys": []}"#).find("sk-reader") == nil)
   }
 
-  @Test func aBudgetIsTheOwnersUnlessTheKeyHasItsOwn() throws {
+  @Test func keysShareTheOwnersBudgetUnlessTheyHaveALimit() throws {
     #expect(try key(#""models": ["*"]"#).budgetKey == "owner:ann")
     #expect(try key(#""token_limit": 1"#).budgetKey == "key:\(Self.reader)")
   }
@@ -55,7 +55,7 @@ import Testing
     ("gpt-4o*", "gpt-4o-mini", true), ("gpt-4o*", "gpt-4", false), ("*", "", true),
     ("*", "x", true), ("gpt-4o", "GPT-4o", false), ("\u{E9}", "e\u{301}", false),
   ])
-  func aStarAtTheEndStandsForAnyRest(pattern: String, model: String, isAllowed: Bool) throws {
+  func trailingStarMatchesAnySuffix(pattern: String, model: String, isAllowed: Bool) throws {
     let models = try key(#""models": ["\#(pattern)"]"#).models
     #expect(models?.map { $0.matches(model) } == [isAllowed])
   }
@@ -66,7 +66,7 @@ import Testing
       ("2027-01-31", 1_801_440_000), ("2027-01-31T12:00:00Z", 1_801_396_800),
       ("1970-01-01", 86_400), ("2028-02-29", 1_835_481_600), ("2000-12-31T23:59:59Z", 978_307_199),
     ] as [(String, Int64)])
-  func aKeyExpiresWhenItsDayIsOver(text: String, expiry: Int64) throws {
+  func keyExpiresAtTheEndOfItsDay(text: String, expiry: Int64) throws {
     let key = try key(#""expires": "\#(text)""#)
     #expect(key.expiry == expiry)
     #expect(!key.isExpired(at: expiry - 1))
@@ -95,7 +95,7 @@ import Testing
     #""expires": "2027-01-31T12:00:00+01:00""#, #""expires": 1801440000"#,
     #""expires": "2027-1-31""#, #""expires": "+027-01-31""#,
   ])
-  func aFieldWithAFaultIsNamedWithItsEntry(field: String) throws {
+  func errorNamesTheInvalidFieldAndEntry(field: String) throws {
     let name = try #require(field.split(separator: "\"").first)
     let others = [#""sha256": "\#(Self.reader)""#, #""owner": "ann""#]
       .filter { !$0.hasPrefix("\"\(name)\"") }
@@ -112,11 +112,11 @@ import Testing
     (#"{"keys": [], "keys": []}"#, "it must be"), (#"{"keys": [5]}"#, "entry 1: must be"),
     (#"{"keys": [{}]}"#, #"entry 1: "sha256" is missing; entry 1: "owner" is missing"#),
   ])
-  func aFileWithAFaultIsRefused(text: String, problem: String) throws {
+  func rejectsAnInvalidFile(text: String, problem: String) throws {
     #expect(try problems(text).hasPrefix(problem))
   }
 
-  @Test func aKeyTwiceIsRefusedWithBothEntries() throws {
+  @Test func rejectsADuplicateKey() throws {
     let text = try problems(
       """
       {"keys": [
@@ -127,7 +127,7 @@ import Testing
     #expect(text == #"entry 3: "sha256" duplicates entry 1"#)
   }
 
-  @Test func allFaultsAreToldAtOnceAndNoneWithASecret() throws {
+  @Test func reportsAllProblemsWithoutSecrets() throws {
     let text = try problems(
       """
       {"keys": [
@@ -148,14 +148,14 @@ import Testing
         """)
   }
 
-  @Test func manyFaultsAreCounted() throws {
+  @Test func truncatesALongListOfProblems() throws {
     let entries = Array(repeating: "{}", count: 50).joined(separator: ",")
     #expect(try problems(#"{"keys": [\#(entries)]}"#).hasSuffix("; and 90 more"))
     let many = Array(repeating: "{}", count: 10_001).joined(separator: ",")
     #expect(try problems(#"{"keys": [\#(many)]}"#) == "it has more than 10000 entries")
   }
 
-  @Test func whateverIsInTheFileIsReadOrRefused() throws {
+  @Test func mutatedFilesAreParsedOrRejected() throws {
     let text =
       #"{"keys":[{"sha256":"\#(Self.reader)","owner":"ann","token_limit":5,"#
       + #""models":["a*"],"expires":"2027-01-31T12:00:00Z"}]}"#

@@ -19,14 +19,14 @@ import Testing
     return ids.joined() + (page.hasMore ? "+" : "")
   }
 
-  @Test func theNewestComeFirst() throws {
+  @Test func sortsNewestFirst() throws {
     #expect(try ids(nil) == "edcba")
     let unknown = ["x", "y"].map { ModelList.Model(id: $0, raw: []) }
     #expect(try ids(nil, of: unknown + Self.all + unknown) == "edcbaxy")
     #expect(try ids(nil, of: []) == "")
   }
 
-  @Test func pagesGoBothWays() throws {
+  @Test func pagesInBothDirections() throws {
     #expect(try ids("limit=2") == "ed+")
     #expect(try ids("limit=2&after_id=d") == "cb+")
     #expect(try ids("limit=2&after_id=b") == "a")
@@ -37,11 +37,11 @@ import Testing
   }
 
   @Test(arguments: ["limit=0", "limit=1001", "limit=x", "limit", "after_id=%zz", "after_id=none"])
-  func whatMakesNoSenseIsRefused(_ query: String) {
+  func rejectsInvalidQueries(_ query: String) {
     #expect(throws: APIError.self) { try ids(query) }
   }
 
-  @Test func aModelIsAsAnthropicSaysIt() {
+  @Test func encodesAnthropicsFormat() {
     let model = ModelList.Model(id: "gpt-4.1", created: 1_744_316_542, owner: "system")
     #expect(
       String(decoding: ModelsPage.encoded(model), as: UTF8.self)

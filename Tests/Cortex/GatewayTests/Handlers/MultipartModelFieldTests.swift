@@ -24,7 +24,7 @@ import Testing
     content: "name=\"model\"\r\n--not-b\r\n"
   )
 
-  @Test func itIsFoundWhereverItIs() throws {
+  @Test func findsTheFieldAtAnyPosition() throws {
     let field = (head: "content-disposition: form-data; name=\"model\"", content: "whisper-1")
     #expect(try model(form([file, field])) == "whisper-1")
     #expect(try model(form([field, file])) == "whisper-1")
@@ -32,7 +32,7 @@ import Testing
       try model(form([field]), "Multipart/Form-Data; charset=x; Boundary=\"b\"") == "whisper-1")
   }
 
-  @Test func twoAreOneTooMany() throws {
+  @Test func rejectsDuplicateFields() throws {
     let fields = ["allowed", "forbidden"].map {
       (head: "content-disposition: form-data; name=\"model\"", content: $0)
     }
@@ -49,22 +49,22 @@ import Testing
     "A: b\nContent-Disposition: form-data; name=model",
     "A: \(String(repeating: "b", count: 4096))\r\nContent-Disposition: form-data; name=model",
   ])
-  func noSecondOneIsHiddenByItsHead(_ head: String) {
+  func rejectsADuplicateWithObfuscatedHeaders(_ head: String) {
     let first = (head: "content-disposition: form-data; name=model", content: "allowed")
     #expect(throws: APIError.self) { try model(form([first, (head, "forbidden")])) }
   }
 
   @Test(arguments: [#"x="; boundary=a"; boundary=b"#, "boundary=a; BOUNDARY*=b", #"boundary="\b""#])
-  func theBoundaryIsBeyondDoubt(_ parameters: String) {
+  func rejectsAnAmbiguousBoundary(_ parameters: String) {
     #expect(throws: APIError.self) { try model(form([file]), "multipart/form-data; \(parameters)") }
   }
 
-  @Test func noSecondOneIsHiddenByAMissingEnd() {
+  @Test func rejectsADuplicateWithoutAFinalBoundary() {
     let field = (head: "content-disposition: form-data; name=model", content: "x")
     #expect(throws: APIError.self) { try model(form([field, field], end: "")) }
   }
 
-  @Test func whatIsNoneIsNone() throws {
+  @Test func returnsNilWithoutAModelField() throws {
     #expect(try model(form([file])) == nil)
     #expect(try model([]) == nil)
     #expect(try model(Array("--b".utf8)) == nil)
@@ -74,8 +74,8 @@ import Testing
     #expect(try model(form([field]), "text/plain; boundary=b") == nil)
   }
 
-  /// Whatever comes, it ends, and what it finds lies within the body.
-  @Test func anythingMayCome() {
+  /// For any input, the search terminates and its result lies within the body.
+  @Test func handlesMutatedForms() {
     var random = SystemRandomNumberGenerator()
     let field = (head: "content-disposition: form-data; name=\"model\"", content: "whisper-1")
     let whole = form([file, field, file])

@@ -29,8 +29,8 @@ import Testing
     #expect(providers[0].idleTimeout == .seconds(7))
     #expect(providers[1].key == nil)
     #expect(providers[1].style == .azure && providers[1].apiVersion == "2024-06-01")
-    #expect(providers[1].names == ["gpt-4o": "mine"])
-    #expect(providers[1].authorityFile == "/ca.pem")
+    #expect(providers[1].modelNames == ["gpt-4o": "mine"])
+    #expect(providers[1].caFile == "/ca.pem")
   }
 
   @Test(arguments: [
@@ -50,7 +50,7 @@ import Testing
       "entry 2: \"name\" duplicates another"
     ),
   ])
-  func faultsAreNamed(_ text: String, _ mention: String) {
+  func errorNamesTheProblem(_ text: String, _ mention: String) {
     do {
       _ = try read(text)
       Issue.record("the file was accepted")

@@ -13,11 +13,11 @@ import Testing
   }
 
   @Test(arguments: ["", " ", "-1", "soon", "1e3", "0x10", "inf", "nan", "1.2.3", "6 Nov 1994"])
-  func whatIsNeitherIsNothing(header: String) {
+  func rejectsInvalidValues(header: String) {
     #expect(RetryAfter.duration(header: header, now: 784_111_777) == nil)
   }
 
-  @Test func millisecondsGoFirst() {
+  @Test func millisecondsTakePrecedence() {
     #expect(RetryAfter.duration(header: "5", milliseconds: "250") == .milliseconds(250))
     #expect(RetryAfter.duration(header: "5", milliseconds: "?") == .seconds(5))
     #expect(RetryAfter.duration(header: nil, milliseconds: "1500") == .milliseconds(1500))

@@ -26,7 +26,7 @@ import Testing
     return policy
   }
 
-  @Test func startsWithWhatCanBeSaved() {
+  @Test func startsWithAFullBurst() {
     budget = RetryBudget(policy(burst: 3), now: .zero)
     for _ in 0..<3 { #expect(takeRetry()) }
     #expect(!takeRetry())
@@ -42,7 +42,7 @@ import Testing
     #expect(takeRetry())
   }
 
-  @Test func timePaysToo() {
+  @Test func refillsOverTime() {
     budget = RetryBudget(policy(perSecond: 0.5, burst: 1), now: .seconds(100))
     #expect(takeRetry(at: .seconds(100)))
     #expect(!takeRetry(at: .seconds(101)))

@@ -7,7 +7,7 @@ import WebSocket
 @testable import Gateway
 
 @Suite struct RealtimeRelayTests {
-  /// A session whose two sides a test plays.
+  /// A relay between two embedded channels.
   private struct Session {
     let eventLoop = EmbeddedEventLoop()
     let client: EmbeddedChannel
@@ -67,7 +67,7 @@ import WebSocket
     return frame
   }
 
-  @Test func framesGoOnBothWaysWhereverTheyAreCut() throws {
+  @Test func forwardsFragmentedFramesBothWays() throws {
     let session = try Session()
     for (side, mask) in [(session.client, UInt32(0x0102_0304)), (session.provider, nil)] {
       let other = side === session.client ? session.provider : session.client
@@ -84,13 +84,13 @@ import WebSocket
           arrived.writeImmutableBuffer(part)
         }
       }
-      // As they came, masks and all.
+      // The bytes are unchanged, including the masks.
       #expect(arrived == all)
     }
   }
 
   @Test(arguments: [1000, 4001])
-  func goodbyesGoOnWithTheirCodes(_ code: UInt16) throws {
+  func forwardsCloseCodes(_ code: UInt16) throws {
     let session = try Session()
     try session.provider.writeInbound(frame(.close, close(code, "why")))
     let frames = try session.toClient()
@@ -98,7 +98,7 @@ import WebSocket
     #expect(frames.first?.1 == close(code, "why"))
     try session.client.writeInbound(frame(.close, close(code), mask: 5))
     #expect(try session.toProvider().first?.1 == close(code))
-    // It closes now, and so does this.
+    // The provider closes its connection, and the relay then closes the client's.
     session.provider.pipeline.fireChannelInactive()
     session.eventLoop.run()
     session.eventLoop.advanceTime(by: .seconds(2))
@@ -106,27 +106,27 @@ import WebSocket
     #expect(session.relay.failure == nil)
   }
 
-  @Test func nothingFollowsAGoodbye() throws {
+  @Test func discardsFramesAfterAClose() throws {
     let session = try Session()
     var bytes = frame(.close, close(1000))
     bytes.writeImmutableBuffer(frame(.text, ByteBuffer(string: "late")))
     try session.provider.writeInbound(bytes)
     try session.provider.writeInbound(frame(.text, ByteBuffer(string: "later")))
     #expect(try session.toClient().map(\.0) == [.close])
-    // Who says goodbye and stays is not waited for.
+    // The relay does not wait for a peer that keeps its connection open after a close frame.
     session.eventLoop.advanceTime(by: .seconds(10))
     #expect(!session.client.isActive)
     #expect(!session.provider.isActive)
   }
 
-  @Test func aClientThatLeavesIsGoneAtTheProviderAtOnce() throws {
+  @Test func clientDisconnectClosesTheProviderConnection() throws {
     let session = try Session()
     session.client.pipeline.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
     session.eventLoop.run()
     #expect(!session.provider.isActive)
   }
 
-  @Test func aProviderThatLeavesIsToldOf() throws {
+  @Test func providerDisconnectIsReportedToTheClient() throws {
     let session = try Session()
     session.provider.pipeline.fireChannelInactive()
     let frames = try session.toClient()
@@ -135,7 +135,7 @@ import WebSocket
     #expect(session.relay.failure != nil)
   }
 
-  @Test func faultsEndBothSides() throws {
+  @Test func protocolErrorsCloseBothSides() throws {
     let badClient = try Session()
     // Not masked.
     try badClient.client.writeInbound(frame(.text, ByteBuffer(string: "{}")))
@@ -151,7 +151,7 @@ import WebSocket
     #expect(!badProvider.provider.isActive)
   }
 
-  @Test func noSideIsReadWhileTheOtherTakesNoMore() throws {
+  @Test func appliesBackpressure() throws {
     let session = try Session()
     session.client.isWritable = false
     session.client.pipeline.fireChannelWritabilityChanged()
@@ -161,7 +161,7 @@ import WebSocket
     session.client.isWritable = true
     session.client.pipeline.fireChannelWritabilityChanged()
     #expect(session.relay.mayRead(.server))
-    // For too long it may not.
+    // Blocking for too long ends the session.
     session.client.isWritable = false
     session.client.pipeline.fireChannelWritabilityChanged()
     session.eventLoop.advanceTime(by: .seconds(120))
@@ -169,7 +169,7 @@ import WebSocket
     #expect(session.relay.failure == "the client does not read")
   }
 
-  @Test func whoIsSilentIsAskedAndThenGivenUp() throws {
+  @Test func idlePeerIsPingedAndThenClosed() throws {
     let session = try Session()
     session.eventLoop.advanceTime(by: .seconds(31))
     #expect(try session.toClient().map(\.0) == [.ping])
@@ -183,7 +183,7 @@ import WebSocket
     #expect(!session.provider.isActive)
   }
 
-  @Test func whoMayNotGoOnIsToldSo() throws {
+  @Test func sendsAnErrorEventBeforeClosing() throws {
     let session = try Session()
     session.relay.close(with: APIError.rateLimited("Spent.").error, eventID: "event_1")
     let frames = try session.toClient()

@@ -7,7 +7,7 @@ import WebSocket
 @testable import Gateway
 
 @Suite struct RealtimeSessionTests {
-  @Test func theQueryNamesTheModel() throws {
+  @Test func readsTheModelFromTheQuery() throws {
     let query = try RealtimeQuery("model=gpt%2Drealtime&intent=x&flag")
     #expect(query.model == "gpt-realtime")
     #expect(query.text(model: "gpt-realtime") == "model=gpt%2Drealtime&intent=x&flag")
@@ -22,7 +22,7 @@ import WebSocket
   @Test(arguments: [
     "model=a&model=b", "model=a&%6Dodel=b", "model", "model=", "mod%zz=a", "model=%ff",
   ])
-  func whatServersCouldReadInDifferentWaysIsRefused(_ query: String) {
+  func rejectsAmbiguousQueries(_ query: String) {
     #expect(throws: APIError.self) { try RealtimeQuery(query) }
   }
 
@@ -31,7 +31,7 @@ import WebSocket
     #expect(query.azureText(deployment: "a", version: "v") == "api-version=v&deployment=a")
   }
 
-  @Test func aKeyAmongTheSubprotocolsIsTheCallers() {
+  @Test func keyInASubprotocolOverridesHeaders() {
     let headers: HTTPHeaders = [
       "Authorization": "Bearer other", "x-api-key": "third",
       "Sec-WebSocket-Protocol": "realtime, openai-insecure-api-key.sk-1",
@@ -46,12 +46,12 @@ import WebSocket
     #expect(RealtimeSubprotocols.credentials(plain) == plain)
   }
 
-  // MARK: What was spent
+  // MARK: Usage
 
   private static let done =
     #"{"type":"response.done","response":{"usage":{"input_tokens":5,"output_tokens":2,"total_tokens":7}}}"#
 
-  /// What the meter says of messages, however they are cut.
+  /// Feeds messages to a meter in chunks of `pieces` bytes.
   private func meter(_ messages: ByteBuffer, pieces: Int) throws -> RealtimeMeter {
     var meter = RealtimeMeter()
     var scanner = WebSocketFrameScanner(sentBy: .server, maximumMessageBytes: 1 << 30)
@@ -66,7 +66,7 @@ import WebSocket
   }
 
   @Test(arguments: [1, 3, 1000])
-  func allResponsesAreAddedUp(_ pieces: Int) throws {
+  func sumsTheUsageOfAllResponses(_ pieces: Int) throws {
     var messages = ByteBuffer()
     messages.writeFrame(.text, Self.done)
     messages.writeFrame(.text, #"{"type":"response.output_text.delta","delta":"response.done"}"#)
@@ -85,7 +85,7 @@ import WebSocket
     #expect(meter.usage?.total == 14)
   }
 
-  @Test func whatWasNotFinishedIsEstimated() throws {
+  @Test func estimatesAnUnfinishedResponse() throws {
     let audio = String(repeating: "A", count: 64_000)
     var messages = ByteBuffer()
     messages.writeFrame(.text, #"{"type":"response.output_text.delta","delta":"a"}"#)
@@ -98,14 +98,14 @@ import WebSocket
     #expect(meter.takeUnsettledUsage()?.total == 7)
     let isEstimate = meter.finish()
     #expect(isEstimate)
-    // A second of sound, and a word.
+    // One second of audio and one word.
     #expect(meter.takeUnsettledUsage() == TokenUsage(output: 22))
     let isMore = meter.finish()
     #expect(!isMore)
     #expect(meter.usage?.total == 29)
   }
 
-  @Test func messagesThatAreTooLongAreNotKept() throws {
+  @Test func skipsOversizedMessages() throws {
     let long = String(repeating: "x", count: RealtimeMeter.maximumMessageBytes)
     var messages = ByteBuffer()
     messages.writeFrame(.text, #"{"type":"response.done","x":"\#(long)"}"#)

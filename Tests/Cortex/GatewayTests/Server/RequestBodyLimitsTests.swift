@@ -4,7 +4,7 @@ import Testing
 @testable import Gateway
 
 @Suite struct RequestBodyLimitsTests {
-  @Test func bodiesTogetherHaveALimit() {
+  @Test func limitsAllBodiesTogether() {
     let budget = RequestBodyLimits(maximumBytes: 0, totalBytes: 100).budget
     let first = budget.makeReservation()
     let second = budget.makeReservation()
@@ -16,7 +16,7 @@ import Testing
     #expect(budget.used == 100)
   }
 
-  @Test func oneUserGetsHalfOfItAtTheMost() {
+  @Test func oneUserGetsAtMostHalf() {
     let budget = RequestBodyLimits(maximumBytes: 0, totalBytes: 100).budget
     do {
       let first = budget.makeReservation(owner: "ada")
@@ -27,13 +27,13 @@ import Testing
       withExtendedLifetime((first, second, other)) {}
     }
     #expect(budget.used == 0)
-    // But a body that is allowed is.
+    // One body of the maximum size always fits.
     let large = RequestBodyLimits(maximumBytes: 80, totalBytes: 100).budget.makeReservation(
       owner: "ada")
     #expect(large.add(80) && !large.add(1))
   }
 
-  @Test func whatIsForgottenMakesRoom() {
+  @Test func deallocationReleasesTheBytes() {
     let budget = RequestBodyLimits(maximumBytes: 0, totalBytes: 100).budget
     do {
       let reservation = budget.makeReservation()
@@ -43,7 +43,7 @@ import Testing
     #expect(budget.used == 0)
   }
 
-  @Test func noneIsLostAmongMany() async {
+  @Test func concurrentReservationsAreAllReleased() async {
     let budget = RequestBodyLimits(maximumBytes: 0, totalBytes: 1000).budget
     await withDiscardingTaskGroup { group in
       for _ in 0..<100 {

@@ -21,11 +21,11 @@ import Testing
     ("/v1/files/a%20b", .api("files/a%20b", query: nil)),
     ("/v1/files/a..b", .api("files/a..b", query: nil)),
   ])
-  func targetsAreRead(_ target: String, _ path: RequestPath) {
+  func parsesRequestTargets(_ target: String, _ path: RequestPath) {
     #expect(RequestPath(target) == path)
   }
 
-  @Test func onlyWhatIsTheProvidersGoesThere() {
+  @Test func filtersRequestHeaders() {
     let headers: HTTPHeaders = [
       "Host": "h", "Authorization": "Bearer client", "api-key": "k", "Cookie": "c",
       "Content-Type": "application/json", "Content-Length": "3", "Connection": "x-hop, close",
@@ -39,7 +39,7 @@ import Testing
       ])
   }
 
-  @Test func onlyWhatIsTheClientsComesBack() {
+  @Test func filtersResponseHeaders() {
     let headers: HTTPHeaders = [
       "Content-Type": "application/json", "Transfer-Encoding": "chunked", "Set-Cookie": "c",
       "x-ratelimit-limit-tokens": "1", "openai-processing-ms": "5", "Retry-After": "2",
@@ -51,7 +51,7 @@ import Testing
       ])
   }
 
-  @Test func requestsKeepAUsableName() {
+  @Test func keepsAValidRequestID() {
     #expect(RequestID.make(from: "mine-1") == "mine-1")
     for bad in [nil, "", "a b", "a\nb", "ä", String(repeating: "x", count: 129)] {
       let id = RequestID.make(from: bad)
@@ -60,7 +60,7 @@ import Testing
     #expect(RequestID.make(from: nil) != RequestID.make(from: nil))
   }
 
-  @Test func modelsAreMatched() {
+  @Test func providerMatchesModelPatterns() {
     var provider = ProviderConfiguration(name: "p", baseURL: "http://h")
     #expect(provider.serves(nil) && provider.serves("any"))
     provider.models = ["a", "b*"].compactMap(ModelPattern.init)
@@ -82,7 +82,7 @@ import Testing
       "/base/openai/deployments/my%20model/audio/transcriptions?api-version=2024-10-21"
     ),
   ])
-  func pathsAreTheProviders(
+  func buildsProviderTargets(
     _ style: ProviderConfiguration.Style, _ path: String, _ query: String?, _ target: String
   ) throws {
     var configuration = ProviderConfiguration(name: "p", baseURL: "https://host/base/")
@@ -96,7 +96,7 @@ import Testing
     #expect(provider.target(of: call) == target)
   }
 
-  @Test func aBaseURLHasToBeOne() {
+  @Test func rejectsInvalidBaseURLs() {
     for url in ["", "host", "ftp://host", "http://", "http://h?x", "http://u@h"] {
       #expect(throws: FatalError.self) {
         try Provider(

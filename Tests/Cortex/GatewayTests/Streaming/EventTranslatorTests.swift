@@ -23,7 +23,7 @@ import Testing
     return (output.map { String(decoding: $0.data, as: UTF8.self) }, events)
   }
 
-  @Test func usageIsCountedAndHiddenFromThoseWhoDidNotAsk() {
+  @Test func countsUsageAndHidesItUnlessRequested() {
     let sent = [Self.chunk("a"), Self.chunk("b"), Self.usage, "[DONE]"]
     let (hidden, events) = run(ChatEventTranslator(hidesUsage: true, model: nil), sent)
     #expect(hidden == [sent[0], sent[1], sent[3]])
@@ -34,19 +34,19 @@ import Testing
     #expect(shown == sent)
   }
 
-  @Test func modelsHaveTheClientsNames() {
+  @Test func restoresTheClientsModelName() {
     let (texts, _) = run(ChatEventTranslator(hidesUsage: true, model: "mine"), [Self.chunk("a")])
     #expect(texts == [Self.chunk("a").replacing(#""model":"m""#, with: #""model":"mine""#)])
   }
 
-  @Test func withoutUsageItIsEstimated() {
+  @Test func estimatesMissingUsage() {
     let (_, events) = run(
       ChatEventTranslator(hidesUsage: true, model: nil), [Self.chunk("a"), Self.chunk("b")])
     let reading = events.usage(promptTokens: 7)
     #expect(reading.isEstimate && reading.usage.input == 7 && reading.usage.output == 2)
   }
 
-  @Test func aSketchOfAPictureCountsAsOne() {
+  @Test func partialImageCountsAsAnImage() {
     let partialImage = #"{"type":"image_generation.partial_image","b64_json":"AAAA"}"#
     func output(_ endpoint: Endpoint, _ data: [String]) -> Int {
       run(PassthroughEventTranslator(for: endpoint), data).events.usage(promptTokens: 7).usage
@@ -59,7 +59,7 @@ import Testing
     #expect(output(.images, [partialImage, done]) == 9)
   }
 
-  @Test func whatIsNoEventIsSaidToBe() {
+  @Test func rejectsMalformedEvents() {
     var output: [ServerSentEvent] = []
     var chat = ChatEventTranslator(hidesUsage: true, model: nil)
     var responses = ResponsesEventTranslator()
@@ -72,7 +72,7 @@ import Testing
     #expect(output.isEmpty)
   }
 
-  @Test func anEndIsNeeded() {
+  @Test func detectsAMissingFinalEvent() {
     var output: [ServerSentEvent] = []
     var chat = ChatEventTranslator(hidesUsage: true, model: nil)
     let isComplete = chat.finish(into: &output)
@@ -86,7 +86,7 @@ import Testing
     #expect(isOtherComplete)
   }
 
-  @Test func errorsOfResponsesHaveTheNextNumber() {
+  @Test func responsesErrorHasTheNextSequenceNumber() {
     var events = ResponsesEventTranslator()
     var output: [ServerSentEvent] = []
     let first = #"{"type":"response.created","sequence_number":4}"#
@@ -108,7 +108,7 @@ import Testing
     (#""type":"invalid_request_error","code":"invalid_api_key""#, false),
     (#""type":"server_error""#, false), (#""type":"invalid_request_error","code":429"#, false),
   ])
-  func everyProtocolTellsWhoIsToBlame(fields: String, isRequest: Bool) {
+  func everyTranslatorDetectsClientErrors(fields: String, isRequest: Bool) {
     let event = ServerSentEvent(data: Array(#"{"type":"error","error":{\#(fields)}}"#.utf8))
     let all: [any EventTranslator] = [
       ChatEventTranslator(hidesUsage: false, model: nil), ResponsesEventTranslator(),
@@ -121,7 +121,7 @@ import Testing
     }
   }
 
-  @Test func aMessageThatBreaksOffHasFailed() {
+  @Test func truncatedMessageFails() {
     var events = MessagesEventTranslator(Self.message)
     var output: [ServerSentEvent] = []
     let isPart = events.translate(ServerSentEvent(data: Self.chunk("a")), into: &output)

@@ -9,7 +9,7 @@ import Testing
     if case .bytes(let bytes) = part { String(decoding: bytes, as: UTF8.self) } else { "\(part)" }
   }
 
-  @Test func eventsComeTogetherWithTheirNames() async throws {
+  @Test func batchesEventsWithTheirIDs() async throws {
     let feed = LiveFeed()
     feed.offer("1", Array("data: a\n\n".utf8))
     feed.offer("2", Array("data: b\n\n".utf8))
@@ -19,14 +19,14 @@ import Testing
     #expect(text(try await feed.next()) == "end")
   }
 
-  @Test func whoWaitsIsWoken() async throws {
+  @Test func wakesAWaitingConsumer() async throws {
     let feed = LiveFeed()
     async let part = feed.next()
     feed.offer("1", Array("data: a\n\n".utf8))
     #expect(text(try await part) == "id: 1\ndata: a\n\n")
   }
 
-  @Test func aSlowClientReadsOnFromTheBuffer() async throws {
+  @Test func slowClientSwitchesToTheBuffer() async throws {
     let feed = LiveFeed()
     let event = [UInt8](repeating: UInt8(ascii: "x"), count: 100 << 10)
     feed.offer("1", event)
@@ -40,13 +40,13 @@ import Testing
     #expect(id == "1")
   }
 
-  @Test func anEventOfAnySizeGoesThroughAlone() async throws {
+  @Test func singleEventOfAnySizeIsDelivered() async throws {
     let feed = LiveFeed()
     feed.offer("1", [UInt8](repeating: UInt8(ascii: "x"), count: 1 << 20))
     #expect(text(try await feed.next()).utf8.count > 1 << 20)
   }
 
-  @Test func aLongFirstEventBehindACommentIsNotLost() async throws {
+  @Test func largeFirstEventAfterACommentIsDelivered() async throws {
     let feed = LiveFeed()
     feed.offer(comment: Array(": reading\n\n".utf8))
     let event = [UInt8](repeating: UInt8(ascii: "x"), count: 200 << 10)
@@ -73,12 +73,12 @@ import Testing
     }
   }
 
-  @Test func itKnowsWhetherSomebodyListens() {
+  @Test func tracksTheDisconnect() {
     let feed = LiveFeed()
     #expect(feed.timeSinceDisconnect == nil)
     _ = feed.disconnect { true }
     #expect(feed.timeSinceDisconnect != nil)
-    // What nobody takes is not kept.
+    // Events are dropped after the disconnect.
     feed.offer("1", [UInt8](repeating: 0, count: 1000))
   }
 
@@ -94,7 +94,7 @@ import Testing
     return feed
   }
 
-  @Test func whoIsFarBehindIsWaitedFor() async {
+  @Test func waitsForALaggingClient() async {
     let feed = behind()
     let hasTaken = Flag()
     let waited = await withTaskGroup(of: Bool.self) { group in
@@ -110,7 +110,7 @@ import Testing
     #expect(waited == true)
   }
 
-  @Test func whoHasLeftIsNot() async {
+  @Test func doesNotWaitForADisconnectedClient() async {
     let feed = behind()
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await feed.waitForReader(0) }
@@ -118,13 +118,13 @@ import Testing
     }
   }
 
-  @Test func whoKeepsUpIsNeverWaitedFor() async {
+  @Test func doesNotWaitForAClientThatKeepsUp() async {
     let feed = LiveFeed()
     feed.offer("1", [UInt8](repeating: 0, count: 100 << 10))
     await feed.waitForReader(0)
   }
 
-  @Test func cancellationEndsTheWaitForRoom() async {
+  @Test func cancellationEndsTheWaitForTheReader() async {
     let feed = behind()
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await feed.waitForReader(0) }

@@ -11,19 +11,19 @@ import Testing
     (.malformedStream, .providerMalformed), (APIError.stopping.error, .gatewayStopping),
     (ErrorObject("Too many rounds.", type: "server_error"), .other),
   ])
-  func whatTheClientIsToldHasACause(failure: ErrorObject, cause: StreamFailureCause) {
+  func mapsErrorsToCauses(failure: ErrorObject, cause: StreamFailureCause) {
     #expect(StreamFailureCause(failure) == cause)
     #expect(StreamFailureCause(APIError(status: 502, failure)) == cause)
   }
 
-  @Test func whoLeavesIsNoFaultOfTheProvider() {
+  @Test func clientDisconnectIsNotAProviderFailure() {
     #expect(StreamFailureCause(CancellationError()) == .clientDisconnected)
     #expect(StreamFailureCause(HTTPFault.closed) == .clientDisconnected)
     #expect(StreamFailureCause(HTTPFault.wrongLength) == .other)
   }
 
-  /// What an agent says when its provider is away.
-  @Test func providersOfAgentsCountAlike() {
+  /// The errors that an agent throws when its provider is unavailable.
+  @Test func mapsAnAgentsProviderErrors() {
     #expect(StreamFailureCause(APIError.gatewayTimeout("It did not answer.")) == .providerTimedOut)
     #expect(StreamFailureCause(APIError.badGateway("It ended.")) == .providerDisconnected)
   }

@@ -3,7 +3,7 @@ import Testing
 @testable import Gateway
 
 @Suite struct UnattendedStreamsTests {
-  @Test func eachUserHasSomeOfThem() {
+  @Test func limitsStreamsPerUserAndInTotal() {
     let streams = UnattendedStreams(.init(total: 3, perUser: 2))
     let first = [streams.acquire("ada"), streams.acquire("ada"), streams.acquire("ada")]
     #expect(first == [true, true, false])
@@ -16,7 +16,7 @@ import Testing
     #expect(streams.total == 0)
   }
 
-  @Test func aStreamThatIsOverCountsNoMore() {
+  @Test func finishedStreamIsNotUnattended() {
     let feed = LiveFeed()
     feed.finish()
     let mayContinue = feed.disconnect {

@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  @Test func theyAreTriedUntilTheStoreIsBack() async throws {
+  @Test func retriesUntilTheStoreRecovers() async throws {
     let store = FailingStore(failures: [.unavailable, .timedOut, .unavailable])
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
@@ -75,7 +75,7 @@ import Testing
     #expect(settlements.droppedCount == 0)
   }
 
-  @Test func aCallerWhoIsCancelledSettlesAllTheSame() async throws {
+  @Test func settlesForACancelledCaller() async throws {
     let store = FailingStore()
     let settlements = DeferredSettlements(store: store, logger: .silent)
     let reservation = try await reservation(store)
@@ -89,11 +89,11 @@ import Testing
     }
   }
 
-  @Test func whatMightCountTwiceIsNotTriedTwice() async throws {
+  @Test func doesNotRetryIfItCouldCountTwice() async throws {
     let store = FailingStore(failures: [.timedOut, .unavailable], mayHaveRun: true)
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
-    // Nobody knows whether it was admitted.
+    // A reservation whose admission was never confirmed.
     let unknown = TokenReservation("ann", limit: limit, estimate: 10)
     let known = try await reservation(store)
     try await running(settlements) {
@@ -105,7 +105,7 @@ import Testing
     #expect(settlements.droppedCount == 1)
   }
 
-  @Test func aStoreThatStaysAwayLosesThem() async throws {
+  @Test func dropsSettlementsInALongOutage() async throws {
     let store = FailingStore(failures: Array(repeating: .unavailable, count: 100_000))
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .zero, retryDelay: .milliseconds(1), logger: .silent)
@@ -118,21 +118,21 @@ import Testing
     }
   }
 
-  @Test func whatIsHeldIsTriedUntilTheHoldEndsAndLetsOthersPass() async throws {
+  @Test func retriesAHoldUntilItExpiresWithoutBlockingOthers() async throws {
     let store = FailingStore(failures: Array(repeating: .unavailable, count: 200))
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .zero, retryDelay: .milliseconds(1), logger: .silent)
     let held = try await reservation(store)
     try await running(settlements) {
       settlements.settle(held, used: 7)
-      // Nothing is held for it: once is enough.
+      // This one has no hold, so it is tried only once.
       settlements.settle(TokenReservation("ann", limit: limit, estimate: 10), used: 8)
       try await store.state.first { $0.settled == [7] ? () : nil }
     }
     #expect(settlements.droppedCount == 1)
   }
 
-  @Test func atAShutdownAllAreSettledFirst() async throws {
+  @Test func drainsTheQueueOnShutdown() async throws {
     let store = FailingStore(failures: [.unavailable, .unavailable])
     let settlements = DeferredSettlements(
       store: store, retryTimeout: .seconds(60), retryDelay: .milliseconds(1), logger: .silent)
@@ -145,12 +145,12 @@ import Testing
       try await tasks.waitForAll()
     }
     #expect(Set(store.state.current.settled) == Set(1...200))
-    // From here on nobody would do it.
+    // After shutdown, settlements are dropped.
     settlements.settle(try await reservation(store), used: 1)
     #expect(settlements.droppedCount == 1)
   }
 
-  @Test func noMoreWaitThanAllowed() async throws {
+  @Test func boundsTheQueue() async throws {
     let store = FailingStore()
     let settlements = DeferredSettlements(store: store, capacity: 3, logger: .silent)
     for _ in 0..<5 {

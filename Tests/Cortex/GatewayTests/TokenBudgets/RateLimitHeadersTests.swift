@@ -32,11 +32,11 @@ import Testing
       (.zero, "1"), (.seconds(-1), "1"), (.milliseconds(1), "1"), (.seconds(1), "1"),
       (.milliseconds(1001), "2"), (.seconds(390), "390"),
     ] as [(Duration, String)])
-  func retryAfterIsAWholeSecondAtLeast(duration: Duration, text: String) {
+  func retryAfterIsAtLeastOneSecond(duration: Duration, text: String) {
     #expect(RateLimitHeaders.seconds(duration) == text)
   }
 
-  @Test func anAnswerSaysHowTheBudgetStands() {
+  @Test func describesTheBudget() {
     let headers = RateLimitHeaders(status(used: 30_000, held: 500)).headers
     #expect(
       headers.map { "\($0.name): \($0.value)" } == [
@@ -45,18 +45,18 @@ import Testing
       ])
   }
 
-  @Test func moreThanTheLimitLeavesNothing() {
+  @Test func remainingIsNeverNegative() {
     #expect(RateLimitHeaders(status(used: 100_001, held: 7)).remaining == "0")
   }
 
-  @Test func aRefusalSaysWhenToComeBack() {
+  @Test func refusalHasRetryAfter() {
     let exhausted = TokenRefusal(
       reason: .exhausted, status: status(used: 100_000), retryAfter: .milliseconds(1500))
-    #expect(RateLimitHeaders(exhausted).headers.last?.name == "Retry-After")
+    #expect(RateLimitHeaders(.refused(exhausted)).headers.last?.name == "Retry-After")
     #expect(RateLimitHeaders(.refused(exhausted)).headers.last?.value == "2")
     let never = TokenRefusal(
       reason: .tooLarge, status: status(used: 0), retryAfter: nil)
-    #expect(!RateLimitHeaders(never).headers.contains { $0.name == "Retry-After" })
+    #expect(!RateLimitHeaders(.refused(never)).headers.contains { $0.name == "Retry-After" })
   }
 
   @Test(arguments: [
@@ -64,7 +64,7 @@ import Testing
     (.seconds(5), "5s"), (.milliseconds(5001), "6s"), (.milliseconds(20), "20ms"),
     (.microseconds(1), "1ms"), (.microseconds(999_999), "1s"), (.zero, "0s"), (.seconds(-3), "0s"),
   ])
-  func theTimeToTheResetIsWrittenAsOpenAIDoes(time: Duration, text: String) {
+  func resetUsesOpenAIsFormat(time: Duration, text: String) {
     #expect(RateLimitHeaders.duration(time) == text)
   }
 }

@@ -8,11 +8,11 @@ import Testing
       (.seconds(3600), .seconds(60)), (.seconds(60), .seconds(1)), (.seconds(1), .milliseconds(17)),
       (.milliseconds(1), .milliseconds(1)), (.milliseconds(61), .milliseconds(2)),
     ] as [(Duration, Duration)])
-  func aPartIsASixtieth(interval: Duration, granularity: Duration) {
+  func bucketIsASixtiethOfTheInterval(interval: Duration, granularity: Duration) {
     #expect(TokenLimit(tokens: 1, interval: interval).granularity == granularity)
   }
 
-  @Test func whatIsBeyondTheBoundsIsTakenForThem() {
+  @Test func clampsOutOfRangeValues() {
     let low = TokenLimit(tokens: -5, interval: .seconds(-1))
     #expect(low == TokenLimit(tokens: 0, interval: .milliseconds(1)))
     let high = TokenLimit(tokens: .max, interval: .seconds(Int64.max))
@@ -28,12 +28,12 @@ import Testing
       (.microseconds(5001), 6, 5), (.nanoseconds(-1), 0, -1), (.milliseconds(-5), -5, -5),
       (.seconds(3) + .nanoseconds(1), 3001, 3000),
     ] as [(Duration, Int64, Int64)])
-  func millisecondsAreRoundedUpAndClocksDown(duration: Duration, up: Int64, down: Int64) {
+  func roundsMillisecondsUpAndDown(duration: Duration, up: Int64, down: Int64) {
     #expect(duration.millisecondsRoundedUp == up)
     #expect(duration.millisecondsRoundedDown == down)
   }
 
-  @Test func usersAreToldApartByTheirBytes() {
+  @Test func hashesUserNamesByTheirBytes() {
     // printf %s ann | sha256sum
     #expect(
       SHA256Hash(of: "ann").text

@@ -11,7 +11,7 @@ import Testing
       ("responses/compact", "m", false), ("embeddings", nil, false), ("images/edits", nil, false),
       ("audio/transcriptions", nil, false),
     ] as [(String, String?, Bool)])
-  func itIsAskedForAt(_ path: String, _ model: String?, _ matches: Bool) {
+  func matchesPaths(_ path: String, _ model: String?, _ matches: Bool) {
     let endpoint = Endpoint(path: Substring(path))
     #expect(FreeOperation.matches(endpoint, path: path, model: model) == matches)
   }

@@ -14,7 +14,7 @@ import Testing
     ("threads", false), ("threads/t/messages", false),
     ("realtime", false), ("chat/completions", false), ("files", false),
   ])
-  func itIsAskedForAt(_ path: Substring, _ matches: Bool) {
+  func matchesPaths(_ path: Substring, _ matches: Bool) {
     #expect(UncountedOperation.matches(.POST, path: path) == matches)
     #expect(!UncountedOperation.matches(.GET, path: path))
   }

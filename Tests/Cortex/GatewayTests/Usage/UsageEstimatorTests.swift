@@ -23,7 +23,7 @@ import Testing
     }
   }
 
-  @Test func soundCountsByItsLength() {
+  @Test func transcriptionCountsByDuration() {
     let path = "audio/transcriptions"
     let counted = #"{"text":"One, two.","usage":{"type":"duration","seconds":61}}"#
     #expect(usage(.audio, path, prompt: 9, counted) == TokenUsage(input: 610, output: 3))
@@ -39,7 +39,7 @@ import Testing
     }
   }
 
-  @Test func whatIsReadOutCounts() {
+  @Test func speechCountsByInputLength() {
     // 1,500 bytes: 100 seconds.
     #expect(
       usage(.audio, "audio/speech", prompt: 375) == TokenUsage(input: 375, output: 2000))

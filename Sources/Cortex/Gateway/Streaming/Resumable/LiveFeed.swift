@@ -165,22 +165,13 @@ final class LiveFeed: Sendable {
     }
   }
 
-  private func take() throws -> Part? {
-    let (part, failure) = state.withLock { state -> (Part?, APIError?) in
-      if !state.bytes.isEmpty {
-        var bytes: [UInt8] = []
-        swap(&bytes, &state.bytes)
-        return (.bytes(bytes), nil)
-      }
-      if state.isBehind, let lastID = state.lastID { return (.behind(after: lastID), nil) }
-      switch state.end {
-      case nil: return (nil, nil)
-      case .complete: return (.end, nil)
-      case .failed(let error): return (nil, error)
-      }
+  private func take() throws(APIError) -> Part? {
+    try state.withLock { state throws(APIError) -> Part? in
+      if !state.bytes.isEmpty { return .bytes(exchange(&state.bytes, with: [])) }
+      if state.isBehind, let lastID = state.lastID { return .behind(after: lastID) }
+      if case .failed(let error) = state.end { throw error }
+      return state.end == nil ? nil : .end
     }
-    if let failure { throw failure }
-    return part
   }
 
   /// Reports that the client has read an event from the buffer.

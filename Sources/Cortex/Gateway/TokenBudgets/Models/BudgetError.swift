@@ -17,17 +17,14 @@ struct BudgetError: Error, Sendable, CustomStringConvertible {
   let mayHaveRun: Bool
   /// The reservation to settle: the one passed in, or a new one if the admission failed.
   var reservation: TokenReservation
-  let cause: (any Error)?
 
   init(
-    _ kind: Kind, _ message: String, mayHaveRun: Bool = false, reservation: TokenReservation,
-    cause: (any Error)? = nil
+    _ kind: Kind, _ message: String, mayHaveRun: Bool = false, reservation: TokenReservation
   ) {
     self.kind = kind
     self.message = message
     self.mayHaveRun = mayHaveRun
     self.reservation = reservation
-    self.cause = cause
   }
 
   /// Whether the settlement can be retried without counting twice.

@@ -169,8 +169,7 @@ extension BudgetError {
       }
     self.init(
       kind, "token budgets: cannot \(script.name): \(error)",
-      mayHaveRun: error.mayHaveRun && !Self.isRefusal(error), reservation: reservation,
-      cause: error)
+      mayHaveRun: error.mayHaveRun && !Self.isRefusal(error), reservation: reservation)
   }
 
   private static func isRefusal(_ error: RedisError) -> Bool {

@@ -13,7 +13,7 @@ import Testing
     CircuitBreaker(store: store, now: { time.now }, logger: logs.logger)
   }
 
-  @Test func aloneItFollowsTheSameRules() async throws {
+  @Test func worksWithoutAStore() async throws {
     let breaker = breaker()
     try await breaker.fail(times: 3)
     #expect(breaker.state == .open)
@@ -29,7 +29,7 @@ import Testing
     #expect(logs.all.isEmpty)
   }
 
-  @Test func twoBreakersOfOneStoreAreOne() async throws {
+  @Test func breakersShareStateThroughTheStore() async throws {
     let store = MemoryCircuitStore(time: time)
     let (one, other) = (breaker(store), breaker(store))
     try await one.fail(times: 2)
@@ -45,7 +45,7 @@ import Testing
     #expect(one.state == .closed)
   }
 
-  @Test func aProcessWithoutCallsLooksAtTheStore() async throws {
+  @Test func idleProcessReadsStateFromTheStore() async throws {
     let store = MemoryCircuitStore(time: time)
     let (one, idle) = (breaker(store), breaker(store))
     try await one.fail(times: 3)
@@ -54,7 +54,7 @@ import Testing
     #expect(idle.state == .open)
   }
 
-  @Test func withoutTheStoreItGoesOnWithWhatItKnows() async throws {
+  @Test func keepsTheLastKnownStateDuringAnOutage() async throws {
     let store = MemoryCircuitStore(time: time)
     let (one, other) = (breaker(store), breaker(store))
     try await one.fail(times: 3)
@@ -67,7 +67,7 @@ import Testing
     #expect(await other.admit() == .refused(retryAfter: .seconds(30)))
   }
 
-  @Test func withoutTheStoreAClosedOneLetsThroughAndListensItself() async throws {
+  @Test func countsLocalFailuresDuringAnOutage() async throws {
     let store = MemoryCircuitStore(time: time)
     let breaker = breaker(store)
     let early = try await breaker.ticket()
@@ -79,7 +79,7 @@ import Testing
     #expect(breaker.state == .open)
   }
 
-  @Test func saysOnceThatTheStoreIsAwayAndOnceThatItIsBack() async throws {
+  @Test func logsOutageAndRecoveryOnce() async throws {
     let store = MemoryCircuitStore(time: time)
     let breaker = breaker(store)
     _ = try await breaker.ticket()
@@ -90,7 +90,7 @@ import Testing
     }
     #expect(
       logs.all == ["warning: The circuit breaker store is unavailable; using local state"])
-    // One question in each second.
+    // One command per second.
     #expect((5...7).contains(store.commands.current.count))
     store.fail(nil)
     time.advance(by: .seconds(1))
@@ -99,7 +99,7 @@ import Testing
     #expect(store.commands.current.count > 50)
   }
 
-  @Test func takesOverWhatTheStoreSaysOnceItIsBack() async throws {
+  @Test func adoptsTheSharedStateAfterRecovery() async throws {
     let store = MemoryCircuitStore(time: time)
     let breaker = breaker(store)
     store.fail(.malformed)
@@ -111,7 +111,7 @@ import Testing
     #expect(breaker.state == .closed)
   }
 
-  @Test func aCancelledQuestionSaysNothingOfTheStore() async throws {
+  @Test func cancellationIsNotAnOutage() async throws {
     let store = MemoryCircuitStore(time: time)
     let breaker = breaker(store)
     store.fail(.cancelled)
@@ -119,7 +119,7 @@ import Testing
     #expect(logs.all.isEmpty)
   }
 
-  @Test func aCancelledTaskStillSettles() async throws {
+  @Test func cancelledTaskStillReports() async throws {
     let store = MemoryCircuitStore(time: time)
     let breaker = breaker(store)
     try await breaker.fail(times: 3)
@@ -135,7 +135,7 @@ import Testing
     #expect(try await breaker.ticket().isProbe)
   }
 
-  @Test func aProbeIsRenewedWhileItIsUnderWay() async throws {
+  @Test func renewsTheLeaseOfARunningProbe() async throws {
     let store = MemoryCircuitStore(time: time)
     var configuration = CircuitConfiguration()
     configuration.probeLease = .milliseconds(30)
@@ -153,7 +153,7 @@ import Testing
     #expect(store.commands.current.last?.isRenewal == false)
   }
 
-  @Test func aCallThatIsNoProbeIsNotRenewed() async throws {
+  @Test func doesNotRenewAnOrdinaryCall() async throws {
     let store = MemoryCircuitStore(time: time)
     let breaker = breaker(store)
     let ticket = try await breaker.ticket()

@@ -4,7 +4,8 @@ import Testing
 @testable import Gateway
 
 @Suite struct CircuitPropertyTests {
-  @Test(arguments: 1...UInt64(Soak.size(2, soaking: 8))) func doesWhatTheModelDoes(part: UInt64) {
+  @Test(arguments: 1...UInt64(Soak.size(2, soaking: 8))) func matchesTheReferenceModel(part: UInt64)
+  {
     var decisions: [Circuit.Decision: Int] = [:]
     var states: [Circuit.State: Int] = [:]
     var openedBySlowness = 0
@@ -30,7 +31,7 @@ import Testing
         }
       }
     }
-    // The schedules come everywhere.
+    // The schedules reach every decision and state.
     for decision in [.rejected, .accepted, .probe] as [Circuit.Decision] {
       #expect(decisions[decision, default: 0] > 100)
     }
@@ -40,7 +41,7 @@ import Testing
     #expect(openedBySlowness > 10)
   }
 
-  /// What must hold whatever the model says; also when the clock is set back.
+  /// Invariants that do not depend on the model, and hold even if the clock goes backward.
   @Test(arguments: 1...UInt64(Soak.size(2, soaking: 8))) func neverHasTwoProbes(part: UInt64) {
     for seed in part * 1000..<part * 1000 + 40 {
       var schedule = CircuitSchedule(seed: seed, mayGoBack: true)
@@ -55,7 +56,7 @@ import Testing
         schedule.observe(reply, to: step)
         #expect(reply.epoch >= lastEpoch)
         lastEpoch = reply.epoch
-        // An earlier time than that of the renewal: the lease may end in its length from now on.
+        // If the clock went backward, the lease runs from the new time.
         if let known = probe, step.now < known.renewed { probe?.renewed = step.now }
         switch step.command {
         case .admit where reply.decision == .probe:
@@ -76,7 +77,7 @@ import Testing
           #expect(reply.decision == .accepted)
           probe = nil
         default:
-          // Nothing but the success of the one probe closes it.
+          // Only a successful probe closes the circuit.
           #expect(wasClosed || reply.state != .closed, "seed \(seed): closed without a probe")
         }
         wasClosed = reply.state == .closed
@@ -84,7 +85,7 @@ import Testing
     }
   }
 
-  @Test func isBoundedWhateverComes() {
+  @Test func stateStaysBounded() {
     var schedule = CircuitSchedule(seed: 7, mayGoBack: true)
     var circuit = Circuit(schedule.configuration)
     for _ in 0..<20_000 {

@@ -5,7 +5,7 @@ import Testing
 @Suite final class CircuitTests {
   private static let kind = CallKind(model: "m", effort: "high")
 
-  /// With the rules of the specification, at 1000 s.
+  /// A circuit with the default configuration.
   private var circuit = Circuit()
   private var now: Int64 = 1_000_000
 
@@ -59,18 +59,18 @@ import Testing
     #expect(state == .halfOpen)
   }
 
-  @Test func theProbesSuccessCloses() {
+  @Test func successfulProbeCloses() {
     fail(times: 3)
     now += 60_000
     succeed(100)
     #expect(state == .closed)
     #expect(apply(.admit).decision == .accepted)
-    // What was before is forgotten.
+    // Earlier failures no longer count.
     fail(times: 2)
     #expect(state == .closed)
   }
 
-  @Test func theProbesFailureOpensForTheFullTime() {
+  @Test func failedProbeOpensForTheFullDuration() {
     fail(times: 3)
     now += 70_000
     fail(times: 1)
@@ -80,7 +80,7 @@ import Testing
     #expect(apply(.admit).decision == .probe)
   }
 
-  @Test func anAbandonedProbeGivesItsPlaceBack() {
+  @Test func abandonedProbeReleasesItsLease() {
     fail(times: 3)
     now += 60_000
     let probe = apply(.admit)
@@ -89,7 +89,7 @@ import Testing
     #expect(apply(.admit).decision == .probe)
   }
 
-  @Test func aProbeThatIsSilentLosesItsPlace() {
+  @Test func probeLeaseExpires() {
     fail(times: 3)
     now += 60_000
     let dead = apply(.admit)
@@ -103,7 +103,7 @@ import Testing
     #expect(late.decision == .rejected && late.state == .halfOpen)
   }
 
-  @Test func aRenewedProbeKeepsItsPlace() {
+  @Test func renewedProbeKeepsItsLease() {
     fail(times: 3)
     now += 60_000
     let probe = apply(.admit)
@@ -115,7 +115,7 @@ import Testing
     #expect(apply(.report(epoch: probe.epoch, .failure)).state == .open)
   }
 
-  @Test func callsOfBeforeHaveNoSay() {
+  @Test func ignoresOutcomesFromEarlierEpochs() {
     let early = apply(.admit)
     fail(times: 3)
     let success = Circuit.Outcome.success(Self.kind, latency: .zero)
@@ -130,14 +130,14 @@ import Testing
 
   @Test func opensWhenMoreThanHalfTheCallsAreSlow() {
     succeed(100, times: 20)
-    // Ten of them could be judged, and none was slow.
+    // Ten of them were classified, and none was slow.
     succeed(1000, times: 10)
     #expect(state == .closed)
     succeed(1000)
     #expect(state == .open)
   }
 
-  @Test func fewCallsAreNoShare() {
+  @Test func slowShareNeedsEnoughCalls() {
     succeed(100, times: 10)
     succeed(1000, times: 9)
     #expect(state == .closed)
@@ -153,7 +153,7 @@ import Testing
     #expect(state == .closed)
   }
 
-  @Test func aClockThatIsSetBackProlongsNothing() {
+  @Test func clockGoingBackwardProlongsNoState() {
     fail(times: 3)
     now -= 500_000
     #expect(apply(.admit).wait == 60_000)
@@ -165,13 +165,13 @@ import Testing
     #expect(apply(.admit).decision == .probe)
   }
 
-  @Test func theStatesAreTheNumbersOfTheMetric() {
+  @Test func stateRawValuesMatchTheMetric() {
     #expect(Circuit.State.closed.rawValue == 0)
     #expect(Circuit.State.halfOpen.rawValue == 1)
     #expect(Circuit.State.open.rawValue == 2)
   }
 
-  @Test func saysWhatIsWrongWithRules() {
+  @Test func clampsInvalidSettings() {
     var configuration = CircuitConfiguration()
     configuration.failureThreshold = 0
     configuration.window = .zero

@@ -18,13 +18,13 @@ import Testing
     for latency in latencies { _ = classify(latency) }
   }
 
-  @Test func tenAreNeededForAVerdict() {
+  @Test func needsTenSamplesToClassify() {
     for _ in 0..<10 { #expect(classify(100) == nil) }
     #expect(classify(100) == false)
     #expect(classify(500) == true)
   }
 
-  @Test func theScoreIsThatOfTheSpreadSoFar() {
+  @Test func thresholdFollowsTheMedianDeviation() {
     // Median 110, median deviation 5, so the unit is 11, a tenth of the median.
     append([100, 105, 105, 110, 110, 110, 110, 115, 115, 120])
     #expect(classify(132) == false)
@@ -39,7 +39,7 @@ import Testing
     #expect(classify(497) == true)
   }
 
-  @Test func oneGiantValueHidesNoSlowCall() {
+  @Test func outlierDoesNotHideSlowCalls() {
     append([100, 100, 110, 110, 120, 120, 100, 110, 120])
     #expect(classify(.max) == nil)
     #expect(classify(200) == true)
@@ -47,29 +47,29 @@ import Testing
     #expect(samples.values.max().map { $0 <= LatencySamples.maximum } == true)
   }
 
-  @Test func slowCallsBecomeNormalOnlyOnceTheyAreTheMost() {
+  @Test func baselineRisesOnlyWhenMostCallsAreSlow() {
     append(Array(repeating: 100, count: 64))
     for _ in 0..<32 { #expect(classify(1000) == true) }
     #expect(classify(121) == true)
-    // And then by one step only: the limit that was.
+    // The baseline rises by one step only, to the previous threshold.
     #expect(classify(1000) == true)
     #expect(classify(140) == false)
   }
 
-  @Test func lastingSlownessIsNormalInTheEnd() {
+  @Test func lastingSlownessBecomesTheBaseline() {
     append(Array(repeating: 100, count: 64))
     var slow = 0
     while classify(1000) == true, slow < 10_000 { slow += 1 }
     #expect((32...2000).contains(slow))
   }
 
-  @Test func callsThatAllTakeTheSameAreNotSlowForALittleMore() {
+  @Test func constantLatenciesTolerateSmallIncreases() {
     append(Array(repeating: 0, count: 20))
     #expect(classify(2) == false)
     #expect(classify(3) == true)
   }
 
-  @Test func kindsAreJudgedByTheirOwn() {
+  @Test func kindsAreClassifiedSeparately() {
     let quick = CallKind(model: "m", effort: "low")
     let slow = CallKind(model: "m", effort: "high")
     for _ in 0..<10 {
@@ -80,14 +80,14 @@ import Testing
     #expect(classify(10_000, of: quick) == true)
   }
 
-  @Test func theKindThatWasUsedLeastRecentlyMakesRoom() {
+  @Test func evictsTheLeastRecentlyUsedKind() {
     configuration.maximumKinds = 2
     let kinds = ["a", "b", "c"].map { CallKind(model: $0) }
     for kind in [kinds[0], kinds[1], kinds[0], kinds[2]] { _ = classify(1, of: kind) }
     #expect(Set(table.entries.keys) == [kinds[0], kinds[2]])
   }
 
-  @Test func longNamesAreCut() {
+  @Test func truncatesLongNames() {
     let long = String(repeating: "ü", count: 10_000)
     #expect(CallKind(model: long, effort: long).text.utf8.count < 300)
     #expect(CallKind(model: "m", effort: "high").text == "m high")

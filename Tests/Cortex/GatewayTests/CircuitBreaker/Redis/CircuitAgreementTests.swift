@@ -5,9 +5,11 @@ import Testing
 
 @testable import Gateway
 
-/// The script in Redis and the value go the same way.
+/// Checks that the Redis scripts behave like `Circuit`.
 @Suite(.timeLimit(.minutes(5))) struct CircuitAgreementTests {
-  @Test(arguments: RedisKind.allCases) func scriptsAndValueAgree(kind: RedisKind) async throws {
+  @Test(arguments: RedisKind.allCases) func scriptsMatchTheStateMachine(kind: RedisKind)
+    async throws
+  {
     try await withCircuitRedis(kind) { redis in
       for seed in 1...Soak.size(3, soaking: 60) {
         try await compare(seed: UInt64(seed), redis)
@@ -15,8 +17,8 @@ import Testing
     }
   }
 
-  /// One millisecond before, at, and after the end of each time, which chance rarely meets.
-  @Test func theEndsOfAllTimesAgree() async throws {
+  /// Tests one millisecond before, at and after each deadline, which random schedules rarely hit.
+  @Test func scriptsMatchAtTimeBoundaries() async throws {
     try await withCircuitRedis { redis in
       for offset in [-1, 0, 1] as [Int64] {
         let time = Mutex<Int64>(1_700_000_000_000)
@@ -35,7 +37,7 @@ import Testing
           try await compareRecords(redis, store, circuit)
         }
         for _ in 0..<2 { try await step(.report(epoch: circuit.epoch, .failure)) }
-        // At the end of the window; then as often as opens it in any case.
+        // One failure at the end of the window, and then enough to open the circuit in any case.
         try await step(.report(epoch: circuit.epoch, .failure), after: 120_000 + offset)
         for _ in 0..<3 { try await step(.report(epoch: circuit.epoch, .failure)) }
         try await step(.admit, after: 60_000 + offset)
@@ -67,7 +69,7 @@ import Testing
     try await compareRecords(redis, store, circuit)
   }
 
-  /// Also what is kept is the same.
+  /// Compares the stored state too.
   private func compareRecords(
     _ redis: CircuitRedis, _ store: RedisCircuitStore, _ circuit: Circuit
   ) async throws {

@@ -5,13 +5,13 @@ import Testing
 @testable import Gateway
 
 @Suite(.timeLimit(.minutes(5))) struct CircuitOutageTests {
-  @Test func aServerThatIsGoneOrPausedHoldsNobodyUp() async throws {
+  @Test func stoppedOrPausedServerBlocksNoCall() async throws {
     try await withCircuitRedis { redis in
       let logs = LogLines()
       let breaker = CircuitBreaker(
         store: RedisCircuitStore(client: redis.clients[0], name: "flex"),
         timeout: .milliseconds(100), retryDelay: .milliseconds(50), logger: logs.logger)
-      // On a busy machine even the first may be late: until it knows the server.
+      // On a busy machine the first commands may time out, so poll.
       try await waitUntil("the server knows of a failure") {
         guard let ticket = await breaker.admit().ticket, ticket.sharedEpoch != nil else {
           return false
@@ -43,7 +43,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatLostItsDataIsAClosedCircuit() async throws {
+  @Test func dataLossClosesTheCircuit() async throws {
     try await withCircuitRedis { redis in
       let breaker = CircuitBreaker(
         store: RedisCircuitStore(client: redis.clients[0], name: "flex"), timeout: .seconds(60),
@@ -55,7 +55,7 @@ import Testing
         await breaker.admit().ticket?.sharedEpoch != nil
       }
       #expect(breaker.state == .closed)
-      // And works like a new one.
+      // It then works like a new circuit.
       try await breaker.fail(times: 3)
       #expect(await breaker.currentState() == .open)
     }

@@ -20,7 +20,7 @@ import Testing
   }
 
   @Test(arguments: RedisKind.allCases)
-  func manyAtOnceGetOneProbe(kind: RedisKind) async throws {
+  func concurrentCallersGetOneProbe(kind: RedisKind) async throws {
     try await withCircuitRedis(kind, clients: 2) { redis in
       let now = Mutex<Int64>(1_700_000_000_000)
       let breakers = redis.clients.map { client in
@@ -43,7 +43,7 @@ import Testing
     }
   }
 
-  /// Asks 40 times at once, and returns who may call.
+  /// Calls `admit()` 40 times concurrently and returns the tickets.
   private func probes(_ breakers: [CircuitBreaker]) async -> [CircuitBreaker.Ticket] {
     await withTaskGroup(of: CircuitBreaker.Ticket?.self) { group in
       for number in 0..<40 {
@@ -53,7 +53,7 @@ import Testing
     }
   }
 
-  @Test func theServersClockDecides() async throws {
+  @Test func usesTheServerClock() async throws {
     try await withCircuitRedis(clients: 2) { redis in
       var configuration = CircuitConfiguration()
       configuration.openDuration = .milliseconds(50)
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test func aProbeThatDiedMakesRoom() async throws {
+  @Test func deadProbeLosesItsLease() async throws {
     try await withCircuitRedis(clients: 2) { redis in
       var configuration = CircuitConfiguration()
       configuration.openDuration = .milliseconds(1)
@@ -87,7 +87,7 @@ import Testing
         second.withLock { $0 = ticket }
         return ticket?.isProbe == true
       }
-      // Back from the dead, it has no say.
+      // The late report of the expired probe is ignored.
       await dead.report(try #require(first.withLock { $0 }), success)
       #expect(await other.currentState() == .halfOpen)
       await other.report(try #require(second.withLock { $0 }), success)
@@ -95,7 +95,7 @@ import Testing
     }
   }
 
-  @Test func allKeysHaveThePrefixOneHashTagAndATimeToLive() async throws {
+  @Test func keysHaveThePrefixAHashTagAndATTL() async throws {
     try await withCircuitRedis { redis in
       let breaker = breaker(redis.clients[0], CircuitConfiguration())
       await breaker.report(try breaker.ticket(), success)
@@ -109,7 +109,7 @@ import Testing
     }
   }
 
-  @Test func anythingElseInItsPlaceIsAnErrorAndNoCrash() async throws {
+  @Test func corruptKeysDoNotCrash() async throws {
     try await withCircuitRedis { redis in
       let store = RedisCircuitStore(client: redis.clients[0], name: "flex")
       _ = try await redis.send(RESPCommand("SET", .string(store.keys[0]), "text"))

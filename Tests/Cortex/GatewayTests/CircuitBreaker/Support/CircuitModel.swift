@@ -1,7 +1,7 @@
 @testable import Gateway
 
-/// The rules once more, as plainly as can be: the whole history is kept, and looked at again for
-/// each question. For time that goes forward.
+/// A simple reference model of `Circuit`, which rescans its whole history. Time must not go
+/// backward.
 struct CircuitModel {
   private struct Use {
     var kind: CallKind
@@ -89,7 +89,7 @@ struct CircuitModel {
     return decision
   }
 
-  /// A kind that is new takes the place of the one whose last use is the longest ago.
+  /// A new kind evicts the least recently used one.
   private mutating func forgetKinds(for kind: CallKind) {
     var latest: [CallKind] = []
     for use in uses.reversed() where !latest.contains(use.kind) { latest.append(use.kind) }

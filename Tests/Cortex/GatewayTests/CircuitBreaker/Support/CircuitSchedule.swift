@@ -2,8 +2,7 @@ import TestSupport
 
 @testable import Gateway
 
-/// A random course of questions: calls that end in order or not, twice or never, and time that
-/// passes, or jumps.
+/// A random sequence of commands and time steps. Calls are reported out of order, twice or never.
 struct CircuitSchedule {
   struct Step {
     let now: Int64
@@ -15,7 +14,7 @@ struct CircuitSchedule {
   private var random: SeededRandom
   private var now: Int64
   private var epochs: [Int64] = []
-  /// Of a hundred calls.
+  /// The percentage of calls that fail.
   private let failures: Int
   private let kinds: [CallKind]
   /// For a while most calls are slow.
@@ -46,7 +45,7 @@ struct CircuitSchedule {
     case 0..<50: now += Int64.random(in: 0...20, using: &random)
     case 50..<60: now += Int64.random(in: 0...1500, using: &random)
     case 60..<62: now += Int64.random(in: 0...10_000, using: &random)
-    // To the moment at which something ends.
+    // Jump exactly to a deadline.
     case 64..<70:
       let lengths = [
         configuration.windowMilliseconds, configuration.openMilliseconds,
@@ -74,7 +73,7 @@ struct CircuitSchedule {
     case 48..<52: return .currentState
     case 52..<54: return .report(epoch: epoch + Int64.random(in: -2...2, using: &random), .failure)
     default:
-      // Some are told twice.
+      // Some calls are reported twice.
       if Int.random(in: 0..<5, using: &random) > 0 { epochs.remove(at: index) }
       return .report(epoch: epoch, outcome())
     }

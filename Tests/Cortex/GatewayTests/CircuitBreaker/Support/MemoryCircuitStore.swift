@@ -3,7 +3,7 @@ import Synchronization
 
 @testable import Gateway
 
-/// A shared circuit in memory, which a test can take away.
+/// An in-memory circuit store with failure injection.
 final class MemoryCircuitStore: CircuitStore {
   private struct State {
     var circuit: Circuit
@@ -19,7 +19,7 @@ final class MemoryCircuitStore: CircuitStore {
     state = Mutex(State(circuit: Circuit(configuration)))
   }
 
-  /// From now on each question fails so; nil: it is back.
+  /// Makes every command fail with `kind`, or succeed again for `nil`.
   func fail(_ kind: CircuitStoreError.Kind?) { state.withLock { $0.failure = kind } }
 
   func apply(

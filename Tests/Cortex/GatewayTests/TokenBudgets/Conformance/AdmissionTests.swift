@@ -2,12 +2,12 @@ import Testing
 
 @testable import Gateway
 
-/// What every store promises of admitting and settling.
+/// The admission rules that every store must follow.
 @Suite(.sharedServers, .timeLimit(.minutes(5))) struct AdmissionTests {
   private let limit = TokenLimit(tokens: 100, interval: .seconds(3600))
 
   @Test(arguments: StoreKind.allCases)
-  func aRequestHoldsItsEstimateAndThenCountsWhatItUsed(kind: StoreKind) async throws {
+  func holdsTheEstimateAndThenChargesTheUsage(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     let first = try await fixture.admit("ann", limit, 60)
     #expect(first.status.used == 0)
@@ -17,7 +17,7 @@ import Testing
     let second = try await fixture.admit("ann", limit, 41)
     #expect(second.refusal?.reason == .exhausted)
     #expect(second.status == first.status)
-    // It depends on what the first gives back.
+    // Only the first request's hold is in the way.
     #expect(second.refusal?.retryAfter == .zero)
     let settled = try await fixture.settle(try #require(first.reservation), 25)
     #expect(settled.status.used == 25)
@@ -28,7 +28,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func usersHaveBudgetsOfTheirOwn(kind: StoreKind) async throws {
+  func usersHaveSeparateBudgets(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     let names = [
       "ann", "Ann", "", " ", "a:b", "{ann}", "ann\u{0}", "\u{E9}", "e\u{301}",
@@ -38,7 +38,7 @@ import Testing
     for name in names {
       #expect(try await fixture.admit(name, limit, 1).refusal?.reason == .exhausted)
     }
-    // So has another interval; another number is another limit of the same budget.
+    // Another interval is a separate budget. Another token limit applies to the same budget.
     let longer = TokenLimit(tokens: 100, interval: .seconds(7200))
     #expect(try await fixture.admit("ann", longer, 100).reservation != nil)
     let larger = TokenLimit(tokens: 150, interval: .seconds(3600))
@@ -46,7 +46,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func withoutAnEstimateATokenIsHeld(kind: StoreKind) async throws {
+  func holdsOneTokenWithoutAnEstimate(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     try await fixture.use("ann", limit, 97)
     var open: [TokenReservation] = []
@@ -54,7 +54,7 @@ import Testing
       open.append(try await fixture.hold("ann", limit, estimate))
     }
     #expect(try await fixture.admit("ann", limit).refusal?.reason == .exhausted)
-    // Those in flight use what they use.
+    // Requests in flight can use more than they hold.
     for reservation in open { _ = try await fixture.settle(reservation, 50) }
     let after = try await fixture.admit("ann", limit)
     #expect(after.status.used == 247)
@@ -99,7 +99,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func afterTheResetTheBudgetIsWhole(kind: StoreKind) async throws {
+  func budgetIsFullAfterTheReset(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     try await fixture.use("ann", limit, 10)
     try await fixture.advance(by: .seconds(700))

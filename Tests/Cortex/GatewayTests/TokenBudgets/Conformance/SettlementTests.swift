@@ -7,7 +7,7 @@ import Testing
   private let limit = TokenLimit(tokens: 100, interval: .seconds(3600))
 
   @Test(arguments: StoreKind.allCases)
-  func aFailedRequestGivesAllBack(kind: StoreKind) async throws {
+  func failedRequestReleasesItsHold(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     let settlement = try await fixture.settle(try await fixture.hold("ann", limit, 100), 0)
     #expect(settlement.status.remaining == 100)
@@ -15,7 +15,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func aSettlementThatIsRepeatedCountsOnce(kind: StoreKind) async throws {
+  func repeatedSettlementCountsOnce(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     let reservation = try await fixture.hold("ann", limit, 50)
     for _ in 0..<3 {
@@ -24,7 +24,7 @@ import Testing
       #expect(settlement.status.held == 0)
       #expect(settlement.reservation.charged == 30)
     }
-    // What comes after it is a correction, and never one downwards.
+    // Later settlements can only raise the total.
     let settled = try await fixture.settle(reservation, 30).reservation
     let more = try await fixture.settle(settled, 45)
     #expect(more.status.used == 45)
@@ -32,7 +32,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func aStreamIsSettledBitByBit(kind: StoreKind) async throws {
+  func settlesIncrementally(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     var reservation = try await fixture.hold("ann", limit, 50, holdFor: .seconds(60))
     for (used, held) in [(10, 40), (10, 40), (35, 15), (60, 0), (55, 0)] {
@@ -49,7 +49,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func theHoldOfADeadHolderEnds(kind: StoreKind) async throws {
+  func unsettledHoldExpires(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     for _ in 0..<10 { _ = try await fixture.hold("ann", limit, 10, holdFor: .seconds(30)) }
     try await fixture.advance(by: .milliseconds(29_999))
@@ -59,7 +59,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func whoSettlesTooLateIsCountedAllTheSame(kind: StoreKind) async throws {
+  func lateSettlementStillCounts(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     let reservation = try await fixture.hold("ann", limit, 50, holdFor: .seconds(30))
     let bucket = try await fixture.settle(reservation, 10, keepFor: .seconds(30))
@@ -72,7 +72,7 @@ import Testing
   }
 
   @Test(arguments: StoreKind.allCases)
-  func whatIsSettledCountsFromThen(kind: StoreKind) async throws {
+  func usageCountsFromTheTimeOfSettlement(kind: StoreKind) async throws {
     let fixture = try await kind.fixture()
     let reservation = try await fixture.hold("ann", limit, 50, holdFor: .seconds(7200))
     try await fixture.advance(by: .seconds(7000))
@@ -81,7 +81,7 @@ import Testing
     #expect(status.timeUntilReset >= .seconds(3600))
   }
 
-  @Test func asManyAreInFlightAsAllowed() async throws {
+  @Test func limitsRequestsInFlight() async throws {
     var configuration = MemoryTokenBudgetStore.Configuration()
     configuration.maximumHolds = 3
     let fixtures = [

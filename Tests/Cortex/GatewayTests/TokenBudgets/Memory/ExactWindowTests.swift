@@ -3,11 +3,11 @@ import Testing
 
 @testable import Gateway
 
-/// The store in memory beside a model that counts token by token.
+/// Compares the in-memory store with an exact model.
 @Suite struct ExactWindowTests {
   @Test(arguments: 1...UInt64(Soak.size(10, soaking: 40)))
-  func itCountsATokenForItsIntervalAndAtMostOnePartLonger(seed: UInt64) async throws {
-    // Intervals that parts divide, and that they do not.
+  func tokenCountsForItsIntervalPlusAtMostOneBucket(seed: UInt64) async throws {
+    // Some intervals are a multiple of the bucket count, and some are not.
     let interval = Duration.milliseconds([60_000, 61_234, 3_600_000, 100, 59][Int(seed % 5)])
     let limit = TokenLimit(tokens: 1000, interval: interval)
     let fixture = StoreFixture()
@@ -62,7 +62,7 @@ import Testing
   }
 
   @Test(arguments: 1...UInt64(Soak.size(4, soaking: 20)))
-  func noIntervalHasMoreThanTheLimitWhereRequestsKeepToTheirEstimates(seed: UInt64) async throws {
+  func noIntervalExceedsTheLimitIfEstimatesHold(seed: UInt64) async throws {
     let limit = TokenLimit(tokens: 500, interval: .seconds(60))
     let fixture = StoreFixture()
     var random = SeededRandom(seed: seed)

@@ -14,11 +14,11 @@ import Testing
     return MemoryTokenBudgetStore(configuration: configuration) { time.now }
   }
 
-  @Test func usersWithNothingInTheWindowLeave() async throws {
+  @Test func evictsIdleUsers() async throws {
     let time = FakeClock()
     let store = store(time: time)
     let limit = TokenLimit(tokens: 100, interval: .seconds(3600))
-    /// Each call lets a few go.
+    /// Each call evicts only a few users.
     func sweep() async throws {
       for _ in 0..<100 {
         _ = try await store.admit("other", limit: limit, estimate: 1000, holdFor: .seconds(1))
@@ -38,7 +38,7 @@ import Testing
     #expect(store.userCount == 0)
   }
 
-  @Test func moreUsersThanAllowedAreAnErrorUntilOthersLeave() async throws {
+  @Test func rejectsNewUsersAtTheLimit() async throws {
     let time = FakeClock()
     let store = store(users: 10, time: time)
     for number in 0..<10 {
@@ -50,7 +50,7 @@ import Testing
     }
     #expect(error?.kind == .tooManyUsers)
     #expect(error?.isRepeatable == true)
-    // Those whom it knows are not concerned.
+    // Existing users are unaffected.
     let known = try await store.admit("user-3", limit: limit, estimate: 1, holdFor: .seconds(30))
     #expect(known.reservation != nil)
     time.advance(by: .seconds(30))
@@ -59,7 +59,7 @@ import Testing
     #expect(store.userCount == 1)
   }
 
-  @Test func aUserCostsTheSameHoweverManyRequestsThereWere() throws {
+  @Test func memoryPerUserIsBounded() throws {
     let limit = TokenLimit(tokens: 1_000_000_000, interval: .seconds(60))
     var window = TokenWindow(limit)
     var now: Int64 = 0
@@ -77,7 +77,7 @@ import Testing
     #expect(window.held == 0)
   }
 
-  @Test func manyAtOnceGetNoMoreThanThereIs() async throws {
+  @Test func concurrentRequestsDoNotExceedTheLimit() async throws {
     let store = MemoryTokenBudgetStore()
     let limit = TokenLimit(tokens: 1000, interval: .seconds(3600))
     let admitted = try await withThrowingTaskGroup(of: Bool.self) { group in

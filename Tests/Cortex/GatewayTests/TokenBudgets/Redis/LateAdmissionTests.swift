@@ -5,11 +5,11 @@ import Testing
 
 @testable import Gateway
 
-/// A server that stands still runs what it was sent when it goes on, though nobody waits for it.
+/// A paused server runs the commands it received once it resumes, even after the client timed out.
 @Suite(.timeLimit(.minutes(5))) struct LateAdmissionTests {
   private let limit = TokenLimit(tokens: 1000, interval: .seconds(3600))
 
-  /// Says what became of settlements.
+  /// Counts the successful and failed settlements.
   private struct RecordingStore: TokenBudgetStore {
     let store: RedisTokenBudgetStore
     let failures = Observed(0)
@@ -41,8 +41,8 @@ import Testing
     return RedisTokenBudgetStore(clients: client.lanes, configuration: configuration)
   }
 
-  /// Runs `body` with a server that knows the scripts, a client that gives it up when it is silent,
-  /// and one that waits for it.
+  /// Runs `body` with a server that has the scripts loaded, and clients with a short and a long
+  /// timeout.
   private func withServer(
     _ body:
       @escaping @Sendable (RedisServer, _ shortTimeout: RedisClient, _ longTimeout: RedisClient)
@@ -65,7 +65,7 @@ import Testing
     }
   }
 
-  /// Nobody hears whether it was admitted.
+  /// Sends an admission that times out, and returns its reservation.
   private func admitWithoutReply(_ client: RedisClient) async throws -> TokenReservation {
     let error = await #expect(throws: BudgetError.self) {
       try await store(client, timeout: .seconds(3)).admit(
@@ -76,7 +76,7 @@ import Testing
     return try #require(error?.reservation)
   }
 
-  @Test func whatItHoldsThenIsGivenBackHoweverLongItStoodStill() async throws {
+  @Test func lateHoldIsReleasedAfterALongStall() async throws {
     try await withServer { server, shortTimeout, longTimeout in
       let recording = RecordingStore(store: store(shortTimeout, timeout: .milliseconds(300)))
       let settlements = DeferredSettlements(
@@ -86,7 +86,7 @@ import Testing
         defer { group.cancelAll() }
         try await server.pause()
         settlements.settle(try await admitWithoutReply(shortTimeout), used: 7)
-        // Its patience has ended with the first.
+        // The retry timeout has passed after the first failure.
         try await recording.failures.first { $0 >= 1 ? () : nil }
         server.resume()
         while recording.successes.current == 0, settlements.droppedCount == 0 {
@@ -107,11 +107,11 @@ import Testing
       let store = store(client, timeout: .seconds(60))
       let reservation = TokenReservation("ann", limit: limit, estimate: 500)
         .held(for: .seconds(900))
-      // Once more, as if its answer had got lost.
+      // Settle twice, as if the first reply had been lost.
       for _ in 0..<2 {
         #expect(try await store.settle(reservation, used: 7).status.used == 7)
       }
-      // By a connection that took longer.
+      // The admission arrives late, as if over a slower connection.
       _ = try await client.evaluate(
         BudgetScripts.atServerTime.admit,
         keys: BudgetKeys(prefix: "cortex:", user: reservation.user, limit: limit).all,

@@ -4,13 +4,13 @@ import Testing
 
 @testable import Gateway
 
-/// What lies in Redis.
+/// The keys and values that the store writes to Redis.
 @Suite(.sharedServers, .timeLimit(.minutes(5))) struct LayoutTests {
   private let limit = TokenLimit(tokens: 1_000_000, interval: .seconds(3600))
 
   private func redis() throws -> RedisClient { try #require(SharedServers.redis7) }
 
-  @Test func aBudgetIsThreeKeysOfOneSlotThatAllLeaveByThemselves() async throws {
+  @Test func budgetUsesThreeExpiringKeysInOneSlot() async throws {
     let redis = try redis()
     let fixture = try await StoreFixture(redis: redis, name: "layout")
     try await fixture.use("ann@example.com", limit, 10)
@@ -26,7 +26,7 @@ import Testing
     }
   }
 
-  @Test func aUserTakesNoMoreRoomForMoreRequests() async throws {
+  @Test func memoryPerUserIsBounded() async throws {
     let redis = try redis()
     let fixture = try await StoreFixture(redis: redis, name: "bounded")
     for _ in 0..<400 {
@@ -35,7 +35,7 @@ import Testing
     }
     let keys = BudgetKeys(prefix: "bounded:", user: SHA256Hash(of: "ann"), limit: limit).all
     let buckets = try #require(try await redis.command("HLEN", keys[0]).integer)
-    // Beside the parts their sum, the first and the last.
+    // The hash also has the fields `used`, `first` and `last`.
     #expect((60...62).contains(buckets - 3))
     // Nothing but the sum of all holds, which is 0, and their generation.
     #expect(try await redis.command("HGETALL", keys[1])["held"]?.integer == 0)
@@ -43,7 +43,7 @@ import Testing
     #expect(try await redis.command("EXISTS", keys[2]).integer == 0)
   }
 
-  @Test func whatAServerLostIsCountedWhenItIsSettled() async throws {
+  @Test func lostHoldIsChargedOnSettlement() async throws {
     let redis = try redis()
     let fixture = try await StoreFixture(redis: redis, name: "lost")
     let first = try await fixture.hold("ann", limit, 500)
@@ -56,7 +56,7 @@ import Testing
     #expect(try await fixture.admit("ann", limit, 1).status.held == 1)
   }
 
-  @Test func whatAServerLostIsCountedThoughOthersWereAdmittedSince() async throws {
+  @Test func lostHoldIsChargedAfterNewAdmissions() async throws {
     let redis = try redis()
     let fixture = try await StoreFixture(redis: redis, name: "reborn")
     let lost = try await fixture.hold("ann", limit, 500)
@@ -67,16 +67,16 @@ import Testing
     let status = try await fixture.settle(lost, 500).status
     #expect(status.used == 500)
     #expect(status.held == 40)
-    // Of those whom it has not lost, a repetition is still known.
+    // A repetition is still detected for a hold that was not lost.
     for _ in 0..<2 { #expect(try await fixture.settle(next, 30).status.used == 530) }
   }
 
   @Test(arguments: 0..<3)
-  func aPartThatIsGoneDoesNotHoldForEver(index: Int) async throws {
+  func deletedKeyLeaksNoHold(index: Int) async throws {
     let redis = try redis()
     let fixture = try await StoreFixture(redis: redis, name: "part-\(index)")
     let reservation = try await fixture.hold("ann", limit, 600_000)
-    // Of somebody who dies.
+    // This hold is never settled.
     _ = try await fixture.hold("ann", limit, 1000)
     try await fixture.use("ann", limit, 100)
     let keys = BudgetKeys(prefix: "part-\(index):", user: SHA256Hash(of: "ann"), limit: limit).all
@@ -88,7 +88,7 @@ import Testing
     #expect(status.used <= 150)
   }
 
-  @Test func aServerWhoseClockWasSetBackCountsFromNow() async throws {
+  @Test func handlesAClockGoingBackward() async throws {
     let redis = try redis()
     let fixture = try await StoreFixture(redis: redis, name: "back")
     try await fixture.use("ann", limit, 100)
@@ -102,7 +102,7 @@ import Testing
     #expect(try await fixture.admit("ann", limit, 1).status.used == 0)
   }
 
-  @Test func manyHoldsThatEndAtOnceAreAllLetGo() async throws {
+  @Test func releasesManyExpiredHolds() async throws {
     let redis = try redis()
     let fixture = try await StoreFixture(redis: redis, name: "many")
     try await withThrowingTaskGroup(of: Void.self) { group in

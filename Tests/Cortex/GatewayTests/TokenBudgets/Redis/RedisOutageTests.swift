@@ -27,7 +27,7 @@ import Testing
     }
   }
 
-  @Test func whoIsServedWithoutAServerIsCountedWhenItIsBack() async throws {
+  @Test func usageDuringAnOutageIsChargedAfterwards() async throws {
     try await withStore { store, server, client in
       try await server.kill()
       try await waitUntil("the connection has ended") { (try? await client.command("PING")) == nil }
@@ -48,7 +48,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatStandsStillIsAnErrorAfterTheDeadline() async throws {
+  @Test func stalledServerTimesOut() async throws {
     try await withStore { store, server, client in
       var configuration = RedisTokenBudgetStore.Configuration()
       configuration.timeout = .seconds(3)
@@ -68,7 +68,7 @@ import Testing
       #expect(settling?.isRepeatable == true)
       server.resume()
       try await client.waitUntilReady()
-      // Both were run late. The one was admitted: whoever refused it gives it back.
+      // Both commands ran late. The admission succeeded, so its hold must be released.
       let reservation = try #require(admitting?.reservation)
       try await store.settle(reservation, used: 0)
       let again = try #require(settling?.reservation)
@@ -78,7 +78,7 @@ import Testing
     }
   }
 
-  @Test func whoIsCancelledIsToldSo() async throws {
+  @Test func reportsCancellation() async throws {
     try await withStore { store, server, _ in
       try await server.pause()
       let task = Task {
@@ -91,7 +91,7 @@ import Testing
     }
   }
 
-  @Test func aServerWithoutMemoryRefusesNewOnesAndSettlesOldOnes() async throws {
+  @Test func outOfMemoryFailsAdmissionsButNotSettlements() async throws {
     try await withStore { store, _, client in
       let reservations = try await [40, 60].asyncMap { tokens in
         let admission = try await store.admit(
@@ -113,7 +113,7 @@ import Testing
     }
   }
 
-  @Test func somethingElseInItsPlaceIsAnError() async throws {
+  @Test func wrongKeyTypeIsAnError() async throws {
     try await withStore { store, _, client in
       let keys = BudgetKeys(prefix: "cortex:", user: SHA256Hash(of: "ann"), limit: limit).all
       for key in keys {
@@ -128,7 +128,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatForgotTheScriptsGetsThemAgain() async throws {
+  @Test func reloadsFlushedScripts() async throws {
     try await withStore { store, _, client in
       for count in 1...3 {
         let admission = try await store.admit(

@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// A server that is there and runs nothing.
+/// A server that is reachable but rejects commands.
 @Suite(.sharedServers, .serialized, .timeLimit(.minutes(5))) struct RefusalTests {
   private let limit = TokenLimit(tokens: 1000, interval: .seconds(3600))
 
@@ -36,7 +36,7 @@ import Testing
     return RedisTokenBudgetStore(clients: client.lanes, configuration: configuration)
   }
 
-  @Test func whatIsUsedWhileItLoadsItsDataIsCountedThen() async throws {
+  @Test func usageWhileLoadingIsChargedAfterwards() async throws {
     // It answers after each KiB that it has loaded.
     let settings = RedisServer.Settings(arguments: [
       "--enable-debug-command", "yes", "--loading-process-events-interval-bytes", "1024",
@@ -74,7 +74,9 @@ import Testing
     (StoreKind.redis7, full), (.redis7, replica), (.redis7, alone), (.redis6, full),
     (.redis6, replica), (.redis8, full), (.redis8, replica), (.redis8, alone),
   ])
-  func whatIsUsedWhileItRefusesWritesIsCountedThen(kind: StoreKind, refusal: Refusal) async throws {
+  func usageWhileWritesAreRejectedIsChargedAfterwards(kind: StoreKind, refusal: Refusal)
+    async throws
+  {
     let client = try #require(
       kind == .redis7
         ? SharedServers.redis7 : kind == .redis8 ? SharedServers.redis8 : SharedServers.redis6)

@@ -8,7 +8,7 @@ import Testing
 @Suite(.timeLimit(.minutes(5))) struct SharedBudgetTests {
   private let limit = TokenLimit(tokens: 10_000, interval: .seconds(3600))
 
-  /// Runs `body` with the stores of two replicas and a client to look behind them.
+  /// Runs `body` with the stores of two replicas and a client for inspecting the server.
   private func withReplicas(
     _ body: ([RedisTokenBudgetStore], RedisClient) async throws -> Void
   ) async throws {
@@ -41,12 +41,12 @@ import Testing
     }
   }
 
-  @Test func theirRequestsAtOnceGetTheBudgetExactly() async throws {
+  @Test func concurrentReplicasShareTheBudgetExactly() async throws {
     try await withReplicas { stores, _ in
       for round in 0..<5 {
         let admitted = try await send(stores, 1000)
         #expect(admitted.count == 10)
-        // Each is settled at the other replica, with what leaves the next round its 10.
+        // Settle across replicas with no usage, so that the next round admits 10 again.
         let settlements = try await withThrowingTaskGroup(of: TokenSettlement.self) { group in
           for (number, reservation) in admitted.enumerated() {
             group.addTask { try await stores[number % 2].settle(reservation, used: 0) }
@@ -65,7 +65,7 @@ import Testing
     }
   }
 
-  @Test func aroundTheEdgeOnlyThoseInFlightGoOverIt() async throws {
+  @Test func onlyRequestsInFlightExceedTheLimit() async throws {
     try await withReplicas { stores, _ in
       let first = try await stores[0].admit(
         "ann", limit: limit, estimate: 9_990, holdFor: .seconds(600))
@@ -82,7 +82,7 @@ import Testing
     }
   }
 
-  @Test func holdsEndByTheServersClock() async throws {
+  @Test func holdsExpireByTheServerClock() async throws {
     try await withReplicas { stores, _ in
       for _ in 0..<10 {
         _ = try await stores[0].admit(

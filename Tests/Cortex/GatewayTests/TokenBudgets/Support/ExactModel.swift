@@ -1,6 +1,6 @@
 @testable import Gateway
 
-/// One user's budget, counted token by token and without thought for cost.
+/// An exact but slow reference model of one user's budget.
 struct ExactModel {
   struct Charge {
     let time: Int64
@@ -30,8 +30,8 @@ struct ExactModel {
   }
 
   /// - Parameters:
-  ///   - before: the reservation that was settled with.
-  ///   - keptUntil: nil: for good.
+  ///   - before: The reservation passed to the store.
+  ///   - keptUntil: `nil` for a final settlement.
   mutating func settled(
     _ before: TokenReservation, used: Int, keptUntil: Int64?, now: Int64
   ) {
@@ -43,7 +43,7 @@ struct ExactModel {
       holds[before.id] = keptUntil == nil ? nil : hold
     } else {
       holds[before.id] = nil
-      // Settled for good before: a repetition.
+      // The hold was already settled, so this is a repetition.
       if now < before.end { return }
     }
     if used > counted { charges.append(Charge(time: now, tokens: used - counted)) }

@@ -2,13 +2,14 @@ import TestSupport
 
 @testable import Gateway
 
-/// What happens to a store, at random.
+/// A random sequence of store operations.
 struct Schedule {
   enum Step: Sendable {
     case advance(Duration)
     /// Estimates are often near what is left.
     case admit(user: Int, tokens: Int?, holdFor: Duration)
-    /// A reservation by its place, counted from the last; `fraction` of its tokens, in percent.
+    /// Settles the reservation `back` positions before the last, with `fraction` percent of its
+    /// tokens.
     case settle(back: Int, fraction: Int, keepFor: Duration?)
     /// The same settlement once more, with the reservation from before it.
     case repeatSettlement
@@ -31,7 +32,7 @@ struct Schedule {
   mutating func next() -> Step {
     switch Int.random(in: 0..<20, using: &random) {
     case 0..<6:
-      // Often within a part, sometimes to its very end, seldom far.
+      // Mostly within a bucket, sometimes across a few, and rarely beyond the window.
       switch Int.random(in: 0..<10, using: &random) {
       case 0..<5: return .advance(duration(limit.bucketMilliseconds / 2))
       case 5..<9: return .advance(duration(limit.bucketMilliseconds * 8))
@@ -59,7 +60,7 @@ struct Schedule {
   }
 }
 
-/// Does to a store what a schedule says.
+/// Applies the steps of a schedule to a store.
 struct ScheduleRunner {
   /// What can be compared between stores.
   struct Outcome: Equatable {

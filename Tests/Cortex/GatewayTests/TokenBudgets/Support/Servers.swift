@@ -11,7 +11,7 @@ enum StoreKind: CaseIterable, CustomTestStringConvertible {
 
   var testDescription: String { "\(self)" }
 
-  /// A store of its own for a test. Needs ``SharedServers`` around it.
+  /// Returns a store for one test. The suite needs the `SharedServers` trait.
   func fixture(_ name: String = #function) async throws -> StoreFixture {
     switch self {
     case .memory: StoreFixture()
@@ -78,21 +78,21 @@ extension RedisClient {
     EventLoopLanes([(MultiThreadedEventLoopGroup.singleton.any(), self)])
   }
 
-  /// Asks the server itself.
+  /// Sends a raw command.
   @discardableResult
   func command(_ name: String, _ arguments: String...) async throws -> RESPValue {
     try await send(
       RESPCommand(name, arguments: arguments.map { .string($0) }), timeout: .seconds(60))
   }
 
-  /// Returns once commands are answered.
+  /// Waits until the server replies to `PING`.
   func waitUntilReady() async throws {
     try await withDeadline(.seconds(60), "commands are answered") {
       while (try? await self.command("PING")) == nil { try await Task.sleep(for: .milliseconds(5)) }
     }
   }
 
-  /// The names of all keys that begin so.
+  /// Returns the keys with a prefix, sorted.
   func keys(_ prefix: String) async throws -> [String] {
     try await command("KEYS", "\(prefix)*").array?.compactMap(\.string).sorted() ?? []
   }

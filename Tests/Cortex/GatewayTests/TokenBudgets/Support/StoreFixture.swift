@@ -5,11 +5,11 @@ import Testing
 
 @testable import Gateway
 
-/// A store whose time a test moves.
+/// A store with a fake clock.
 struct StoreFixture: Sendable {
   let store: any TokenBudgetStore
   let time: FakeClock
-  /// The server behind it, if there is one, and where its clock is kept.
+  /// The Redis server, if any, and the key that holds its fake clock.
   private let redis: RedisClient?
   private let clockKey: String
 
@@ -21,7 +21,7 @@ struct StoreFixture: Sendable {
     clockKey = ""
   }
 
-  /// - Parameter name: of the test: what is in Redis is its own.
+  /// - Parameter name: The test's name, which prefixes its keys.
   init(redis: RedisClient, name: String, maximumHolds: Int = 10_000) async throws {
     time = FakeClock()
     self.redis = redis
@@ -51,7 +51,7 @@ struct StoreFixture: Sendable {
     try await store.admit(user, limit: limit, estimate: estimate, holdFor: holdFor)
   }
 
-  /// Admits what has to be admitted.
+  /// Returns the reservation of a request that must be admitted.
   func hold(
     _ user: String = "ann", _ limit: TokenLimit, _ estimate: Int? = nil,
     holdFor: Duration = .seconds(600), sourceLocation: SourceLocation = #_sourceLocation
@@ -66,7 +66,7 @@ struct StoreFixture: Sendable {
     try await store.settle(reservation, used: used, keepFor: keepFor)
   }
 
-  /// Has so many tokens used now.
+  /// Admits and settles `tokens` at once.
   @discardableResult
   func use(
     _ user: String = "ann", _ limit: TokenLimit, _ tokens: Int

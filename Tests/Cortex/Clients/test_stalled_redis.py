@@ -1,4 +1,4 @@
-"""A Redis that is there and stands still: nobody waits for it, but those who find that out."""
+"""While Redis is connected but unresponsive, only the requests that detect it wait."""
 
 import json
 import os
@@ -8,16 +8,16 @@ import signal
 import shapes
 from raw import Wire
 from servers import Case, Gateway, Redis
-from test_errors import ASK, CHAT, STREAM
+from test_errors import PROMPT, CHAT, STREAM
 from testbed import eventually, size
 
 TOKENS = shapes.USAGE["total_tokens"]
-FLEX = json.dumps({**ASK, "service_tier": "flex"}).encode()
+FLEX = json.dumps({**PROMPT, "service_tier": "flex"}).encode()
 USED = ("local keys = redis.call('KEYS', 'cortex:tokens:*:used') "
         "return tonumber(redis.call('HGET', keys[1], 'used'))")
 
 
-class Silence(Case):
+class StalledRedis(Case):
     def setUp(self):
         super().setUp()
         self.redis = Redis()
@@ -30,18 +30,18 @@ class Silence(Case):
 
     def is_limited(self):
         self.requests += 1
-        return "x-ratelimit-remaining-tokens" in self.ask(CHAT, ASK)
+        return "x-ratelimit-remaining-tokens" in self.call_api(CHAT, PROMPT)
 
     def is_all_counted(self):
         return self.redis("EVAL", USED, "0") == b":%d" % (self.requests * TOKENS)
 
-    def ask(self, path, body):
-        status, answer = self.everything.post(path, body).answer()
-        self.assertEqual(status, 200, answer)
-        return self.everything.fields
+    def call_api(self, path, body):
+        status, response = self.everything.post(path, body).response()
+        self.assertEqual(status, 200, response)
+        return self.everything.headers
 
     def stop(self):
-        """From now on Redis is silent, and what it is sent meanwhile is written down."""
+        """Pauses Redis, and records the commands that it is sent meanwhile."""
         eventually(self.is_all_counted, "all is counted")
         self.monitor = Wire(f"127.0.0.1:{self.redis.port}")
         self.addCleanup(self.monitor.close)
@@ -49,7 +49,7 @@ class Silence(Case):
         self.redis.process.send_signal(signal.SIGSTOP)
         os.waitid(os.P_PID, self.redis.process.pid, os.WSTOPPED)
 
-    def go_on(self):
+    def unpause(self):
         self.redis.process.send_signal(signal.SIGCONT)
 
     def scripts(self):
@@ -58,20 +58,20 @@ class Silence(Case):
         found = re.findall(rb' \[0 127[^\]]*\] "EVALSHA" (.*)\r\n', self.monitor.until(b'"so far"'))
         return [line.decode().split(" ") for line in found]
 
-    def test_few_wait(self):
+    def test_few_requests_wait_for_redis(self):
         self.stop()
         before = self.limited.metrics()["cortex_unlimited_requests_total"]
         for _ in range(8):
             self.assertFalse(self.is_limited())
         self.assertEqual(self.limited.metrics()["cortex_unlimited_requests_total"], before + 8)
-        self.go_on()
+        self.unpause()
         eventually(self.is_all_counted, "what was spent meanwhile is counted")
         # An admission has seven arguments beside its three keys. Each one was waited for.
         admissions = [words for words in self.scripts() if len(words) == 2 + 3 + 7]
         self.assertLessEqual(len(admissions), 2)
         eventually(self.is_limited, "tokens are limited again")
 
-    def test_streams_are_served_and_kept_for_later(self):
+    def test_streams_are_served_and_stored_later(self):
         self.stop()
         for _ in range(2):
             wire = self.wire(self.limited).post(CHAT, STREAM)
@@ -81,8 +81,8 @@ class Silence(Case):
         again = self.wire(self.limited)
         for _ in range(size(1, 3)):
             again.post(CHAT, STREAM, f"Last-Event-ID: {events[0].id}")
-            self.refused(again, 503)
-        self.go_on()
+            self.assert_error(again, 503)
+        self.unpause()
 
         def rest():
             wire = self.wire(self.limited).post(CHAT, STREAM, f"Last-Event-ID: {events[0].id}")
@@ -91,12 +91,12 @@ class Silence(Case):
         self.assertEqual([event.data for event in eventually(rest, "it is stored")],
                          [event.data for event in events[1:]])
 
-    def test_the_breaker_goes_on_by_itself(self):
+    def test_breaker_falls_back_to_local_state(self):
         self.stop()
         for _ in range(8):
-            self.ask(CHAT, FLEX)
-        self.go_on()
+            self.call_api(CHAT, FLEX)
+        self.unpause()
         # The breaker's script has two keys. With a responsive Redis it runs twice for each call.
         self.assertLess(len([words for words in self.scripts() if words[1] == '"2"']), 8)
-        eventually(lambda: self.ask(CHAT, FLEX) and "breaker store has recovered" in self.limited.text,
+        eventually(lambda: self.call_api(CHAT, FLEX) and "breaker store has recovered" in self.limited.text,
                    "the breaker is shared again")

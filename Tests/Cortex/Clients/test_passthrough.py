@@ -1,4 +1,4 @@
-"""What goes upstream and what comes back is what was sent, byte for byte, and at once."""
+"""Requests and responses are forwarded byte for byte, without delay."""
 
 import json
 import os
@@ -11,11 +11,11 @@ BODIES = pathlib.Path(__file__).parent / "bodies"
 PATHS = {"chat": "/v1/chat/completions", "responses": "/v1/responses",
          "embeddings": "/v1/embeddings"}
 CHAT = PATHS["chat"]
-ASK = {"model": "gpt-4.1", "messages": [{"role": "user", "content": "Hi"}]}
+PROMPT = {"model": "gpt-4.1", "messages": [{"role": "user", "content": "Hi"}]}
 
 
 def insertions(before, after):
-    """Each way to read the longer as the shorter with one piece put in."""
+    """Yields each string whose insertion turns `before` into `after`."""
     size = len(after) - len(before)
     common = len(os.path.commonprefix([before, after]))
     for at in range(max(0, common - size), common + 1):
@@ -26,16 +26,16 @@ def insertions(before, after):
 class Traces(Case):
     def test_the_provider_is_part_of_the_clients_trace(self):
         trace = "4bf92f3577b34da6a3ce929d0e0e4736"
-        self.wire().post(CHAT, ASK, traceparent=f"00-{trace}-00f067aa0ba902b7-01").answer()
+        self.wire().post(CHAT, PROMPT, traceparent=f"00-{trace}-00f067aa0ba902b7-01").response()
         self.assertRegex(self.provider.request().value("traceparent"), f"^00-{trace}-[0-9a-f]{{16}}-0[01]$")
 
 
 class Requests(Case):
     def send(self, body, path=CHAT, **headers):
         wire = self.wire().post(path, body, **headers)
-        status, answer = wire.answer()
-        self.assertEqual(status, 200, answer)
-        return self.provider.request(len(self.provider.requests) - 1), wire, answer
+        status, response = wire.response()
+        self.assertEqual(status, 200, response)
+        return self.provider.request(len(self.provider.requests) - 1), wire, response
 
     def test_recorded_bodies(self):
         files = sorted(BODIES.iterdir())
@@ -45,16 +45,16 @@ class Requests(Case):
                 kind = file.name.split("-")[0]
                 body = file.read_bytes()
                 request, _, _ = self.send(body, PATHS[kind])
-                asked = json.loads(body)
-                if kind != "chat" or not asked.get("stream") or shapes.counted(asked):
+                params = json.loads(body)
+                if kind != "chat" or not params.get("stream") or shapes.counted(params):
                     self.assertEqual(request.body, body)
                 else:
                     self.assert_asks_for_usage_and_nothing_else(body, request.body)
 
     def assert_asks_for_usage_and_nothing_else(self, body, sent):
-        asked, wanted = json.loads(body), json.loads(sent)
-        options = {**(asked.get("stream_options") or {}), "include_usage": True}
-        self.assertEqual(wanted, {**asked, "stream_options": options})
+        params, wanted = json.loads(body), json.loads(sent)
+        options = {**(params.get("stream_options") or {}), "include_usage": True}
+        self.assertEqual(wanted, {**params, "stream_options": options})
         if b'"include_usage" : false' in body:
             # Somewhere between is the one word that differs.
             start = len(os.path.commonprefix([body, sent]))
@@ -71,34 +71,34 @@ class Requests(Case):
         body = (b'{"metadata":{"model":"no","stream":true},"messages":[{"role":"user","content":"'
                 b'\\"model\\":\\"x\\",\\"stream\\":true"}],"mod\\u0065l":"gpt-4.1",'
                 b'"stream":false}')
-        request, _, answer = self.send(body)
+        request, _, response = self.send(body)
         self.assertEqual(request.body, body)
-        self.assertEqual(json.loads(answer)["model"], "gpt-4.1")
+        self.assertEqual(json.loads(response)["model"], "gpt-4.1")
 
     def test_bodies_in_chunks(self):
-        body = json.dumps(ASK).encode()
+        body = json.dumps(PROMPT).encode()
         wire = self.wire().send(
             f"POST {CHAT} HTTP/1.1\r\nHost: a\r\nTransfer-Encoding: chunked\r\n"
             "Content-Type: application/json\r\n\r\n".encode()
-            + b"".join(shapes.piece(bytes([byte])) for byte in body) + shapes.LAST)
-        self.assertEqual(wire.answer()[0], 200)
+            + b"".join(shapes.http_chunk(bytes([byte])) for byte in body) + shapes.LAST)
+        self.assertEqual(wire.response()[0], 200)
         self.assertEqual(self.provider.request().body, body)
 
     def test_queries_and_escaped_paths(self):
         target = "/v1/models/ft%3Agpt-4.1%2Fa?limit=3&after=a%20b+c&x"
-        self.assertEqual(self.wire().ask("GET", target).answer()[0], 200)
+        self.assertEqual(self.wire().request("GET", target).response()[0], 200)
         self.assertEqual(self.provider.request().target, target)
 
     def test_methods(self):
         for method in ("DELETE", "PUT", "PATCH"):
-            self.provider.answer(shapes.whole({"ok": True}))
-            self.assertEqual(self.wire().ask(method, "/v1/files/f1", b"{}").answer()[0], 200)
+            self.provider.enqueue(shapes.buffered({"ok": True}))
+            self.assertEqual(self.wire().request(method, "/v1/files/f1", b"{}").response()[0], 200)
         self.assertEqual([request.method for request in self.provider.requests],
                          ["DELETE", "PUT", "PATCH"])
 
     def test_headers_of_the_client(self):
         request, _, _ = self.send(
-            ASK, Authorization=f"Bearer {CLIENT_KEY}", api_key=CLIENT_KEY, X_Api_Key=CLIENT_KEY,
+            PROMPT, Authorization=f"Bearer {CLIENT_KEY}", api_key=CLIENT_KEY, X_Api_Key=CLIENT_KEY,
             Proxy_Authorization=f"Basic {CLIENT_KEY}", Cookie=f"session={CLIENT_KEY}",
             Connection="keep-alive, X-Hop", X_Hop="1", Keep_Alive="timeout=5", TE="trailers",
             X_Auth_Request_User="ada", X_Forwarded_For="10.0.0.1", Cortex_Resumable="false",
@@ -114,51 +114,51 @@ class Requests(Case):
             self.assertEqual(request.values(name), [value])
 
     def test_headers_of_the_provider(self):
-        _, wire, _ = self.send(ASK)
-        self.assertEqual(wire.fields["content-type"], "application/json")
-        self.assertEqual(wire.fields["openai-processing-ms"], "187")
-        self.assertNotIn("set-cookie", wire.fields)
+        _, wire, _ = self.send(PROMPT)
+        self.assertEqual(wire.headers["content-type"], "application/json")
+        self.assertEqual(wire.headers["openai-processing-ms"], "187")
+        self.assertNotIn("set-cookie", wire.headers)
 
-    def test_every_answer_has_a_request_id_of_its_own(self):
+    def test_every_response_has_a_unique_request_id(self):
         found = []
-        for body in (ASK, {**ASK, "stream": True}, b"{"):
+        for body in (PROMPT, {**PROMPT, "stream": True}, b"{"):
             wire = self.wire().post(CHAT, body)
-            wire.answer()
-            found.append(wire.fields.get("x-request-id"))
+            wire.response()
+            found.append(wire.headers.get("x-request-id"))
         for target in ("/v1/models", "/v1/no/such/thing", "/no/such/thing", "/healthz"):
-            wire = self.wire().ask("GET", target)
-            wire.answer()
-            found.append(wire.fields.get("x-request-id"))
+            wire = self.wire().request("GET", target)
+            wire.response()
+            found.append(wire.headers.get("x-request-id"))
         self.assertTrue(all(found), found)
         self.assertEqual(len(set(found)), len(found))
 
 
-class Answers(Case):
+class Responses(Case):
     def stream(self, *steps, **more):
-        self.provider.answer(shapes.stream(*steps, **more))
-        wire = self.wire().post(CHAT, {**ASK, "stream": True}, Cortex_Resumable="false")
+        self.provider.enqueue(shapes.stream(*steps, **more))
+        wire = self.wire().post(CHAT, {**PROMPT, "stream": True}, Cortex_Resumable="false")
         self.assertEqual(wire.head(), 200)
         return wire
 
-    def test_odd_spacing_comes_back_as_it_was(self):
+    def test_whitespace_is_preserved(self):
         body = b'\n {"id" : "a",\r\n"choices":[ ], "x":1.0e0,"u":"\\u00fc\\/", "usage":null } \n'
-        self.provider.answer(shapes.whole(body))
-        self.assertEqual(self.wire().post(CHAT, ASK).answer(), (200, body))
+        self.provider.enqueue(shapes.buffered(body))
+        self.assertEqual(self.wire().post(CHAT, PROMPT).response(), (200, body))
 
     def test_each_event_comes_before_the_provider_sends_the_next(self):
         gates, steps = [self.gate() for _ in range(20)], []
-        sent = [shapes.dump(shapes.chunk(ASK, {"content": str(word)})) for word in range(20)]
+        sent = [shapes.dump(shapes.chunk(PROMPT, {"content": str(word)})) for word in range(20)]
         for data, gate in zip(sent, gates):
             steps += [shapes.event(data), gate]
-        came = []
+        received = []
         for event in self.stream(*steps).events():
-            came.append(event.data)
+            received.append(event.data)
             if gates:
-                # The provider waits here: what has come was not held back for what follows.
+                # The provider waits here, so the event was not held back for the next one.
                 gates.pop(0).open()
-        self.assertEqual(came, sent + [b"[DONE]"])
+        self.assertEqual(received, sent + [b"[DONE]"])
 
-    def test_events_come_as_they_are(self):
+    def test_events_are_unchanged(self):
         odd = [b'{ "id":"x" , "choices":[ {"index":0,"delta":{"content":"\\u00e4\\ud83d"} } ] }',
                '{"choices":[{"index":0,"delta":{"content":"ü 🎉 \u2028"}}],"new":[1e5]}'.encode(),
                b'{"id":"x","choices":[{"index":0,"delta":{}}],"obfuscation":"aX3"}']
@@ -166,49 +166,49 @@ class Answers(Case):
         self.assertEqual([event.data for event in wire.events()], [*odd, b"[DONE]"])
 
     def test_one_id_for_all_of_a_stream(self):
-        chunks = [{**shapes.chunk(ASK, {"content": word}), "id": word, "created": number}
+        chunks = [{**shapes.chunk(PROMPT, {"content": word}), "id": word, "created": number}
                   for number, word in enumerate("abc")]
         events = list(self.stream(*map(shapes.event, chunks)).events())[:-1]
         self.assertEqual([event.json for event in events],
                          [{**chunk, "id": "a", "created": 0} for chunk in chunks])
 
-    def test_other_ends_of_lines(self):
+    def test_line_ending_variants(self):
         odd = b'{"choices":[{"index":0,"delta":{"content":"a"}}]}'
         for form in (b"data: %b\r\n\r\n", b"data:%b\n\n", b": hello\n\ndata: %b\n\n",
                      b"event: x\r\ndata: %b\r\n\r\n", b"\xef\xbb\xbfdata: %b\n\n"):
             with self.subTest(form):
                 wire = self.stream(form % odd)
-                text = b"".join(iter(wire.piece, b"")).replace(b"\r\n", b"\n")
+                text = b"".join(iter(wire.read_chunk, b"")).replace(b"\r\n", b"\n")
                 self.assertEqual(text.count(odd), 1, text)
                 self.assertEqual(text.count(b"data: [DONE]\n\n"), 1, text)
 
     def test_a_stream_in_single_bytes(self):
-        sent = [shapes.event(shapes.chunk(ASK, {"content": word})) for word in ("ä", "🎉", "c")]
-        self.provider.answer([shapes.head(kind="text/event-stream"),
-                              *[shapes.piece(bytes([byte])) for byte in b"".join(sent)],
-                              shapes.piece(b"data: [DONE]\n\n"), shapes.LAST])
-        wire = self.wire().post(CHAT, {**ASK, "stream": True}, Cortex_Resumable="false")
+        sent = [shapes.event(shapes.chunk(PROMPT, {"content": word})) for word in ("ä", "🎉", "c")]
+        self.provider.enqueue([shapes.head(kind="text/event-stream"),
+                              *[shapes.http_chunk(bytes([byte])) for byte in b"".join(sent)],
+                              shapes.http_chunk(b"data: [DONE]\n\n"), shapes.LAST])
+        wire = self.wire().post(CHAT, {**PROMPT, "stream": True}, Cortex_Resumable="false")
         wire.head()
         self.assertEqual([event.data for event in wire.events()],
                          [data[6:-2] for data in sent] + [b"[DONE]"])
 
-    def test_heads_of_streams(self):
-        wire = self.stream(shapes.event(shapes.chunk(ASK, {"content": "a"})))
-        self.assertTrue(wire.fields["content-type"].startswith("text/event-stream"))
-        self.assertEqual(wire.fields["x-accel-buffering"], "no")
-        self.assertIn("no-cache", wire.fields.get("cache-control", "no-cache"))
+    def test_stream_headers(self):
+        wire = self.stream(shapes.event(shapes.chunk(PROMPT, {"content": "a"})))
+        self.assertTrue(wire.headers["content-type"].startswith("text/event-stream"))
+        self.assertEqual(wire.headers["x-accel-buffering"], "no")
+        self.assertIn("no-cache", wire.headers.get("cache-control", "no-cache"))
         self.assertEqual(list(wire.events())[-1].data, b"[DONE]")
 
-    def test_the_connection_stays_for_the_next_request(self):
+    def test_client_connection_is_reused(self):
         wire = self.wire()
         for stream in (False, True, False, True):
-            status, answer = wire.post(CHAT, {**ASK, "stream": stream}).answer()
+            status, response = wire.post(CHAT, {**PROMPT, "stream": stream}).response()
             self.assertEqual(status, 200)
-            self.assertIn(b"choices", answer)
+            self.assertIn(b"choices", response)
 
-    def test_connections_to_the_provider_are_kept(self):
+    def test_provider_connections_are_reused(self):
         before = self.provider.connections
         wire = self.wire()
         for number in range(20):
-            wire.post(CHAT, {**ASK, "stream": bool(number % 2)}, Cortex_Resumable="false").answer()
+            wire.post(CHAT, {**PROMPT, "stream": bool(number % 2)}, Cortex_Resumable="false").response()
         self.assertLessEqual(self.provider.connections - before, 2)
