@@ -13,12 +13,24 @@ struct HTTPConnector: Sendable {
     tls = configuration.origin.usesTLS ? try Self.makeContext(configuration) : nil
   }
 
-  private static func makeContext(
-    _ configuration: HTTPUpstreamConfiguration
-  ) throws(HTTPUpstreamError) -> NIOSSLContext {
+  private static var defaultTLS: TLSConfiguration {
     var tls = TLSConfiguration.makeClientConfiguration()
     tls.minimumTLSVersion = .tlsv12
     tls.applicationProtocols = ["http/1.1"]
+    return tls
+  }
+
+  /// Shared between clients, because loading the system's CA certificates is slow.
+  private static let defaultContext = try? NIOSSLContext(configuration: defaultTLS)
+
+  private static func makeContext(
+    _ configuration: HTTPUpstreamConfiguration
+  ) throws(HTTPUpstreamError) -> NIOSSLContext {
+    let usesDefaults =
+      configuration.authorityFile == nil && configuration.authorities == nil
+      && configuration.identity == nil
+    if usesDefaults, let defaultContext { return defaultContext }
+    var tls = defaultTLS
     let origin = configuration.origin
     do {
       if let file = configuration.authorityFile {
@@ -27,25 +39,25 @@ struct HTTPConnector: Sendable {
         tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(authorities))
       }
     } catch {
-      let source = configuration.authorityFile ?? "the given authorities"
+      let source = configuration.authorityFile ?? "the given CA certificates"
       throw HTTPUpstreamError(
         .configuration, origin, "cannot read certificates from \(source) as PEM",
         mayHaveRun: false, cause: error)
     }
     do {
-      if let identity = configuration.identity { try show(identity, in: &tls) }
+      if let identity = configuration.identity { try applyIdentity(identity, in: &tls) }
       return try NIOSSLContext(configuration: tls)
     } catch {
       let source =
         configuration.identity == nil
-        ? configuration.authorityFile ?? "the system's authorities" : "the client's identity"
+        ? configuration.authorityFile ?? "the system's trust store" : "the client's identity"
       throw HTTPUpstreamError(
         .configuration, origin, "cannot use the certificates of \(source)", mayHaveRun: false,
         cause: error)
     }
   }
 
-  private static func show(
+  private static func applyIdentity(
     _ identity: HTTPClientIdentity, in tls: inout TLSConfiguration
   ) throws {
     tls.certificateChain = try NIOSSLCertificate.fromPEMBytes(identity.certificates)
@@ -53,26 +65,25 @@ struct HTTPConnector: Sendable {
     tls.privateKey = .privateKey(try NIOSSLPrivateKey(bytes: identity.key, format: .pem))
   }
 
-  /// Opens a connection; it tells `lane` when it is ready for requests, or that it never will be.
-  func open(for lane: HTTPLane) {
+  /// Opens a connection, which reports to `pool` when it is ready or has failed.
+  func open(for pool: ConnectionPool) {
     let configuration = configuration
     let tls = tls
     let proxy = tls == nil ? nil : configuration.proxy
-    let deadline = lane.eventLoop.now + TimeAmount(configuration.connectTimeout)
-    let bootstrap = ClientBootstrap(group: lane.eventLoop)
+    let deadline = pool.eventLoop.now + TimeAmount(configuration.connectTimeout)
+    let bootstrap = ClientBootstrap(group: pool.eventLoop)
       .connectTimeout(TimeAmount(configuration.connectTimeout))
       .channelOption(.socketOption(.so_keepalive), value: 1)
-      .channelOption(.tcpOption(.tcp_nodelay), value: 1)
       .channelOption(.writeBufferWaterMark, value: .init(low: 64 << 10, high: 256 << 10))
-      // Off with TLS only when its handshake is done: that reads what it needs.
+      // The TLS handshake needs automatic reads; they are turned off when it completes.
       .channelOption(.autoRead, value: tls != nil)
-      // So that the end of the server's side can be looked at before all is over.
+      // Keeps the socket open after the server's FIN, so that its send queue can be inspected.
       .channelOption(.allowRemoteHalfClosure, value: true)
       .channelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
           let pipeline = channel.pipeline.syncOperations
-          let wire = HTTPWire(isBelowTLS: tls != nil)
-          try pipeline.addHandler(wire)
+          let socket = SocketProgressHandler(isBelowTLS: tls != nil)
+          try pipeline.addHandler(socket)
           let origin = configuration.origin
           if let proxy {
             try pipeline.addHandler(
@@ -85,7 +96,7 @@ struct HTTPConnector: Sendable {
               NIOSSLClientHandler(
                 context: tls, serverHostname: origin.isAddress ? nil : origin.host))
           }
-          let input = HTTPInput(wire)
+          let input = InputObserver(socket)
           try pipeline.addHandler(input)
           var limits = NIOHTTPDecoderLimitConfiguration()
           limits.maxHeaderFieldSize = configuration.maximumHeadBytes
@@ -99,8 +110,8 @@ struct HTTPConnector: Sendable {
                 leftOverBytesStrategy: .dropBytes, informationalResponseStrategy: .drop,
                 limitConfiguration: limits)))
           try pipeline.addHandler(
-            HTTPConnection(
-              lane: lane, configuration: configuration, wire: wire, input: input,
+            ClientConnection(
+              pool: pool, configuration: configuration, socket: socket, input: input,
               waitsForTLS: tls != nil))
         }
       }
@@ -108,11 +119,13 @@ struct HTTPConnector: Sendable {
       proxy.map { ($0.host, $0.port) }
       ?? (configuration.address ?? configuration.origin.host, configuration.origin.port)
     let connecting =
-      if let address = try? SocketAddress(ipAddress: host, port: port) {
+      if let path = configuration.unixSocketPath {
+        bootstrap.connect(unixDomainSocketPath: path)
+      } else if let address = try? SocketAddress(ipAddress: host, port: port) {
         bootstrap.connect(to: address)
       } else {
         bootstrap.connect(host: host, port: port)
       }
-    connecting.whenFailure { lane.couldNotConnect($0) }
+    connecting.whenFailure { pool.connectFailed($0) }
   }
 }

@@ -1,4 +1,4 @@
-"""How many at once, how long to wait, and how long a session may last."""
+"""Limits on concurrency, queueing and session duration."""
 
 import concurrent.futures
 import contextlib
@@ -99,7 +99,7 @@ class Limits(ServerCase):
         self.assertEqual(self.server.metrics()["chromium_queue_length"], 0)
         self.assertEqual(self.increase('chromium_refused_clients_total{reason="queue_timeout"}'), 1)
 
-        # A crowd fills the queue, and the rest of it is refused.
+        # Many clients fill the queue, and the rest are refused.
         refusals, excess = [], size(30, 280)
 
         def connect():
@@ -163,7 +163,7 @@ class Limits(ServerCase):
             with self.assertRaises(ConnectionClosed) as raised:
                 until(lambda: not busy("Browser.getVersion"), "it is closed")
             self.assertGreaterEqual(time.monotonic() - started, 3)
-            self.assertEqual(hung.closed(), (1001, "a session lasts 3s at the most"))
+            self.assertEqual(hung.closed(), (1001, "the session timeout of 3s expired"))
         self.assertEqual(raised.exception.rcvd.code, 1001)
         self.check_ended("session_timeout", 2)
         until(lambda: not self.server.processes() and not self.server.files(), "nothing is left")
@@ -236,7 +236,7 @@ class Shutdown(ServerCase):
         self.assertEqual(server.process.wait(TIMEOUT), 0)
         self.assertEqual((server.processes(), server.files()), ([], []))
 
-    def test_the_rest_is_closed_at_its_end(self):
+    def test_remaining_sessions_close_after_the_grace_period(self):
         server = self.start("--termination-grace-period", "5s", "--prewarm", "0")
         clients = [self.client() for _ in range(size(1, 3))]
         server.process.terminate()
@@ -246,7 +246,7 @@ class Shutdown(ServerCase):
         if not SOAK and server.logged("Shutdown takes too long"):
             self.assertNotEqual(status, 0)
             return
-        self.assertEqual(set(closures), {(1001, "the server is about to end")})
+        self.assertEqual(set(closures), {(1001, "the server is shutting down")})
         self.assertEqual(status, 0)
         self.assertEqual((server.processes(), server.files()), ([], []))
 

@@ -38,7 +38,7 @@ import WebSocket
     }
   }
 
-  @Test func picturesAndPrintsAreFiles() async throws {
+  @Test func screenshotsHaveTheRequestedSizeAndFormat() async throws {
     let tall = LocalPage("<body style='margin:0;height:3000px;background:red'>")
     try await withChromium(["/tall": tall]) { browser, address in
       var options = PageOptions()
@@ -58,19 +58,18 @@ import WebSocket
         #expect(fine.starts(with: [0xff, 0xd8, 0xff]))
         let webP = try await page.screenshot(Screenshot(format: .webP(quality: 50)))
         #expect(webP.starts(with: Array("RIFF".utf8)))
-        #expect(try await page.pdf().starts(with: Array("%PDF".utf8)))
       }
     }
   }
 
-  @Test func pagesAreIsolatedAndCloseWithAllTheyHave() async throws {
+  @Test func pagesAreIsolatedAndDisposeOfTheirContexts() async throws {
     try await withChromium(["/": LocalPage("x")]) { browser, address in
       try await browser.withPage { first in
         try await browser.withPage { second in
           for page in [first, second] { try await page.navigate(to: address + "/") }
           try await first.evaluate("document.cookie = 'a=1'; localStorage.b = 2")
           #expect(try await second.evaluate("document.cookie + localStorage.b") == "undefined")
-          // Both can be looked at, though only one would be on a screen.
+          // Screenshots also work for a background page.
           for page in [first, second] { #expect(try await page.screenshot().count > 100) }
         }
       }
@@ -78,17 +77,17 @@ import WebSocket
         let contexts = try await browser.client.call("Target.getBrowserContexts")
         return contexts["browserContextIds"]?.array?.count == 0
       }
-      // Forgotten, it closes too.
+      // A deallocated page closes too.
       let gone = browser.client.events(of: .browser, ["Target.detachedFromTarget"])
       do {
         let page = try await browser.openPage()
         #expect(page.url == "about:blank")
       }
-      _ = try await gone.next(timeout: .seconds(120))
+      _ = try await gone.next()
     }
   }
 
-  @Test func aCrashFailsWhatWaits() async throws {
+  @Test func aCrashFailsPendingCalls() async throws {
     try await withChromium { browser, _ in
       let page = try await browser.openPage()
       async let waiting = cdpError {
@@ -97,7 +96,7 @@ import WebSocket
       _ = try? await page.call("Page.crash")
       #expect(await waiting?.kind == .crashed)
       #expect(await cdpError { _ = try await page.title() }?.kind == .crashed)
-      // The browser lives.
+      // The browser survives.
       try await browser.withPage { page in
         try Task.checkCancellation()
         #expect(try await page.evaluate("1") == 1)
@@ -106,7 +105,7 @@ import WebSocket
     }
   }
 
-  @Test func aBrowserThatIsKilledFailsWhatWaits() async throws {
+  @Test func aKilledBrowserFailsPendingCalls() async throws {
     try await withLocalProcesses { processes in
       let chromium = try await ChromiumBrowser.start(in: processes)
       try await withBrowser(

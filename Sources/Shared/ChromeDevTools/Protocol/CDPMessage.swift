@@ -1,31 +1,29 @@
 package import JSON
 
-/// Something that has happened in the browser.
+/// A DevTools Protocol event.
 package struct CDPEvent: Sendable {
-  /// Its name with its domain: `Page.loadEventFired`.
+  /// The domain and name, such as `Page.loadEventFired`.
   package let method: String
-  /// Nil: of the browser itself.
+  /// The session ID, or nil for an event of the browser target.
   package let session: String?
-  /// An object, or nil. It keeps the whole message that it came with in memory.
+  /// The parameters. They keep the whole message in memory.
   package let params: JSONNode?
-  /// Of the message.
-  package let length: Int
 
-  /// The parameter of that name; nil if there is none, or more than one.
+  /// Returns a parameter, or nil if it is missing or duplicated.
   package subscript(name: String) -> JSONNode? { params?[name] }
 }
 
 extension JSONNode {
-  /// The member of that name; nil if there is none, or more than one.
+  /// Returns a member, or nil if it is missing or duplicated.
   package subscript(name: String) -> JSONNode? { (try? field(name)) ?? nil }
 }
 
-/// What a browser sends.
+/// A message from the browser: a reply or an event.
 enum CDPMessage: Sendable {
-  case reply(id: Int, Result<JSONNode, Refusal>)
+  case reply(id: Int, Result<JSONNode, ErrorReply>)
   case event(CDPEvent)
 
-  struct Refusal: Error, Hashable {
+  struct ErrorReply: Error, Hashable {
     let code: Int
     let message: String
   }
@@ -39,7 +37,7 @@ enum CDPMessage: Sendable {
           self = .reply(
             id: id,
             .failure(
-              Refusal(
+              ErrorReply(
                 code: try error.field("code")?.integer ?? 0,
                 message: (try error.field("message")?.string ?? "no reason given") + data)))
           return
@@ -52,16 +50,16 @@ enum CDPMessage: Sendable {
         self = .event(
           CDPEvent(
             method: method, session: try root.field("sessionId")?.string,
-            params: try root.field("params"), length: bytes.count))
+            params: try root.field("params")))
         return
       }
     } catch {
-      throw CDPError(.malformed, "the browser has sent what is no JSON", cause: error)
+      throw CDPError(.malformed, "the browser sent invalid JSON", cause: error)
     }
-    throw CDPError(.malformed, "the browser has sent what is neither a reply nor an event")
+    throw CDPError(.malformed, "the browser sent a message that is neither a reply nor an event")
   }
 
-  /// A command as it is sent.
+  /// Encodes a command.
   static func command(
     id: Int, _ method: String, _ params: JSONValue?, session: String?
   ) -> [UInt8] {

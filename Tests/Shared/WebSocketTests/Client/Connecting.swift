@@ -32,7 +32,7 @@ func withConnection<Result: Sendable>(
   }
 }
 
-/// Says back what it is told, until the client closes.
+/// Echoes frames until the client closes the connection.
 @Sendable func echo(_ peer: ScriptedConnection) async throws {
   try await peer.acceptWebSocket()
   while let frame = try await peer.readFrame() {
@@ -45,12 +45,30 @@ func withConnection<Result: Sendable>(
   }
 }
 
-/// What `body` throws; nil if it does not throw that.
+/// Returns the `WebSocketError` that `body` throws, if any.
 func webSocketError(_ body: () async throws -> Void) async -> WebSocketError? {
   do {
     try await body()
     return nil
   } catch {
     return error as? WebSocketError
+  }
+}
+
+/// Runs `body` with a connection, then closes it. If `body` throws, the connection is aborted.
+func withWebSocketConnection<Result: Sendable>(
+  to url: WebSocketURL, configuration: WebSocketConfiguration = WebSocketConfiguration(),
+  on group: any EventLoopGroup,
+  _ body: (WebSocketConnection) async throws -> Result
+) async throws -> Result {
+  let connection = try await WebSocketConnection.connect(
+    to: url, configuration: configuration, on: group)
+  do {
+    let result = try await body(connection)
+    await connection.close()
+    return result
+  } catch {
+    connection.abort()
+    throw error
   }
 }

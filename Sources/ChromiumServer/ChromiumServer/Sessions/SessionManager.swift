@@ -1,0 +1,258 @@
+import Core
+import CoreMetrics
+import Logging
+import Metrics
+import ServiceLifecycle
+
+/// Starts, finds and ends sessions, and leases a browser to each.
+final class SessionManager: Service, CustomStringConvertible {
+  /// Whether a session gets its own browser, or its own context in a shared browser.
+  enum Isolation: String, CaseIterable, Sendable {
+    case browser
+    case context
+  }
+
+  private struct State: Sendable {
+    var sessions: [String: Session] = [:]
+    /// The IDs of sessions that are queued or waiting for a browser.
+    var starting: Set<String> = []
+    var isStopping = false
+  }
+
+  let limits: Observed<SessionLimits>
+  let limiter: SessionLimiter
+  private let pool: BrowserPool
+  private let isolation: Isolation
+  private let maximumCommandBytes: Int
+  private let metrics: SessionMetrics
+  private let logger: Logger
+  private let state = Observed(State())
+  private let startQueue: AsyncStream<Session>
+  private let startContinuation: AsyncStream<Session>.Continuation
+
+  init(
+    limits: Observed<SessionLimits>, pool: BrowserPool, isolation: Isolation,
+    maximumCommandBytes: Int, metrics: SessionMetrics, logger: Logger
+  ) {
+    self.limits = limits
+    self.pool = pool
+    self.isolation = isolation
+    self.maximumCommandBytes = maximumCommandBytes
+    self.metrics = metrics
+    self.logger = logger
+    let current = limits.current
+    limiter = SessionLimiter(concurrency: current.concurrency, queue: current.queue) {
+      metrics.queue.record($0)
+    }
+    // Bounded by the limiter.
+    (startQueue, startContinuation) = AsyncStream.makeStream()
+  }
+
+  var description: String { "sessions" }
+
+  /// Runs sessions until graceful shutdown, which ends them.
+  func run() async throws {
+    await withDiscardingTaskGroup { group in
+      group.addTask { [self] in await followLimits() }
+      await withTaskCancellationOrGracefulShutdownHandler {
+        for await session in startQueue { group.addTask { await self.run(session) } }
+      } onCancelOrGracefulShutdown: { [self] in
+        endAll()
+        startContinuation.finish()
+      }
+      group.cancelAll()
+    }
+  }
+
+  private func followLimits() async {
+    var known = limits.current
+    while let new = try? await limits.first(where: { [known] in $0 == known ? nil : $0 }) {
+      limiter.update(concurrency: new.concurrency, queue: new.queue)
+      known = new
+    }
+  }
+
+  /// Admits no more clients, and ends the sessions that wait for a client to reconnect.
+  func stopAdmitting() {
+    limiter.close()
+    for session in state.current.sessions.values { session.endIfDetached(.stopping) }
+  }
+
+  /// Ends all sessions, and tells their clients that the server is shutting down.
+  func endAll() {
+    limiter.close()
+    let sessions = state.update { state -> [Session] in
+      state.isStopping = true
+      return Array(state.sessions.values)
+    }
+    for session in sessions { session.end(.stopping) }
+  }
+
+  var count: Int { state.current.sessions.count }
+
+  // MARK: Starting and running sessions
+
+  /// Returns the running session with this ID, or starts it. Concurrent calls get the same session.
+  ///
+  /// A new session ends if no client connects to it.
+  func findOrStart(id: String, owner: SessionOwner) async throws(SessionError) -> Session {
+    let start = ContinuousClock.now
+    while true {
+      let (known, isFirst) = state.update { state -> (Session?, Bool) in
+        if let session = state.sessions[id] { return (session, false) }
+        return (nil, state.starting.insert(id).inserted)
+      }
+      if isFirst {
+        defer { state.update { state -> Void in _ = state.starting.remove(id) } }
+        return try await begin(id: id, owner: owner, queuedAt: start)
+      }
+      if let known, known.end == nil {
+        guard known.owner == owner else { throw .otherOwner }
+        return known
+      }
+      // Another request is starting the session, or its predecessor is being cleaned up.
+      do {
+        _ = try await withDeadline(start + limits.current.queueTimeout + .seconds(30)) { [state] in
+          try await state.first { state -> Bool? in
+            state.starting.contains(id) || state.sessions[id]?.end != nil ? nil : true
+          }
+        }
+      } catch {
+        throw Task.isCancelled ? .cancelled : .queueTimeout
+      }
+    }
+  }
+
+  private func begin(
+    id: String, owner: SessionOwner, queuedAt start: ContinuousClock.Instant
+  ) async throws(SessionError) -> Session {
+    try await limiter.acquire(until: start + limits.current.queueTimeout)
+    metrics.wait.record(duration: .now - start)
+    do throws(SessionError) {
+      let lease = try await acquireLease()
+      let session = Session(
+        id: id, owner: owner, lease: lease, maximumCommandBytes: maximumCommandBytes)
+      let isRunning = state.update { [self] state -> Bool in
+        guard !state.isStopping, case .enqueued = startContinuation.yield(session) else {
+          return false
+        }
+        state.sessions[id] = session
+        metrics.active.record(state.sessions.count)
+        return true
+      }
+      guard isRunning else {
+        await releaseLease(lease)
+        throw .stopping
+      }
+      return session
+    } catch {
+      limiter.release()
+      throw error
+    }
+  }
+
+  /// Returns the running session with this ID.
+  func session(_ id: String, owner: SessionOwner) -> Session? {
+    state.current.sessions[id].flatMap { $0.owner == owner && $0.end == nil ? $0 : nil }
+  }
+
+  /// Returns the running session that a page belongs to.
+  func session(ofPage target: String, owner: SessionOwner) async -> Session? {
+    let sessions = state.current.sessions.values.filter { $0.owner == owner && $0.end == nil }
+    for session in sessions where await session.lease.has(page: target) { return session }
+    return nil
+  }
+
+  private func run(_ session: Session) async {
+    logger.info(
+      "A session started", metadata: ["browser": "\(session.lease.browser.name)"])
+    async let contexts: Void = session.contextQueue.run(in: session.lease) {
+      session.end != nil
+    }
+    let end = await session.supervise(limits)
+    session.contextQueue.finish()
+    await contexts
+    if isolation == .browser { metrics.memory.record(session.lease.browser.memory()) }
+    // Wait for the crashed browser's exit status. Stopping it now would hide the reason.
+    if case .crashed = end { _ = await hasEnded(session.lease.browser) }
+    // If this task is cancelled, the pool's shutdown finishes the cleanup.
+    await releaseLease(session.lease)
+    metrics.ended[end.name]?.increment()
+    // Record the gauge under the lock, so that concurrent updates stay in order.
+    state.update { [self] state -> Void in
+      state.sessions[session.id] = nil
+      metrics.active.record(state.sessions.count)
+      // Also under the lock: a client that waits for this ID must find the slot free.
+      limiter.release()
+    }
+    logger.info(
+      "A session ended",
+      metadata: [
+        "reason": "\(end.name)", "browser": "\(session.lease.browser.name)",
+        "seconds": "\((ContinuousClock.now - session.startTime) / .seconds(1))",
+      ])
+  }
+
+  // MARK: Browsers
+
+  private func acquireLease() async throws(SessionError) -> BrowserLease {
+    let browser = try acquireBrowser()
+    let wasReady = browser.details != nil
+    do throws(SessionError) {
+      return try await acquireLease(in: browser)
+    } catch {
+      // Retry once if the browser had died unnoticed. A failed launch is not retried.
+      guard wasReady || isolation == .context, case .noBrowser = error, await hasEnded(browser)
+      else { throw error }
+      return try await acquireLease(in: acquireBrowser())
+    }
+  }
+
+  private func acquireBrowser() throws(SessionError) -> Browser {
+    isolation == .browser ? try pool.take() : try pool.share()
+  }
+
+  private func hasEnded(_ browser: Browser) async -> Bool {
+    let end = try? await withDeadline(.now + .seconds(1)) { try await browser.waitUntilEnded() }
+    return end != nil
+  }
+
+  private func acquireLease(in browser: Browser) async throws(SessionError) -> BrowserLease {
+    do {
+      if let control = browser.control { _ = try await control.version() }
+      let details = try await browser.waitUntilReady()
+      let lease = BrowserLease(
+        browser: browser, details: details, temporary: pool.directories(of: browser).temporary)
+      return isolation == .context ? try await Self.addingContext(lease) : lease
+    } catch {
+      if isolation == .browser { browser.stop() }
+      switch error {
+      case let failure as BrowserError: throw .noBrowser(failure)
+      case is CancellationError: throw .cancelled
+      default: throw .noBrowser(BrowserError("\(error)"))
+      }
+    }
+  }
+
+  /// Creates the main context in an unstructured task, so that cancellation cannot leak it.
+  private static func addingContext(_ lease: BrowserLease) async throws -> BrowserLease {
+    let moved = try await Task {
+      var lease = lease
+      try await lease.createMainContext()
+      return lease
+    }.value
+    guard Task.isCancelled else { return moved }
+    await Task { await moved.disposeOfContexts() }.value
+    throw CancellationError()
+  }
+
+  /// Disposes of the lease's contexts or stops its browser, and waits for the cleanup.
+  private func releaseLease(_ lease: BrowserLease) async {
+    if isolation == .context {
+      await lease.disposeOfContexts()
+    } else {
+      lease.browser.stop()
+      _ = try? await lease.browser.waitUntilCleanedUp()
+    }
+  }
+}
