@@ -88,7 +88,8 @@ class Handler(Pages):
                 "name": "general", "is_private": self.query["channel"] != "C1"}})
         if method == "conversations.replies":
             return self.json({"ok": True, "messages": [
-                {"type": "message", "ts": self.query["ts"], "user": "U1", "text": "Lunch at &lt;one&gt;?"}]})
+                {"type": "message", "ts": self.query["ts"], "user": "U1",
+                 "text": "Lunch at &lt;one&gt;?"}]})
         if method == "users.info":
             return self.json({"ok": True, "user": {"id": "U1", "profile": {"display_name": "Ann"}}})
         self.json({"ok": False, "error": "unknown_method"})

@@ -130,7 +130,8 @@ def chunks(params, text=TEXT, tools=(), refusal=None, finish=None, usage=USAGE):
     finish = finish or ("tool_calls" if tools else "stop")
     choices = range(params.get("n") or 1)
     for index in choices:
-        yield chunk(params, {"role": "assistant", "content": None if tools else "", "refusal": None},
+        yield chunk(params,
+                    {"role": "assistant", "content": None if tools else "", "refusal": None},
                     index)
     for word in [] if tools or refusal else words(text):
         for index in choices:

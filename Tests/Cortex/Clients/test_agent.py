@@ -17,7 +17,8 @@ from services import GITHUB_TOKEN, SLACK_TOKEN, Services
 from testbed import TIMEOUT, eventually, free_port
 
 ADD = {"type": "function", "function": {
-    "name": "add_note", "parameters": {"type": "object", "properties": {"text": {"type": "string"}}}}}
+    "name": "add_note", "parameters": {"type": "object",
+                                       "properties": {"text": {"type": "string"}}}}}
 
 
 class Pages(AgentCase):
@@ -270,7 +271,8 @@ class RealBrowsers(AgentCase):
         self.provider.enqueue(self.click("Today"))
         self.call(("browse", {"action": "screenshot"}))
         self.provider.enqueue(shapes.chat("It opens at nine, but not today."))
-        self.assertEqual(self.agent().choices[0].message.content, "It opens at nine, but not today.")
+        self.assertEqual(self.agent().choices[0].message.content,
+                         "It opens at nine, but not today.")
         self.assertIn("from 9", self.results(1)[0])
         self.assertIn("closed", self.results(2)[1])
         last = self.provider.request(3).json["messages"][-1]
@@ -587,7 +589,8 @@ class Connectors(AgentCase):
     def test_rate_limited_service(self):
         self.services.busy = True
         self.addCleanup(setattr, self.services, "busy", False)
-        self.assertRegex(self.open(f"{self.services.url}/o/r/issues/7#"), "no more requests.*minutes")
+        self.assertRegex(self.open(f"{self.services.url}/o/r/issues/7#"),
+                         "no more requests.*minutes")
 
     def test_slack_message_in_public_channels_only(self):
         result = self.open("https://x.slack.com/archives/C1/p1700000000000100")

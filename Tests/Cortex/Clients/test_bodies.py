@@ -46,7 +46,8 @@ class BodyBudget(Case):
         for path in ("/v1/messages", "/v1/responses", "/v1/embeddings"):
             wire = self.announce(path, TOO_MUCH)
             self.assertEqual(wire.response()[0], 503)
-        self.assertEqual(self.wire().post(CHAT, filled(PROMPT, size(1000, 8 * MIB))).response()[0], 200)
+        self.assertEqual(self.wire().post(CHAT, filled(PROMPT, size(1000, 8 * MIB))).response()[0],
+                         200)
         before.open()
         # Once the response has begun, the body is no longer needed for failover.
         self.assertEqual(first.head(), 200)

@@ -92,7 +92,8 @@ class Breaker(BreakerCase):
         self.provider.script_model("gpt-4.1", lambda _: shapes.error(400, "Too long."))
         for agent, stream in itertools.product(("false", "true"), (False, True)):
             with self.subTest(agent=agent, stream=stream):
-                self.assertEqual(self.tier_after_three({"stream": stream}, Cortex_Mode=agent), "flex")
+                self.assertEqual(self.tier_after_three({"stream": stream}, Cortex_Mode=agent),
+                                 "flex")
 
     def test_errors_inside_a_stream_count_unless_the_request_is_to_blame(self):
         for (kind, tier), agent in itertools.product(
@@ -113,7 +114,8 @@ class Breaker(BreakerCase):
         self.provider.script_model("gpt-4.1", lambda _: shapes.stream(failure, done=False))
 
         def probe():
-            self.wire(gateway).post(CHAT, {**PROMPT, "service_tier": "flex", "stream": True}).response()
+            self.wire(gateway).post(CHAT,
+                                    {**PROMPT, "service_tier": "flex", "stream": True}).response()
             return self.tiers()[-1] == "flex"
 
         eventually(probe, "a probe was made")

@@ -90,7 +90,8 @@ class Cancellation(Case):
             thread.start()
         for thread in threads:
             thread.join()
-        eventually(lambda: all(request.disconnected.is_set() for request in requests), "all have ended")
+        eventually(lambda: all(request.disconnected.is_set() for request in requests),
+                   "all have ended")
 
     def test_other_streams_continue(self):
         gate = self.gate()

@@ -159,7 +159,8 @@ class ProviderFailures(ErrorCase):
                 with self.subTest(name, **headers):
                     self.provider.enqueue([OPEN, *rest])
                     self.error_in_stream(self.wire().post(CHAT, STREAM, **headers))
-        eventually(lambda: self.gateway.metrics()[broken] == before + 2 * len(rests), "all are counted")
+        eventually(lambda: self.gateway.metrics()[broken] == before + 2 * len(rests),
+                   "all are counted")
 
     def test_in_the_middle_of_a_message(self):
         broken = 'cortex_broken_streams_total{cause="provider_broke_off"}'
@@ -216,7 +217,8 @@ class Unavailable(ErrorCase):
             request.disconnected.is_set() for request in provider.requests), "the requests are cancelled")
 
     def test_response_body_timeout(self):
-        self.provider.script_model("gpt-4.1", [shapes.head() + shapes.http_chunk(b"{"), self.gate()])
+        self.provider.script_model("gpt-4.1",
+                                   [shapes.head() + shapes.http_chunk(b"{"), self.gate()])
         wire = self.wire(self.start(UPSTREAM_IDLE_TIMEOUT="500ms")).post(CHAT, PROMPT)
         try:
             self.assertEqual(wire.response()[0], 504)

@@ -22,7 +22,8 @@ class HostileCase(Case):
         self.provider.reset()
         self.assertEqual(self.wire().post(CHAT, PROMPT).response()[0], 200)
         super().tearDown()
-        self.assertLess(self.gateway.memory() - self.before, self.MAX_GROWTH, "KiB more than before")
+        self.assertLess(self.gateway.memory() - self.before, self.MAX_GROWTH,
+                        "KiB more than before")
 
     def send(self, wire, data, times=1):
         """Sends until the server closes the connection or stops reading."""
@@ -186,12 +187,14 @@ class Providers(HostileCase):
 
     def test_endless_comment(self):
         # It takes no memory, and ends when the client disconnects.
-        wire = self.post_with_script(OPEN, shapes.http_chunk(b": "), Endless(shapes.http_chunk(b"x" * 20_000)),
+        wire = self.post_with_script(OPEN, shapes.http_chunk(b": "),
+                                     Endless(shapes.http_chunk(b"x" * 20_000)),
                                stream=True, Cortex_Resumable="false")
         self.assertEqual(wire.head(), 200)
         next(wire.events())
         for _ in range(size(5, 20)):
-            self.assertEqual(self.wire().post(CHAT, {**PROMPT, "model": "other"}).response()[0], 200)
+            self.assertEqual(self.wire().post(CHAT, {**PROMPT, "model": "other"}).response()[0],
+                             200)
         wire.reset()
         self.assertTrue(self.provider.request().disconnected.wait(TIMEOUT))
 
@@ -223,7 +226,8 @@ class Providers(HostileCase):
     def test_malformed_responses(self):
         for body in (b"", b"nonsense", b"[]", b'{"usage":[]}', b'{"a":' * 20_000, b"\xff"):
             with self.subTest(body[:40]):
-                self.assertIn(self.post_with_script(*shapes.buffered(body)).response()[0], (200, 502))
+                self.assertIn(self.post_with_script(*shapes.buffered(body)).response()[0],
+                              (200, 502))
 
     def test_truncated_responses(self):
         head = b"HTTP/1.1 200 OK\r\nContent-Type: application/json\r\n\r\n"
@@ -242,7 +246,8 @@ class Providers(HostileCase):
         lines = b'{"a":1}\n{"a":2}\n'
         for kind in ("application/jsonl", "application/x-ndjson", "text/plain"):
             self.provider.enqueue(shapes.buffered(lines, kind=kind))
-            self.assertEqual(self.wire().request("GET", "/v1/files/f/content").response(), (200, lines))
+            self.assertEqual(self.wire().request("GET", "/v1/files/f/content").response(),
+                             (200, lines))
 
     def test_invalid_usage(self):
         for total in (-5, 2 ** 63, 10 ** 40, 1.5, "7", None):

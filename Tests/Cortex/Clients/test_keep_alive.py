@@ -82,7 +82,8 @@ class KeepAlive(AgentCase):
         return "".join(event.delta for event in events if event.type.endswith(".delta"))
 
     def messages(self):
-        with self.anthropic.messages.stream(model="gpt-4.1", max_tokens=99, messages=PROMPT) as stream:
+        with self.anthropic.messages.stream(model="gpt-4.1", max_tokens=99,
+                                            messages=PROMPT) as stream:
             return stream.get_final_text()
 
     def check_all_streams(self, steps):

@@ -122,14 +122,17 @@ class Budgets(LimitCase):
         form = "multipart/form-data; boundary=x"
         # Two images, 200 seconds of speech, and transcriptions of 100 KiB and of 30 seconds.
         params = [
-            ("images/generations", image, "application/json", shapes.buffered({"data": [{"url": "a"}] * 2}), 2112),
+            ("images/generations", image, "application/json",
+             shapes.buffered({"data": [{"url": "a"}] * 2}), 2112),
             ("audio/speech", speech, "application/json", None, 4000),
             ("audio/transcriptions", audio, form,
              [shapes.head(kind="text/plain", length=4) + b"One."], 100),
-            ("audio/transcriptions", audio, form, shapes.buffered({"text": "", "duration": 30}), 300)]
+            ("audio/transcriptions", audio, form, shapes.buffered({"text": "", "duration": 30}),
+             300)]
         with self.limited(1_000_000) as gateway:
             def left():
-                wire = self.call_api(gateway, path="/v1/embeddings", body={"model": "e", "input": "x"})
+                wire = self.call_api(gateway, path="/v1/embeddings",
+                                     body={"model": "e", "input": "x"})
                 return int(wire.headers["x-ratelimit-remaining-tokens"])
 
             for path, body, kind, script, wanted in params:
@@ -186,7 +189,8 @@ class Budgets(LimitCase):
                 wire = self.wire(gateway).post(CHAT, PROMPT, X_Auth_Request_User="ada")
                 eventually(lambda: gateway.metrics()["cortex_retries_total"] == 1, "a retry is due")
                 wire.reset()
-                eventually(lambda: gateway.metrics()["cortex_requests_in_flight"] == 0, "it is over")
+                eventually(lambda: gateway.metrics()["cortex_requests_in_flight"] == 0,
+                           "it is over")
                 if time.monotonic() >= retry_at:
                     return False
                 self.assertEqual(len(self.provider.requests), 1)
@@ -203,7 +207,8 @@ class Budgets(LimitCase):
                 "return keys[1] and tonumber(redis.call('HGET', keys[1], 'used'))")
         redis = Redis()
         self.addCleanup(redis.stop)
-        params = [(CHAT, PROMPT, {}), (CHAT, STREAM, {}), (CHAT, STREAM, {"Cortex-Resumable": "false"}),
+        params = [(CHAT, PROMPT, {}), (CHAT, STREAM, {}),
+                  (CHAT, STREAM, {"Cortex-Resumable": "false"}),
                  ("/v1/messages", {**PROMPT, "max_tokens": 9}, {}),
                  ("/v1/messages", {**STREAM, "max_tokens": 9}, {})]
         spent = 0
@@ -276,7 +281,8 @@ class BudgetBoundary(LimitCase):
             with self.limited(2 * TOKENS, redis=redis) as two:
                 eventually(lambda: (wire := self.call_api(one)).status == 429
                            and wire.headers["x-ratelimit-remaining-tokens"] == "0", "it is spent")
-                self.assert_rate_limited(eventually(lambda: limited_response(two), "Redis responds"))
+                self.assert_rate_limited(eventually(lambda: limited_response(two),
+                                                    "Redis responds"))
 
 
 class Keys(LimitCase):
@@ -309,7 +315,8 @@ class Keys(LimitCase):
                     self.assert_error(self.wire(gateway).post(CHAT, PROMPT, **headers), 401)
             self.assertEqual(self.provider.requests, [])
             for headers in ({"Authorization": f"Bearer {self.ADA}"}, {"x_api_key": self.ADA}):
-                self.assertEqual(self.wire(gateway).post(CHAT, PROMPT, **headers).response()[0], 200)
+                self.assertEqual(self.wire(gateway).post(CHAT, PROMPT, **headers).response()[0],
+                                 200)
             self.assertFalse(re.search(f"{self.ADA}|{self.BOB}|sk-nobody", gateway.text))
 
     def post_with_key(self, gateway, path, body, kind, key):
@@ -342,7 +349,8 @@ class Keys(LimitCase):
                 (audio, form(("file", "x")), form_type),
             ):
                 with self.subTest(path=path, body=body, kind=kind):
-                    status, response = self.post_with_key(gateway, path, body, kind, self.ADA).response()
+                    status, response = self.post_with_key(gateway, path, body, kind,
+                                                          self.ADA).response()
                     self.assertIn(status, (400, 403, 404), response)
             self.assertEqual(self.provider.requests, [])
             # Requests without a body need no model.
@@ -354,7 +362,8 @@ class Keys(LimitCase):
     def test_per_key_limit(self):
         with self.keyed() as gateway:
             def call_api(key):
-                return self.wire(gateway).post(CHAT, PROMPT, Authorization=f"Bearer {key}").response()[0]
+                return self.wire(gateway).post(CHAT, PROMPT,
+                                               Authorization=f"Bearer {key}").response()[0]
 
             self.assertEqual(call_api(self.BOB), 200)
             eventually(lambda: call_api(self.BOB) == 429, "it is used up")
@@ -442,7 +451,8 @@ class Costs(LimitCase):
                     gate.wait()
                     wire.close()
                     # Until then the prompt's estimate is held in any case.
-                    eventually(lambda: gateway.metrics()["cortex_requests_in_flight"] == 0, "it is over")
+                    eventually(lambda: gateway.metrics()["cortex_requests_in_flight"] == 0,
+                               "it is over")
                     self.assertGreater(before - self.left(gateway), 10_000)
 
     def test_disconnect_after_a_partial_image_costs_an_image(self):
@@ -450,14 +460,16 @@ class Costs(LimitCase):
         counted = 'processed_tokens_total{model="i",usage="output",user="ada"}'
         with self.limited(1_000_000) as gateway:
             self.provider.enqueue(
-                [shapes.head(kind="text/event-stream") + shapes.http_chunk(partial_image), self.gate()])
+                [shapes.head(kind="text/event-stream") + shapes.http_chunk(partial_image),
+                 self.gate()])
             wire = self.wire(gateway).post(
                 "/v1/images/generations", {"model": "i", "prompt": "x", "stream": True},
                 X_Auth_Request_User="ada")
             wire.head()
             next(wire.events())
             wire.close()
-            tokens = eventually(lambda: gateway.metrics().get(counted), "what was generated is counted")
+            tokens = eventually(lambda: gateway.metrics().get(counted),
+                                "what was generated is counted")
             self.assertGreater(tokens, 1000)
 
     def test_free_endpoints_cost_nothing(self):

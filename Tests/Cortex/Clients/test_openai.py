@@ -54,7 +54,8 @@ class Chat(SDK):
         self.assertEqual(chunks[0].choices[0].delta.role, "assistant")
         self.assertEqual(chunks[-1].choices[0].finish_reason, "stop")
         for assert_complete in ("id", "created", "model"):
-            self.assertEqual(len({getattr(chunk, assert_complete) for chunk in chunks}), 1, assert_complete)
+            self.assertEqual(len({getattr(chunk, assert_complete) for chunk in chunks}), 1,
+                             assert_complete)
         # It was not asked for, so it is not there, and no chunk without a choice either.
         self.assertEqual([chunk.usage for chunk in chunks if chunk.usage], [])
 

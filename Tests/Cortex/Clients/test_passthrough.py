@@ -27,7 +27,8 @@ class Traces(Case):
     def test_the_provider_is_part_of_the_clients_trace(self):
         trace = "4bf92f3577b34da6a3ce929d0e0e4736"
         self.wire().post(CHAT, PROMPT, traceparent=f"00-{trace}-00f067aa0ba902b7-01").response()
-        self.assertRegex(self.provider.request().value("traceparent"), f"^00-{trace}-[0-9a-f]{{16}}-0[01]$")
+        self.assertRegex(self.provider.request().value("traceparent"),
+                         f"^00-{trace}-[0-9a-f]{{16}}-0[01]$")
 
 
 class Requests(Case):
@@ -210,5 +211,6 @@ class Responses(Case):
         before = self.provider.connections
         wire = self.wire()
         for number in range(20):
-            wire.post(CHAT, {**PROMPT, "stream": bool(number % 2)}, Cortex_Resumable="false").response()
+            wire.post(CHAT, {**PROMPT, "stream": bool(number % 2)},
+                      Cortex_Resumable="false").response()
         self.assertLessEqual(self.provider.connections - before, 2)

@@ -39,7 +39,8 @@ class Shutdown(ProcessCase):
         plain = self.wire(gateway).post(CHAT, PROMPT)
         gates[1].wait()
         self.end(gateway)
-        eventually(lambda: get(f"http://{gateway.monitor}/readyz")[0] != 200, "it says that it ends")
+        eventually(lambda: get(f"http://{gateway.monitor}/readyz")[0] != 200,
+                   "it says that it ends")
         for gate in gates:
             gate.open()
         stream.head()

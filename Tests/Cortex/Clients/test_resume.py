@@ -74,7 +74,8 @@ class ResumeCase(Case):
         wire, events = self.begin(first)
         received = [next(events)]
         wire.reset()
-        eventually(lambda: first.metrics()["cortex_unattended_streams"] > 0, "the disconnect is noticed")
+        eventually(lambda: first.metrics()["cortex_unattended_streams"] > 0,
+                   "the disconnect is noticed")
         gate.open()
         wire = self.resume(received[0].id, second, receive_buffer=1 << 16)
         for event in wire.events():
@@ -154,7 +155,8 @@ class Resuming(ResumeCase):
         wire.reset()
         gate.wait()
         request = self.provider.request()
-        eventually(lambda: self.gateway.metrics()["cortex_unattended_streams"], "the disconnect is noticed")
+        eventually(lambda: self.gateway.metrics()["cortex_unattended_streams"],
+                   "the disconnect is noticed")
         self.assertFalse(request.disconnected.is_set())
         gate.open()
         self.assertTrue(request.ended.wait(TIMEOUT))
@@ -317,7 +319,8 @@ class Unattended(ResumeCase):
         eventually(lambda: gateway.metrics()[broken] == 2, "both are counted")
         for user, gate, last, _ in left:
             gate.open()
-            self.assertEqual(len(self.rest(last, gateway, X_Auth_Request_User=user)), len(WORDS) + 1)
+            self.assertEqual(len(self.rest(last, gateway, X_Auth_Request_User=user)),
+                             len(WORDS) + 1)
         eventually(lambda: self.unattended(gateway) == 0, "they are over")
         # There is room again.
         gate, last, _ = self.disconnect(gateway, "ada")
@@ -427,4 +430,5 @@ class Replicas(ResumeCase):
         gateway.check()
         redis.launch()
         redis.wait()
-        eventually(lambda: self.wire(gateway).post(CHAT, PROMPT).response()[0] == 200, "it serves again")
+        eventually(lambda: self.wire(gateway).post(CHAT, PROMPT).response()[0] == 200,
+                   "it serves again")

@@ -100,7 +100,8 @@ class Upstreams(Case):
         self.provider.script_model("gpt-4.1", shapes.error(429, "First.", Retry_After="7"))
         second = {"name": "second", "base_url": self.second.url}
         away = {"name": "second", "base_url": f"http://127.0.0.1:{free_port()}/v1"}
-        for entry, response in ((second, shapes.error(500, "Second.")), (second, [RESET]), (away, None)):
+        for entry, response in ((second, shapes.error(500, "Second.")), (second, [RESET]),
+                                (away, None)):
             self.second.reset()
             if response:
                 self.second.script_model("gpt-4.1", response)
