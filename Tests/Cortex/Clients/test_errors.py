@@ -213,8 +213,8 @@ class Unavailable(ErrorCase):
         gateway = self.start(OPENAI_BASE_URL=provider.url, UPSTREAM_TIMEOUT="500ms")
         for body in (PROMPT, STREAM):
             self.assert_error(self.wire(gateway).post(CHAT, body), 504)
-        eventually(lambda: all(
-            request.disconnected.is_set() for request in provider.requests), "the requests are cancelled")
+        eventually(lambda: all(request.disconnected.is_set() for request in provider.requests),
+                   "the requests are cancelled")
 
     def test_response_body_timeout(self):
         self.provider.script_model("gpt-4.1",

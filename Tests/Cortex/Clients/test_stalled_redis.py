@@ -98,5 +98,6 @@ class StalledRedis(Case):
         self.unpause()
         # The breaker's script has two keys. With a responsive Redis it runs twice for each call.
         self.assertLess(len([words for words in self.scripts() if words[1] == '"2"']), 8)
-        eventually(lambda: self.call_api(CHAT, FLEX) and "breaker store has recovered" in self.limited.text,
+        eventually(lambda: self.call_api(CHAT, FLEX)
+                   and "breaker store has recovered" in self.limited.text,
                    "the breaker is shared again")
