@@ -53,7 +53,7 @@ import Testing
     #expect(!table["scan"].isRead)
     #expect(!table["odd"].isRead)
     #expect(table["set"] == CommandTable.unknown)
-    #expect(!table.knowsSetInfo)
+    #expect(!table.supportsSetInfo)
     #expect(CommandTable(reply: .simpleError("NOPERM")) == nil)
   }
 
@@ -83,7 +83,7 @@ import Testing
     #expect(table["blpop"].kind == .blocking)
     #expect(table["bxpop"].kind == .blocking)
     #expect(table["lpop"].kind == .plain)
-    #expect(table["host:"].kind == .foreign)
-    #expect(table["POST"].kind == .foreign)
+    #expect(table["host:"].kind == .httpRequest)
+    #expect(table["POST"].kind == .httpRequest)
   }
 }

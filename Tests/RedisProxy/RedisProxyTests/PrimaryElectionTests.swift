@@ -23,7 +23,7 @@ import Testing
     if sawTheOriginal { election.update([first: original, second: replica], at: start) }
     election.update([first: original, second: promoted], at: start)
     #expect(election.primary == second)
-    #expect(election.rivals == [first])
+    #expect(election.otherPrimaries == [first])
   }
 
   @Test(arguments: [
@@ -60,6 +60,6 @@ import Testing
     var election = PrimaryElection()
     election.update([first: original, second: original], at: start)
     #expect(election.isConfirmed)
-    #expect(election.rivals.isEmpty)
+    #expect(election.otherPrimaries.isEmpty)
   }
 }

@@ -1,4 +1,5 @@
 import ArgumentParser
+import Core
 import NIOCore
 import Redis
 import ServiceKit

@@ -1,160 +1,81 @@
 import NIOCore
-import Redis
 
-/// One client: delimits its commands, sends each where it belongs, and gives the replies back in
-/// order.
+/// The channel handler of one client connection.
 ///
-/// What it decides about a command is in ``ClientSession``; this performs it. A command stays in
-/// the input until it can go, and is decided about again whenever something has changed.
+/// It passes received bytes to a ``CommandRouter`` and replies to a ``ReplyWriter``, and closes the
+/// channel when ``ClientLifecycle`` says so.
 final class ClientHandler: ChannelDuplexHandler {
   typealias InboundIn = ByteBuffer
   typealias InboundOut = Never
   typealias OutboundIn = Never
   typealias OutboundOut = ByteBuffer
 
-  /// What the next command waits for; replies and room are looked at again without a note here.
-  enum Wait: String { case none, admission, shared, own, session }
+  /// How long a closing client may take to read the replies that were already written.
+  private static let lingerTimeout = TimeAmount.seconds(60)
 
-  /// How the client comes to its end.
-  enum Ending {
-    case none
-    /// The proxy stops: what has been received is still done.
-    case draining
-    /// The client sends no more: what has been received is still done.
-    case inputClosed
-    /// No further commands, whatever has been received.
-    case discarding
-  }
-
-  /// Whether the client has sent `MONITOR`, and whether the server has accepted it.
-  enum Monitoring { case off, requested, on }
-
-  /// Commands of one client under way.
-  static let outstandingLimit = 1024
-
-  let lane: ProxyLane
-  let number: Int
-  var context: ChannelHandlerContext?
-
-  // What the client has told about itself.
-  var identity = ClientIdentity.proxy
-  var version = RESPVersion.two
-  var database = 0
-  var name = ByteBuffer()
-  var library = ""
-  var libraryVersion = ""
+  let worker: ProxyWorker
+  /// The value of `CLIENT ID`.
+  let id: Int
   let connectedAt: NIODeadline
-  var repliesAreOff = false
-  var skipsNextReply = false
-  var lastCommand = "NULL"
-  var lastCommandAt: NIODeadline
+  private(set) lazy var writer = ReplyWriter(client: self)
+  private(set) lazy var router = CommandRouter(client: self)
+  /// Whether the client counts against `--max-connections`.
+  private(set) var isAdmitted = false
 
-  var session = ClientSession()
-  var order = ReplyOrder<ObjectIdentifier>()
-  var input = ClientInput()
-  /// Nothing can go on before more bytes have come.
-  var isStarved = true
+  private var context: ChannelHandlerContext?
+  private var lifecycle = ClientLifecycle()
+  private var lingerTimer: Scheduled<Void>?
+  private var isRouting = false
+  private var isFlushScheduled = false
+  private var hasPendingRead = false
 
-  var primary: Upstream?
-  var reader: Upstream?
-  var own: Upstream?
-  var ownPool: OwnConnections?
-  var wait = Wait.none
-  var waitDeadline = NIODeadline.distantPast
-  var freshness = ReadYourWrites()
-  /// The number of the last command that may write, counted from 1.
-  var lastWrite = 0
-  /// While it waits for a shared connection: whether a replica can run its next command.
-  var mayUseReplica = false
-  var writes = WriteHistory()
-  /// The connection that it owned last.
-  var formerOwn: Upstream?
-  var monitoring = Monitoring.off {
-    didSet {
-      guard (oldValue == .off) != (monitoring == .off) else { return }
-      lane.gate.directory.addMonitors(monitoring == .off ? -1 : 1)
-    }
-  }
-  /// Replies beyond the socket's buffer. Nil while backpressure is enough.
-  var backlog: ReplyBacklog?
-  /// Closes the client unless it reads some of a full backlog.
-  var overflowTimer: Scheduled<Void>?
-
-  /// It counts against the limit of clients.
-  var isAdmitted = false
-  var ending = Ending.none
-  /// It is closed as soon as it has taken what was written.
-  var isFinishing = false
-  var isGone = false
-  var isDirty = false
-  var hasUnflushed = false
-  /// Connections that wait for this client to read.
-  var stalls: [Upstream] = []
-  var isAdvancing = false
-  var lingering: Scheduled<Void>?
-  private var isReadSuppressed = false
-
-  init(lane: ProxyLane, number: Int) {
-    self.lane = lane
-    self.number = number
-    connectedAt = lane.now
-    lastCommandAt = lane.now
+  init(worker: ProxyWorker, id: Int) {
+    self.worker = worker
+    self.id = id
+    connectedAt = worker.now
   }
 
-  // MARK: Channel
+  var channel: (any Channel)? { context?.channel }
+  var isActive: Bool { lifecycle.isActive }
+  var isEnding: Bool { lifecycle.isEnding }
+  var isClosed: Bool { lifecycle.isClosed }
+
+  // MARK: Channel events
 
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
-    lane.admit(self)
+    writer.open(context)
+    isAdmitted = worker.add(self)
   }
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
-    guard ending != .discarding else { return }
-    lane.readClock()
-    input.append(unwrapInboundIn(data))
-    if !stalls.isEmpty { releaseStalls() }
-    advance()
+    guard lifecycle.acceptsInput else { return }
+    worker.updateCachedNow()
+    router.receive(unwrapInboundIn(data))
+    writer.resumeUpstreams()
+    routeCommands()
   }
 
   func channelReadComplete(context: ChannelHandlerContext) {
-    // What is left must not keep a buffer that the transport would use again.
-    input.releaseIfEmpty()
-    if hasUnflushed { lane.flushLater(self) }
+    router.releaseEmptyBuffer()
+    if writer.needsFlush { scheduleFlush() }
   }
 
   func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
-    // Replies to what it has sent still reach it.
-    if case ChannelEvent.inputClosed = event { end(.inputClosed) }
+    if case ChannelEvent.inputClosed = event { endInput(.halfClosed) }
     context.fireUserInboundEventTriggered(event)
   }
 
   func read(context: ChannelHandlerContext) {
-    if shouldRead {
-      context.read()
-    } else {
-      isReadSuppressed = true
-    }
-  }
-
-  private var shouldRead: Bool {
-    guard wait != .admission, !isFinishing, ending != .discarding else { return false }
-    // The rest of a command that is half sent on is the only way to its reply.
-    guard ending == .none || input.isForwarding else { return false }
-    return input.count < ClientInput.limit
-  }
-
-  func resumeReading() {
-    guard isReadSuppressed, shouldRead else { return }
-    isReadSuppressed = false
-    context?.read()
+    if shouldRead { context.read() } else { hasPendingRead = true }
   }
 
   func channelWritabilityChanged(context: ChannelHandlerContext) {
     if context.channel.isWritable {
-      if backlog != nil { lane.flushLater(self) }
-      releaseStalls()
-      advance()
-      settle()
+      if writer.hasBacklog { scheduleFlush() }
+      writer.resumeUpstreams()
+      routeCommands()
+      closeIfDone()
     }
     context.fireChannelWritabilityChanged()
   }
@@ -162,38 +83,149 @@ final class ClientHandler: ChannelDuplexHandler {
   func errorCaught(context: ChannelHandlerContext, error: any Error) { context.close(promise: nil) }
 
   func channelInactive(context: ChannelHandlerContext) {
-    leave()
+    tearDown()
     context.fireChannelInactive()
   }
 
-  func handlerRemoved(context: ChannelHandlerContext) { leave() }
+  func handlerRemoved(context: ChannelHandlerContext) { tearDown() }
 
-  /// At once, whatever has not been written yet. With TLS it takes a moment until the client is gone,
-  /// in which nothing is done for it any more.
+  // MARK: Commands and replies
+
+  private var shouldRead: Bool {
+    let router = router
+    return router.wait != .admission && !router.input.isFull
+      && lifecycle.shouldRead(isStreaming: router.input.isStreaming)
+  }
+
+  private func resumeReading() {
+    guard hasPendingRead, shouldRead else { return }
+    hasPendingRead = false
+    context?.read()
+  }
+
+  /// Routes buffered commands until one has to wait or the buffer is empty.
+  private func routeCommands() {
+    let router = router
+    guard !isRouting, lifecycle.isActive, router.wait == .none else { return }
+    isRouting = true
+    var step = CommandRouter.Step.done
+    while step == .done, lifecycle.isActive, router.wait == .none { step = router.step() }
+    lifecycle.needsInput = step == .needsInput
+    isRouting = false
+    resumeReading()
+  }
+
+  /// Accepts reply bytes from a server connection.
+  ///
+  /// - Parameter replies: The number of replies that end in `bytes`; 0 in a tunnel.
+  func deliver(_ bytes: ByteBuffer, replies: Int, from upstream: UpstreamConnection) {
+    guard lifecycle.isActive else { return }
+    router.deliver(bytes, replies: replies, from: upstream)
+    scheduleFlush()
+  }
+
+  /// Schedules ``flush()`` for the end of this event loop iteration.
+  func scheduleFlush() {
+    guard !isFlushScheduled else { return }
+    isFlushScheduled = true
+    worker.scheduleFlush(self)
+  }
+
+  /// Flushes the written replies, then retries the commands that had to wait.
+  func flush() {
+    isFlushScheduled = false
+    guard context != nil else { return }
+    writer.flush()
+    routeCommands()
+    closeIfDone()
+  }
+
+  // MARK: Admission
+
+  /// Starts to serve a client that was queued because of the connection limit.
+  func admit() {
+    guard router.wait == .admission else { return }
+    isAdmitted = true
+    router.resume()
+    resumeReading()
+  }
+
+  /// Rejects a client that was queued for too long.
+  func reject() {
+    guard context != nil else { return }
+    worker.metrics.refusedClients[.clientLimit, default: 0] += 1
+    router.resume()
+    writer.write(local: ByteBuffer(string: "-ERR max number of clients reached\r\n"))
+    closeGracefully()
+  }
+
+  // MARK: Closing
+
+  /// Runs the commands that were already received, then closes after their replies.
+  func endInput(_ reason: ClientLifecycle.EndOfInput) {
+    guard !isClosed else { return }
+    lifecycle.endInput(reason)
+    worker.updateCachedNow()
+    routeCommands()
+    // As in Redis, a blocked command must not consume an element for a client that is leaving. A
+    // tunnel has no last reply to wait for.
+    if router.pinning.pin == .tunnel || router.pinning.isBlocked { return closeGracefully() }
+    closeIfDone()
+  }
+
+  /// Drops the commands that have not been forwarded, and closes after the remaining replies.
+  func discardInput() {
+    lifecycle.discardInput()
+    router.clearInput()
+    closeIfDone()
+  }
+
+  /// Releases a dedicated connection that is no longer needed, and closes after the last reply.
+  private func closeIfDone() {
+    guard lifecycle.isActive else { return }
+    let router = router
+    let outstanding = writer.queue.outstanding
+    if outstanding == 0 {
+      router.allRepliesReceived()
+      if router.hasLostTunnel { return closeGracefully() }
+    }
+    let action = lifecycle.nextAction(
+      outstandingReplies: outstanding, isStreaming: router.input.isStreaming)
+    if action == .close, router.wait == .none { closeGracefully() }
+  }
+
+  /// Closes once the client has read what was written. Outstanding replies are dropped.
+  func closeGracefully() {
+    guard lifecycle.isActive, let context else { return }
+    lifecycle.beginClosing()
+    router.releaseDedicated()
+    router.clearInput()
+    writer.close(writingBacklog: true)
+    let written = context.eventLoop.makePromise(of: Void.self)
+    written.futureResult.assumeIsolated().whenComplete { _ in self.close() }
+    context.writeAndFlush(wrapOutboundOut(ByteBuffer()), promise: written)
+    guard !isClosed else { return }
+    lingerTimer = context.eventLoop.assumeIsolated().scheduleTask(in: Self.lingerTimeout) {
+      self.close()
+    }
+  }
+
+  /// Closes immediately and drops unwritten replies. With TLS the channel ends a moment later.
   func close() {
     guard let context else { return }
-    (isFinishing, ending) = (true, .discarding)
-    input.clear()
-    backlog = nil
-    releaseStalls()
+    lifecycle.beginClosing()
+    router.clearInput()
+    writer.close(writingBacklog: false)
     context.close(promise: nil)
   }
 
-  /// Nothing of this client stays behind on any connection.
-  private func leave() {
-    guard !isGone else { return }
-    isGone = true
-    lingering?.cancel()
-    overflowTimer?.cancel()
-    backlog = nil
-    monitoring = .off
-    writes = WriteHistory()
-    formerOwn = nil
+  private func tearDown() {
+    guard !isClosed else { return }
+    lifecycle.channelClosed()
+    lingerTimer?.cancel()
     context = nil
-    releaseOwn()
-    input.clear()
-    (primary, reader) = (nil, nil)
-    releaseStalls()
-    lane.left(self)
+    router.tearDown()
+    writer.close(writingBacklog: false)
+    worker.remove(self)
   }
 }

@@ -1,144 +1,203 @@
-/// Decides on which connection a client's command goes, and when.
+import NIOCore
+import Redis
+
+/// The per-connection settings that Redis would keep for a client: user, protocol version,
+/// database, name and reply mode.
 ///
-/// A client shares connections with others until a command leaves something behind: then it gets
-/// one of its own, for as long as that lasts. Commands change connections only when all replies
-/// have come, so that they run in the order in which they were sent. It decides again and again
-/// about the same command until that can go: a decision keeps nothing but what it says.
+/// Server connections are shared, so the proxy handles the commands that change these settings.
+/// This state machine interprets them and returns an ``Action`` for ``CommandRouter`` to perform.
 struct ClientSession {
-  enum Pin: Hashable {
+  enum Action {
     case none
-    /// For one command: one that blocks, or one that is too long to wait for.
-    case once
-    /// Until `EXEC`, `DISCARD` or `UNWATCH` has cleared the connection.
-    case transaction
-    /// For the rest of the client's life; bytes pass both ways unread.
-    case tunnel
+    case reply(RESPValue)
+    /// Check the change with the server, then call ``ClientSession/apply(_:hello:)``.
+    case verify(Change)
+    case reset
+    case quit
+
+    fileprivate static let ok = Action.reply(.simpleString("OK"))
+    fileprivate static let noAuth = error("NOAUTH Authentication required.")
+    fileprivate static let invalidName = error(
+      "ERR Client names cannot contain spaces, newlines or special characters.")
+
+    fileprivate static func error(_ text: String) -> Action { .reply(.simpleError(text)) }
   }
 
-  enum Decision: Hashable {
-    /// To a connection that others use too. Never a command that is not complete.
-    case share
-    /// To the client's own connection.
-    case own
-    /// Not before all replies to earlier commands have come.
-    case drain
-    /// A connection of its own first.
-    case pin(Pin)
-    /// The client's connection changes what it is for.
-    case repin(Pin)
-    /// Back to shared connections: its own is as clean as it came.
-    case unpin
-    /// The proxy answers.
-    case answer(SessionCommand)
-    case refuseReplication
-    /// What no client of Redis sends: the connection ends.
-    case hangUp
+  /// The settings that `AUTH`, `HELLO` or `SELECT` requests.
+  struct Change {
+    var key: UpstreamKey
+    var hasCredentials = false
+    var isHello = false
+    var name: ByteBuffer?
   }
 
-  private(set) var pin = Pin.none
-  private(set) var transaction = Transaction()
-  /// The command that asked for the connection has not gone yet.
-  private(set) var isFresh = false
-  /// A command is under way that may wait for what other clients do.
-  private(set) var isWaiting = false
-  /// What goes to its own connection is queued there: `MULTI` was sent, and its end was not.
-  private(set) var isQueueing = false
+  /// The argument of `CLIENT REPLY`.
+  enum ReplyMode: String {
+    case on = "ON"
+    case off = "OFF"
+    case skip = "SKIP"
+  }
 
-  /// - Parameters:
-  ///   - blocks: whether it has the argument that makes it wait.
-  ///   - isLong: whether it is too long to be kept until it is complete.
-  ///   - outstanding: replies to earlier commands that have not come.
-  func decide(
-    _ kind: CommandKind, blocks: Bool = false, isLong: Bool = false, outstanding: Int
-  ) -> Decision {
-    if isFresh { return .own }
-    switch pin {
-    case .tunnel: return .own
-    case .none: return decideShared(kind, blocks: blocks, isLong: isLong, outstanding: outstanding)
-    case .once: return outstanding > 0 ? .drain : .unpin
-    case .transaction:
-      if outstanding == 0, transaction.isOver { return .unpin }
-      return decideInTransaction(kind, outstanding: outstanding)
+  let id: Int
+  /// Selects the client's connections to the primary.
+  private(set) var key = UpstreamKey(role: .primary)
+  /// Empty if no name is set.
+  private(set) var name = ByteBuffer()
+  private(set) var library = ""
+  private(set) var libraryVersion = ""
+  private var replyMode = ReplyMode.on
+
+  init(id: Int) { self.id = id }
+
+  /// Returns whether the next reply must be dropped, and consumes a `CLIENT REPLY SKIP`.
+  mutating func suppressesNextReply() -> Bool {
+    guard replyMode != .on else { return false }
+    if replyMode == .skip { replyMode = .on }
+    return true
+  }
+
+  /// Returns the reply mode and turns replies on, for a tunnel whose server suppresses them itself.
+  mutating func takeReplyMode() -> ReplyMode { exchange(&replyMode, with: .on) }
+
+  /// Restores the settings of a new connection, as `RESET` does.
+  mutating func reset() {
+    (key, name, replyMode) = (UpstreamKey(role: .primary), ByteBuffer(), .on)
+  }
+
+  /// - Parameter needsLogin: Whether the server requires a login that the client has not made.
+  mutating func handle(
+    _ command: SessionCommand, _ arguments: CommandArguments, needsLogin: Bool
+  ) -> Action {
+    switch command {
+    case .auth: auth(arguments)
+    case .hello: hello(arguments)
+    case .client: needsLogin ? .noAuth : client(arguments)
+    case .select: select(arguments, needsLogin: needsLogin)
+    case .reset: .reset
+    case .quit: .quit
     }
   }
 
-  private func decideShared(
-    _ kind: CommandKind, blocks: Bool, isLong: Bool, outstanding: Int
-  ) -> Decision {
-    let next: Decision
-    switch kind {
-    case .plain where !isLong, .script where !isLong: return .share
-    case .blockingOnRequest where !isLong && !blocks: return .share
-    // Without a transaction they have nothing to end, and leave nothing behind.
-    case .transaction(.exec) where !isLong, .transaction(.discard) where !isLong,
-      .transaction(.unwatch) where !isLong:
-      return .share
-    case .plain, .script, .blocking, .blockingOnRequest, .waitForReplicas, .urgent, .administration,
-      .transaction(.exec), .transaction(.discard), .transaction(.unwatch):
-      next = .pin(.once)
-    case .transaction: next = .pin(.transaction)
-    case .takesOver: next = .pin(.tunnel)
-    case .session(let command): next = .answer(command)
-    case .replication: next = .refuseReplication
-    case .foreign: next = .hangUp
+  /// Applies a change that the server has accepted, and returns the reply for the client.
+  ///
+  /// - Parameter hello: The server's reply to `HELLO`; nil if it requires a login first.
+  mutating func apply(_ change: Change, hello: RESPValue?) -> RESPValue {
+    guard change.isHello else {
+      key = change.key
+      return .simpleString("OK")
     }
-    return outstanding > 0 ? .drain : next
+    guard let hello else {
+      return .simpleError(
+        "NOAUTH HELLO must be called with the client already authenticated, otherwise the "
+          + "HELLO <proto> AUTH <user> <pass> option can be used to authenticate the client and "
+          + "select the RESP protocol version at the same time")
+    }
+    key = change.key
+    if let name = change.name { self.name = ByteBuffer(copying: name) }
+    guard var entries = hello.entries else { return hello }
+    for index in entries.indices where entries[index].key.string == "id" {
+      entries[index].value = .integer(Int64(id))
+    }
+    return .map(entries)
   }
 
-  private func decideInTransaction(_ kind: CommandKind, outstanding: Int) -> Decision {
-    switch kind {
-    case .plain, .script, .blocking, .blockingOnRequest, .waitForReplicas, .urgent, .transaction:
-      return .own
-    case .administration: return outstanding > 0 ? .drain : .own
-    case .replication: return .refuseReplication
-    case .session(.quit), .session(.reset):
-      guard outstanding == 0 else { return .drain }
-      return kind == .session(.quit) ? .answer(.quit) : .answer(.reset)
-    // What it does to a transaction is the server's affair: from here on the connection is the
-    // client's alone.
-    case .session, .takesOver: return outstanding > 0 ? .drain : .repin(.tunnel)
-    case .foreign: return outstanding > 0 ? .drain : .hangUp
+  private func auth(_ arguments: CommandArguments) -> Action {
+    guard arguments.count >= 2 else {
+      return .error("ERR wrong number of arguments for 'auth' command")
+    }
+    guard arguments.count <= 3 else { return .error("ERR syntax error") }
+    var change = Change(key: key, hasCredentials: true)
+    change.key.identity = .client(
+      RedisCredentials(
+        username: arguments.count == 3 ? arguments[1] : nil,
+        password: arguments[arguments.count - 1] ?? ""))
+    return .verify(change)
+  }
+
+  private func hello(_ arguments: CommandArguments) -> Action {
+    var change = Change(key: key, isHello: true)
+    if let text = arguments[1] {
+      guard let number = Int64(text) else {
+        return .error("ERR Protocol version is not an integer or out of range")
+      }
+      guard let version = RESPVersion(rawValue: Int(clamping: number)) else {
+        return .error("NOPROTO unsupported protocol version")
+      }
+      change.key.version = version
+    }
+    var index = 2
+    while index < arguments.count {
+      let remaining = arguments.count - index - 1
+      if arguments.has("AUTH", at: index), remaining >= 2 {
+        change.key.identity = .client(
+          RedisCredentials(username: arguments[index + 1], password: arguments[index + 2] ?? ""))
+        change.hasCredentials = true
+        index += 3
+      } else if arguments.has("SETNAME", at: index), remaining >= 1 {
+        guard Self.isValidName(arguments.words[index + 1]) else { return .invalidName }
+        change.name = arguments.words[index + 1]
+        index += 2
+      } else {
+        return .error("ERR Syntax error in HELLO option '\(arguments[index] ?? "")'")
+      }
+    }
+    return .verify(change)
+  }
+
+  private func select(_ arguments: CommandArguments, needsLogin: Bool) -> Action {
+    guard arguments.count == 2 else {
+      return .error("ERR wrong number of arguments for 'select' command")
+    }
+    guard !needsLogin else { return .noAuth }
+    guard let number = arguments[1].flatMap(Int64.init), number.description == arguments[1] else {
+      return .error("ERR value is not an integer or out of range")
+    }
+    guard let database = Int32(exactly: number) else {
+      return .error("ERR value is out of range, value must between \(Int32.min) and \(Int32.max)")
+    }
+    guard database >= 0 else { return .error("ERR DB index is out of range") }
+    var change = Change(key: key)
+    change.key.database = Int(database)
+    return .verify(change)
+  }
+
+  private mutating func client(_ arguments: CommandArguments) -> Action {
+    switch arguments[1]?.uppercased() ?? "" {
+    case "ID": return .reply(.integer(Int64(id)))
+    case "GETNAME": return .reply(name.readableBytes > 0 ? .bulkString(name) : .null)
+    case "SETNAME":
+      guard Self.isValidName(arguments.words[2]) else { return .invalidName }
+      name = ByteBuffer(copying: arguments.words[2])
+      return .ok
+    case "SETINFO": return setInfo(arguments)
+    case "REPLY":
+      guard let mode = ReplyMode(rawValue: arguments[2]?.uppercased() ?? "") else {
+        return .error("ERR syntax error")
+      }
+      if mode != .skip || replyMode != .off { replyMode = mode }
+      return mode == .on ? .ok : .none
+    case "MAINT_NOTIFICATIONS", "CAPA", "IMPORT-SOURCE":
+      return .error("ERR unknown subcommand '\(arguments[1] ?? "")'. Try CLIENT HELP.")
+    case let subcommand:
+      return .error("ERR redis-proxy: CLIENT \(subcommand) does not go through the proxy like this")
     }
   }
 
-  /// The client has got a connection of its own, or loses it.
-  mutating func pinned(_ pin: Pin) {
-    self = ClientSession()
-    self.pin = pin
-    isFresh = pin != .none
-  }
-
-  /// Whether a command would wait for what other clients do.
-  func waits(_ kind: CommandKind, blocks: Bool) -> Bool {
-    guard !isQueueing else { return false }
-    return switch kind {
-    case .blocking, .waitForReplicas: true
-    case .blockingOnRequest: blocks
-    default: false
+  private mutating func setInfo(_ arguments: CommandArguments) -> Action {
+    let (attribute, value) = (arguments[2] ?? "", arguments[3] ?? "")
+    guard Self.isValidName(arguments.words[3]) else {
+      return .error("ERR \(attribute) cannot contain spaces, newlines or special characters.")
     }
-  }
-
-  /// A command goes to its own connection.
-  mutating func sent(_ kind: CommandKind, blocks: Bool) {
-    isFresh = false
-    if waits(kind, blocks: blocks) { isWaiting = true }
-    switch kind {
-    case .transaction(.multi): isQueueing = true
-    case .transaction(.exec), .transaction(.discard): isQueueing = false
-    default: break
+    switch attribute.lowercased() {
+    case "lib-name": library = String(value.prefix(128))
+    case "lib-ver": libraryVersion = String(value.prefix(128))
+    default: return .error("ERR Unrecognized option '\(attribute)'")
     }
+    return .ok
   }
 
-  /// All replies have come.
-  mutating func settled() {
-    isWaiting = false
-    isQueueing = transaction.isOpen
-  }
-
-  /// Its own connection goes on for another purpose.
-  mutating func repinned(_ pin: Pin) { self.pin = pin }
-
-  mutating func receive(_ reply: Span<UInt8>, isError: Bool, to command: TransactionCommand) {
-    transaction.receive(reply, isError: isError, to: command)
+  /// Matches `validateClientName` in Redis.
+  private static func isValidName(_ name: ByteBuffer) -> Bool {
+    name.readableBytesView.allSatisfy { (UInt8(ascii: "!")...UInt8(ascii: "~")).contains($0) }
   }
 }

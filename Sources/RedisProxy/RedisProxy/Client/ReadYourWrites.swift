@@ -16,8 +16,8 @@ struct ReadYourWrites {
   ///
   /// - Parameter answered: how many of the client's commands have their reply.
   @inline(__always)
-  mutating func answered(_ answered: Int, now: NIODeadline, lasting duration: TimeAmount) {
-    guard lastWrite > 0, answered >= lastWrite else { return }
+  mutating func completed(_ completed: Int, now: NIODeadline, lasting duration: TimeAmount) {
+    guard lastWrite > 0, completed >= lastWrite else { return }
     lastWrite = 0
     until = now + duration
   }

@@ -17,7 +17,12 @@ struct ReplicationBarrier {
   /// The barrier for ``WriteHistory/Scope/replicas``.
   static let publish = RESPCommand("SPUBLISH", "redis-proxy-barrier", "")
 
-  let upstream: Upstream
+  /// The start of the error for a client whose barrier the server refuses.
+  static let refusal =
+    "ERR redis-proxy: cannot confirm earlier writes without SPUBLISH (for WAIT) or SET "
+    + "of a temporary key"
+
+  let upstream: UpstreamConnection
   /// The start of the temporary key, so that the key matches the user's ACL patterns.
   let keyPrefix: ByteBuffer?
 

@@ -15,7 +15,7 @@ struct WriteHistory {
   var isPublishRefused = false
 
   /// The connection of the last write or barrier.
-  private var last: Upstream?
+  private var last: UpstreamConnection?
   /// How far the offset of `last` covers all writes; nil if it does not.
   private var coverage: Scope?
   private var epoch = 0
@@ -23,9 +23,9 @@ struct WriteHistory {
 
   /// Notes a command that may write.
   ///
-  /// - Parameter epoch: The current ``ProxyLane/primaryEpoch``.
+  /// - Parameter epoch: The current ``ProxyWorker/primaryEpoch``.
   @inline(__always)
-  mutating func recordWrite(on upstream: Upstream, epoch: Int) {
+  mutating func recordWrite(on upstream: UpstreamConnection, epoch: Int) {
     if last !== upstream {
       spansServers = mayBeMissing(on: upstream, epoch: epoch)
       coverage = last == nil ? .appendOnlyFile : nil
@@ -35,20 +35,20 @@ struct WriteHistory {
   }
 
   /// Notes that a barrier has moved the offset of `upstream` past all earlier writes.
-  mutating func recordBarrier(_ scope: Scope, on upstream: Upstream, epoch: Int) {
+  mutating func recordBarrier(_ scope: Scope, on upstream: UpstreamConnection, epoch: Int) {
     recordWrite(on: upstream, epoch: epoch)
     coverage = scope
   }
 
   /// Whether the offset of `upstream` is past all writes.
-  func isCovered(_ scope: Scope, on upstream: Upstream) -> Bool {
+  func isCovered(_ scope: Scope, on upstream: UpstreamConnection) -> Bool {
     guard let last else { return true }
     guard last === upstream, let coverage else { return false }
     return coverage >= scope && !spansServers
   }
 
   /// Whether the server behind `upstream` may lack writes, because of a restart or a failover.
-  func mayBeMissing(on upstream: Upstream, epoch: Int) -> Bool {
+  func mayBeMissing(on upstream: UpstreamConnection, epoch: Int) -> Bool {
     if spansServers { return true }
     guard let last, last !== upstream, !last.isOpen || last.isRetiring else { return false }
     return epoch != self.epoch || last.address != upstream.address

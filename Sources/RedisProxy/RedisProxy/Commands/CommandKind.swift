@@ -5,24 +5,88 @@ enum CommandKind: Hashable, Sendable {
   /// May keep its connection waiting.
   case blocking
   /// Waits only if it has the argument `BLOCK`.
-  case blockingOnRequest
+  case optionallyBlocking
   /// Waits for the replication of what the connection has done so far.
   case waitForReplicas
   case transaction(TransactionCommand)
   /// Changes what the connection sends from then on: subscriptions and `MONITOR`.
-  case takesOver
+  case changesMode
   /// `SCRIPT` and `FUNCTION`: plain, unless the subcommand is urgent or changes the connection.
   case script
   /// Ends a script, a pause or the server, so it must not queue behind other clients' commands.
   case urgent
-  /// Lists, closes or unblocks clients: see ``ClientAdministration``.
-  case administration
+  /// Lists, closes or unblocks clients: see ``ClientAdminCommand``.
+  case clientAdmin
   /// Belongs to the client's own connection; the proxy answers it.
   case session(SessionCommand)
   /// Would turn the connection into a replica's.
   case replication
   /// The first word of another protocol: a server takes that for an attack, and hangs up.
-  case foreign
+  case httpRequest
+
+  /// The commands that change the state of their connection, by name: flags do not tell.
+  init?(special name: String) {
+    switch name {
+    case "multi": self = .transaction(.multi)
+    case "exec": self = .transaction(.exec)
+    case "discard": self = .transaction(.discard)
+    case "watch": self = .transaction(.watch)
+    case "unwatch": self = .transaction(.unwatch)
+    case "auth": self = .session(.auth)
+    case "hello": self = .session(.hello)
+    case "client": self = .session(.client)
+    case "select": self = .session(.select)
+    case "reset": self = .session(.reset)
+    case "quit": self = .session(.quit)
+    case "subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe",
+      "monitor", "readonly", "readwrite", "asking":
+      self = .changesMode
+    case "xread", "xreadgroup": self = .optionallyBlocking
+    case "wait", "waitaof": self = .waitForReplicas
+    case "sync", "psync", "replconf": self = .replication
+    case "script", "function": self = .script
+    case "shutdown": self = .urgent
+    case "post", "host:": self = .httpRequest
+    default: return nil
+    }
+  }
+
+  /// Classifies `SCRIPT` or `FUNCTION` by its subcommand.
+  ///
+  /// - Parameter isComplete: False for a large command, whose subcommand may not have arrived.
+  init(script words: CommandArguments, isComplete: Bool) {
+    let mayDebug = words.has("DEBUG", at: 1) || (!isComplete && words.count < 2)
+    if words.has("KILL", at: 1) || words.has("STATS", at: 1) {
+      self = .urgent
+    } else {
+      self = mayDebug && !words.has("NO", at: 2) ? .changesMode : .script
+    }
+  }
+
+  /// Classifies `CLIENT` by its subcommand. One that is unknown or leaves state needs a tunnel.
+  ///
+  /// - Parameter handlesSetInfo: Whether the proxy replies to `CLIENT SETINFO` itself.
+  init(client words: CommandArguments, handlesSetInfo: Bool) {
+    switch (words[1]?.uppercased() ?? "", words.count) {
+    case ("ID", 2), ("GETNAME", 2), ("SETNAME", 3), ("REPLY", 3): self = .session(.client)
+    case ("INFO", 2), ("LIST", _), ("KILL", 3...), ("UNBLOCK", 3...): self = .clientAdmin
+    case ("UNPAUSE", _): self = .urgent
+    case ("SETINFO", 4): self = handlesSetInfo ? .session(.client) : .plain
+    case ("TRACKING", 3...) where words.contains("REDIRECT"): self = .session(.client)
+    case ("TRACKING", 3...): self = words.has("ON", at: 2) ? .changesMode : .plain
+    case ("NO-EVICT", 3), ("NO-TOUCH", 3): self = .changesMode
+    // Optional per-connection state of newer servers, which the proxy reports as unknown.
+    case ("MAINT_NOTIFICATIONS", _), ("CAPA", _), ("IMPORT-SOURCE", _): self = .session(.client)
+    case ("", _), ("HELP", _), ("KILL", _), ("PAUSE", _), ("CACHING", _), ("GETREDIR", _),
+      ("TRACKINGINFO", _):
+      self = .plain
+    // The wrong number of arguments, which the server reports.
+    case ("ID", _), ("GETNAME", _), ("SETNAME", _), ("INFO", _), ("REPLY", _), ("UNBLOCK", _),
+      ("SETINFO", _), ("TRACKING", _), ("NO-EVICT", _), ("NO-TOUCH", _):
+      self = .plain
+    default: self = .changesMode
+    }
+  }
 }
 
 /// The commands around transactions; what they did shows in their replies.

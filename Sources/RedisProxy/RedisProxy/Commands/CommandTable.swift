@@ -1,3 +1,5 @@
+import Redis
+
 /// What the proxy knows about commands, by name.
 ///
 /// Open addressing in a table at most a quarter full: one look-up for each command that passes.
@@ -22,13 +24,13 @@ struct CommandTable: Sendable {
   /// The first one is ``unknown``.
   let entries: [Entry]
   /// `CLIENT SETINFO` came with version 7.2.
-  let knowsSetInfo: Bool
+  let supportsSetInfo: Bool
   private let names: [CommandName?]
   private let indices: [Int]
   private let mask: Int
 
-  init(_ listed: [Entry], knowsSetInfo: Bool = false) {
-    self.knowsSetInfo = knowsSetInfo
+  init(_ listed: [Entry], supportsSetInfo: Bool = false) {
+    self.supportsSetInfo = supportsSetInfo
     var size = 64
     while size < listed.count * 4 { size *= 2 }
     var entries = [Self.unknown]
@@ -36,7 +38,7 @@ struct CommandTable: Sendable {
     var indices = [Int](repeating: 0, count: size)
     for entry in listed {
       guard let name = CommandName(entry.name) else { continue }
-      var slot = name.spread & (size - 1)
+      var slot = name.hash & (size - 1)
       while let other = names[slot], other != name { slot = (slot + 1) & (size - 1) }
       guard names[slot] == nil else { continue }
       names[slot] = name
@@ -61,7 +63,7 @@ struct CommandTable: Sendable {
 
   private func find(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Int {
     guard let name = CommandName(bytes, range) else { return 0 }
-    var slot = name.spread & mask
+    var slot = name.hash & mask
     while let other = names[slot] {
       if other == name { return indices[slot] }
       slot = (slot + 1) & mask
@@ -72,5 +74,132 @@ struct CommandTable: Sendable {
   subscript(name: String) -> Entry {
     let bytes = Array(name.utf8)
     return entries[index(bytes.span, 0..<bytes.count)]
+  }
+
+  // MARK: The server's table
+
+  /// The table of a server's answer to `COMMAND`
+  /// (https://redis.io/docs/latest/commands/command): its flags say what only reads and what
+  /// blocks. Nil if the answer is none.
+  init?(reply: RESPValue) {
+    guard let commands = reply.array, !commands.isEmpty else { return nil }
+    var listed: [Entry] = []
+    var supportsSetInfo = false
+    for command in commands {
+      guard let parts = command.array, parts.count >= 3, let name = parts[0].string else {
+        continue
+      }
+      var flags = Set((parts[2].array ?? []).compactMap(\.string))
+      // Before version 7 no flag says what blocks, only its category.
+      let categories = parts.count > 6 ? parts[6].array ?? [] : []
+      if categories.contains(where: { $0.string == "@blocking" }) { flags.insert("blocking") }
+      let firstKey = parts.count > 3 ? Int(clamping: parts[3].integer ?? 0) : 0
+      listed.append(Self.entry(name.lowercased(), flags: flags, firstKey: firstKey))
+      if name.lowercased() == "client", parts.count > 9 {
+        supportsSetInfo = (parts[9].array ?? []).contains {
+          $0.array?.first?.string?.lowercased() == "client|setinfo"
+        }
+      }
+    }
+    guard !listed.isEmpty else { return nil }
+    self.init(listed + Self.httpRequest, supportsSetInfo: supportsSetInfo)
+  }
+
+  /// What flags mean here, and the commands that they say too little about.
+  private static func entry(_ name: String, flags: Set<String>, firstKey: Int = 0) -> Entry {
+    var entry = route(name, flags: flags)
+    entry.mayWrite = !flags.contains("readonly") && !neverReplicated.contains(name)
+    entry.runsScript = scripts.contains(name)
+    if entry.mayWrite { entry.keyIndex = entry.runsScript ? 3 : max(0, firstKey) }
+    return entry
+  }
+
+  private static let scripts: Set<String> = [
+    "eval", "evalsha", "fcall", "eval_ro", "evalsha_ro", "fcall_ro",
+  ]
+
+  /// Commands without the flag `readonly` that write nothing.
+  private static let neverReplicated: Set<String> = [
+    "ping", "echo", "info", "time", "role", "command", "config", "acl", "client", "hello", "auth",
+    "select", "reset", "multi", "exec", "discard", "watch", "unwatch", "wait", "waitaof", "xread",
+    "subscribe", "psubscribe", "ssubscribe", "unsubscribe", "punsubscribe", "sunsubscribe",
+    "pubsub", "monitor", "readonly", "readwrite",
+  ]
+
+  private static func route(_ name: String, flags: Set<String>) -> Entry {
+    if let kind = CommandKind(special: name) {
+      return Entry(name: name, kind: kind, isRead: kind == .optionallyBlocking && name == "xread")
+    }
+    let blocks = flags.contains("blocking") || Self.blocking.contains(name)
+    let kind: CommandKind = blocks ? .blocking : .plain
+    let isRead =
+      kind == .plain && flags.contains("readonly") && !flags.contains("write")
+      && !primaryReads.contains(name)
+    return Entry(name: name, kind: kind, isRead: isRead)
+  }
+
+  /// Commands flagged as reads that need the primary all the same: cursors mean something to the
+  /// server that gave them only, scripts are known where they were loaded, and `TOUCH` and `OBJECT`
+  /// are about the use of a key.
+  private static let primaryReads: Set<String> = [
+    "scan", "sscan", "hscan", "zscan", "evalsha_ro", "touch", "object",
+  ]
+
+  // MARK: The built-in table
+
+  /// Serves until a server has said what its commands are, and where it may not be asked.
+  static let builtIn: CommandTable = {
+    var entries = special.map { entry($0, flags: []) }
+    entries += blocking.map { entry($0, flags: ["blocking"], firstKey: 1) }
+    entries += reads.map { entry($0, flags: ["readonly"]) }
+    entries += writes.map { entry($0, flags: [], firstKey: noLeadingKey.contains($0) ? 0 : 1) }
+    return CommandTable(entries + httpRequest)
+  }()
+
+  private static let noLeadingKey = words(
+    "bitop flushall flushdb lmpop memory publish spublish xgroup xinfo zmpop")
+
+  private static let special = words(
+    """
+    multi exec discard watch unwatch auth hello client select reset quit subscribe psubscribe
+    ssubscribe unsubscribe punsubscribe sunsubscribe monitor readonly readwrite asking xread
+    xreadgroup wait waitaof sync psync replconf script function shutdown
+    """)
+
+  /// Blocking whatever a server's table says of them.
+  private static let blocking = words(
+    "blpop brpop brpoplpush blmove blmpop bzpopmin bzpopmax bzmpop")
+
+  /// What a server takes for another protocol, listed or not.
+  private static let httpRequest = words("post host:").map { entry($0, flags: []) }
+
+  private static let reads = words(
+    """
+    bitcount bitfield_ro bitpos dbsize dump eval_ro exists expiretime fcall_ro geodist geohash
+    geopos georadius_ro georadiusbymember_ro geosearch get getbit getrange hexists hget hgetall
+    hkeys hlen hmget hrandfield hstrlen hvals keys lcs lindex llen lolwut lpos lrange mget
+    pexpiretime pfcount pttl randomkey scard sdiff sinter sintercard sismember smembers smismember
+    sort_ro srandmember strlen substr sunion ttl type xlen xpending xrange xrevrange zcard zcount
+    zdiff zinter zintercard zlexcount zmscore zrandmember zrange zrangebylex zrangebyscore zrank
+    zrevrange zrevrangebylex zrevrangebyscore zrevrank zscore zunion scan sscan hscan zscan
+    evalsha_ro touch object
+    """)
+
+  /// For the names alone: labels of metrics. Whatever is missing is treated the same.
+  private static let writes = words(
+    """
+    append bitfield bitop copy decr decrby del echo eval evalsha expire expireat fcall flushall
+    flushdb geoadd georadius georadiusbymember geosearchstore getdel getex getset hdel hincrby
+    hincrbyfloat hmset hset hsetnx incr incrby incrbyfloat info linsert lmove lmpop lpop lpush
+    lpushx lrem lset ltrim mset msetnx persist pexpire pexpireat pfadd pfmerge ping psetex publish
+    rename renamenx restore role rpop rpoplpush rpush rpushx sadd sdiffstore set setbit
+    setex setnx setrange sinterstore smove sort spop spublish srem sunionstore time unlink xack
+    xadd xautoclaim xclaim xdel xgroup xinfo xsetid xtrim zadd zdiffstore zincrby zinterstore
+    zmpop zpopmax zpopmin zrangestore zrem zremrangebylex zremrangebyrank zremrangebyscore
+    zunionstore command config memory
+    """)
+
+  private static func words(_ text: String) -> [String] {
+    text.split(whereSeparator: \.isWhitespace).map(String.init)
   }
 }

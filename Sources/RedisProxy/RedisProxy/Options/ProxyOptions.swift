@@ -1,4 +1,8 @@
 package import ArgumentParser
+import Core
+import NIOCore
+import Redis
+package import ServiceKit
 
 /// The options of a proxy; each has an environment variable of the same name in upper case.
 package struct ProxyOptions: ParsableArguments {
@@ -91,4 +95,196 @@ package struct ProxyOptions: ParsableArguments {
   package var threads: String?
 
   package init() {}
+
+  /// Reads what the proxy needs; faults are noted in the reader.
+  package func resolve(_ reader: inout OptionReader) -> ProxyConfiguration {
+    let standard = RedisAddress(host: "127.0.0.1")
+    let primary = remote("remote-address", remoteAddress, &reader)
+    let sentinel = resolveSentinel(&reader)
+    if primary != nil, sentinel != nil {
+      reader.reject(
+        "remote-address", value: nil, allowed: "either this or --sentinel-address, not both")
+    }
+    var configuration = ProxyConfiguration(primary: sentinel == nil ? primary ?? [standard] : [])
+    configuration.sentinel = sentinel
+    configuration.localAddress = reader.address(
+      "local-address", flag: localAddress, default: configuration.localAddress)
+    configuration.splitsReads = reader.bool(
+      "reader-routing", flag: readerRouting ? true : nil, default: false)
+    configuration.reader = remote("reader-remote-address", readerRemoteAddress, &reader) ?? []
+    configuration.connectTimeout = time(
+      "connect-timeout", connectTimeout, default: .seconds(10),
+      in: .milliseconds(10)...(.seconds(3600)), &reader)
+    configuration.maximumConnections = reader.integer(
+      "max-connections", flag: maxConnections, default: 10_000, in: 1...1_000_000)
+    configuration.maximumReplyBuffer = reader.integer(
+      "max-reply-buffer-bytes", flag: maxReplyBufferBytes, default: 256 << 20,
+      in: (1 << 20)...(1 << 40))
+    configuration.maximumIdleConnections = reader.integer(
+      "max-idle-connections", flag: maxIdleConnections, default: 64, in: 0...65_535)
+    configuration.minimumIdleConnections = reader.integer(
+      "min-idle-connections", flag: minIdleConnections, default: 0, in: 0...65_535)
+    configuration.maximumIdleTime = time(
+      "max-idle-time", maxIdleTime, default: .seconds(300), &reader)
+    let lifetime = time("max-lifetime", maxLifetime, default: .zero, &reader)
+    configuration.maximumLifetime = lifetime > .zero ? lifetime : nil
+    configuration.jitter = reader.value(
+      "jitter-percentage", flag: jitterPercentage, default: 0.1, allowed: "a number from 0 to 1"
+    ) { Double($0).flatMap { (0...1).contains($0) ? $0 : nil } }
+    configuration.readYourWrites = time(
+      "read-your-writes", readYourWrites, default: .zero, &reader)
+    configuration.eventLoops = reader.integer("threads", flag: threads, default: 1, in: 1...64)
+    resolveTopologies(&reader, &configuration)
+    resolveSecurity(&reader, &configuration)
+    return configuration
+  }
+
+  private func resolveTopologies(
+    _ reader: inout OptionReader, _ configuration: inout ProxyConfiguration
+  ) {
+    let isAware = reader.bool(
+      "topology-aware-routing", flag: topologyAwareRouting ? true : nil, default: false)
+    let topologies = reader.list(
+      "topologies", flag: topologies, default: [], of: "name=CIDR pairs"
+    ) { text -> ProxyConfiguration.Topology? in
+      let parts = text.split(separator: "=", maxSplits: 1)
+      guard parts.count == 2, let range = AddressRange(parts[1]) else { return nil }
+      return ProxyConfiguration.Topology(name: String(parts[0]), range: range)
+    }
+    let address = reader.value("own-ip", flag: ownIp, allowed: "an IP address") {
+      try? SocketAddress(ipAddress: $0, port: 0)
+    }
+    guard isAware else { return }
+    if topologies.isEmpty {
+      reader.reject(
+        "topologies", value: nil, allowed: "name=CIDR pairs, for topology-aware routing")
+    }
+    if address == nil {
+      reader.reject("own-ip", value: nil, allowed: "this Pod's address, for topology-aware routing")
+    }
+    configuration.topologies = topologies
+    configuration.ownAddress = address
+  }
+
+  private func resolveSentinel(_ reader: inout OptionReader) -> SentinelConfiguration? {
+    let name = reader.string("sentinel-master-name", flag: sentinelMasterName) ?? ""
+    let usesTLS = reader.bool("sentinel-tls", flag: sentinelTLS ? true : nil, default: false)
+    let (credentials, files) = account(
+      "sentinel", username: sentinelUsername, usernameFile: sentinelUsernameFile,
+      passwordFile: sentinelPasswordFile, &reader)
+    guard let text = reader.string("sentinel-address", flag: sentinelAddress) else {
+      if !name.isEmpty || usesTLS || credentials != nil {
+        reader.reject(
+          "sentinel-address", value: nil, allowed: "host:port,… if other sentinel options are set")
+      }
+      return nil
+    }
+    if name.isEmpty {
+      reader.reject(
+        "sentinel-master-name", value: nil, allowed: "the name in the sentinels' `sentinel monitor`"
+      )
+    }
+    var addresses = remote("sentinel-address", text, &reader) ?? []
+    let namesServerPort = text.split(separator: ":").dropFirst().contains { $0.hasPrefix("6379") }
+    for index in addresses.indices {
+      if usesTLS { addresses[index].usesTLS = true }
+      // The parser's default is the port of a server.
+      if addresses[index].port == RedisAddress.defaultPort, !namesServerPort {
+        addresses[index].port = 26379
+      }
+    }
+    return SentinelConfiguration(
+      addresses: addresses, masterName: name, credentials: credentials, credentialFiles: files)
+  }
+
+  /// Reads the user name and password options that start with `prefix`.
+  private func account(
+    _ prefix: String, username flag: String?, usernameFile: String?, passwordFile: String?,
+    _ reader: inout OptionReader
+  ) -> (RedisCredentials?, CredentialFiles) {
+    let variable = prefix.uppercased()
+    var files = CredentialFiles()
+    files.password = passwordFile ?? reader.variable("\(variable)_PASSWORD_FILE")
+    var username = flag
+    if flag == nil {
+      username = reader.secret("\(prefix)-username", file: usernameFile)?.reveal
+      files.username = usernameFile ?? reader.variable("\(variable)_USERNAME_FILE")
+    } else if usernameFile != nil {
+      reader.reject(
+        "\(prefix)-username", value: flag,
+        allowed: "either this or --\(prefix)-username-file, not both")
+    }
+    if let password = reader.secret("\(prefix)-password", file: passwordFile) {
+      return (RedisCredentials(username: username, password: password.reveal), files)
+    }
+    if let username {
+      reader.reject(
+        "\(prefix)-username", value: username,
+        allowed: "a user whose --\(prefix)-password-file is given")
+    }
+    return (nil, files)
+  }
+
+  private func resolveSecurity(
+    _ reader: inout OptionReader, _ configuration: inout ProxyConfiguration
+  ) {
+    let (credentials, files) = account(
+      "remote", username: remoteUsername, usernameFile: remoteUsernameFile,
+      passwordFile: remotePasswordFile, &reader)
+    configuration.credentials = credentials
+    configuration.credentialFiles = files
+    let authorities = reader.string("remote-tls-ca-file", flag: remoteTLSAuthorityFile)
+    let certificate = reader.string("remote-tls-cert-file", flag: remoteTLSCertificateFile)
+    let key = reader.string("remote-tls-key-file", flag: remoteTLSKeyFile)
+    let name = reader.string("remote-tls-server-name", flag: remoteTLSServerName)
+    if (certificate == nil) != (key == nil) {
+      reader.reject(
+        "remote-tls-cert-file", value: certificate,
+        allowed: "a certificate together with --remote-tls-key-file, or neither")
+    }
+    let tls = RedisTLS(
+      authorityFile: authorities, certificateFile: certificate, keyFile: key, serverName: name)
+    configuration.sentinel?.tls = tls
+    let sentinelsUseTLS = configuration.sentinel?.addresses.contains(where: \.usesTLS) ?? false
+    if reader.bool("remote-tls", flag: remoteTLS ? true : nil, default: false) {
+      configuration.remoteTLS = tls
+    } else if tls != RedisTLS(), !sentinelsUseTLS {
+      reader.reject("remote-tls", value: nil, allowed: "--remote-tls where its files are given")
+    }
+    configuration.certificateDirectory = reader.string(
+      "local-tls-cert-dir", flag: localTLSDirectory)
+    configuration.clientCAFile = reader.string(
+      "local-tls-client-ca-file", flag: localTLSAuthorityFile)
+    if configuration.clientCAFile != nil, configuration.certificateDirectory == nil {
+      reader.reject(
+        "local-tls-client-ca-file", value: nil, allowed: "--local-tls-cert-dir together with it")
+    }
+  }
+
+  /// Addresses of one role; TLS and names of certificates are the same for all of them.
+  private func remote(
+    _ name: String, _ flag: String?, _ reader: inout OptionReader
+  ) -> [RedisAddress]? {
+    guard let text = reader.string(name, flag: flag) else { return nil }
+    do {
+      let addresses = try RedisAddress.list(parsing: text)
+      guard addresses.allSatisfy({ $0.database == 0 }) else {
+        reader.reject(name, value: nil, allowed: "an address without a database: clients select it")
+        return nil
+      }
+      return addresses
+    } catch {
+      // The text may hold a password.
+      reader.reject(
+        name, value: nil, allowed: "host:port or a redis:// URL, or several (\(error.message))")
+      return nil
+    }
+  }
+
+  private func time(
+    _ name: String, _ flag: String?, default fallback: Duration,
+    in range: ClosedRange<Duration> = .zero...(.seconds(31_536_000)), _ reader: inout OptionReader
+  ) -> TimeAmount {
+    TimeAmount(reader.duration(name, flag: flag, default: fallback, in: range))
+  }
 }

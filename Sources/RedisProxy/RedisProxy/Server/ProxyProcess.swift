@@ -7,11 +7,6 @@ import TLS
 /// All parts of a proxy's process.
 package struct ProxyProcess: Sendable {
   private let runner: ServiceRunner
-  /// Where clients connect to.
-  package let server: ProxyServer
-  /// Where metrics and probes are.
-  package let monitorAddress: ListenAddress
-
   /// Binds all addresses.
   package init(
     configuration: ProxyConfiguration, monitorAddress: ListenAddress, keepsAlive: Bool = true,
@@ -20,30 +15,28 @@ package struct ProxyProcess: Sendable {
   ) async throws {
     var parts: [ServiceRunner.Part] = []
     var certificates: ServingCertificates?
-    if let directory = configuration.localCertificates {
+    if let directory = configuration.certificateDirectory {
       let loaded = try ServingCertificates(directory: directory, metrics: registry, logger: logger)
       parts.append(.init(loaded))
       certificates = loaded
     }
     let server = try await ProxyServer(
       configuration: configuration, certificates: certificates, logger: logger)
-    self.server = server
     let readiness = Readiness(checks: [server.readinessCheck])
     var routes = MonitorRoutes()
     routes.addHealth()
     routes.addReadiness(readiness)
     routes.addMetrics(
       registry, readiness: readiness, families: { await server.metricFamilies() })
-    let answering = routes
+    let finalRoutes = routes
     let monitor = try MonitorServer(
       name: "monitor", address: monitorAddress, option: "monitor-address",
       eventLoopGroup: MultiThreadedEventLoopGroup(numberOfThreads: 1), logger: logger
     ) { request in
-      var response = await answering.respond(to: request)
+      var response = await finalRoutes.respond(to: request)
       if !keepsAlive { response.headers.replaceOrAdd(name: "Connection", value: "close") }
       return response
     }
-    self.monitorAddress = monitor.address
     parts.append(.init(monitor))
     parts.append(.init(server))
     runner = ServiceRunner(

@@ -1,21 +1,21 @@
-package import Logging
-package import NIOCore
+import Logging
+import NIOCore
 import NIOPosix
 import NIOSSL
-package import ServiceKit
+import Prometheus
+import ServiceKit
 import ServiceLifecycle
-package import TLS
+import TLS
 
 /// Takes clients and serves them until a graceful shutdown.
 ///
 /// It has bound its address when it has been made. During the shutdown it takes no more clients and
 /// closes each when that has all its replies; cancellation closes them at once.
-package final class ProxyServer: Service, CustomStringConvertible {
+final class ProxyServer: Service, CustomStringConvertible {
   /// Where it listens; port 0 has become the port that the kernel chose.
-  package let address: SocketAddress
-  let lanes: [NIOLoopBound<ProxyLane>]
-  let gate: ClientGate
-
+  let address: SocketAddress
+  private let workers: [NIOLoopBound<ProxyWorker>]
+  private let registry: ClientRegistry
   private let channel: any Channel
   private let group: MultiThreadedEventLoopGroup
   private let logger: Logger
@@ -23,40 +23,41 @@ package final class ProxyServer: Service, CustomStringConvertible {
   /// Binds the address and begins to connect to the servers.
   ///
   /// - Parameter certificates: nil: no TLS for clients.
-  package init(
+  init(
     configuration: ProxyConfiguration, certificates: ServingCertificates? = nil, logger: Logger
   ) async throws(FatalError) {
     let group = MultiThreadedEventLoopGroup(numberOfThreads: configuration.eventLoops)
-    let gate = ClientGate(limit: configuration.maximumConnections)
-    var lanes: [NIOLoopBound<ProxyLane>] = []
+    let registry = ClientRegistry(limit: configuration.maximumConnections)
+    var workers: [NIOLoopBound<ProxyWorker>] = []
     for eventLoop in group.makeIterator() {
       do {
-        lanes.append(
+        workers.append(
           try await eventLoop.submit {
-            let lane = ProxyLane(
-              eventLoop: eventLoop, configuration: configuration, gate: gate, logger: logger)
-            lane.warmUp()
-            return NIOLoopBound(lane, eventLoop: eventLoop)
+            let worker = ProxyWorker(
+              eventLoop: eventLoop, configuration: configuration, registry: registry, logger: logger
+            )
+            worker.start()
+            return NIOLoopBound(worker, eventLoop: eventLoop)
           }.get())
       } catch {
-        throw FatalError("an event loop does not run", code: .other, cause: error)
+        throw FatalError("an event loop failed to start", code: .other, cause: error)
       }
     }
     self.group = group
-    self.gate = gate
-    self.lanes = lanes
+    self.registry = registry
+    self.workers = workers
     self.logger = logger
     var tls: NIOSSLContext?
     if let certificates {
       let server = try certificates.serverConfiguration(
-        clientCAFile: configuration.localAuthorities, applicationProtocols: [])
+        clientCAFile: configuration.clientCAFile, applicationProtocols: [])
       do {
         tls = try NIOSSLContext(configuration: server)
       } catch {
         throw FatalError("TLS for clients cannot be set up", code: .certificates, cause: error)
       }
     }
-    var bootstrap = Self.bootstrap(group, lanes, gate, tls)
+    var bootstrap = Self.bootstrap(group, workers, registry, tls)
     if case .tcp = configuration.localAddress {
       // As Redis does (`tcp-keepalive 300`), so that clients that vanish do not stay for ever.
       for (option, value) in TCPKeepalive.options(idle: 300, interval: 100, count: 3) {
@@ -76,7 +77,7 @@ package final class ProxyServer: Service, CustomStringConvertible {
       }
     } catch {
       throw FatalError(
-        "cannot listen on \(configuration.localAddress) (\(UpstreamFailure.sentence(for: error))): "
+        "cannot listen on \(configuration.localAddress) (\(UpstreamFailure.describe(error))): "
           + "choose another address with --local-address",
         code: .addressUnavailable, cause: error)
     }
@@ -86,10 +87,10 @@ package final class ProxyServer: Service, CustomStringConvertible {
     self.address = address
   }
 
-  package var description: String { "proxy" }
+  var description: String { "proxy" }
 
   /// Serves until a graceful shutdown has let all clients finish, or cancellation.
-  package func run() async throws {
+  func run() async throws {
     logger.notice("Serving", metadata: ["address": "\(address)"])
     await withTaskCancellationHandler {
       await withGracefulShutdownHandler {
@@ -97,33 +98,55 @@ package final class ProxyServer: Service, CustomStringConvertible {
         await waitForClients()
       } onGracefulShutdown: {
         self.channel.close(promise: nil)
-        self.onEachLane { $0.drain() }
+        self.onEachWorker { $0.drain() }
       }
     } onCancel: {
       self.channel.close(promise: nil)
-      self.onEachLane { $0.close() }
+      self.onEachWorker { $0.close() }
     }
-    onEachLane { $0.close() }
+    onEachWorker { $0.close() }
     try? await group.shutdownGracefully()
   }
 
+  /// Ready while every event loop can serve a new client.
+  var readinessCheck: HealthCheck {
+    HealthCheck("primary") { [self] in
+      for worker in workers {
+        let health = try? await worker.eventLoop.submit { worker.value.health }.get()
+        if health != .healthy { return health ?? .unhealthy("shutting down") }
+      }
+      return .healthy
+    }
+  }
+
+  /// What the proxy counts, added up over its event loops.
+  func metricFamilies() async -> [MetricFamily] {
+    var snapshots: [WorkerSnapshot] = []
+    for worker in workers {
+      let snapshot = try? await worker.eventLoop.submit { WorkerSnapshot(worker.value) }.get()
+      if let snapshot { snapshots.append(snapshot) }
+    }
+    return MetricsReport(snapshots).families
+  }
+
   private func waitForClients() async {
-    while gate.clients > 0, !Task.isCancelled {
+    while registry.clientCount > 0, !Task.isCancelled {
       // There is no event for the last one of all event loops, and no hurry.
       try? await Task.sleep(for: .milliseconds(20))
     }
   }
 
-  private func onEachLane(_ body: @escaping @Sendable (ProxyLane) -> Void) {
-    for lane in lanes { lane.eventLoop.execute { body(lane.value) } }
+  private func onEachWorker(_ body: @escaping @Sendable (ProxyWorker) -> Void) {
+    for worker in workers { worker.eventLoop.execute { body(worker.value) } }
   }
 
   private static func bootstrap(
-    _ group: MultiThreadedEventLoopGroup, _ lanes: [NIOLoopBound<ProxyLane>], _ gate: ClientGate,
+    _ group: MultiThreadedEventLoopGroup, _ workers: [NIOLoopBound<ProxyWorker>],
+    _ registry: ClientRegistry,
     _ tls: NIOSSLContext?
   ) -> ServerBootstrap {
     let byEventLoop = Dictionary(
-      uniqueKeysWithValues: lanes.map { (ObjectIdentifier($0.eventLoop), $0) })
+      uniqueKeysWithValues: workers.map { (ObjectIdentifier($0.eventLoop), $0) })
     return ServerBootstrap(group: group)
       .serverChannelOption(.backlog, value: 4096)
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
@@ -137,12 +160,12 @@ package final class ProxyServer: Service, CustomStringConvertible {
       .childChannelOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 1 << 20))
       .childChannelInitializer { channel in
         channel.eventLoop.makeCompletedFuture {
-          guard let lane = byEventLoop[ObjectIdentifier(channel.eventLoop)]?.value else { return }
+          guard let worker = byEventLoop[ObjectIdentifier(channel.eventLoop)]?.value else { return }
           if let tls {
             try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: tls))
           }
           try channel.pipeline.syncOperations.addHandler(
-            ClientHandler(lane: lane, number: gate.nextNumber()))
+            ClientHandler(worker: worker, id: registry.nextID()))
         }
       }
   }

@@ -1,10 +1,9 @@
 import NIOCore
-import NIOSSL
 import Redis
 
 /// A connection that carries only the proxy's own queries, to a server or a sentinel.
 ///
-/// Commands may be sent before ``open(to:tls:lane:)``. The owner enforces the timeout by calling
+/// Commands may be sent before ``open(to:tls:worker:)``. The owner enforces the timeout by calling
 /// ``tick()`` every ``ServerMonitor/tickInterval``.
 final class ControlConnection: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
@@ -12,7 +11,7 @@ final class ControlConnection: ChannelInboundHandler {
 
   /// Ticks without a reply before the connection is closed. They are counted, not timed, so that a
   /// pause of the proxy itself does not look like a failure of the peer.
-  private static let silenceLimit = 12
+  private static let missedTickLimit = 12
   private static let limits = RESPLimits(
     bulkLength: 64 << 10, lineLength: 64 << 10, depth: 8, elementsPerAggregate: 4096,
     elementsPerReply: 1 << 16, replyLength: 1 << 20)
@@ -25,7 +24,7 @@ final class ControlConnection: ChannelInboundHandler {
   private var parser = RESPParser(limits: ControlConnection.limits)
   private var unsent = ByteBuffer()
   private var replyHandlers: [(RESPValue) -> Void] = []
-  private var silence = 0
+  private var missedTicks = 0
 
   /// - Parameter onClose: Called once, with the reason. Pending replies are dropped.
   init(credentials: RedisCredentials?, onClose: @escaping (String) -> Void) {
@@ -38,34 +37,10 @@ final class ControlConnection: ChannelInboundHandler {
   }
 
   /// Connects and sends the commands that are queued.
-  func open(to address: SocketAddress, tls: () throws -> UpstreamTLS?, lane: ProxyLane) {
-    let security: UpstreamTLS?
-    do {
-      security = try tls()
-    } catch {
-      return close("\(error)")
-    }
-    lane.dial(lane.eventLoop, address, .seconds(5)).assumeIsolated().whenComplete { [self] result in
-      switch result {
-      case .success(let channel): attach(to: channel, security: security)
-      case .failure(let error): close(UpstreamFailure.sentence(for: error))
-      }
-    }
-  }
-
-  private func attach(to channel: any Channel, security: UpstreamTLS?) {
-    guard onClose != nil else { return channel.close(promise: nil) }
-    do {
-      let pipeline = channel.pipeline.syncOperations
-      if let security {
-        try pipeline.addHandler(
-          NIOSSLClientHandler(context: security.context, serverHostname: security.name))
-      }
-      try pipeline.addHandler(self)
-    } catch {
-      channel.close(promise: nil)
-      close("\(error)")
-    }
+  func open(to address: SocketAddress, tls: () throws -> UpstreamTLS?, worker: ProxyWorker) {
+    worker.connector.openChannel(
+      to: address, tls: tls, timeout: .seconds(5),
+      makeHandler: { [self] _ in onClose == nil ? nil : self }, onFailure: { [self] in close($0) })
   }
 
   /// Sends a command. `SUBSCRIBE` must name one channel; its confirmation is the reply.
@@ -79,8 +54,8 @@ final class ControlConnection: ChannelInboundHandler {
   /// Closes the connection if a reply is overdue.
   func tick() {
     guard !replyHandlers.isEmpty else { return }
-    silence += 1
-    if silence >= Self.silenceLimit { close("it does not respond") }
+    missedTicks += 1
+    if missedTicks >= Self.missedTickLimit { close("it does not respond") }
   }
 
   func close(_ reason: String) {
@@ -107,7 +82,7 @@ final class ControlConnection: ChannelInboundHandler {
       return
     }
     guard !replyHandlers.isEmpty else { return close("it sent a reply without a command") }
-    silence = 0
+    missedTicks = 0
     let handler = replyHandlers.removeFirst()
     handler(value)
   }
@@ -135,6 +110,6 @@ final class ControlConnection: ChannelInboundHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    close(UpstreamFailure.sentence(for: error))
+    close(UpstreamFailure.describe(error))
   }
 }

@@ -13,7 +13,7 @@ struct PrimaryElection {
   /// Whether ``primary`` reported that role in the last update.
   private(set) var isConfirmed = false
   /// Other servers that reported the primary role in the last update.
-  private(set) var rivals: Set<SocketAddress> = []
+  private(set) var otherPrimaries: Set<SocketAddress> = []
   private var fencedUntil: [SocketAddress: NIODeadline] = [:]
 
   /// Whether a connection for the primary may be attempted to `address`.
@@ -28,31 +28,31 @@ struct PrimaryElection {
       fencedUntil = [:]
     }
     fencedUntil = fencedUntil.filter { $0.value > now && statuses[$0.key]?.role != .replica }
-    let claimants = statuses.filter { $0.value.role == .primary }
-    primary = Self.best(of: challengers(among: claimants)) ?? primary
+    let primaries = statuses.filter { $0.value.role == .primary }
+    primary = Self.best(of: candidates(among: primaries)) ?? primary
     isConfirmed = false
-    rivals = []
-    guard let chosen = primary, let status = claimants[chosen] else { return }
+    otherPrimaries = []
+    guard let chosen = primary, let status = primaries[chosen] else { return }
     isConfirmed = true
     fencedUntil[chosen] = nil
-    for (address, other) in claimants where address != chosen {
+    for (address, other) in primaries where address != chosen {
       // The same replication ID means another address of the same server.
       if other.replicationID != nil, other.replicationID == status.replicationID { continue }
-      rivals.insert(address)
+      otherPrimaries.insert(address)
       // Without a replication ID, the rival may be the newer one.
       if other.replicationID != nil { fencedUntil[address] = now + Self.fencingPeriod }
     }
   }
 
   /// The servers that may replace the current choice.
-  private func challengers(
-    among claimants: [SocketAddress: ServerStatus]
+  private func candidates(
+    among primaries: [SocketAddress: ServerStatus]
   ) -> [SocketAddress: ServerStatus] {
-    if let primary, let current = claimants[primary] {
-      return claimants.filter { $0.value.wasPromoted(from: current) }
+    if let primary, let current = primaries[primary] {
+      return primaries.filter { $0.value.wasPromoted(from: current) }
     }
-    return claimants.filter { address, status in
-      fencedUntil[address] == nil && !claimants.values.contains { $0.wasPromoted(from: status) }
+    return primaries.filter { address, status in
+      fencedUntil[address] == nil && !primaries.values.contains { $0.wasPromoted(from: status) }
     }
   }
 

@@ -11,26 +11,26 @@ final class RoleProbes {
   /// Whether the first choice has been made, even if it found no primary.
   private(set) var isSettled = false
 
-  private unowned let lane: ProxyLane
+  private unowned let worker: ProxyWorker
   private var probes: [SocketAddress: RoleProbe] = [:]
   private var ticks = 0
   private var isSuspended = false
 
-  init(lane: ProxyLane) { self.lane = lane }
+  init(worker: ProxyWorker) { self.worker = worker }
 
   /// Acts on the last round of replies and starts the next one.
   func tick() {
     ticks += 1
     if ticks > Self.startupTicks { elect() }
     isSuspended = true
-    let addresses = lane.books[.primary]?.addresses ?? []
+    let addresses = worker.endpoints[.primary]?.addresses ?? []
     for address in Array(probes.keys) where !addresses.contains(address) {
       probes.removeValue(forKey: address)?.close()
     }
     for address in addresses {
       let probe =
         probes[address]
-        ?? RoleProbe(address: address, lane: lane) { [weak self] in self?.electIfComplete() }
+        ?? RoleProbe(address: address, worker: worker) { [weak self] in self?.electIfComplete() }
       probes[address] = probe
       probe.poll()
     }
@@ -49,29 +49,29 @@ final class RoleProbes {
 
   private func elect() {
     let before = election
-    election.update(probes.compactMapValues(\.status), at: lane.now)
+    election.update(probes.compactMapValues(\.status), at: worker.now)
     isSettled = true
     let primary = election.primary
-    if let primary, !election.rivals.isSubset(of: before.rivals) {
-      let others = election.rivals.map(\.description).sorted().joined(separator: ", ")
-      lane.logger.warning(
+    if let primary, !election.otherPrimaries.isSubset(of: before.otherPrimaries) {
+      let others = election.otherPrimaries.map(\.description).sorted().joined(separator: ", ")
+      worker.logger.warning(
         "Several servers report the primary role; only one of them is used",
         metadata: ["server": "\(primary)", "ignored": "\(others)"])
     }
     if primary != before.primary {
-      if before.primary != nil { lane.metrics.primaryChanges += 1 }
+      if before.primary != nil { worker.metrics.primaryChanges += 1 }
       if let primary {
-        lane.logger.notice("Found the primary", metadata: ["server": "\(primary)"])
+        worker.logger.notice("Found the primary", metadata: ["server": "\(primary)"])
       } else {
-        lane.logger.warning("The primary has become a replica")
+        worker.logger.warning("The primary has become a replica")
       }
-      lane.monitor.leavePrimary(
+      worker.monitor.abandonPrimary(
         closing: { $0.address == before.primary }, retiring: { $0.address != primary })
     }
     if election.isConfirmed, !before.isConfirmed || primary != before.primary {
-      lane.monitor.primaryFound()
+      worker.monitor.primaryFound()
     }
-    lane.monitor.resumePostponed()
+    worker.monitor.resumePostponed()
   }
 }
 
@@ -85,7 +85,7 @@ private final class RoleProbe {
   private(set) var isWaiting = false
 
   private let address: SocketAddress
-  private unowned let lane: ProxyLane
+  private unowned let worker: ProxyWorker
   private let onResult: () -> Void
   private var connection: ControlConnection?
   private var query = StatusQuery.info
@@ -93,15 +93,15 @@ private final class RoleProbe {
   /// The server requires a login, and the proxy has no credentials of its own.
   private var needsClientLogin = false
 
-  init(address: SocketAddress, lane: ProxyLane, onResult: @escaping () -> Void) {
+  init(address: SocketAddress, worker: ProxyWorker, onResult: @escaping () -> Void) {
     self.address = address
-    self.lane = lane
+    self.worker = worker
     self.onResult = onResult
   }
 
   func poll() {
     if let connection {
-      if isWaiting { connection.tick() } else { ask() }
+      if isWaiting { connection.tick() } else { sendQuery() }
     } else if ticksUntilRetry > 0 {
       ticksUntilRetry -= 1
     } else {
@@ -114,12 +114,12 @@ private final class RoleProbe {
   private func connect() {
     var identity = ClientIdentity.proxy
     if needsClientLogin {
-      let pools = lane.pools.values.filter { $0.key.identity != .proxy }
+      let pools = worker.pools.values.filter { $0.key.identity != .proxy }
       guard let latest = pools.max(by: { $0.lastUse < $1.lastUse }) else { return }
       identity = latest.key.identity
     }
-    let name = lane.books[.primary]?.name(of: address)
-    let credentials = lane.credentials(of: identity, at: name)
+    let name = worker.endpoints[.primary]?.name(of: address)
+    let credentials = worker.connector.credentials(of: identity, at: name)
     let opened = ControlConnection(credentials: credentials) { [self] _ in
       // A failover closes the connections to the promoted server, so reconnect on the next tick.
       ticksUntilRetry = status == nil ? Self.retryTicks : 0
@@ -128,20 +128,19 @@ private final class RoleProbe {
     }
     connection = opened
     query = .info
-    ask()
-    let tls = lane.configuration.remoteTLS
-    opened.open(to: address, tls: { try lane.tlsFiles.security(for: name, tls: tls) }, lane: lane)
+    sendQuery()
+    opened.open(to: address, tls: { try worker.connector.tls(for: name) }, worker: worker)
   }
 
-  private func ask() {
+  private func sendQuery() {
     isWaiting = true
     connection?.send(query.command) { [self] reply in
       if let reported = ServerStatus(reply) {
         checkOrigin(of: reported)
       } else if let fallback = query.fallback(after: reply) {
-        lane.monitor.reportRefusal(of: query.command.name)
+        worker.monitor.reportRefusal(of: query.command.name)
         query = fallback
-        ask()
+        sendQuery()
       } else if reply.errorCode == "NOAUTH" {
         needsClientLogin = true
         close()

@@ -9,48 +9,48 @@ import Redis
 /// See https://redis.io/docs/latest/develop/reference/sentinel-clients.
 final class SentinelDiscovery {
   /// The longest time for which commands wait for a promotion that a sentinel has announced.
-  private static let holdLimit = TimeAmount.seconds(5)
+  private static let failoverWaitLimit = TimeAmount.seconds(5)
   /// Ticks for which the first report waits for the other sentinels, since it may be stale.
   private static let startupTicks = 8
 
-  private unowned let lane: ProxyLane
+  private unowned let worker: ProxyWorker
   private let configuration: SentinelConfiguration
   private let credentials: ReloadingCredentials
-  private var book: AddressBook
+  private var servers: EndpointSet
   private var isResolving = false
   private var links: [SocketAddress: SentinelLink] = [:]
   private var view = SentinelView()
-  private var holdUntil = NIODeadline.distantPast
+  private var failoverDeadline = NIODeadline.distantPast
   private var ticksSinceFirstReport = 0
   private var isSuspended = false
 
-  init(_ configuration: SentinelConfiguration, lane: ProxyLane) {
+  init(_ configuration: SentinelConfiguration, worker: ProxyWorker) {
     self.configuration = configuration
-    self.lane = lane
+    self.worker = worker
     credentials = ReloadingCredentials(
-      configuration.credentials, files: configuration.credentialFiles, logger: lane.logger)
-    book = AddressBook(configuration.addresses, near: [])
+      configuration.credentials, files: configuration.credentialFiles, logger: worker.logger)
+    servers = EndpointSet(configuration.addresses, near: [])
   }
 
   var knowsPrimary: Bool { view.primary != nil }
 
   /// Whether commands are held back because the primary is about to be replaced. It would
   /// acknowledge writes that its successor never receives.
-  var isHolding: Bool { view.isPromoting && lane.now < holdUntil }
+  var isFailingOver: Bool { view.isPromoting && worker.now < failoverDeadline }
 
   func tick() {
     resolveIfStale()
     isSuspended = true
-    for address in Array(links.keys) where !book.contains(address) {
+    for address in Array(links.keys) where !servers.contains(address) {
       links.removeValue(forKey: address)?.close()
     }
-    for address in book.addresses {
-      guard let name = book.name(of: address) else { continue }
+    for address in servers.addresses {
+      guard let name = servers.name(of: address) else { continue }
       let link =
         links[address]
         ?? SentinelLink(
           address: address, name: name, configuration: configuration, credentials: credentials,
-          lane: lane, onResult: { [weak self] in self?.update() })
+          worker: worker, onResult: { [weak self] in self?.update() })
       links[address] = link
       link.tick()
     }
@@ -66,15 +66,16 @@ final class SentinelDiscovery {
 
   private func resolveIfStale() {
     // Without any address, retry every second instead of waiting for the cache to expire.
-    let isDue = book.addresses.isEmpty && book.resolvedAt + .seconds(1) <= lane.now
-    guard !isResolving, isDue || !book.isFresh(at: lane.now) else { return }
+    let isDue = servers.addresses.isEmpty && servers.resolvedAt + .seconds(1) <= worker.now
+    guard !isResolving, isDue || !servers.isFresh(at: worker.now) else { return }
     isResolving = true
-    let isFirst = book.resolvedAt == .distantPast
-    lane.names.resolver(book.names, lane.eventLoop).assumeIsolated().whenComplete { [self] result in
+    let isFirst = servers.resolvedAt == .distantPast
+    worker.resolver.lookUp(servers.names, worker.eventLoop).assumeIsolated().whenComplete {
+      [self] result in
       isResolving = false
-      book.update((try? result.get()) ?? [], at: lane.now)
-      if isFirst, book.addresses.isEmpty {
-        lane.logger.warning("No name in --sentinel-address can be resolved")
+      servers.update((try? result.get()) ?? [], at: worker.now)
+      if isFirst, servers.addresses.isEmpty {
+        worker.logger.warning("No name in --sentinel-address can be resolved")
       }
     }
   }
@@ -85,22 +86,22 @@ final class SentinelDiscovery {
     if !knowsPrimary, isIncomplete, ticksSinceFirstReport < Self.startupTicks { return }
     let before = view
     view.update(
-      links.values.compactMap(\.report), sentinels: max(links.count, book.names.count),
-      isPrimaryDown: lane.isPrimaryDown)
-    if view.replicas != before.replicas, lane.configuration.addresses(.reader).isEmpty {
-      lane.books[.reader] = AddressBook(view.replicas, near: lane.configuration.nearRanges)
+      links.values.compactMap(\.report), sentinels: max(links.count, servers.names.count),
+      isPrimaryDown: worker.isPrimaryDown)
+    if view.replicas != before.replicas, worker.configuration.addresses(.reader).isEmpty {
+      worker.endpoints[.reader] = EndpointSet(view.replicas, near: worker.configuration.nearRanges)
     }
     if let primary = view.primary, primary != before.primary {
-      if before.primary != nil { lane.metrics.primaryChanges += 1 }
-      lane.logger.notice("The sentinels name a new primary", metadata: ["server": "\(primary)"])
-      lane.books[.primary] = AddressBook([primary], near: [])
-      lane.monitor.leavePrimary(closing: { _ in true }, retiring: { _ in false })
-      lane.monitor.primaryFound()
+      if before.primary != nil { worker.metrics.primaryChanges += 1 }
+      worker.logger.notice("The sentinels report a new primary", metadata: ["server": "\(primary)"])
+      worker.endpoints[.primary] = EndpointSet([primary], near: [])
+      worker.monitor.abandonPrimary(closing: { _ in true }, retiring: { _ in false })
+      worker.monitor.primaryFound()
     } else if view.isPromoting, !before.isPromoting {
-      lane.logger.notice("A failover has started; commands wait for the new primary")
-      holdUntil = lane.now + Self.holdLimit
-      lane.monitor.leavePrimary(closing: { _ in false }, retiring: { _ in true })
+      worker.logger.notice("A failover has started; commands wait for the new primary")
+      failoverDeadline = worker.now + Self.failoverWaitLimit
+      worker.monitor.abandonPrimary(closing: { _ in false }, retiring: { _ in true })
     }
-    lane.monitor.resumePostponed()
+    worker.monitor.resumePostponed()
   }
 }

@@ -16,9 +16,9 @@ final class SentinelLink {
   private let name: RedisAddress
   private let configuration: SentinelConfiguration
   private let credentials: ReloadingCredentials
-  private unowned let lane: ProxyLane
+  private unowned let worker: ProxyWorker
   private let onResult: () -> Void
-  private var tlsFiles = UpstreamTLSFiles()
+  private let tlsCache = TLSContextCache()
   private var connection: ControlConnection?
   private var ticks = 0
   /// An event arrived during a poll, whose replies may be older than the event.
@@ -28,13 +28,13 @@ final class SentinelLink {
 
   init(
     address: SocketAddress, name: RedisAddress, configuration: SentinelConfiguration,
-    credentials: ReloadingCredentials, lane: ProxyLane, onResult: @escaping () -> Void
+    credentials: ReloadingCredentials, worker: ProxyWorker, onResult: @escaping () -> Void
   ) {
     self.address = address
     self.name = name
     self.configuration = configuration
     self.credentials = credentials
-    self.lane = lane
+    self.worker = worker
     self.onResult = onResult
   }
 
@@ -68,13 +68,13 @@ final class SentinelLink {
     }
     poll()
     let tls = name.usesTLS ? configuration.tls : nil
-    opened.open(to: address, tls: { try tlsFiles.security(for: name, tls: tls) }, lane: lane)
+    opened.open(to: address, tls: { try tlsCache.settings(for: name, tls: tls) }, worker: worker)
   }
 
   private func subscribe() {
     for event in Self.events {
       connection?.send(RESPCommand("SUBSCRIBE", .string(event))) { [self] reply in
-        if reply.isCommandRefusal { lane.monitor.reportRefusal(of: "SUBSCRIBE") }
+        if reply.isCommandRefusal { worker.monitor.reportRefusal(of: "SUBSCRIBE") }
       }
     }
   }
@@ -85,9 +85,9 @@ final class SentinelLink {
     // The epoch is read first, so that an old address is never paired with a new epoch.
     var master = RESPValue.null
     var primary = RESPValue.null
-    ask("MASTER") { master = $0 }
-    ask("GET-MASTER-ADDR-BY-NAME") { primary = $0 }
-    ask("REPLICAS") { [self] replicas in
+    query("MASTER") { master = $0 }
+    query("GET-MASTER-ADDR-BY-NAME") { primary = $0 }
+    query("REPLICAS") { [self] replicas in
       finish(
         SentinelReport(master: master, address: primary, replicas: replicas),
         failure: primary.error.map { String($0.prefix(200)) }
@@ -96,10 +96,10 @@ final class SentinelLink {
     }
   }
 
-  private func ask(_ subcommand: String, _ handler: @escaping (RESPValue) -> Void) {
+  private func query(_ subcommand: String, _ handler: @escaping (RESPValue) -> Void) {
     let command = RESPCommand("SENTINEL", .string(subcommand), .string(configuration.masterName))
     connection?.send(command) { [self] reply in
-      if reply.errorCode == "NOPERM" { lane.monitor.reportRefusal(of: "SENTINEL \(subcommand)") }
+      if reply.errorCode == "NOPERM" { worker.monitor.reportRefusal(of: "SENTINEL \(subcommand)") }
       handler(reply)
     }
   }
@@ -107,10 +107,10 @@ final class SentinelLink {
   /// - Parameter failure: The reason to log if `result` is nil.
   private func finish(_ result: SentinelReport?, failure: String) {
     if result == nil, failure != lastFailure {
-      lane.logger.warning(
+      worker.logger.warning(
         "A sentinel cannot be used", metadata: ["sentinel": "\(address)", "reason": "\(failure)"])
     } else if result != nil, lastFailure != nil {
-      lane.logger.notice("A sentinel can be used again", metadata: ["sentinel": "\(address)"])
+      worker.logger.notice("A sentinel can be used again", metadata: ["sentinel": "\(address)"])
     }
     lastFailure = result == nil ? failure : nil
     report = result

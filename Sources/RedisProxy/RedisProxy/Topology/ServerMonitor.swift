@@ -22,23 +22,23 @@ final class ServerMonitor {
   /// Changes whenever connections to the primary that are still being opened become invalid.
   private(set) var generation = 0
 
-  private unowned let lane: ProxyLane
+  private unowned let worker: ProxyWorker
   private let sentinels: SentinelDiscovery?
   private var probes: RoleProbes?
   private var postponed: [Postponed] = []
   private var primarySeenAt: NIODeadline?
   private var refusedCommands: Set<String> = []
 
-  init(_ lane: ProxyLane) {
-    self.lane = lane
-    sentinels = lane.configuration.sentinel.map { SentinelDiscovery($0, lane: lane) }
+  init(_ worker: ProxyWorker) {
+    self.worker = worker
+    sentinels = worker.configuration.sentinel.map { SentinelDiscovery($0, worker: worker) }
   }
 
   /// Whether the primary is one of several servers, so that a replica is never taken for it.
   private var discoversPrimary: Bool { sentinels != nil || probes != nil }
 
   /// Whether commands are waiting for a failover that is in progress.
-  var isHolding: Bool { sentinels?.isHolding ?? false }
+  var isFailingOver: Bool { sentinels?.isFailingOver ?? false }
 
   func start() { if sentinels != nil { tick() } }
 
@@ -49,8 +49,8 @@ final class ServerMonitor {
   }
 
   private func tick() {
-    guard !lane.isClosed else { return }
-    lane.eventLoop.assumeIsolated().scheduleTask(in: Self.tickInterval) { [self] in tick() }
+    guard !worker.isClosed else { return }
+    worker.eventLoop.assumeIsolated().scheduleTask(in: Self.tickInterval) { [self] in tick() }
     sentinels?.tick()
     probes?.tick()
     resumePostponed()
@@ -58,8 +58,8 @@ final class ServerMonitor {
 
   /// Starts to probe roles once the configured names stand for several servers.
   func startProbesIfNeeded() {
-    guard !discoversPrimary, lane.books[.primary]?.hasSeveralServers == true else { return }
-    probes = RoleProbes(lane: lane)
+    guard !discoversPrimary, worker.endpoints[.primary]?.hasSeveralServers == true else { return }
+    probes = RoleProbes(worker: worker)
     tick()
   }
 
@@ -72,7 +72,7 @@ final class ServerMonitor {
     _ role: UpstreamRole, until deadline: NIODeadline, resume: @escaping () -> Void
   ) -> Bool {
     startProbesIfNeeded()
-    guard mustWait(role, until: deadline) else { return false }
+    guard shouldPostpone(role, until: deadline) else { return false }
     postponed.append(Postponed(role: role, deadline: deadline, resume: resume))
     return true
   }
@@ -81,7 +81,7 @@ final class ServerMonitor {
     let all = postponed
     postponed = []
     for attempt in all {
-      if mustWait(attempt.role, until: attempt.deadline) {
+      if shouldPostpone(attempt.role, until: attempt.deadline) {
         postponed.append(attempt)
       } else {
         attempt.resume()
@@ -89,23 +89,23 @@ final class ServerMonitor {
     }
   }
 
-  private func mustWait(_ role: UpstreamRole, until deadline: NIODeadline) -> Bool {
-    guard !lane.isClosed, lane.now < deadline else { return false }
+  private func shouldPostpone(_ role: UpstreamRole, until deadline: NIODeadline) -> Bool {
+    guard !worker.isClosed, worker.now < deadline else { return false }
     if sentinels?.knowsPrimary == false || probes?.isSettled == false { return true }
-    return role == .primary && isHolding
+    return role == .primary && isFailingOver
   }
 
   /// The addresses to try for a role, in order.
   func candidates(for role: UpstreamRole) -> [SocketAddress] {
-    let now = lane.now
-    let all = lane.books[role]?.candidates(at: now) ?? []
+    let now = worker.now
+    let all = worker.endpoints[role]?.candidates(at: now) ?? []
     guard role == .primary, let election = probes?.election else { return all }
     return all.filter { election.allows($0) }
   }
 
   /// Why the server at `address` must not be used for `role`; nil if it may be used.
-  func objection(
-    to status: ServerStatus?, at address: SocketAddress, as role: UpstreamRole
+  func rejectionReason(
+    for status: ServerStatus?, at address: SocketAddress, as role: UpstreamRole
   ) -> String? {
     guard let status else { return nil }
     if role == .primary {
@@ -113,23 +113,23 @@ final class ServerMonitor {
     }
     if status.role == .primary {
       // Sentinels list a former primary as a replica before they have reconfigured it.
-      let isListed = sentinels != nil && lane.configuration.addresses(.reader).isEmpty
-      let isRival = probes?.election.rivals.contains(address) ?? false
-      return isListed || isRival ? "it does not replicate the primary" : nil
+      let isListed = sentinels != nil && worker.configuration.addresses(.reader).isEmpty
+      let isOtherPrimary = probes?.election.otherPrimaries.contains(address) ?? false
+      return isListed || isOtherPrimary ? "it does not replicate the primary" : nil
     }
     switch status.link {
     case .up: return nil
     case .neverUp: return "the replica has not synchronized with its primary yet"
     case .down(let seconds):
-      guard lane.isPrimaryDown else { return "the replica has lost the link to its primary" }
+      guard worker.isPrimaryDown else { return "the replica has lost the link to its primary" }
       guard let seconds, let primarySeenAt else { return nil }
-      let outage = (lane.now - primarySeenAt).nanoseconds / 1_000_000_000
+      let outage = (worker.now - primarySeenAt).nanoseconds / 1_000_000_000
       return seconds > outage + Self.stalenessLimit ? "the replica's data is too old" : nil
     }
   }
 
   /// Updates the primary's availability from the result of a connection attempt.
-  func record(_ result: Result<Upstream, UpstreamFailure>, for role: UpstreamRole) {
+  func record(_ result: UpstreamResult, for role: UpstreamRole) {
     switch result {
     case .success(let upstream):
       if role == .primary, reachesPrimary(upstream) { setPrimaryDown(false) }
@@ -152,7 +152,7 @@ final class ServerMonitor {
       case "SENTINEL REPLICAS": "replicas are not discovered"
       default: "the primary is not discovered"
       }
-    lane.logger.warning(
+    worker.logger.warning(
       "The proxy may not run \(command); allow it in the user's ACL",
       metadata: ["effect": "\(effect)"])
   }
@@ -164,21 +164,22 @@ final class ServerMonitor {
   /// - Parameters:
   ///   - closing: Connections to close at once. What they still acknowledged would be lost.
   ///   - retiring: Connections that may finish their commands.
-  func leavePrimary(closing: (Upstream) -> Bool, retiring: (Upstream) -> Bool) {
+  func abandonPrimary(closing: (UpstreamConnection) -> Bool, retiring: (UpstreamConnection) -> Bool)
+  {
     generation += 1
-    for pool in lane.pools.values where pool.key.role == .primary {
-      pool.close(where: closing)
+    for pool in worker.pools(for: .primary) {
+      pool.abort(where: closing)
       pool.retire(where: retiring)
     }
   }
 
   /// Reconnects after an outage without waiting for the pools' backoff.
   func primaryFound() {
-    guard lane.isPrimaryDown else { return }
+    guard worker.isPrimaryDown else { return }
     if probes != nil { setPrimaryDown(false) }
-    for key in lane.pools.keys where key.role == .primary {
-      lane.open(key, avoiding: []) { [self] result in
-        if case .success(let upstream) = result { lane.pool(key).welcome(upstream) }
+    for key in worker.pools.keys where key.role == .primary {
+      worker.connector.open(key) { [self] result in
+        if case .success(let upstream) = result { worker.pool(key).add(upstream) }
       }
     }
   }
@@ -195,11 +196,13 @@ final class ServerMonitor {
     for upstream in connections {
       if upstream.isIdle {
         responds = true
-        upstream.ask(StatusQuery.hello.command) { [self] reply in
+        upstream.query(StatusQuery.hello.command) { [self] reply in
           let status = ServerStatus(reply)
-          if objection(to: status, at: upstream.address, as: .primary) != nil { upstream.retire() }
+          if rejectionReason(for: status, at: upstream.address, as: .primary) != nil {
+            upstream.retire()
+          }
         }
-      } else if !upstream.hasBeenSilent() {
+      } else if !upstream.recordMissedCheck() {
         responds = true
       }
     }
@@ -208,30 +211,30 @@ final class ServerMonitor {
 
   /// Whether other servers could serve reads while the primary is down.
   var hasReplicas: Bool {
-    discoversPrimary || (lane.splitsReads && !lane.configuration.reader.isEmpty)
+    discoversPrimary || (worker.splitsReads && !worker.configuration.reader.isEmpty)
   }
 
-  private var primaryConnections: [Upstream] {
-    lane.sharedConnections(.primary).filter { $0.isSharable && reachesPrimary($0) }
+  private var primaryConnections: [UpstreamConnection] {
+    worker.sharedConnections(.primary).filter { $0.isSharable && reachesPrimary($0) }
   }
 
   /// A connection that is not logged in has no known role, so it may lead to any probed server.
-  private func reachesPrimary(_ upstream: Upstream) -> Bool {
-    probes == nil || upstream.greeting.status != nil
+  private func reachesPrimary(_ upstream: UpstreamConnection) -> Bool {
+    probes == nil || upstream.serverInfo.status != nil
   }
 
   private func setPrimaryDown(_ isDown: Bool) {
-    if !isDown { primarySeenAt = lane.now }
-    guard hasReplicas, isDown != lane.isPrimaryDown, !lane.isClosed else { return }
-    lane.isPrimaryDown = isDown
-    guard isDown else { return lane.logger.notice("The primary is available again") }
-    lane.logger.warning("The primary is unavailable; replicas serve reads if they can")
-    lane.pool(UpstreamKey(role: .reader)).shared.connect()
+    if !isDown { primarySeenAt = worker.now }
+    guard hasReplicas, isDown != worker.isPrimaryDown, !worker.isClosed else { return }
+    worker.isPrimaryDown = isDown
+    guard isDown else { return worker.logger.notice("The primary is available again") }
+    worker.logger.warning("The primary is unavailable; replicas serve reads if they can")
+    worker.pool(UpstreamKey(role: .reader)).shared.connect()
     wakeReads()
   }
 
   /// Lets reads that wait for the primary try the replicas.
   func wakeReads() {
-    for pool in lane.pools.values where pool.key.role == .primary { pool.shared.wakeReads() }
+    for pool in worker.pools(for: .primary) { pool.shared.wakeReads() }
   }
 }

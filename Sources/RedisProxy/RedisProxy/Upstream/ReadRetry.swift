@@ -11,24 +11,24 @@ final class ReadRetry {
     let commands: [ByteBuffer]
   }
 
-  private let lost: Upstream
+  private let lost: UpstreamConnection
   private var runs: [Run] = []
 
   /// - Parameter isHalfway: Part of the first reply has already been passed on.
   init(
-    lost: Upstream, expected: CircularBuffer<ExpectedReply>, reads: UnansweredReads,
-    isHalfway: Bool
+    lost: UpstreamConnection, expected: CircularBuffer<ExpectedReply>, reads: InFlightReads,
+    isMidReply: Bool
   ) {
     self.lost = lost
     var reads = reads
     for (index, entry) in expected.enumerated() {
       guard let client = entry.client else { continue }
       let commands = reads.take(entry.count)
-      guard !client.isGone else { continue }
-      if let commands, !(isHalfway && index == 0) {
+      guard !client.isClosed else { continue }
+      if let commands, !(isMidReply && index == 0) {
         runs.append(Run(client: client, entry: entry, commands: commands))
       } else {
-        giveUp(client, entry)
+        entry.fail()
       }
     }
   }
@@ -36,45 +36,41 @@ final class ReadRetry {
   /// Opens a new connection for the reads, so that they keep their order among each client's replies.
   func start() {
     guard !runs.isEmpty else { return }
-    lost.lane.open(lost.key, avoiding: [lost.address]) { [self] result in
+    let connector = lost.worker.connector
+    connector.open(lost.key, avoiding: [lost.address]) { [self] result in
       if case .success(let upstream) = result { return resend(on: upstream) }
-      var key = lost.key
-      key.role = .primary
-      lost.lane.open(key, avoiding: []) { [self] result in
+      connector.open(lost.key.with(.primary)) { [self] result in
         if case .success(let upstream) = result { return resend(on: upstream) }
         // The replica may only have closed the connection.
-        lost.lane.open(lost.key, avoiding: []) { [self] result in
+        connector.open(lost.key) { [self] result in
           if case .success(let upstream) = result { return resend(on: upstream) }
-          for run in runs { giveUp(run.client, run.entry) }
+          for run in runs { run.entry.fail() }
         }
       }
     }
   }
 
-  private func resend(on upstream: Upstream) {
-    let lane = lost.lane
+  private func resend(on upstream: UpstreamConnection) {
+    let worker = lost.worker
     let source = ObjectIdentifier(lost)
     // A read must not see a write that its client sent after it.
-    for run in runs where run.client.order.firstNumber(from: source) < run.client.lastWrite {
-      giveUp(run.client, run.entry)
+    for run in runs
+    where run.client.writer.queue.firstNumber(from: source) < run.client.router.route.lastWrite {
+      run.entry.fail()
     }
-    upstream.keepsReads = false
-    for run in runs where !run.client.isGone && !run.client.isFinishing {
-      run.client.order.replace(source, with: ObjectIdentifier(upstream))
+    upstream.retriesReads = false
+    for run in runs where run.client.isActive {
+      run.client.writer.moveReplies(from: lost, to: upstream)
       for (index, command) in run.commands.enumerated() {
         upstream.send(
           command, of: run.client, continues: index > 0, isSilent: run.entry.isSilent,
           now: run.entry.sentAt)
       }
-      lane.metrics.retriedReads += run.commands.count
+      worker.metrics.retriedReads += run.commands.count
     }
     guard !upstream.isIdle else { return upstream.close() }
     upstream.retire()
-    lane.pool(upstream.key).shared.adopt(upstream)
+    worker.pool(upstream.key).shared.add(upstream)
   }
 
-  private func giveUp(_ client: ClientHandler, _ entry: ExpectedReply) {
-    lost.lane.metrics.lost += entry.count
-    client.finish()
-  }
 }

@@ -51,10 +51,3 @@ struct ReloadingCredentials {
     return text
   }
 }
-
-extension RedisCredentials {
-  var authCommand: RESPCommand {
-    guard let username else { return RESPCommand("AUTH", .string(password)) }
-    return RESPCommand("AUTH", .string(username), .string(password))
-  }
-}

@@ -22,12 +22,8 @@ struct UpstreamKey: Hashable, Sendable {
   var identity = ClientIdentity.proxy
   var version = RESPVersion.two
   var database = 0
-}
 
-/// Why there is no connection.
-enum UpstreamFailure: Error, Hashable, Sendable {
-  /// The server's own error, its code in front.
-  case refused(String)
-  /// What happened, for people.
-  case unreachable(String)
+  func with(_ role: UpstreamRole) -> UpstreamKey {
+    UpstreamKey(role: role, identity: identity, version: version, database: database)
+  }
 }

@@ -3,52 +3,52 @@ import NIOCore
 /// The connections of one kind on one event loop.
 final class UpstreamPool {
   let key: UpstreamKey
-  let shared: SharedConnections
-  let own: OwnConnections
+  let shared: SharedConnectionPool
+  let dedicated: DedicatedConnectionPool
 
-  init(key: UpstreamKey, lane: ProxyLane) {
+  init(key: UpstreamKey, worker: ProxyWorker) {
     self.key = key
-    shared = SharedConnections(key: key, lane: lane)
-    own = OwnConnections(key: key, lane: lane)
+    shared = SharedConnectionPool(key: key, worker: worker)
+    dedicated = DedicatedConnectionPool(key: key, worker: worker)
   }
 
-  var isUnused: Bool { shared.isUnused && own.isUnused }
-  var hasOpenConnection: Bool { (shared.all + own.idle + own.lent.values).contains { $0.isOpen } }
-  var lastUse: NIODeadline { max(shared.lastUse, own.lastUse) }
+  var isUnused: Bool { shared.isUnused && dedicated.isUnused }
+  var connections: [UpstreamConnection] { shared.all + dedicated.idle + dedicated.leased.values }
+  var lastUse: NIODeadline { max(shared.lastUse, dedicated.lastUse) }
 
   /// Takes a connection that was opened to prove something: shared if there is none yet, else kept
   /// for a client that needs its own.
-  func welcome(_ upstream: Upstream) {
-    if shared.hasUsable { own.keep(upstream) } else { shared.adopt(upstream) }
+  func add(_ upstream: UpstreamConnection) {
+    if shared.hasSharable { dedicated.add(upstream) } else { shared.add(upstream) }
   }
 
   /// A connection has ended by itself.
-  func closed(_ upstream: Upstream) {
-    shared.closed(upstream)
-    own.closed(upstream)
+  func remove(_ upstream: UpstreamConnection) {
+    shared.remove(upstream)
+    dedicated.remove(upstream)
   }
 
   /// Retires what is too old or unused, and keeps as many ready as wanted.
-  func keepUp(now: NIODeadline) {
-    shared.keepUp(now: now)
-    own.keepUp(now: now)
+  func performMaintenance(now: NIODeadline) {
+    shared.performMaintenance(now: now)
+    dedicated.performMaintenance(now: now)
   }
 
   /// All connections to an address that is not in use any more.
-  func retire(where isOutdated: (Upstream) -> Bool) {
+  func retire(where isOutdated: (UpstreamConnection) -> Bool) {
     shared.retire(where: isOutdated)
-    own.retire(where: isOutdated)
+    dedicated.retire(where: isOutdated)
   }
 
   /// At once, whatever is under way on them.
-  func close(where isLost: (Upstream) -> Bool) {
-    for upstream in shared.all + own.idle + own.lent.values where isLost(upstream) {
+  func abort(where isLost: (UpstreamConnection) -> Bool) {
+    for upstream in connections where isLost(upstream) {
       upstream.abort()
     }
   }
 
   func closeAll() {
     for upstream in shared.all { upstream.close() }
-    own.closeAll()
+    dedicated.closeAll()
   }
 }

@@ -8,24 +8,24 @@ struct QueuedCommand {
 
 /// Decides what happens to commands before they are sent, and how many may wait at once.
 ///
-/// A value without I/O: ``CommandPipe`` guards it with a lock and does as it says.
+/// A value without I/O: ``CommandDispatcher`` guards it with a lock and does as it says.
 struct CommandQueue {
   /// What becomes of a new command.
   ///
-  /// - `holding` → `ready`: a connection is usable; → `refusing`: an attempt failed.
-  /// - `ready` → `holding`: the connection ended; → `silent`: replies do not come.
-  /// - `silent` → `ready`: they come again, or over the next connection; → `refusing`: an attempt at
+  /// - `connecting` → `ready`: a connection is usable; → `refusing`: an attempt failed.
+  /// - `ready` → `connecting`: the connection ended; → `unresponsive`: replies do not come.
+  /// - `unresponsive` → `ready`: they come again, or over the next connection; → `refusing`: an attempt at
   ///   that failed.
   /// - `refusing` → `ready`: a later attempt succeeded.
   /// - any → `refusing` for good: the client has ended.
   enum Phase {
     /// Commands wait: the first connection is not there yet, or one that worked was lost.
-    case holding
+    case connecting
     case ready
     /// Commands fail at once with the reason.
     case refusing(RedisError)
     /// Likewise, though a connection may be there.
-    case silent(RedisError)
+    case unresponsive(RedisError)
   }
 
   enum Admission {
@@ -36,13 +36,13 @@ struct CommandQueue {
     case refused(RedisError.Kind, String, cause: RedisError?)
   }
 
-  private(set) var phase = Phase.holding
+  private(set) var phase = Phase.connecting
   /// Commands admitted and not released, sent ones included.
   private(set) var count = 0
   /// Their bytes.
   private(set) var length = 0
   private var queued = CircularBuffer<QueuedCommand>(initialCapacity: 64)
-  private(set) var isAwake = false
+  private(set) var isWakeupPending = false
   private var hasEnded = false
   private let maximumCount: Int
   private let maximumLength: Int
@@ -54,10 +54,10 @@ struct CommandQueue {
 
   mutating func admit(_ command: QueuedCommand) -> Admission {
     switch phase {
-    case .holding, .ready: break
+    case .connecting, .ready: break
     case .refusing(let error):
       return .refused(.notConnected, "not sent, there is no connection", cause: error)
-    case .silent(let error):
+    case .unresponsive(let error):
       return .refused(.notConnected, "not sent, the server is silent", cause: error)
     }
     guard count < maximumCount, length + command.pending.length <= maximumLength else {
@@ -70,14 +70,14 @@ struct CommandQueue {
     count += 1
     length += command.pending.length
     queued.append(command)
-    if isAwake { return .queued }
-    isAwake = true
+    if isWakeupPending { return .queued }
+    isWakeupPending = true
     return .wake
   }
 
   /// The event loop is about to look: commands admitted from now on have to wake it again.
-  mutating func awoke() {
-    isAwake = false
+  mutating func clearWakeup() {
+    isWakeupPending = false
   }
 
   /// Moves commands to be sent, oldest first, until they have that many bytes.
@@ -120,9 +120,9 @@ struct CommandQueue {
     phase = .ready
   }
 
-  mutating func hold() {
+  mutating func markConnecting() {
     guard !hasEnded else { return }
-    phase = .holding
+    phase = .connecting
   }
 
   /// Refuses commands from now on; returns those that were waiting.
@@ -134,9 +134,9 @@ struct CommandQueue {
 
   /// Refuses commands until ``open()``, unless there is no connection anyway; returns those that
   /// were waiting.
-  mutating func beSilent(_ error: RedisError) -> [PendingCommand] {
+  mutating func markUnresponsive(_ error: RedisError) -> [PendingCommand] {
     guard case .ready = phase else { return [] }
-    phase = .silent(error)
+    phase = .unresponsive(error)
     return removeAll()
   }
 

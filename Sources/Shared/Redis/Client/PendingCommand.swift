@@ -13,7 +13,7 @@ final class PendingCommand: Sendable {
   private struct State {
     var continuation: Continuation?
     /// Set if it was finished before anyone waited.
-    var early: Reply?
+    var earlyReply: Reply?
     var isFinished = false
     var isSent = false
   }
@@ -37,15 +37,15 @@ final class PendingCommand: Sendable {
   /// Leaves the continuation to whoever finishes the command. Returns false if that has happened
   /// already: then it is resumed at once, and the command must not be queued.
   func wait(with continuation: Continuation) -> Bool {
-    let early = state.withLock { state -> Reply? in
+    let earlyReply = state.withLock { state -> Reply? in
       guard state.isFinished else {
         state.continuation = continuation
         return nil
       }
-      return state.early
+      return state.earlyReply
     }
-    guard let early else { return true }
-    continuation.resume(returning: early)
+    guard let earlyReply else { return true }
+    continuation.resume(returning: earlyReply)
     return false
   }
 
@@ -103,7 +103,7 @@ final class PendingCommand: Sendable {
       state.isFinished = true
       let reply = makeReply(state.isSent)
       guard let continuation = state.continuation else {
-        state.early = reply
+        state.earlyReply = reply
         return nil
       }
       state.continuation = nil

@@ -2,7 +2,7 @@ import NIOCore
 
 /// One connection: greets the server, then writes commands and hands replies to their callers.
 ///
-/// Lives on the event loop of its channel. ``ConnectionSetup``, ``Pipeline`` and `RESPParser`
+/// Lives on the event loop of its channel. ``RedisHandshake``, ``InFlightCommands`` and `RESPParser`
 /// decide; it performs.
 final class RedisChannelHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
@@ -10,7 +10,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
 
   private enum State {
     case idle
-    case greeting(ConnectionSetup, deadline: Scheduled<Void>)
+    case handshaking(RedisHandshake, deadline: Scheduled<Void>)
     case ready(closed: EventLoopPromise<RedisSession.End>)
     case closed
   }
@@ -19,30 +19,31 @@ final class RedisChannelHandler: ChannelInboundHandler {
   private static let writeLength = 64 << 10
 
   private let configuration: RedisConfiguration
-  private let pipe: CommandPipe
+  private let dispatcher: CommandDispatcher
   private let ready: EventLoopPromise<RedisSession>
-  private let greetingDeadline: NIODeadline
+  private let handshakeDeadline: NIODeadline
   private var state = State.idle
   private var parser: RESPParser
-  private var pipeline = Pipeline()
+  private var inFlight = InFlightCommands()
   private var context: ChannelHandlerContext?
   private var isFlushing = false
-  private var answers: [(PendingCommand, RESPValue)] = []
-  private var answered = 0
+  private var replies: [(PendingCommand, RESPValue)] = []
+  private var replyCount = 0
   /// Replies do not come: nothing more is sent.
-  private var isSilent = false
+  private var isUnresponsive = false
   /// Why the connection ends, where that is known before it does.
   private var reason: RedisError?
 
   /// Fulfils `ready` once the server has accepted the greeting, or fails it.
   init(
-    configuration: RedisConfiguration, pipe: CommandPipe, ready: EventLoopPromise<RedisSession>,
+    configuration: RedisConfiguration, dispatcher: CommandDispatcher,
+    ready: EventLoopPromise<RedisSession>,
     deadline: NIODeadline
   ) {
     self.configuration = configuration
-    self.pipe = pipe
+    self.dispatcher = dispatcher
     self.ready = ready
-    greetingDeadline = deadline
+    handshakeDeadline = deadline
     parser = RESPParser(limits: configuration.replyLimits)
   }
 
@@ -50,7 +51,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
 
   func handlerAdded(context: ChannelHandlerContext) {
     self.context = context
-    if context.channel.isActive { greet(context) }
+    if context.channel.isActive { startHandshake(context) }
   }
 
   func handlerRemoved(context: ChannelHandlerContext) {
@@ -58,26 +59,26 @@ final class RedisChannelHandler: ChannelInboundHandler {
   }
 
   func channelActive(context: ChannelHandlerContext) {
-    greet(context)
+    startHandshake(context)
     context.fireChannelActive()
   }
 
-  private func greet(_ context: ChannelHandlerContext) {
+  private func startHandshake(_ context: ChannelHandlerContext) {
     guard case .idle = state else { return }
-    let setup = ConnectionSetup(configuration)
-    let deadline = context.eventLoop.assumeIsolated().scheduleTask(deadline: greetingDeadline) {
-      self.greetingExpired()
+    let handshake = RedisHandshake(configuration)
+    let deadline = context.eventLoop.assumeIsolated().scheduleTask(deadline: handshakeDeadline) {
+      self.handshakeTimedOut()
     }
-    state = .greeting(setup, deadline: deadline)
-    write(setup.begin(), context)
+    state = .handshaking(handshake, deadline: deadline)
+    write(handshake.begin(), context)
   }
 
-  private func greetingExpired() {
-    guard case .greeting(let setup, _) = state else { return }
+  private func handshakeTimedOut() {
+    guard case .handshaking(let handshake, _) = state else { return }
     fail(
       RedisError(
         .timedOut, address: address,
-        "connected, but no \(setup.awaited) within \(configuration.connectTimeout)"))
+        "connected, but no \(handshake.expectedReply) within \(configuration.connectTimeout)"))
   }
 
   // MARK: Replies
@@ -86,9 +87,9 @@ final class RedisChannelHandler: ChannelInboundHandler {
     parser.append(unwrapInboundIn(data))
     do throws(RESPError) {
       while let value = try parser.next() { receive(value, context) }
-      deliverAnswers()
+      deliverReplies()
     } catch {
-      deliverAnswers()
+      deliverReplies()
       fail(RedisError(.protocolViolation, address: address, "unreadable reply", cause: error))
     }
   }
@@ -97,56 +98,54 @@ final class RedisChannelHandler: ChannelInboundHandler {
     // Not an answer: invalidations and the like, which nobody here has asked for.
     if case .push = value { return }
     switch state {
-    case .greeting(let setup, let deadline):
-      var setup = setup
-      let action = setup.receive(value)
-      state = .greeting(setup, deadline: deadline)
+    case .handshaking(let handshake, let deadline):
+      var handshake = handshake
+      let action = handshake.receive(value)
+      state = .handshaking(handshake, deadline: deadline)
       switch action {
       case .send(let command): write(command, context)
       case .fail(let error): fail(error)
       case .ready(let version): becomeReady(version, context)
       }
     case .ready:
-      guard let pending = pipeline.removeFirst() else {
+      guard let pending = inFlight.removeFirst() else {
         fail(
           RedisError(.protocolViolation, address: address, "a reply that no command waits for"))
         return
       }
-      answers.append((pending, value))
+      replies.append((pending, value))
     case .idle, .closed: return
     }
   }
 
   /// Hands out the replies of one read together: their room in the queue is given back first, so
   /// that a caller that goes on at once finds it free, and the server no longer silent.
-  private func deliverAnswers() {
-    guard !answers.isEmpty else { return }
-    answered += answers.count
-    pipe.release(count: answers.count, length: answers.reduce(0) { $0 + $1.0.length })
+  private func deliverReplies() {
+    guard !replies.isEmpty else { return }
+    replyCount += replies.count
+    dispatcher.release(count: replies.count, length: replies.reduce(0) { $0 + $1.0.length })
     // Ending the silence writes, and a write that fails leads back here.
-    var due = exchange(&answers, with: [])
-    endSilence()
+    var due = exchange(&replies, with: [])
+    checkResponsive()
     for (pending, value) in due { pending.succeed(value) }
     due.removeAll(keepingCapacity: due.count <= 1024)
-    if answers.isEmpty { answers = due }
+    if replies.isEmpty { replies = due }
   }
 
   private func becomeReady(_ version: RESPVersion, _ context: ChannelHandlerContext) {
-    guard case .greeting(_, let deadline) = state else { return }
+    guard case .handshaking(_, let deadline) = state else { return }
     deadline.cancel()
     let closed = context.eventLoop.makePromise(of: RedisSession.End.self)
     state = .ready(closed: closed)
     ready.succeed(
       RedisSession(channel: context.channel, version: version, closed: closed.futureResult))
-    pipe.connectionIsReady(self)
+    dispatcher.connectionIsReady(self)
   }
 
   // MARK: Commands
 
   private func write(_ command: RESPCommand, _ context: ChannelHandlerContext) {
-    var buffer = context.channel.allocator.buffer(capacity: command.encodedLength)
-    command.write(into: &buffer)
-    context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
+    context.writeAndFlush(wrapOutboundOut(command.encoded), promise: nil)
   }
 
   /// Sends what is queued for as long as the socket takes it. What it does not take stays in the
@@ -160,7 +159,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
     let now = context.eventLoop.now
     var batch: [QueuedCommand] = []
     while case .ready = state, context.channel.isWritable {
-      pipe.take(into: &batch, length: Self.writeLength)
+      dispatcher.take(into: &batch, length: Self.writeLength)
       guard !batch.isEmpty else { break }
       write(batch, at: now, context)
       batch.removeAll(keepingCapacity: true)
@@ -176,10 +175,10 @@ final class RedisChannelHandler: ChannelInboundHandler {
     for entry in batch {
       if entry.pending.deadline <= now { entry.pending.expire() }
       guard entry.pending.markSent() else {
-        pipe.release(count: 1, length: entry.pending.length)
+        dispatcher.release(count: 1, length: entry.pending.length)
         continue
       }
-      pipeline.append(entry.pending, at: now)
+      inFlight.append(entry.pending, at: now)
       entry.command.write(into: &buffer)
     }
     // Flushed each time: TLS takes everything between flushes without telling whether it is full.
@@ -194,15 +193,16 @@ final class RedisChannelHandler: ChannelInboundHandler {
   }
 
   /// Ends the wait of callers whose deadline has passed, and the connection if it has stalled.
-  func sweep(at now: NIODeadline) {
+  func checkDeadlines(at now: NIODeadline) {
     // First: whose wait ends here may ask again at once.
-    if !isSilent, let limit = configuration.silenceLimit, pipeline.age(at: now) >= TimeAmount(limit)
+    if !isUnresponsive, let limit = configuration.silenceLimit,
+      inFlight.age(at: now) >= TimeAmount(limit)
     {
-      isSilent = true
-      pipe.beSilent(RedisError(.timedOut, address: address, "no reply for \(limit)"))
+      isUnresponsive = true
+      dispatcher.markUnresponsive(RedisError(.timedOut, address: address, "no reply for \(limit)"))
     }
-    for pending in pipeline.expired(at: now) { pending.expire() }
-    guard pipeline.age(at: now) > TimeAmount(configuration.stallLimit) else { return }
+    for pending in inFlight.expired(at: now) { pending.expire() }
+    guard inFlight.age(at: now) > TimeAmount(configuration.stallLimit) else { return }
     fail(
       RedisError(
         .timedOut, address: address,
@@ -210,12 +210,12 @@ final class RedisChannelHandler: ChannelInboundHandler {
   }
 
   /// Goes on once no command has waited for too long.
-  private func endSilence() {
-    guard isSilent, case .ready = state, let context, let limit = configuration.silenceLimit,
-      pipeline.age(at: context.eventLoop.now) < TimeAmount(limit)
+  private func checkResponsive() {
+    guard isUnresponsive, case .ready = state, let context, let limit = configuration.silenceLimit,
+      inFlight.age(at: context.eventLoop.now) < TimeAmount(limit)
     else { return }
-    isSilent = false
-    pipe.connectionIsReady(self)
+    isUnresponsive = false
+    dispatcher.connectionIsReady(self)
   }
 
   // MARK: The end
@@ -223,16 +223,16 @@ final class RedisChannelHandler: ChannelInboundHandler {
   /// Closes the connection for a reason.
   private func fail(_ error: RedisError) {
     reason = reason ?? error
-    if case .greeting = state { end() }
+    if case .handshaking = state { end() }
     context?.close(promise: nil)
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
     // A server that does not like how we start hangs up: `end()` says what that may mean.
-    if case .greeting = state, error is IOError {
+    if case .handshaking = state, error is IOError {
       context.close(promise: nil)
     } else {
-      fail(ConnectFailure.describe(error, address: configuration.address))
+      fail(ConnectionErrors.describe(error, address: configuration.address))
     }
   }
 
@@ -248,23 +248,24 @@ final class RedisChannelHandler: ChannelInboundHandler {
       reason ?? RedisError(.connectionClosed, address: address, "the connection was closed")
     switch previous {
     case .closed, .idle: return
-    case .greeting(_, let deadline):
+    case .handshaking(_, let deadline):
       deadline.cancel()
-      ready.fail(reason ?? ConnectFailure.closedDuringGreeting(address: address))
+      ready.fail(reason ?? ConnectionErrors.closedDuringHandshake(address: address))
     case .ready(let closed):
-      deliverAnswers()
-      pipe.connectionHasEnded(self)
-      failPipeline(lost)
-      closed.succeed(RedisSession.End(reason: lost, answered: answered))
+      deliverReplies()
+      dispatcher.connectionHasEnded(self)
+      failInFlight(lost)
+      closed.succeed(RedisSession.End(reason: lost, replyCount: replyCount))
     }
   }
 
-  private func failPipeline(_ reason: RedisError) {
-    let unanswered = pipeline.removeAll()
-    pipe.release(count: unanswered.count, length: unanswered.reduce(0) { $0 + $1.length })
+  private func failInFlight(_ reason: RedisError) {
+    let pendingCommands = inFlight.removeAll()
+    dispatcher.release(
+      count: pendingCommands.count, length: pendingCommands.reduce(0) { $0 + $1.length })
     let kind: RedisError.Kind =
       reason.kind == .protocolViolation ? .protocolViolation : .connectionClosed
-    for pending in unanswered {
+    for pending in pendingCommands {
       pending.fail(kind, "the connection ended before the reply", cause: reason)
     }
   }

@@ -1,3 +1,4 @@
+import Core
 package import Logging
 package import NIOCore
 import ServiceLifecycle
@@ -34,9 +35,9 @@ package final class RedisClient: Service, Sendable {
   }
 
   package let address: RedisAddress
-  private let outages = Mutex(RedisOutages())
+  private let outages = Mutex(OutageTracker())
   private let configuration: RedisConfiguration
-  private let pipe: CommandPipe
+  private let dispatcher: CommandDispatcher
   private let logger: Logger
 
   /// A client that connects once ``run()`` is called.
@@ -45,25 +46,17 @@ package final class RedisClient: Service, Sendable {
   ) {
     address = configuration.address
     self.configuration = configuration
-    pipe = CommandPipe(configuration: configuration, eventLoop: eventLoopGroup.next())
+    dispatcher = CommandDispatcher(configuration: configuration, eventLoop: eventLoopGroup.next())
     var logger = logger
     logger[metadataKey: "redis"] = "\(configuration.address)"
     self.logger = logger
   }
 
-  /// A client of the same server, with a connection of its own.
-  func another() -> RedisClient {
-    var configuration = configuration
-    configuration.silenceLimit = nil
-    return RedisClient(
-      configuration: configuration, eventLoopGroup: pipe.eventLoop, logger: logger)
-  }
-
   package var status: Status {
-    switch pipe.phase {
-    case .holding: .connecting
+    switch dispatcher.phase {
+    case .connecting: .connecting
     case .ready: .connected
-    case .refusing(let error), .silent(let error): .failing(error)
+    case .refusing(let error), .unresponsive(let error): .failing(error)
     }
   }
 
@@ -95,13 +88,13 @@ package final class RedisClient: Service, Sendable {
   }
 
   private func deadline(after timeout: Duration) -> NIODeadline {
-    pipe.eventLoop.now + TimeAmount(timeout)
+    dispatcher.eventLoop.now + TimeAmount(timeout)
   }
 
   private func send(
     _ command: RESPCommand, deadline: NIODeadline
   ) async throws(RedisError) -> RESPValue {
-    let value = try await pipe.perform(command, deadline: deadline).get()
+    let value = try await dispatcher.perform(command, deadline: deadline).get()
     note(isLoading: value.errorCode == "LOADING")
     guard let text = value.error else { return value }
     throw RedisError(
@@ -112,7 +105,11 @@ package final class RedisClient: Service, Sendable {
   private func note(isLoading: Bool) {
     outages.withLock { outages in
       // The time of an answer is of interest only if it changes something.
-      if isLoading { outages.begin(at: .now) } else if outages.isAway { outages.end(at: .now) }
+      if isLoading {
+        outages.begin(at: .now)
+      } else if outages.isUnavailable {
+        outages.end(at: .now)
+      }
     }
   }
 
@@ -127,15 +124,14 @@ package final class RedisClient: Service, Sendable {
   /// Like ``run()``, but a graceful shutdown does not end it: for an owner that still has to send
   /// something then.
   package func runUntilCancelled() async {
-    await stayConnected()
-    pipe.end(RedisError(.notConnected, address: address.description, "the client has ended"))
+    await reconnectLoop()
+    dispatcher.end(RedisError(.notConnected, address: address.description, "the client has ended"))
     logger.debug("Redis client ended")
   }
 
-  private func stayConnected() async {
-    let connector = RedisConnector(configuration: configuration, pipe: pipe)
-    var backoff = RedisBackoff(configuration.reconnectDelays)
-    var random = SystemRandomNumberGenerator()
+  private func reconnectLoop() async {
+    let connector = RedisConnector(configuration: configuration, dispatcher: dispatcher)
+    var backoff = Backoff(configuration.reconnectDelays, jitter: 0.5...1)
     while !Task.isCancelled {
       let attemptedAt = ContinuousClock.now
       do throws(RedisError) {
@@ -150,19 +146,19 @@ package final class RedisClient: Service, Sendable {
         logger.warning("Lost the connection to Redis", metadata: ["reason": "\(end.reason)"])
         // A server that only accepts and closes connections is as good as none.
         let lifetime = connectedAt.duration(to: .now)
-        if end.answered > 0 || lifetime >= configuration.reconnectDelays.upperBound {
+        if end.replyCount > 0 || lifetime >= configuration.reconnectDelays.upperBound {
           backoff.reset()
         } else {
-          pipe.refuse(end.reason)
+          dispatcher.refuse(end.reason)
         }
       } catch {
         if Task.isCancelled { return }
         outages.withLock { $0.begin(at: attemptedAt) }
         report(error)
-        pipe.refuse(error)
+        dispatcher.refuse(error)
       }
       // Ends early only by cancellation, which the loop checks.
-      try? await Task.sleep(for: backoff.next(using: &random))
+      try? await Task.sleep(for: backoff.next())
     }
   }
 
@@ -171,8 +167,8 @@ package final class RedisClient: Service, Sendable {
       do {
         return try await session.closed.get()
       } catch {
-        let reason = ConnectFailure.describe(error, address: address)
-        return RedisSession.End(reason: reason, answered: 0)
+        let reason = ConnectionErrors.describe(error, address: address)
+        return RedisSession.End(reason: reason, replyCount: 0)
       }
     } onCancel: {
       session.channel.close(promise: nil)
@@ -181,10 +177,40 @@ package final class RedisClient: Service, Sendable {
 
   /// Warns of the first of a row of failures; the others are the same story.
   private func report(_ error: RedisError) {
-    if case .refusing = pipe.phase {
+    if case .refusing = dispatcher.phase {
       logger.debug("Cannot connect to Redis", metadata: ["reason": "\(error)"])
     } else {
       logger.warning("Cannot connect to Redis", metadata: ["reason": "\(error)"])
+    }
+  }
+
+  /// How long the server holds one `BLPOP` back.
+  private static let blockingTime = 3
+
+  /// Calls `body` for every element that is put into a list, and takes it out, until the task is
+  /// cancelled.
+  ///
+  /// On a connection of its own, since waiting blocks one. What comes while that is lost stays in the
+  /// list until there is another; a server that refuses the command is asked again every few seconds.
+  package func takeAll(from list: String, _ body: @escaping @Sendable () -> Void) async {
+    var configuration = configuration
+    configuration.silenceLimit = nil
+    let listener = RedisClient(
+      configuration: configuration, eventLoopGroup: dispatcher.eventLoop, logger: logger)
+    await withDiscardingTaskGroup { group in
+      group.addTask { await listener.runUntilCancelled() }
+      while !Task.isCancelled {
+        do throws(RedisError) {
+          let reply = try await listener.send(
+            RESPCommand("BLPOP", .string(list), .integer(Int64(Self.blockingTime))),
+            timeout: .seconds(2 * Self.blockingTime))
+          if reply.array != nil { body() }
+        } catch {
+          let isRefused = if case .server = error.kind { true } else { false }
+          try? await Task.sleep(for: isRefused ? .seconds(Self.blockingTime) : .milliseconds(200))
+        }
+      }
+      group.cancelAll()
     }
   }
 }

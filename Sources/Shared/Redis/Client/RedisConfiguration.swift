@@ -37,26 +37,3 @@ package struct RedisConfiguration: Sendable {
 
   var effectiveTLS: RedisTLS? { tls ?? (address.usesTLS ? RedisTLS() : nil) }
 }
-
-/// Files and names for TLS. The files are read again at each connection attempt, so that
-/// replaced certificates are picked up.
-package struct RedisTLS: Sendable, Hashable {
-  /// PEM: who may sign the server's certificate; nil for the system's authorities.
-  package var authorityFile: String?
-  /// PEM: the client's certificate chain, leaf first. Needs a key.
-  package var certificateFile: String?
-  /// PEM: the client's private key.
-  package var keyFile: String?
-  /// The DNS name that the server's certificate has to bear, if not the address's host.
-  package var serverName: String?
-
-  package init(
-    authorityFile: String? = nil, certificateFile: String? = nil, keyFile: String? = nil,
-    serverName: String? = nil
-  ) {
-    self.authorityFile = authorityFile
-    self.certificateFile = certificateFile
-    self.keyFile = keyFile
-    self.serverName = serverName
-  }
-}

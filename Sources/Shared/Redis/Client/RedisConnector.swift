@@ -5,25 +5,25 @@ import NIOSSL
 /// Makes one attempt at a connection: TCP, TLS, greeting, under one deadline.
 struct RedisConnector: Sendable {
   let configuration: RedisConfiguration
-  let pipe: CommandPipe
+  let dispatcher: CommandDispatcher
 
   /// The connection, greeted and already carrying commands. Cancellation ends the attempt.
   func connect() async throws(RedisError) -> RedisSession {
     let address = configuration.address
-    let security = try makeSecurity()
+    let tls = try makeTLS()
     let timeout = TimeAmount(configuration.connectTimeout)
-    let deadline = pipe.eventLoop.now + timeout
-    let ready = pipe.eventLoop.makePromise(of: RedisSession.self)
+    let deadline = dispatcher.eventLoop.now + timeout
+    let ready = dispatcher.eventLoop.makePromise(of: RedisSession.self)
     let connecting = open(timeout: timeout).flatMapThrowing { channel in
       let pipeline = channel.pipeline.syncOperations
       do {
-        if let security {
+        if let tls {
           try pipeline.addHandler(
-            NIOSSLClientHandler(context: security.context, serverHostname: security.name))
+            NIOSSLClientHandler(context: tls.context, serverHostname: tls.name))
         }
         try pipeline.addHandler(
           RedisChannelHandler(
-            configuration: configuration, pipe: pipe, ready: ready, deadline: deadline))
+            configuration: configuration, dispatcher: dispatcher, ready: ready, deadline: deadline))
       } catch {
         channel.close(promise: nil)
         throw error
@@ -40,13 +40,13 @@ struct RedisConnector: Sendable {
       }
     } catch {
       connecting.whenSuccess { $0.close(promise: nil) }
-      throw ConnectFailure.describe(error, address: address)
+      throw ConnectionErrors.describe(error, address: address)
     }
   }
 
   private func open(timeout: TimeAmount) -> EventLoopFuture<any Channel> {
     let address = configuration.address
-    let bootstrap = ClientBootstrap(group: pipe.eventLoop)
+    let bootstrap = ClientBootstrap(group: dispatcher.eventLoop)
       .connectTimeout(timeout)
       .channelOption(.socketOption(.so_keepalive), value: 1)
     if let literal = try? SocketAddress(ipAddress: address.host, port: address.port) {
@@ -55,7 +55,7 @@ struct RedisConnector: Sendable {
     return bootstrap.connect(host: address.host, port: address.port)
   }
 
-  private func makeSecurity() throws(RedisError) -> (context: NIOSSLContext, name: String?)? {
+  private func makeTLS() throws(RedisError) -> (context: NIOSSLContext, name: String?)? {
     guard let tls = configuration.effectiveTLS else { return nil }
     let address = configuration.address
     return (try tls.makeContext(address: address), try tls.verifiedName(address: address))

@@ -15,6 +15,12 @@ package struct RedisCredentials: Sendable, Hashable {
       && (a.username ?? "").utf8.elementsEqual((b.username ?? "").utf8)
       && a.password.utf8.elementsEqual(b.password.utf8)
   }
+
+  /// The `AUTH` command that logs in with these credentials.
+  package var authCommand: RESPCommand {
+    guard let username else { return RESPCommand("AUTH", .string(password)) }
+    return RESPCommand("AUTH", .string(username), .string(password))
+  }
 }
 
 extension RedisCredentials: CustomStringConvertible, CustomDebugStringConvertible,

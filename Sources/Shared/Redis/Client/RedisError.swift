@@ -44,11 +44,11 @@ package struct RedisError: Error, Sendable, CustomStringConvertible {
 
   /// One line: the server, what happened, and the chain of causes.
   package var description: String {
-    let place = address.isEmpty ? "Redis" : "Redis \(address)"
-    guard let cause else { return "\(place): \(message)" }
+    let position = address.isEmpty ? "Redis" : "Redis \(address)"
+    guard let cause else { return "\(position): \(message)" }
     if let cause = cause as? RedisError, cause.address == address {
-      return "\(place): \(message): \(cause.message)"
+      return "\(position): \(message): \(cause.message)"
     }
-    return "\(place): \(message): \(cause)"
+    return "\(position): \(message): \(cause)"
   }
 }

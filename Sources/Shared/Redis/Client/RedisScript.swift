@@ -8,11 +8,11 @@ package struct RedisScript: Sendable {
   package let source: String
   /// What `EVALSHA` calls it: SHA-1 in hexadecimal digits.
   package let digest: String
-  private let byDigest: Start
-  private let bySource: Start
+  private let byDigest: Prefix
+  private let bySource: Prefix
 
   /// The part of a command that is the same for every call.
-  private struct Start: Sendable {
+  private struct Prefix: Sendable {
     let name: String
     let arguments: ByteBuffer
 
@@ -34,8 +34,8 @@ package struct RedisScript: Sendable {
       Insecure.SHA1.hash(data: Array(source.utf8)).flatMap { byte in
         [digits[Int(byte >> 4)], digits[Int(byte & 15)]]
       })
-    byDigest = Start("EVALSHA", digest, script: name)
-    bySource = Start("EVAL", source, script: name)
+    byDigest = Prefix("EVALSHA", digest, script: name)
+    bySource = Prefix("EVAL", source, script: name)
   }
 
   /// The script by its digest: fails with `NOSCRIPT` where the server does not know it.
@@ -49,7 +49,7 @@ package struct RedisScript: Sendable {
   }
 
   private func command(
-    _ start: Start, keys: [String], arguments: [RESPArgument]
+    _ start: Prefix, keys: [String], arguments: [RESPArgument]
   ) -> RESPCommand {
     var command = RESPCommand(
       start.name, prefix: start.arguments, count: 2,

@@ -6,7 +6,7 @@ struct RedisSession: Sendable {
   struct End: Sendable {
     let reason: RedisError
     /// Commands that had a reply.
-    let answered: Int
+    let replyCount: Int
   }
 
   let channel: any Channel

@@ -22,7 +22,7 @@ extension ByteBuffer {
     switch value {
     case .null: writeRESPLine(UInt8(ascii: "_"), "")
     case .double(let number): writeRESPLine(UInt8(ascii: ","), number.respText)
-    case .boolean(let truth): writeRESPLine(UInt8(ascii: "#"), truth ? "t" : "f")
+    case .boolean(let flag): writeRESPLine(UInt8(ascii: "#"), flag ? "t" : "f")
     case .bigNumber(let digits): writeRESPLine(UInt8(ascii: "("), digits)
     case .bulkError(let bytes):
       writeRESPHeader(UInt8(ascii: "!"), Int64(bytes.readableBytes))
@@ -50,7 +50,7 @@ extension ByteBuffer {
     switch value {
     case .null: writeRESPHeader(UInt8(ascii: "$"), -1)
     case .double(let number): writeRESPBulk(number.respText)
-    case .boolean(let truth): writeRESPHeader(UInt8(ascii: ":"), truth ? 1 : 0)
+    case .boolean(let flag): writeRESPHeader(UInt8(ascii: ":"), flag ? 1 : 0)
     case .bigNumber(let digits): writeRESPBulk(digits)
     case .bulkError(let bytes): writeRESPLine(UInt8(ascii: "-"), String(buffer: bytes))
     case .verbatim(_, let bytes): writeRESPBulk(bytes)

@@ -67,6 +67,13 @@ package struct RESPCommand: Sendable, Hashable, CustomStringConvertible {
     arguments.readableBytes + 3 + Int64(count).decimalDigits
   }
 
+  /// The whole command in a new buffer.
+  package var encoded: ByteBuffer {
+    var buffer = ByteBufferAllocator().buffer(capacity: encodedLength)
+    write(into: &buffer)
+    return buffer
+  }
+
   /// Appends the whole command, an array of bulk strings.
   package func write(into buffer: inout ByteBuffer) {
     buffer.writeRESPHeader(UInt8(ascii: "*"), Int64(count))
@@ -74,4 +81,22 @@ package struct RESPCommand: Sendable, Hashable, CustomStringConvertible {
   }
 
   package var description: String { "\(name) (\(count - 1) arguments)" }
+}
+
+/// One argument of a command. Servers see all of them as bytes.
+package enum RESPArgument: Sendable, Hashable {
+  case string(String)
+  case bytes(ByteBuffer)
+  /// Sent in decimal digits.
+  case integer(Int64)
+}
+
+extension RESPArgument: ExpressibleByStringInterpolation, ExpressibleByIntegerLiteral {
+  package init(stringLiteral value: String) {
+    self = .string(value)
+  }
+
+  package init(integerLiteral value: Int64) {
+    self = .integer(value)
+  }
 }

@@ -25,10 +25,10 @@ struct ReceiveBuffer {
       return
     }
     if !isExclusive {
-      var own = ByteBuffer()
-      own.reserveCapacity(bytes.readableBytes + piece.readableBytes)
-      own.writeImmutableBuffer(bytes)
-      bytes = own
+      var copy = ByteBuffer()
+      copy.reserveCapacity(bytes.readableBytes + piece.readableBytes)
+      copy.writeImmutableBuffer(bytes)
+      bytes = copy
       isExclusive = true
     } else if bytes.readerIndex > max(4096, bytes.readableBytes) {
       bytes.discardReadBytes()
@@ -80,10 +80,10 @@ struct ReceiveBuffer {
       scanned = available
       return nil
     }
-    let place = bytes.readerIndex + end
+    let position = bytes.readerIndex + end
     let isComplete = end + 1 < available
-    guard bytes.getInteger(at: place, as: UInt8.self) == 0x0D,
-      !isComplete || bytes.getInteger(at: place + 1, as: UInt8.self) == 0x0A
+    guard bytes.getInteger(at: position, as: UInt8.self) == 0x0D,
+      !isComplete || bytes.getInteger(at: position + 1, as: UInt8.self) == 0x0A
     else {
       throw RESPError(.missingTerminator, at: offset, "a line does not end in CR LF")
     }

@@ -25,7 +25,7 @@ import Testing
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
     try client.write(String(repeating: MemoryClient.encode(["INCR", "a"]), count: 4000))
-    if isDraining { proxy.lane.drain() } else { client.closeInput() }
+    if isDraining { proxy.worker.drain() } else { client.closeInput() }
     let shared = try proxy.shared
     var replies = 0
     while client.isOpen, !shared.received.isEmpty {
@@ -51,7 +51,7 @@ import Testing
     }
     #expect(!client.isOpen)
     for server in proxy.connections(to: 1) { #expect(server.received.isEmpty) }
-    #expect(proxy.lane.gate.clients == 0)
+    #expect(proxy.worker.registry.clientCount == 0)
   }
 
   @Test(arguments: ["BLPOP q 0", "SUBSCRIBE c", "WAIT 1 0", "XREAD BLOCK 0 STREAMS s $"])
@@ -59,31 +59,31 @@ import Testing
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
     try client.send(command)
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
     client.closeInput()
     #expect(!client.isOpen)
-    #expect(!own.isOpen)
+    #expect(!dedicated.isOpen)
   }
 
   @Test func whatWaitsWithAWatchEndsWithItsClient() throws {
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
     try client.send("WATCH k")
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
-    try own.answer("+OK\r\n")
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    try dedicated.answer("+OK\r\n")
     try client.send("BLPOP q 0")
     client.closeInput()
     #expect(!client.isOpen)
-    #expect(!own.isOpen)
+    #expect(!dedicated.isOpen)
   }
 
   @Test func aTransactionThatWasReceivedIsDone() throws {
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
     try client.send("MULTI", "BLPOP q 0", "EXEC")
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
     client.closeInput()
-    for reply in ["+OK\r\n", "+QUEUED\r\n", "*1\r\n*-1\r\n"] { try own.answer(reply) }
+    for reply in ["+OK\r\n", "+QUEUED\r\n", "*1\r\n*-1\r\n"] { try dedicated.answer(reply) }
     #expect(try client.received() == "+OK\r\n+QUEUED\r\n*1\r\n*-1\r\n")
     #expect(!client.isOpen)
   }
@@ -96,13 +96,13 @@ import Testing
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
     try client.send("MULTI")
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
-    try own.answer("+OK\r\n")
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    try dedicated.answer("+OK\r\n")
     try client.write(half)
     client.closeInput()
     #expect(!client.isOpen)
-    #expect(!own.isOpen)
-    #expect(proxy.lane.gate.clients == 0)
+    #expect(!dedicated.isOpen)
+    #expect(proxy.worker.registry.clientCount == 0)
   }
 
   @Test func aLongCommandThatIsCompleteIsAnswered() throws {
@@ -111,9 +111,9 @@ import Testing
     try client.write(
       MemoryClient.encode(["SET", "a", String(repeating: "x", count: 300_000)])
         + MemoryClient.encode(["INCR", "n"]))
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
     client.closeInput()
-    try own.answer("+OK\r\n")
+    try dedicated.answer("+OK\r\n")
     #expect(try client.received() == "+OK\r\n")
     try proxy.shared.answer(":1\r\n")
     #expect(try client.received() == ":1\r\n")
@@ -123,11 +123,11 @@ import Testing
   @Test func aLongCommandMayBeFinishedWhileTheProxyStops() throws {
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
-    let long = MemoryClient.encode(["SET", "a", String(repeating: "x", count: 300_000)])
-    try client.write(String(long.prefix(100_000)))
-    proxy.lane.drain()
+    let large = MemoryClient.encode(["SET", "a", String(repeating: "x", count: 300_000)])
+    try client.write(String(large.prefix(100_000)))
+    proxy.worker.drain()
     #expect(client.isOpen)
-    try client.write(String(long.dropFirst(100_000)))
+    try client.write(String(large.dropFirst(100_000)))
     try proxy.server(MemoryProxy.primary, at: 1).answer("+OK\r\n")
     #expect(try client.received() == "+OK\r\n")
     #expect(!client.isOpen)
@@ -137,13 +137,13 @@ import Testing
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
     try client.send("INCR a")
-    proxy.lane.drain()
+    proxy.worker.drain()
     let late = try proxy.connect()
     #expect(!late.isOpen)
-    #expect(proxy.lane.gate.clients == 1)
+    #expect(proxy.worker.registry.clientCount == 1)
     try proxy.shared.answer(":1\r\n")
     #expect(try client.received() == ":1\r\n")
-    #expect(proxy.lane.gate.clients == 0)
+    #expect(proxy.worker.registry.clientCount == 0)
   }
 
   @Test func nothingIsDoneAfterQuit() throws {

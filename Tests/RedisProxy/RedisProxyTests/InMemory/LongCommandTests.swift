@@ -16,34 +16,34 @@ import Testing
   @Test(arguments: ["EXEC", "DISCARD", "UNWATCH", "GET", "BLPOP", "MULTI", "WATCH", "XREAD"])
   func goOnAConnectionOfTheirOwnAndDisturbNobody(name: String) throws {
     let proxy = try MemoryProxy()
-    let (long, other) = (try proxy.connect(), try proxy.connect())
-    try long.write(start(of: name))
+    let (large, other) = (try proxy.connect(), try proxy.connect())
+    try large.write(start(of: name))
     let shared = try proxy.shared
     try other.send("GET secret")
     #expect(shared.received == ["GET secret"])
     #expect(shared.partial == 0)
     try shared.answer("$2\r\nme\r\n")
     #expect(try other.received() == "$2\r\nme\r\n")
-    #expect(try long.received() == "")
-    try long.write(end)
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
-    #expect(own.received.count == 1)
-    try own.answer("-ERR wrong number of arguments\r\n")
-    #expect(try long.received() == "-ERR wrong number of arguments\r\n")
+    #expect(try large.received() == "")
+    try large.write(end)
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    #expect(dedicated.received.count == 1)
+    try dedicated.answer("-ERR wrong number of arguments\r\n")
+    #expect(try large.received() == "-ERR wrong number of arguments\r\n")
   }
 
   /// The server takes `yes`, a zero byte and whatever follows for `yes`.
   @Test(arguments: [("SCRIPT LOAD", true), ("SCRIPT DEBUG", false), ("SCRIPT", false)])
   func aDebuggersConnectionGoesToNobodyElse(command: String, isUsedAgain: Bool) throws {
     let proxy = try MemoryProxy()
-    let (long, other) = (try proxy.connect(), try proxy.connect())
-    try long.write(start(of: command))
-    try long.write(end)
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
-    try own.answer("+OK\r\n")
-    #expect(try long.received() == "+OK\r\n")
+    let (large, other) = (try proxy.connect(), try proxy.connect())
+    try large.write(start(of: command))
+    try large.write(end)
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    try dedicated.answer("+OK\r\n")
+    #expect(try large.received() == "+OK\r\n")
     try other.send("BLPOP q 0")
-    #expect(own.received == (isUsedAgain ? ["BLPOP q 0"] : []))
+    #expect(dedicated.received == (isUsedAgain ? ["BLPOP q 0"] : []))
   }
 
   @Test(arguments: ["REPLCONF", "SYNC", "HELLO", "CLIENT", "POST"])
@@ -62,7 +62,7 @@ import Testing
     let client = try proxy.connect()
     proxy.unplug(1)
     let many = MemoryClient.encode(["RPUSH", "l"] + Array(repeating: "INCR pwned", count: 20_000))
-    try client.write(String(many.prefix(ClientInput.limit + 1)))
+    try client.write(String(many.prefix(CommandBuffer.limit + 1)))
     proxy.advance(by: .seconds(3))
     #expect(try client.received() == "")
     #expect(!client.isOpen)
@@ -75,7 +75,7 @@ import Testing
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
     let head = "*1\r\n$200000\r\n"
-    try client.write(head + String(repeating: "x", count: ClientInput.limit - head.utf8.count))
+    try client.write(head + String(repeating: "x", count: CommandBuffer.limit - head.utf8.count))
     #expect(try client.received() == "-ERR Protocol error: too big bulk count string\r\n")
     #expect(!client.isOpen)
   }

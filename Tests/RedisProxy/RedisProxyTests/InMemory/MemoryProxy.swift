@@ -8,7 +8,7 @@ import Redis
 /// One event loop of the proxy with clients and servers in memory, and a clock that the test moves.
 final class MemoryProxy {
   let loop = EmbeddedEventLoop()
-  let lane: ProxyLane
+  let worker: ProxyWorker
   private let network: MemoryNetwork
   private var clients: [EmbeddedChannel] = []
 
@@ -17,7 +17,7 @@ final class MemoryProxy {
 
   init(
     splitsReads: Bool = false, configure: (inout ProxyConfiguration) -> Void = { _ in },
-    resolver: NameLookup.Resolver? = nil
+    resolver: EndpointResolver.Resolver? = nil
   ) throws {
     // Zero is the distant past.
     loop.advanceTime(by: .hours(1))
@@ -27,12 +27,12 @@ final class MemoryProxy {
     configuration.splitsReads = splitsReads
     configuration.reader = [RedisAddress(host: "127.0.0.1", port: 2)]
     configure(&configuration)
-    lane = ProxyLane(
-      eventLoop: loop, configuration: configuration, gate: ClientGate(limit: 1000),
+    worker = ProxyWorker(
+      eventLoop: loop, configuration: configuration, registry: ClientRegistry(limit: 1000),
       logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() },
       dial: { _, address, _ in network.connect(to: address) })
-    if let resolver { lane.names.resolver = resolver }
-    lane.warmUp()
+    if let resolver { worker.resolver.lookUp = resolver }
+    worker.start()
     run()
   }
 
@@ -236,7 +236,7 @@ final class MemoryClient {
 
   fileprivate init(_ proxy: MemoryProxy) throws {
     self.proxy = proxy
-    handler = ClientHandler(lane: proxy.lane, number: 1)
+    handler = ClientHandler(worker: proxy.worker, id: 1)
     channel = EmbeddedChannel(handlers: [], loop: proxy.loop)
     channel.connect(to: try SocketAddress(ipAddress: "127.0.0.1", port: 9), promise: nil)
     try channel.pipeline.syncOperations.addHandler(handler)

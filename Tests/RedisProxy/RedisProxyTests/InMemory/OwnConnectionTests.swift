@@ -6,29 +6,30 @@ import Testing
 
 @Suite struct OwnConnectionTests {
   /// A client that has got a connection of its own and given it back.
-  private func used(_ proxy: MemoryProxy) throws -> (client: MemoryClient, own: MemoryServer) {
+  private func used(_ proxy: MemoryProxy) throws -> (client: MemoryClient, dedicated: MemoryServer)
+  {
     let client = try proxy.connect()
     try client.send("BLPOP q 1")
-    let own = try #require(proxy.connections(to: 1).last)
-    try own.answer("*-1\r\n")
+    let dedicated = try #require(proxy.connections(to: 1).last)
+    try dedicated.answer("*-1\r\n")
     #expect(try client.received() == "*-1\r\n")
-    return (client, own)
+    return (client, dedicated)
   }
 
   @Test func aCleanOneIsUsedAgain() throws {
     let proxy = try MemoryProxy()
-    let (client, own) = try used(proxy)
+    let (client, dedicated) = try used(proxy)
     try client.send("BLPOP q 1")
-    #expect(own.received == ["BLPOP q 1"])
+    #expect(dedicated.received == ["BLPOP q 1"])
   }
 
   @Test func idleOnesAreClosedInTime() throws {
     let proxy = try MemoryProxy { $0.maximumIdleTime = .seconds(5) }
-    let (_, own) = try used(proxy)
+    let (_, dedicated) = try used(proxy)
     proxy.advance(by: .seconds(3))
-    #expect(own.isOpen)
+    #expect(dedicated.isOpen)
     proxy.advance(by: .seconds(4))
-    #expect(!own.isOpen)
+    #expect(!dedicated.isOpen)
     #expect(proxy.connections(to: 1).count == 1)
   }
 
@@ -44,9 +45,9 @@ import Testing
       try server.answer("*-1\r\n")
     }
     proxy.run()
-    #expect(proxy.lane.pool(UpstreamKey(role: .primary)).own.idle.count == 4)
+    #expect(proxy.worker.pool(UpstreamKey(role: .primary)).dedicated.idle.count == 4)
     for _ in 0..<10 { proxy.advance(by: .seconds(1)) }
-    #expect(proxy.lane.pool(UpstreamKey(role: .primary)).own.idle.count == 2)
+    #expect(proxy.worker.pool(UpstreamKey(role: .primary)).dedicated.idle.count == 2)
   }
 
   @Test func oneThatIsTooOldIsNotUsedAgainEvenIfItWasInUse() throws {
@@ -56,12 +57,12 @@ import Testing
     }
     let client = try proxy.connect()
     try client.send("BLPOP q 0")
-    let own = try #require(proxy.connections(to: 1).last)
+    let dedicated = try #require(proxy.connections(to: 1).last)
     proxy.advance(by: .seconds(7))
-    #expect(own.isOpen)
-    try own.answer("*-1\r\n")
+    #expect(dedicated.isOpen)
+    try dedicated.answer("*-1\r\n")
     proxy.run()
-    #expect(!own.isOpen)
+    #expect(!dedicated.isOpen)
   }
 
   @Test func oneToAServerThatBecameAReplicaIsNotUsedAgain() throws {
@@ -71,12 +72,12 @@ import Testing
     proxy.advance(by: .seconds(1))
     let client = try proxy.connect()
     try client.send("BLPOP q 1")
-    let own = try #require(proxy.connections(to: 1).last)
+    let dedicated = try #require(proxy.connections(to: 1).last)
     proxy.becomesReplica(1, true)
     proxy.becomesReplica(4, false)
-    try own.answer("-READONLY You can't write against a read only replica.\r\n")
+    try dedicated.answer("-READONLY You can't write against a read only replica.\r\n")
     #expect(try client.received().hasPrefix("-READONLY"))
-    #expect(!own.isOpen)
+    #expect(!dedicated.isOpen)
     try client.send("BLPOP q 1")
     proxy.advance(by: .seconds(1))
     #expect(proxy.connections(to: 4).contains { $0.received == ["BLPOP q 1"] })
@@ -86,16 +87,16 @@ import Testing
     let proxy = try MemoryProxy()
     let slow = try proxy.connect()
     try slow.send("MULTI")
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
     for reply in ["+OK\r\n", "+QUEUED\r\n"] {
-      try own.answer(reply)
+      try dedicated.answer(reply)
       if reply == "+OK\r\n" { try slow.send("GET big") }
     }
     try slow.send("EXEC")
     slow.reads(false)
-    try own.answer("*1\r\n$3\r\nbig\r\n")
+    try dedicated.answer("*1\r\n$3\r\nbig\r\n")
     proxy.run()
-    #expect(!own.isOpen)
+    #expect(!dedicated.isOpen)
     let other = try proxy.connect()
     try other.send("BLPOP q 1")
     let next = try proxy.server(MemoryProxy.primary, at: 1)
@@ -107,17 +108,17 @@ import Testing
     let proxy = try MemoryProxy()
     let client = try proxy.connect()
     try client.send("WAIT 1 0")
-    let own = try proxy.server(MemoryProxy.primary, at: 1)
-    #expect(own.received == ["WAIT 1 0"])
-    try own.answer(":1\r\n")
+    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    #expect(dedicated.received == ["WAIT 1 0"])
+    try dedicated.answer(":1\r\n")
     try client.send("SET a 1", "WAIT 1 0", "WAIT 2 0")
     try proxy.shared.answer("+OK\r\n")
     proxy.run()
-    #expect(own.received == ["SPUBLISH redis-proxy-barrier "])
+    #expect(dedicated.received == ["SPUBLISH redis-proxy-barrier "])
     for (reply, next) in [(":0\r\n", "WAIT 1 0"), (":1\r\n", "WAIT 2 0")] {
-      try own.answer(reply)
+      try dedicated.answer(reply)
       proxy.run()
-      #expect(own.received == [next])
+      #expect(dedicated.received == [next])
     }
     #expect(try client.received() == ":1\r\n+OK\r\n:1\r\n")
   }

@@ -46,8 +46,8 @@ import Testing
         }
         send("EXEC", reply: "*\(count)\r\n" + inside)
       case 2:
-        let long = String(repeating: "\r\n", count: 40_000 + random.below(40_000))
-        send("SET", key, long, reply: ServerScript.reply(key))
+        let large = String(repeating: "\r\n", count: 40_000 + random.below(40_000))
+        send("SET", key, large, reply: ServerScript.reply(key))
       case 3:
         send("WATCH", key, reply: "+OK\r\n")
         send("GET", key, reply: ServerScript.reply(key))
@@ -132,8 +132,8 @@ import Testing
       #expect(received[index] == scripts[index].expected, "client \(index), seed \(seed)")
     }
     for client in clients { client.closeInput() }
-    #expect(proxy.lane.gate.clients == 0)
-    #expect(proxy.lane.pools.values.allSatisfy { $0.own.lentCount == 0 })
+    #expect(proxy.worker.registry.clientCount == 0)
+    #expect(proxy.worker.pools.values.allSatisfy { $0.dedicated.leased.isEmpty })
   }
 }
 

@@ -8,7 +8,7 @@ import Testing
 @Suite struct RefusalCountTests {
   /// The series of a metric that are not 0, by the value of their only label.
   private func series(_ name: String, _ proxy: MemoryProxy) -> [String: Double] {
-    let samples = MetricPage([LaneSnapshot(proxy.lane)]).families
+    let samples = MetricsReport([WorkerSnapshot(proxy.worker)]).families
       .filter { $0.name.text == name }.flatMap(\.samples)
     return Dictionary(
       uniqueKeysWithValues: samples.filter { $0.value != 0 }
@@ -31,12 +31,12 @@ import Testing
 
   @Test func aClientTooManyWaitsAndIsRefused() throws {
     let proxy = try MemoryProxy { $0.connectTimeout = .seconds(2) }
-    while proxy.lane.gate.enter() {}
+    while proxy.worker.registry.acquireSlot() {}
     let client = try proxy.connect()
     #expect(series("redis_waiting_clients", proxy) == ["admission": 1])
     proxy.advance(by: .seconds(4))
     #expect(try client.received() == "-ERR max number of clients reached\r\n")
-    #expect(client.handler.wait == .none)
+    #expect(client.handler.router.wait == .none)
     #expect(series("redis_waiting_clients", proxy) == [:])
     #expect(series("redis_clients_refused_total", proxy) == ["client_limit": 1])
   }

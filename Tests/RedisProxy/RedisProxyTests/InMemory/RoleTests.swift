@@ -42,7 +42,7 @@ import Testing
     #expect(replica.received == ["GET a"])
     try replica.answer("$-1\r\n")
     #expect(try client.received() == "$-1\r\n")
-    #expect(proxy.lane.health == .healthy)
+    #expect(proxy.worker.health == .healthy)
     proxy.plug(1)
     proxy.advance(by: .seconds(4))
     #expect(!replica.isOpen)
@@ -89,7 +89,7 @@ import Testing
       #expect(try client.received() == reply)
       #expect(primary.isOpen)
     }
-    #expect(proxy.lane.metrics.roleLookups == 0)
+    #expect(proxy.worker.metrics.roleLookups == 0)
   }
 
   @Test func aReplicaThatLostItsPrimaryIsLeft() throws {

@@ -98,7 +98,7 @@ import Testing
     let attempts = proxy.attempts
     proxy.advance(by: .seconds(5))
     #expect(proxy.attempts == attempts)
-    #expect(proxy.lane.pools.count == 1)
+    #expect(proxy.worker.pools.count == 1)
     #expect(client.isOpen)
   }
 

@@ -10,7 +10,7 @@ import Testing
     var queue = CommandQueue(maximumCount: 10, maximumLength: 1000)
     #expect(name(queue.admit(command("A"))) == "wake")
     #expect(name(queue.admit(command("B"))) == "queued")
-    queue.awoke()
+    queue.clearWakeup()
     #expect(name(queue.admit(command("C"))) == "wake")
   }
 
@@ -55,11 +55,11 @@ import Testing
 
   @Test func refusesBehindCommandsWithoutReplies() {
     var queue = CommandQueue(maximumCount: 10, maximumLength: 1000)
-    #expect(queue.beSilent(failure).isEmpty)
+    #expect(queue.markUnresponsive(failure).isEmpty)
     #expect(
       name(queue.admit(command("A"))) == "wake", "there is no connection that could be silent")
     queue.open()
-    #expect(queue.beSilent(failure).map(\.name) == ["A"])
+    #expect(queue.markUnresponsive(failure).map(\.name) == ["A"])
     #expect(name(queue.admit(command("B"))) == "notConnected")
     queue.open()
     #expect(name(queue.admit(command("C"))) != "notConnected")
@@ -71,7 +71,7 @@ import Testing
     _ = queue.admit(command("A"))
     #expect(queue.end(failure).count == 1)
     queue.open()
-    queue.hold()
+    queue.markConnecting()
     #expect(name(queue.admit(command("B"))) == "notConnected")
   }
 

@@ -7,34 +7,34 @@ import Testing
 /// A client's connection without a socket, on a clock that stands still until told otherwise.
 final class FakeConnection: Sendable {
   let channel = NIOAsyncTestingChannel()
-  let pipe: CommandPipe
+  let dispatcher: CommandDispatcher
   let ready: EventLoopFuture<RedisSession>
 
   init(_ change: (inout RedisConfiguration) -> Void = { _ in }) async throws {
     var configuration = RedisConfiguration(address: RedisAddress(host: "fake", port: 1))
     change(&configuration)
     let loop = channel.testingEventLoop
-    let pipe = CommandPipe(configuration: configuration, eventLoop: loop)
+    let dispatcher = CommandDispatcher(configuration: configuration, eventLoop: loop)
     let promise = loop.makePromise(of: RedisSession.self)
-    self.pipe = pipe
+    self.dispatcher = dispatcher
     ready = promise.futureResult
     let deadline = loop.now + TimeAmount(configuration.connectTimeout)
     let frozen = configuration
     try await loop.executeInContext { [channel] in
       try channel.pipeline.syncOperations.addHandler(
         RedisChannelHandler(
-          configuration: frozen, pipe: pipe, ready: promise, deadline: deadline))
+          configuration: frozen, dispatcher: dispatcher, ready: promise, deadline: deadline))
     }
     try await channel.connect(to: SocketAddress(ipAddress: "127.0.0.1", port: 1)).get()
   }
 
   /// A connection that the server has accepted.
-  static func greeted(
+  static func connected(
     _ change: (inout RedisConfiguration) -> Void = { _ in }
   ) async throws -> FakeConnection {
     let connection = try await FakeConnection(change)
     #expect(try await connection.nextWrite().hasPrefix("*4\r\n$5\r\nHELLO\r\n"))
-    try await connection.answer("%0\r\n")
+    try await connection.reply("%0\r\n")
     _ = try await connection.ready.get()
     return connection
   }
@@ -46,14 +46,14 @@ final class FakeConnection: Sendable {
     in group: inout ThrowingTaskGroup<Void, any Error>,
     _ completion: @escaping @Sendable (PendingCommand.Reply) -> Void
   ) async {
-    let before = pipe.pendingCount
+    let before = dispatcher.pendingCount
     let deadline = channel.testingEventLoop.now + timeout
-    group.addTask { [pipe] in
-      completion(await pipe.perform(command, deadline: deadline))
+    group.addTask { [dispatcher] in
+      completion(await dispatcher.perform(command, deadline: deadline))
     }
-    while pipe.pendingCount == before { await Task.yield() }
+    while dispatcher.pendingCount == before { await Task.yield() }
     // Counted is not yet woken: the loop runs until it has had its turn.
-    repeat { await settle() } while pipe.isAwake
+    repeat { await settle() } while dispatcher.isWakeupPending
   }
 
   /// Lets the loop do what it was woken for.
@@ -73,7 +73,7 @@ final class FakeConnection: Sendable {
     return text
   }
 
-  func answer(_ text: String) async throws {
+  func reply(_ text: String) async throws {
     try await channel.writeInbound(ByteBuffer(string: text))
   }
 

@@ -12,7 +12,7 @@ func withClient<Result: Sendable>(
 ) async throws -> Result {
   let client = RedisClient(
     configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
-    logger: .silent)
+    logger: .unresponsive)
   return try await withThrowingTaskGroup(of: Void.self) { group in
     group.addTask { try await client.run() }
     defer { group.cancelAll() }
@@ -21,7 +21,7 @@ func withClient<Result: Sendable>(
 }
 
 extension Logger {
-  static var silent: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
+  static var unresponsive: Logger { Logger(label: "test") { _ in SwiftLogNoOpLogHandler() } }
 }
 
 /// Runs `body` with a server and a client of it.

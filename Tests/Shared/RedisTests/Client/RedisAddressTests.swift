@@ -29,7 +29,8 @@ import Testing
   @Test(arguments: [
     ("", "is empty"), ("http://host", "scheme"), ("host:0", "port"), ("host:65536", "port"),
     ("host:x", "port"), ("host:+1", "port"), ("host:", "port"), (":6379", "no host"),
-    ("ho st", "no DNS name"), ("::1", "brackets"), ("[::1", "brackets"), ("[host]:1", "brackets"),
+    ("ho st", "neither a DNS name"), ("::1", "brackets"), ("[::1", "brackets"),
+    ("[host]:1", "brackets"),
     ("[::1]6379", "brackets"), ("host/1", "needs a scheme"), ("redis://host/x", "database"),
     ("redis://host/-1", "database"), ("redis://host?a=b", "query"),
     ("redis://user@host", "no password"), ("redis://user:@host", "no password"),

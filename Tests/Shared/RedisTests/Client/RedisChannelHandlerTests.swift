@@ -6,33 +6,33 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct RedisChannelHandlerTests {
   @Test func repliesGoToTheirCommandsInOrder() async throws {
-    let connection = try await FakeConnection.greeted()
-    let outcomes = Outcomes()
+    let connection = try await FakeConnection.connected()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       for name in ["A", "B", "C"] {
         await connection.start(RESPCommand(name), in: &group, outcomes.note(name))
       }
       #expect(try await connection.writtenSoFar() == wire("A", "B", "C"))
-      try await connection.answer("+1\r\n+2")
+      try await connection.reply("+1\r\n+2")
       await outcomes.wait(for: 1)
-      try await connection.answer("\r\n$1\r\n3\r\n")
+      try await connection.reply("\r\n$1\r\n3\r\n")
       await outcomes.wait(for: 3)
       #expect(Set(outcomes.all) == ["A = 1", "B = 2", "C = 3"])
-      #expect(connection.pipe.pendingCount == 0)
+      #expect(connection.dispatcher.pendingCount == 0)
     }
   }
 
   @Test func commandsWaitForTheGreetingAndThenGoOutTogether() async throws {
     let connection = try await FakeConnection()
-    let outcomes = Outcomes()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       #expect(try await connection.nextWrite().hasPrefix("*4\r\n$5\r\nHELLO"))
       await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
       await connection.start(RESPCommand("B"), in: &group, outcomes.note("B"))
       #expect(try await connection.writtenSoFar() == "")
-      try await connection.answer("%0\r\n")
+      try await connection.reply("%0\r\n")
       #expect(try await connection.nextWrite() == wire("A", "B"))
-      try await connection.answer("+1\r\n+2\r\n")
+      try await connection.reply("+1\r\n+2\r\n")
       await outcomes.wait(for: 2)
       #expect(Set(outcomes.all) == ["A = 1", "B = 2"])
     }
@@ -40,7 +40,7 @@ import Testing
 
   @Test func aCommandThatExpiresUnsentIsNeverSent() async throws {
     let connection = try await FakeConnection()
-    let outcomes = Outcomes()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       _ = try await connection.nextWrite()
       await connection.start(
@@ -50,16 +50,16 @@ import Testing
       await connection.advance(.milliseconds(20))
       await outcomes.wait(for: 1)
       #expect(outcomes.all == ["A: timedOut"])
-      #expect(connection.pipe.pendingCount == 0)
-      try await connection.answer("%0\r\n")
+      #expect(connection.dispatcher.pendingCount == 0)
+      try await connection.reply("%0\r\n")
       await connection.settle()
       #expect(try await connection.writtenSoFar() == "")
     }
   }
 
   @Test func aLateReplyIsDiscardedInItsTurn() async throws {
-    let connection = try await FakeConnection.greeted()
-    let outcomes = Outcomes()
+    let connection = try await FakeConnection.connected()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
         RESPCommand("ACQUIRE"), timeout: .milliseconds(50), in: &group, outcomes.note("ACQUIRE"))
@@ -67,18 +67,18 @@ import Testing
       await outcomes.wait(for: 1)
       await connection.start(RESPCommand("RELEASE"), in: &group, outcomes.note("RELEASE"))
       #expect(try await connection.writtenSoFar() == wire("ACQUIRE", "RELEASE"))
-      #expect(connection.pipe.pendingCount == 2)
-      try await connection.answer("+acquired\r\n+released\r\n")
+      #expect(connection.dispatcher.pendingCount == 2)
+      try await connection.reply("+acquired\r\n+released\r\n")
       await outcomes.wait(for: 2)
       #expect(Set(outcomes.all) == ["ACQUIRE: timedOut, sent", "RELEASE = released"])
       #expect(connection.channel.isActive)
-      #expect(connection.pipe.pendingCount == 0)
+      #expect(connection.dispatcher.pendingCount == 0)
     }
   }
 
   @Test func aCancelledCommandKeepsItsPlaceOnceSent() async throws {
-    let connection = try await FakeConnection.greeted()
-    let outcomes = Outcomes()
+    let connection = try await FakeConnection.connected()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { outer in
       await withThrowingTaskGroup(of: Void.self) { group in
         await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
@@ -86,7 +86,7 @@ import Testing
       }
       #expect(outcomes.all == ["A: cancelled, sent"])
       await connection.start(RESPCommand("B"), in: &outer, outcomes.note("B"))
-      try await connection.answer("+1\r\n+2\r\n")
+      try await connection.reply("+1\r\n+2\r\n")
       await outcomes.wait(for: 2)
       #expect(outcomes.all.last == "B = 2")
     }
@@ -94,22 +94,22 @@ import Testing
 
   @Test func aCommandCancelledUnsentIsNeverSent() async throws {
     let connection = try await FakeConnection()
-    let outcomes = Outcomes()
+    let outcomes = ReplyRecorder()
     _ = try await connection.nextWrite()
     await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
       group.cancelAll()
     }
     #expect(outcomes.all == ["A: cancelled"])
-    try await connection.answer("%0\r\n")
+    try await connection.reply("%0\r\n")
     await connection.settle()
     #expect(try await connection.writtenSoFar() == "")
-    #expect(connection.pipe.pendingCount == 0)
+    #expect(connection.dispatcher.pendingCount == 0)
   }
 
   @Test func aFullSocketKeepsCommandsInTheQueueWhereTheyCanExpire() async throws {
-    let connection = try await FakeConnection.greeted()
-    let outcomes = Outcomes()
+    let connection = try await FakeConnection.connected()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       try await connection.setWritable(false)
       await connection.start(
@@ -121,15 +121,15 @@ import Testing
       #expect(outcomes.all == ["A: timedOut"])
       try await connection.setWritable(true)
       #expect(try await connection.nextWrite() == wire("B"))
-      try await connection.answer("+1\r\n")
+      try await connection.reply("+1\r\n")
       await outcomes.wait(for: 2)
     }
   }
 
   @Test func aSocketThatHasRoomAgainDuringAWriteIsNoSurprise() async throws {
-    let connection = try await FakeConnection.greeted()
+    let connection = try await FakeConnection.connected()
     try await connection.addFirst { WritabilityEcho() }
-    let outcomes = Outcomes()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       try await connection.setWritable(false)
       // More than one write takes.
@@ -141,16 +141,16 @@ import Testing
       for name in ["A", "B"] {
         #expect(try await connection.nextWrite().hasPrefix("*2\r\n$1\r\n\(name)\r\n$70000\r\n"))
       }
-      try await connection.answer("+1\r\n+2\r\n")
+      try await connection.reply("+1\r\n+2\r\n")
       await outcomes.wait(for: 2)
       #expect(Set(outcomes.all) == ["A = 1", "B = 2"])
     }
   }
 
   @Test func aConnectionThatEndsDuringAWriteLosesOnlyThatWrite() async throws {
-    let connection = try await FakeConnection.greeted()
+    let connection = try await FakeConnection.connected()
     try await connection.addFirst { CloseOnFlush() }
-    let outcomes = Outcomes()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       try await connection.setWritable(false)
       let long = RESPArgument.bytes(ByteBuffer(repeating: 0x61, count: 70_000))
@@ -164,13 +164,13 @@ import Testing
       await connection.advance(.milliseconds(70))
       await outcomes.wait(for: 2)
       #expect(outcomes.all.last == "B: timedOut")
-      #expect(connection.pipe.pendingCount == 0)
+      #expect(connection.dispatcher.pendingCount == 0)
     }
   }
 
   @Test func aConnectionThatStallsIsClosed() async throws {
-    let connection = try await FakeConnection.greeted { $0.stallLimit = .seconds(10) }
-    let outcomes = Outcomes()
+    let connection = try await FakeConnection.connected { $0.stallLimit = .seconds(10) }
+    let outcomes = ReplyRecorder()
     await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
         RESPCommand("A"), timeout: .seconds(1), in: &group, outcomes.note("A"))
@@ -182,13 +182,13 @@ import Testing
       await outcomes.wait(for: 2)
       #expect(Set(outcomes.all) == ["A: timedOut, sent", "B: connectionClosed, sent"])
       #expect(!connection.channel.isActive)
-      #expect(connection.pipe.pendingCount == 0)
+      #expect(connection.dispatcher.pendingCount == 0)
     }
   }
 
   @Test func whatComesBehindASilentCommandFailsAtOnce() async throws {
-    let connection = try await FakeConnection.greeted { $0.silenceLimit = .milliseconds(100) }
-    let outcomes = Outcomes()
+    let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
         RESPCommand("A"), timeout: .milliseconds(50), in: &group, outcomes.note("A"))
@@ -199,63 +199,65 @@ import Testing
       await connection.advance(.milliseconds(60))
       for name in ["C", "D"] {
         outcomes.note(name)(
-          await connection.pipe.perform(RESPCommand(name), deadline: .distantFuture))
+          await connection.dispatcher.perform(RESPCommand(name), deadline: .distantFuture))
       }
       #expect(outcomes.all == ["A: timedOut, sent", "C: notConnected", "D: notConnected"])
       // A's late reply says that the server goes on, and B has not waited for long.
-      try await connection.answer("+1\r\n")
+      try await connection.reply("+1\r\n")
       await connection.start(RESPCommand("E"), in: &group, outcomes.note("E"))
-      try await connection.answer("+2\r\n+5\r\n")
+      try await connection.reply("+2\r\n+5\r\n")
       await outcomes.wait(for: 5)
       #expect(Set(outcomes.all.suffix(2)) == ["B = 2", "E = 5"])
       #expect(try await connection.writtenSoFar() == wire("A", "B", "E"))
-      #expect(connection.pipe.pendingCount == 0)
+      #expect(connection.dispatcher.pendingCount == 0)
     }
   }
 
   @Test func aReplyDoesNotEndTheSilenceOfThoseBehindIt() async throws {
-    let connection = try await FakeConnection.greeted { $0.silenceLimit = .milliseconds(100) }
-    let outcomes = Outcomes()
+    let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       for name in ["A", "B"] {
         await connection.start(
           RESPCommand(name), timeout: .seconds(60), in: &group, outcomes.note(name))
       }
       await connection.advance(.milliseconds(120))
-      try await connection.answer("+1\r\n")
+      try await connection.reply("+1\r\n")
       await outcomes.wait(for: 1)
-      outcomes.note("C")(await connection.pipe.perform(RESPCommand("C"), deadline: .distantFuture))
+      outcomes.note("C")(
+        await connection.dispatcher.perform(RESPCommand("C"), deadline: .distantFuture))
       #expect(outcomes.all == ["A = 1", "C: notConnected"])
-      try await connection.answer("+2\r\n")
+      try await connection.reply("+2\r\n")
       await connection.start(RESPCommand("D"), in: &group, outcomes.note("D"))
-      try await connection.answer("+4\r\n")
+      try await connection.reply("+4\r\n")
       await outcomes.wait(for: 4)
     }
   }
 
   @Test func silenceOutlivesTheConnection() async throws {
-    let connection = try await FakeConnection.greeted {
+    let connection = try await FakeConnection.connected {
       $0.silenceLimit = .milliseconds(100)
       $0.stallLimit = .seconds(1)
     }
-    let outcomes = Outcomes()
+    let outcomes = ReplyRecorder()
     await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
       await connection.advance(.milliseconds(1_050))
       await outcomes.wait(for: 1)
       #expect(!connection.channel.isActive)
       // Not held for the next connection, as it would be if this one had worked.
-      outcomes.note("B")(await connection.pipe.perform(RESPCommand("B"), deadline: .distantFuture))
+      outcomes.note("B")(
+        await connection.dispatcher.perform(RESPCommand("B"), deadline: .distantFuture))
       #expect(outcomes.all == ["A: connectionClosed, sent", "B: notConnected"])
     }
   }
 
   @Test func pushMessagesAnswerNoCommand() async throws {
-    let connection = try await FakeConnection.greeted()
-    let outcomes = Outcomes()
+    let connection = try await FakeConnection.connected()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
-      try await connection.answer(">2\r\n+invalidate\r\n*0\r\n+1\r\n>1\r\n+x\r\n")
+      try await connection.reply(">2\r\n+invalidate\r\n*0\r\n+1\r\n>1\r\n+x\r\n")
       await outcomes.wait(for: 1)
       #expect(outcomes.all == ["A = 1"])
       #expect(connection.channel.isActive)
@@ -263,15 +265,15 @@ import Testing
   }
 
   @Test(arguments: ["HTTP/1.1 400 Bad Request\r\n", "+1\r\n+nobody asked\r\n"])
-  func whatIsNoReplyEndsTheConnection(answer: String) async throws {
-    let connection = try await FakeConnection.greeted()
-    let outcomes = Outcomes()
+  func whatIsNoReplyEndsTheConnection(reply: String) async throws {
+    let connection = try await FakeConnection.connected()
+    let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(RESPCommand("A"), in: &group, outcomes.note("A"))
-      try await connection.answer(answer)
+      try await connection.reply(reply)
       await outcomes.wait(for: 1)
       await connection.settle()
-      #expect(outcomes.all == [answer.hasPrefix("+") ? "A = 1" : "A: protocolViolation, sent"])
+      #expect(outcomes.all == [reply.hasPrefix("+") ? "A = 1" : "A: protocolViolation, sent"])
       #expect(!connection.channel.isActive)
     }
   }

@@ -222,8 +222,8 @@ import Testing
     try await withRedisServers(count: 1) { servers in
       let client = RedisClient(
         configuration: .patient(servers[0]),
-        eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .silent)
-      let services = ServiceGroup(services: [client], logger: .silent)
+        eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .unresponsive)
+      let services = ServiceGroup(services: [client], logger: .unresponsive)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await services.run() }
         _ = try await client.send(RESPCommand("PING"))

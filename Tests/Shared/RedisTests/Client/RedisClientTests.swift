@@ -27,7 +27,7 @@ import Testing
     try await withRedisServers(count: 1) { servers in
       let client = RedisClient(
         configuration: .patient(servers[0]),
-        eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .silent)
+        eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: .unresponsive)
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
           let reply = try await client.send(RESPCommand("PING"))

@@ -30,12 +30,12 @@ import Testing
       wire.writeRESP(.random(depth: 4, using: &random))
       var bytes = Array(wire.readableBytesView)
       for _ in 0..<Int.random(in: 1...3, using: &random) {
-        let place = Int.random(in: 0..<bytes.count, using: &random)
+        let position = Int.random(in: 0..<bytes.count, using: &random)
         switch Int.random(in: 0..<4, using: &random) {
-        case 0: bytes[place] = UInt8.random(in: 0...255, using: &random)
-        case 1: bytes[place] ^= 1 << UInt8.random(in: 0..<8, using: &random)
-        case 2: bytes.insert(UInt8.random(in: 32..<64, using: &random), at: place)
-        default: if bytes.count > 1 { bytes.remove(at: place) }
+        case 0: bytes[position] = UInt8.random(in: 0...255, using: &random)
+        case 1: bytes[position] ^= 1 << UInt8.random(in: 0..<8, using: &random)
+        case 2: bytes.insert(UInt8.random(in: 32..<64, using: &random), at: position)
+        default: if bytes.count > 1 { bytes.remove(at: position) }
         }
       }
       parseInPieces(bytes, using: &random)

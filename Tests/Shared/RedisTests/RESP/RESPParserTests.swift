@@ -14,11 +14,11 @@ import Testing
     for split in 0...bytes.count {
       var parser = RESPParser()
       parser.append(ByteBuffer(bytes: bytes[..<split]))
-      let early = try parser.next()
-      #expect((early == nil) == (split < bytes.count))
+      let earlyReply = try parser.next()
+      #expect((earlyReply == nil) == (split < bytes.count))
       parser.append(ByteBuffer(bytes: bytes[split...]))
       let late = try parser.next()
-      #expect(early ?? late == sample.value)
+      #expect(earlyReply ?? late == sample.value)
       #expect(try parser.next() == nil)
       #expect(parser.isBetweenValues)
     }

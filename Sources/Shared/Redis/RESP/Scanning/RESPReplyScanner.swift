@@ -6,7 +6,7 @@
 package struct RESPReplyScanner: Sendable, Hashable {
   /// So many bytes of a line of text are kept together, so that the code of an error is in one
   /// piece.
-  private static let keptLine = 512
+  private static let unsplitLineLength = 512
 
   /// Values that are still to come; 0 between replies.
   private var valuesLeft = 0
@@ -61,7 +61,7 @@ package struct RESPReplyScanner: Sendable, Hashable {
         valuesLeft -= 1
         return end
       }
-      guard bytes.count - start > Self.keptLine else { return nil }
+      guard bytes.count - start > Self.unsplitLineLength else { return nil }
       valuesLeft -= 1
       isInLine = true
       return bytes.count

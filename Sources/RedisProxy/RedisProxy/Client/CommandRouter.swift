@@ -1,0 +1,597 @@
+import NIOCore
+import Redis
+
+/// Sends each command of one client to the right server connection.
+///
+/// ``PinningStateMachine`` and ``ClientSession`` make the decisions; this class performs them. A
+/// command stays in the input buffer until it can be sent, and is evaluated again on every retry.
+final class CommandRouter {
+  /// The result of trying to route the next command.
+  enum Step { case done, blocked, needsInput }
+
+  /// Whether the client has sent `MONITOR`, and whether the server has accepted it.
+  private enum Monitoring { case off, requested, on }
+
+  private static let maximumInFlight = 1024
+
+  private(set) var input = CommandBuffer()
+  private(set) var session: ClientSession
+  private(set) var pinning = PinningStateMachine()
+  private(set) var route = SharedRoute()
+  private(set) var dedicated: UpstreamConnection?
+  /// The most recent dedicated connection, even after it was released.
+  private(set) var lastDedicated: UpstreamConnection?
+  private(set) var wait = WaitReason.none
+  private(set) var lastCommand: (name: String, time: NIODeadline)
+
+  private unowned let client: ClientHandler
+  private let worker: ProxyWorker
+  private let writer: ReplyWriter
+  private var dedicatedPool: DedicatedConnectionPool?
+  private var writes = WriteHistory()
+  private var monitoring = Monitoring.off {
+    didSet {
+      guard (oldValue == .off) != (monitoring == .off) else { return }
+      worker.registry.addMonitors(monitoring == .off ? -1 : 1)
+    }
+  }
+
+  init(client: ClientHandler) {
+    self.client = client
+    worker = client.worker
+    writer = client.writer
+    session = ClientSession(id: client.id)
+    lastCommand = ("NULL", client.connectedAt)
+  }
+
+  var hasLostTunnel: Bool { dedicated == nil && pinning.pin == .tunnel }
+
+  func receive(_ bytes: ByteBuffer) { input.append(bytes) }
+  func releaseEmptyBuffer() { input.releaseIfEmpty() }
+  func clearInput() { input.clear() }
+  func waitForAdmission() { wait = .admission }
+
+  /// Ends the current wait. Routing continues at the next flush.
+  func resume() {
+    wait = .none
+    client.scheduleFlush()
+  }
+
+  /// Releases all server connections after the client has disconnected.
+  func tearDown() {
+    monitoring = .off
+    writes = WriteHistory()
+    lastDedicated = nil
+    releaseDedicated()
+    input.clear()
+    route = SharedRoute()
+  }
+
+  // MARK: Dispatch
+
+  /// Tries to route the next buffered command.
+  func step() -> Step {
+    guard input.count > 0 else { return .needsInput }
+    if input.isStreaming { return streamNextChunk() }
+    do throws(RESPScanError) {
+      if pinning.pin == .tunnel { return try sendThroughTunnel() }
+      guard writer.hasCapacity(), writer.queue.outstanding < Self.maximumInFlight else {
+        return .blocked
+      }
+      switch try input.peek() {
+      case .incomplete: return .needsInput
+      case .complete(let command): return dispatch(command, named: command.name)
+      case .large(let name): return dispatch(nil, named: name)
+      }
+    } catch {
+      return protocolError(error)
+    }
+  }
+
+  /// - Parameter command: Nil for a large command that has not fully arrived.
+  private func dispatch(_ command: CommandBuffer.Complete?, named name: Range<Int>) -> Step {
+    let index = input.index(in: worker.table, name)
+    let entry = worker.table.entries[index]
+    lastCommand = (entry.name, worker.cachedNow)
+    var kind = entry.kind
+    var blocks = false
+    switch kind {
+    case .optionallyBlocking: blocks = command == nil || input.words(of: command).contains("BLOCK")
+    case .script: kind = CommandKind(script: input.words(of: command), isComplete: command != nil)
+    case .session(.client) where command != nil:
+      // New clients send SETINFO, and must be able to read from replicas while the primary is down.
+      let handlesSetInfo = worker.table.supportsSetInfo || worker.isPrimaryDown
+      kind = CommandKind(client: input.words(of: command), handlesSetInfo: handlesSetInfo)
+    default: break
+    }
+    switch pinning.nextAction(
+      kind, blocks: blocks, isLarge: command == nil, outstanding: writer.queue.outstanding)
+    {
+    case .sendShared:
+      guard let command else { return protocolError(.bulkTooLong) }
+      releaseUnusedDedicated()
+      return sendShared(command, index, entry)
+    case .sendDedicated:
+      if pinning.wouldBlock(kind, blocks: blocks), client.isEnding { return discardInput() }
+      return sendDedicated(command, index, entry, kind, blocks: blocks)
+    case .waitForReplies: return .blocked
+    case .pin(let pin):
+      let mayNeverEnd = pin == .tunnel || pinning.wouldBlock(kind, blocks: blocks)
+      if mayNeverEnd, client.isEnding { return discardInput() }
+      var key = session.key
+      // A busy server may refuse SELECT, and these commands need no database.
+      if kind == .urgent { key.database = 0 }
+      return acquireDedicated(pin, key)
+    case .repin(let pin):
+      if client.isEnding { return discardInput() }
+      pinning.repinned(pin)
+      dedicated?.becomeTunnel(of: client)
+      return .done
+    case .unpin:
+      unpin()
+      return .done
+    case .handleLocally(let sessionCommand):
+      guard let command else { return protocolError(.bulkTooLong) }
+      releaseUnusedDedicated()
+      worker.metrics.commands[index].local += 1
+      let arguments = CommandArguments(input.take(command))
+      let needsLogin = worker.requiresLogin(session.key)
+      perform(session.handle(sessionCommand, arguments, needsLogin: needsLogin))
+      return .done
+    case .refuseReplication:
+      reply(.simpleError("ERR redis-proxy: replication does not go through the proxy"))
+      // The rest of an incomplete command cannot be skipped.
+      guard let command else { return discardInput() }
+      _ = input.take(command)
+      return .done
+    case .disconnect: return discardInput()
+    }
+  }
+
+  private func discardInput() -> Step {
+    client.discardInput()
+    return .needsInput
+  }
+
+  /// Reports malformed input and closes the connection, as Redis does.
+  private func protocolError(_ error: RESPScanError) -> Step {
+    reply(.simpleError("ERR Protocol error: \(error.detail)"))
+    return discardInput()
+  }
+
+  /// Returns whether `upstream` accepts more bytes. If not, the client is flushed once it does.
+  private func checkWritable(_ upstream: UpstreamConnection) -> Bool {
+    if upstream.isWritable { return true }
+    upstream.notifyWhenWritable(client)
+    return false
+  }
+
+  /// Records that the next buffered command may write.
+  @inline(__always)
+  private func recordWrite(
+    _ command: CommandBuffer.Complete?, keyIndex: Int, on upstream: UpstreamConnection
+  ) {
+    writes.recordWrite(on: upstream, epoch: worker.primaryEpoch)
+    if keyIndex > 0, writes.sampleKey == nil {
+      writes.sampleKey = input.words(of: command).key(at: keyIndex)
+    }
+  }
+
+  // MARK: Replies
+
+  /// Passes reply bytes to the writer and updates the state that depends on them.
+  func deliver(_ bytes: ByteBuffer, replies: Int, from upstream: UpstreamConnection) {
+    if pinning.pin == .tunnel {
+      if monitoring == .requested {
+        monitoring = bytes.readableBytesView.first == UInt8(ascii: "-") ? .off : .on
+      }
+      return writer.relay(bytes, replies: replies, from: upstream)
+    }
+    writer.write(bytes, replies: replies, from: upstream)
+    guard worker.tracksWrites else { return }
+    route.readYourWrites.completed(
+      writer.queue.completed, now: worker.cachedNow, lasting: worker.readYourWrites)
+  }
+
+  /// Updates the transaction state from the reply to `command`.
+  func observe(_ reply: Span<UInt8>, isError: Bool, to command: TransactionCommand) {
+    pinning.receive(reply, isError: isError, to: command)
+  }
+
+  /// Unpins the client if its dedicated connection is no longer needed.
+  func allRepliesReceived() {
+    pinning.allRepliesReceived()
+    if dedicated != nil, wait == .none, !pinning.isNewlyPinned, isDedicatedReusable { unpin() }
+  }
+
+  private func reply(_ value: RESPValue) {
+    guard client.isActive, !session.suppressesNextReply() else { return }
+    var bytes = ByteBuffer()
+    bytes.writeRESP(value, version: session.key.version)
+    writer.write(local: bytes)
+    client.scheduleFlush()
+  }
+
+  /// Fails the next buffered command, for which no connection could be opened.
+  private func failCommand(_ failure: UpstreamFailure) {
+    worker.metrics.refusedCommands[RefusalReason(failure), default: 0] += 1
+    guard report(failure, isLogin: false), !input.isStreaming,
+      case .complete(let command)? = try? input.peek()
+    else { return client.discardInput() }
+    switch worker.table.entries[input.index(in: worker.table, command.name)].kind {
+    // The following commands must not run outside of the transaction.
+    case .transaction(.multi), .transaction(.watch): client.discardInput()
+    default: _ = input.take(command)
+    }
+  }
+
+  /// Sends the client the server's error, where a direct connection would have received one.
+  ///
+  /// - Parameter isLogin: Whether the failed command carried credentials.
+  /// - Returns: False if the client has to be closed, so that it reconnects and logs in again.
+  private func report(_ failure: UpstreamFailure, isLogin: Bool) -> Bool {
+    guard case .refused(let error) = failure else { return false }
+    if failure.rejectsPassword, !isLogin, session.key.identity != .proxy { return false }
+    reply(.simpleError(error))
+    return RefusalReason(failure) != .serverFull
+  }
+
+  // MARK: Session commands
+
+  private func perform(_ action: ClientSession.Action) {
+    switch action {
+    case .none: break
+    case .reply(let value): reply(value)
+    case .verify(let change): verify(change)
+    case .reset:
+      unpin()
+      resetSession()
+      reply(.simpleString("RESET"))
+    case .quit:
+      reply(.simpleString("OK"))
+      client.discardInput()
+    }
+  }
+
+  /// Applies a change once the server accepts its user, protocol version and database.
+  private func verify(_ change: ClientSession.Change) {
+    // An open connection with these settings is proof enough, except for a password. No pool is
+    // created before the check, because it would keep reconnecting with rejected settings.
+    if !change.hasCredentials,
+      let pool = worker.pools[worker.loginKey(for: change.key)],
+      let upstream = pool.shared.all.first(where: \.isSharable)
+    {
+      return apply(change, upstream.serverInfo)
+    }
+    wait = .internalRequest
+    worker.logins.check(change.key) { [self, client] result in
+      guard !client.isClosed else { return }
+      resume()
+      switch result {
+      case .success(let info): apply(change, info)
+      case .failure(let failure):
+        worker.metrics.refusedClients[RefusalReason(failure), default: 0] += 1
+        // The following commands must not run as another user or in another database.
+        let isLogin = change.hasCredentials
+        let mayContinue = report(failure, isLogin: isLogin)
+        if !mayContinue || (failure.rejectsPassword && !isLogin) { client.discardInput() }
+      }
+    }
+  }
+
+  private func apply(_ change: ClientSession.Change, _ info: ServerInfo) {
+    let identity = session.key.identity
+    let response = session.apply(change, hello: info.hello)
+    if response.error == nil { sessionChanged(from: identity) }
+    reply(response)
+  }
+
+  private func resetSession() {
+    let identity = session.key.identity
+    session.reset()
+    sessionChanged(from: identity)
+    route.readYourWrites = ReadYourWrites()
+    monitoring = .off
+  }
+
+  private func sessionChanged(from identity: ClientIdentity) {
+    if identity != session.key.identity { writes.sampleKey = nil }
+    (route.primary, route.reader) = (worker.pools[session.key]?.shared.select(), nil)
+  }
+
+  // MARK: Shared connections
+
+  private func sendShared(
+    _ command: CommandBuffer.Complete, _ index: Int, _ entry: CommandTable.Entry
+  ) -> Step {
+    let role = route.role(for: entry, completed: writer.queue.completed, on: worker)
+    guard let upstream = sharedConnection(role) else {
+      // The proxy handles CLIENT SETINFO itself once the primary is down.
+      route.mayUseReplica =
+        role == .reader || entry.name == "client"
+        || route.replicaCanRun(entry, completed: writer.queue.completed, at: worker.cachedNow)
+      return .blocked
+    }
+    guard checkWritable(upstream) else { return .blocked }
+    worker.metrics.count(index, upstream.key.role)
+    let isSilent = session.suppressesNextReply()
+    let continues = writer.expectReply(from: upstream)
+    if !entry.isRead, worker.tracksWrites, role == .primary {
+      route.readYourWrites.wrote(writer.queue.expected)
+    }
+    if entry.mayWrite {
+      route.lastWrite = writer.queue.expected
+      recordWrite(command, keyIndex: entry.keyIndex, on: upstream)
+    }
+    if entry.runsScript, upstream.key.role == .primary { upstream.isRunningScript = true }
+    upstream.send(
+      input.take(command), of: client, continues: continues, isSilent: isSilent,
+      now: worker.cachedNow)
+    return .done
+  }
+
+  /// Returns the connection for `role`, or nil if the client has to wait. Reads fall back to the
+  /// primary.
+  private func sharedConnection(_ role: UpstreamRole) -> UpstreamConnection? {
+    if role == .reader {
+      if let reader = route.reader, reader.isSharable { return reader }
+      let pool = worker.pool(session.key.with(.reader)).shared
+      if let selected = pool.select() {
+        route.reader = selected
+        return selected
+      }
+      if pool.expectsConnectionSoon {
+        waitForConnection(in: pool)
+        return wait == .none ? route.reader : nil
+      }
+      pool.connect()
+      worker.metrics.replicaFallbacks += 1
+    }
+    if let primary = route.primary {
+      // Commands in flight must finish before the client changes connections.
+      if writer.queue.outstanding > 0 { return primary.isSharable ? primary : nil }
+      if primary.isAvailable { return primary }
+    }
+    let pool = worker.pool(session.key).shared
+    guard let selected = pool.select() else {
+      waitForConnection(in: pool)
+      return nil
+    }
+    route.primary = selected
+    return selected
+  }
+
+  private func waitForConnection(in pool: SharedConnectionPool) {
+    wait = .sharedConnection
+    route.waitDeadline = worker.now + worker.configuration.connectTimeout
+    worker.metrics.waits += 1
+    pool.wait(client)
+  }
+
+  /// Ends the wait for a shared connection. `failure` is nil if the client should try again.
+  func sharedWaitEnded(_ role: UpstreamRole, _ failure: UpstreamFailure?) {
+    guard !client.isClosed, wait == .sharedConnection else { return }
+    resume()
+    if let failure, role == .primary { failCommand(failure) }
+  }
+
+  // MARK: Dedicated connections
+
+  private func acquireDedicated(_ pin: PinningStateMachine.Pin, _ key: UpstreamKey) -> Step {
+    if dedicated == nil {
+      let pool = worker.pool(key).dedicated
+      guard let upstream = pool.acquire(for: client) else {
+        wait = .dedicatedConnection
+        pool.request(for: client, until: worker.now + worker.configuration.connectTimeout)
+        return .blocked
+      }
+      (dedicated, dedicatedPool) = (upstream, pool)
+    }
+    guard let dedicated else { return .blocked }
+    pinning.pinned(pin)
+    route.primary = nil
+    lastDedicated = dedicated
+    worker.metrics.pins += 1
+    if pin == .tunnel { startTunnel(dedicated) }
+    return .done
+  }
+
+  /// Ends the wait for a dedicated connection.
+  func dedicatedWaitEnded(_ result: UpstreamResult, from pool: DedicatedConnectionPool) {
+    resume()
+    switch result {
+    case .success(let upstream): (dedicated, dedicatedPool) = (upstream, pool)
+    case .failure(let failure): failCommand(failure)
+    }
+  }
+
+  /// Whether the dedicated connection has no state left, so that another client can use it.
+  private var isDedicatedReusable: Bool {
+    writer.queue.outstanding == 0 && !input.isStreaming && dedicated?.isIdle == true
+      && pinning.leavesNoState
+  }
+
+  /// Returns the dedicated connection to its pool, or closes it if it is not reusable.
+  func releaseDedicated() {
+    guard let upstream = dedicated, let pool = dedicatedPool else { return }
+    let isReusable = isDedicatedReusable
+    (dedicated, dedicatedPool) = (nil, nil)
+    pool.release(upstream, isReusable: isReusable)
+  }
+
+  private func unpin() {
+    releaseDedicated()
+    pinning.pinned(.none)
+  }
+
+  /// Releases a connection that was requested for a large command that has since fully arrived.
+  private func releaseUnusedDedicated() {
+    if dedicated != nil, pinning.pin == .none { unpin() }
+  }
+
+  /// - Parameter command: Nil for a large command, which is then streamed in chunks.
+  private func sendDedicated(
+    _ command: CommandBuffer.Complete?, _ index: Int, _ entry: CommandTable.Entry,
+    _ kind: CommandKind, blocks: Bool
+  ) -> Step {
+    guard let upstream = dedicated, checkWritable(upstream) else { return .blocked }
+    if kind == .clientAdmin, !pinning.transaction.isOpen, let command {
+      worker.metrics.count(index, .primary)
+      runAdminCommand(CommandArguments(input.take(command)), on: upstream)
+      return .done
+    }
+    var substitute: RESPCommand?
+    if let request = uncoveredWait(command, kind, on: upstream) {
+      if !pinning.isQueueing, writer.queue.outstanding > 0 { return .blocked }
+      guard pinning.isQueueing || pinning.transaction.isOpen else {
+        sendBarrier(request.scope, on: upstream)
+        return .blocked
+      }
+      // A barrier would become part of the transaction.
+      substitute = request.unconfirmed(keyPrefix: writes.sampleKey)
+    }
+    worker.metrics.count(index, .primary)
+    var transaction: TransactionCommand?
+    if case .transaction(let command) = kind { transaction = command }
+    let isSilent = session.suppressesNextReply()
+    // While the command blocks, CLIENT LIST shows the name to clients of other proxies too.
+    let showsName =
+      pinning.pin == .once && command != nil && session.name.readableBytes > 0
+      && pinning.wouldBlock(kind, blocks: blocks)
+    if showsName { upstream.sendInternal(RESPCommand("CLIENT", "SETNAME", .bytes(session.name))) }
+    pinning.sent(kind, blocks: blocks)
+    let continues = writer.expectReply(from: upstream)
+    if !entry.isRead, worker.tracksWrites { route.readYourWrites.wrote(writer.queue.expected) }
+    if entry.mayWrite { recordWrite(command, keyIndex: entry.keyIndex, on: upstream) }
+    let bytes = command.map { input.take($0) } ?? ByteBuffer()
+    upstream.send(
+      substitute?.encoded ?? bytes, of: client, continues: continues, transaction: transaction,
+      isSilent: isSilent, now: worker.cachedNow)
+    if showsName {
+      upstream.send(
+        RESPCommand("CLIENT", "SETNAME", "").encoded, of: client,
+        continues: writer.expectReply(from: upstream), isSilent: true, now: worker.cachedNow)
+    }
+    if command == nil { input.beginStreaming() }
+    return .done
+  }
+
+  /// Forwards the part of a large command that has arrived.
+  private func streamNextChunk() -> Step {
+    guard let upstream = dedicated, checkWritable(upstream) else { return .blocked }
+    do throws(RESPScanError) {
+      if let chunk = try input.takeChunk() { upstream.sendRaw(chunk) }
+    } catch {
+      // The server already has part of the command, so only closing the connection can abort it.
+      client.close()
+      return .blocked
+    }
+    return input.isStreaming ? .needsInput : .done
+  }
+
+  /// Ends the wait for a request on `upstream`; returns false if the client no longer owns it.
+  private func resume(after upstream: UpstreamConnection) -> Bool {
+    guard dedicated === upstream else { return false }
+    resume()
+    return true
+  }
+
+  private func runAdminCommand(_ arguments: CommandArguments, on upstream: UpstreamConnection) {
+    pinning.sent(.clientAdmin, blocks: false)
+    wait = .internalRequest
+    let command = ClientAdminCommand(caller: client, upstream: upstream, arguments: arguments) {
+      [self] value in
+      guard resume(after: upstream) else { return }
+      if let value { reply(value) } else { client.closeGracefully() }
+    }
+    command.run()
+  }
+
+  /// Returns the command if it is a `WAIT` or `WAITAOF` that would miss earlier writes.
+  private func uncoveredWait(
+    _ command: CommandBuffer.Complete?, _ kind: CommandKind, on upstream: UpstreamConnection
+  ) -> WaitCommand? {
+    guard kind == .waitForReplicas, let request = WaitCommand(input.words(of: command)) else {
+      return nil
+    }
+    return writes.isCovered(request.scope, on: upstream) ? nil : request
+  }
+
+  /// Prepares `upstream` for the buffered `WAIT` or `WAITAOF`.
+  private func sendBarrier(_ scope: WriteHistory.Scope, on upstream: UpstreamConnection) {
+    // A direct connection would have been lost together with the writes.
+    if writes.mayBeMissing(on: upstream, epoch: worker.primaryEpoch) {
+      return client.closeGracefully()
+    }
+    wait = .internalRequest
+    let barrier = ReplicationBarrier(upstream: upstream, keyPrefix: writes.sampleKey)
+    barrier.send(writes.isPublishRefused ? .appendOnlyFile : scope) { [self] outcome in
+      guard resume(after: upstream) else { return }
+      switch outcome {
+      case .passed(let reached):
+        if reached > scope { writes.isPublishRefused = true }
+        writes.recordBarrier(reached, on: upstream, epoch: worker.primaryEpoch)
+      case .refused(let error):
+        writes.sampleKey = nil
+        writes.isPublishRefused = false
+        pinning.sent(.plain, blocks: false)
+        failCommand(.refused("\(ReplicationBarrier.refusal): \(error)"))
+      case .connectionLost: client.closeGracefully()
+      }
+    }
+  }
+
+  // MARK: Tunnels
+
+  private func startTunnel(_ upstream: UpstreamConnection) {
+    if session.name.readableBytes > 0 {
+      upstream.sendInternal(RESPCommand("CLIENT", "SETNAME", .bytes(session.name)))
+    }
+    if !writes.isCovered(.replicas, on: upstream) {
+      // No barrier can be sent later, because replies in a tunnel are not matched to commands.
+      wait = .internalRequest
+      upstream.request(ReplicationBarrier.publish) { [self] reply in
+        guard resume(after: upstream), let reply, reply.error == nil else { return }
+        writes.recordBarrier(.replicas, on: upstream, epoch: worker.primaryEpoch)
+      }
+    }
+    // From now on the server suppresses replies, including the one to this command.
+    let mode = session.takeReplyMode()
+    if mode != .on { upstream.sendRaw(RESPCommand("CLIENT", "REPLY", "\(mode.rawValue)").encoded) }
+    upstream.becomeTunnel(of: client)
+  }
+
+  /// Forwards the next command, and watches for the `RESET` that ends the tunnel.
+  private func sendThroughTunnel() throws(RESPScanError) -> Step {
+    guard let upstream = dedicated, checkWritable(upstream) else { return .blocked }
+    switch try input.peek() {
+    case .incomplete: return .needsInput
+    case .large:
+      writes.recordWrite(on: upstream, epoch: worker.primaryEpoch)
+      input.beginStreaming()
+    case .complete(let command):
+      let index = input.index(in: worker.table, command.name)
+      worker.metrics.count(index, .primary)
+      let entry = worker.table.entries[index]
+      if entry.mayWrite { recordWrite(command, keyIndex: entry.keyIndex, on: upstream) }
+      if entry.name == "monitor", monitoring == .off { monitoring = .requested }
+      if entry.kind == .session(.reset), input.words(of: command).count == 1 {
+        // The following commands go to shared connections again.
+        wait = .internalRequest
+        upstream.expectReset()
+      }
+      let isUnsupported = uncoveredWait(command, entry.kind, on: upstream) != nil
+      let bytes = input.take(command)
+      upstream.sendRaw(isUnsupported ? WaitCommand.unsupported.encoded : bytes)
+    }
+    return .done
+  }
+
+  /// Leaves the tunnel after a successful `RESET`. The connection is closed, because `RESET` has
+  /// also removed the proxy's login.
+  func tunnelEnded() {
+    resume()
+    unpin()
+    resetSession()
+  }
+}

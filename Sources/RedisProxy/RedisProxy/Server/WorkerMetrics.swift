@@ -1,0 +1,58 @@
+import NIOCore
+
+/// What one event loop counts. Nothing is shared while commands pass: a scrape adds the event loops
+/// up.
+struct WorkerMetrics: Sendable {
+  /// Commands of one name, by where they went.
+  struct Commands: Sendable {
+    var primary: UInt64 = 0
+    var reader: UInt64 = 0
+    /// Answered by the proxy.
+    var local: UInt64 = 0
+
+    mutating func add(_ other: Commands) {
+      primary += other.primary
+      reader += other.reader
+      local += other.local
+    }
+  }
+
+  /// By the index of the command table.
+  var commands: [Commands] = []
+  var primaryLatency = LatencyHistogram()
+  var readerLatency = LatencyHistogram()
+  var connects = 0
+  var connectFailures = 0
+  var pins = 0
+  var wouldBlock = 0
+  /// Commands that found no connection.
+  var refusedCommands: [RefusalReason: Int] = [:]
+  /// Clients that were not let in, or could not log in.
+  var refusedClients: [RefusalReason: Int] = [:]
+  /// Commands without a reply.
+  var lostCommands = 0
+  /// Connections to the primary that ended unexpectedly.
+  var lostConnections = 0
+  var replicaFallbacks = 0
+  var roleLookups = 0
+  var primaryChanges = 0
+  var retriedReads = 0
+  /// Clients closed because they did not read their replies.
+  var slowClients = 0
+
+  @inline(__always)
+  mutating func count(_ index: Int, _ role: UpstreamRole) {
+    switch role {
+    case .primary: commands[index].primary += 1
+    case .reader: commands[index].reader += 1
+    }
+  }
+
+  @inline(__always)
+  mutating func replied(_ role: UpstreamRole, after duration: TimeAmount) {
+    switch role {
+    case .primary: primaryLatency.record(duration)
+    case .reader: readerLatency.record(duration)
+    }
+  }
+}

@@ -1,0 +1,34 @@
+import NIOCore
+
+/// The counts of one event loop at one moment.
+struct WorkerSnapshot: Sendable {
+  var metrics: WorkerMetrics
+  var commands: [String: WorkerMetrics.Commands]
+  var clients: Int
+  var idleClients = 0
+  var pinnedClients = 0
+  var waitingClients: [WaitReason: Int] = [:]
+  /// By role: open connections to servers, those of them that wait for a client, and commands
+  /// without a reply.
+  var connections: [UpstreamRole: Int] = [:]
+  var idleConnections: [UpstreamRole: Int] = [:]
+  var pending: [UpstreamRole: Int] = [:]
+
+  init(_ worker: ProxyWorker) {
+    metrics = worker.metrics
+    commands = worker.commandCounts
+    clients = worker.clients.count
+    for client in worker.clients.values {
+      let wait = client.router.wait
+      if client.writer.queue.isEmpty, wait == .none { idleClients += 1 }
+      if client.router.dedicated != nil { pinnedClients += 1 }
+      waitingClients[wait, default: 0] += 1
+    }
+    for (key, pool) in worker.pools {
+      connections[key.role, default: 0] +=
+        pool.connections.count
+      idleConnections[key.role, default: 0] += pool.dedicated.idle.count
+      pending[key.role, default: 0] += pool.shared.all.reduce(0) { $0 + $1.pendingReplies }
+    }
+  }
+}

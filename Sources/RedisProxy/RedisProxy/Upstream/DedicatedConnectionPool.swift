@@ -1,0 +1,201 @@
+import NIOCore
+
+/// The connections of one kind that belong to one client each for a while: those in use, those that
+/// wait for a client, and the clients that wait for one.
+///
+/// However many clients ask at once, only a few connections are being made at one time, and only
+/// one, after a pause that grows, as long as that fails.
+final class DedicatedConnectionPool {
+  /// Connections that are being made at one time.
+  private static let openingLimit = 32
+
+  private struct Request {
+    let client: ClientHandler
+    let deadline: NIODeadline
+
+    var isWaiting: Bool { !client.isClosed && client.router.wait == .dedicatedConnection }
+  }
+
+  private let key: UpstreamKey
+  private unowned let worker: ProxyWorker
+
+  /// Clean, and nobody's.
+  private(set) var idle: [UpstreamConnection] = []
+  private(set) var leased: [ObjectIdentifier: UpstreamConnection] = [:]
+  private var requests = CircularBuffer<Request>(initialCapacity: 1)
+  private var opening = 0
+  private var failures = 0
+  private var retryAt = NIODeadline.distantPast
+  private var isRetryScheduled = false
+  private(set) var lastUse: NIODeadline
+
+  init(key: UpstreamKey, worker: ProxyWorker) {
+    self.key = key
+    self.worker = worker
+    lastUse = worker.now
+  }
+
+  var isUnused: Bool { idle.isEmpty && leased.isEmpty && requests.isEmpty && opening == 0 }
+
+  // MARK: For clients
+
+  /// A clean connection, if there is one; the client gives it back with ``giveBack(_:)`` if it is
+  /// as clean as it came, else with ``drop(_:)``.
+  ///
+  /// - Parameter client: Nil if the proxy itself needs the connection.
+  func acquire(for client: ClientHandler?) -> UpstreamConnection? {
+    lastUse = worker.now
+    while let upstream = idle.popLast() {
+      if upstream.isOpen, !upstream.isRetiring {
+        lease(upstream, to: client)
+        return upstream
+      }
+    }
+    return nil
+  }
+
+  /// Calls the client once there is a connection, or none can be had.
+  func request(for client: ClientHandler, until deadline: NIODeadline) {
+    lastUse = worker.now
+    requests.append(Request(client: client, deadline: deadline))
+    openMore()
+  }
+
+  private func lease(_ upstream: UpstreamConnection, to client: ClientHandler?) {
+    upstream.owner = client
+    leased[ObjectIdentifier(upstream)] = upstream
+  }
+
+  /// Takes a connection back that is as clean as it was lent.
+  func release(_ upstream: UpstreamConnection, isReusable: Bool) {
+    leased[ObjectIdentifier(upstream)] = nil
+    upstream.owner = nil
+    if isReusable { add(upstream) } else { upstream.close() }
+  }
+
+  /// Gives a clean connection to whoever waits, else keeps it.
+  func add(_ upstream: UpstreamConnection) {
+    guard upstream.isOpen else { return }
+    // One that a slow client has stopped would stop the next.
+    guard !upstream.isRetiring, upstream.isIdle, upstream.pausedBy == nil else {
+      return upstream.close()
+    }
+    while let request = requests.popFirst() {
+      guard request.isWaiting else { continue }
+      lease(upstream, to: request.client)
+      return request.client.router.dedicatedWaitEnded(.success(upstream), from: self)
+    }
+    guard idle.count < worker.configuration.maximumIdleConnections else { return upstream.close() }
+    upstream.idleSince = worker.now
+    idle.append(upstream)
+  }
+
+  // MARK: Connecting
+
+  private func openMore() {
+    while !worker.isClosed, opening < min(requests.count, failures > 0 ? 1 : Self.openingLimit) {
+      let delay = retryAt - worker.now
+      guard delay <= .zero else { return openLater(delay) }
+      open()
+    }
+  }
+
+  private func openLater(_ delay: TimeAmount) {
+    guard !isRetryScheduled else { return }
+    isRetryScheduled = true
+    worker.eventLoop.assumeIsolated().scheduleTask(in: delay) { [weak self] in
+      self?.isRetryScheduled = false
+      self?.openMore()
+    }
+  }
+
+  func open() {
+    opening += 1
+    worker.connector.open(key) { [weak self] result in
+      guard let self else {
+        try? result.get().close()
+        return
+      }
+      self.opening -= 1
+      switch result {
+      case .success(let upstream):
+        self.failures = 0
+        self.add(upstream)
+      case .failure(let failure):
+        self.failures += 1
+        self.retryAt = self.worker.retryTime(afterFailures: self.failures)
+        self.failRequests(failure)
+      }
+      self.openMore()
+    }
+  }
+
+  /// What the server has refused it refuses to all; for a server that is away clients wait.
+  private func failRequests(_ failure: UpstreamFailure) {
+    let now = worker.now
+    let isFinal = if case .refused = failure { true } else { false }
+    let waiting = requests
+    requests.removeAll()
+    for request in waiting where request.isWaiting {
+      if isFinal || request.deadline <= now {
+        request.client.router.dedicatedWaitEnded(.failure(failure), from: self)
+      } else {
+        requests.append(request)
+      }
+    }
+  }
+
+  // MARK: Maintenance
+
+  /// A connection has ended by itself.
+  func remove(_ upstream: UpstreamConnection) { idle.removeAll { $0 === upstream } }
+
+  /// Those in use are closed when they are given back.
+  func retire(where isOutdated: (UpstreamConnection) -> Bool) {
+    for upstream in leased.values where isOutdated(upstream) { upstream.retire() }
+    closeIdle(where: isOutdated)
+  }
+
+  private func closeIdle(where isUnwanted: (UpstreamConnection) -> Bool) {
+    // Closing one calls back, which must find the list as it will be.
+    let unwanted = idle.filter(isUnwanted)
+    guard !unwanted.isEmpty else { return }
+    idle.removeAll { upstream in unwanted.contains { $0 === upstream } }
+    for upstream in unwanted { upstream.close() }
+  }
+
+  /// Retires what is too old, closes what has idled for too long, and keeps as many ready as wanted.
+  func performMaintenance(now: NIODeadline) {
+    let configuration = worker.configuration
+    retire { $0.isRetiring || $0.retireAt <= now }
+    // The first ones have idled longest.
+    var surplus = idle.count - configuration.minimumIdleConnections
+    closeIdle { upstream in
+      guard surplus > 0, upstream.idleSince + configuration.maximumIdleTime <= now else {
+        return false
+      }
+      surplus -= 1
+      return true
+    }
+    failExpired(at: now)
+    openMore()
+    if key == UpstreamKey(role: .primary), requests.isEmpty, opening == 0, retryAt <= now,
+      idle.count < configuration.minimumIdleConnections
+    {
+      open()
+    }
+  }
+
+  private func failExpired(at now: NIODeadline) {
+    while let first = requests.first, first.deadline <= now {
+      requests.removeFirst()
+      guard first.isWaiting else { continue }
+      first.client.router.dedicatedWaitEnded(
+        .failure(.unreachable("no connection was opened in time")), from: self)
+    }
+  }
+
+  func closeAll() {
+    for upstream in idle { upstream.close() }
+  }
+}

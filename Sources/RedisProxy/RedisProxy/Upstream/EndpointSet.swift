@@ -1,0 +1,136 @@
+import Core
+import Glibc
+import NIOCore
+import NIOPosix
+import Redis
+
+/// The addresses behind the configured names of a role, and what is known of each: those that failed
+/// lately come last.
+struct EndpointSet {
+  /// How long an answer of the resolver is used.
+  static let cacheLifetime = TimeAmount.seconds(5)
+  /// How long an address that failed is left out while others work.
+  static let failurePenalty = TimeAmount.seconds(5)
+
+  /// As they are configured.
+  let names: [RedisAddress]
+  /// Networks near this Pod: their addresses come first.
+  private let near: [AddressRange]
+  private(set) var addresses: [SocketAddress] = []
+  private(set) var resolvedAt = NIODeadline.distantPast
+  private var failedAt: [SocketAddress: NIODeadline] = [:]
+  /// By the number of the name.
+  private var found: [[SocketAddress]]
+  private var rotation = 0
+
+  init(_ names: [RedisAddress], near: [AddressRange]) {
+    self.names = names
+    self.near = near
+    found = names.map { name in
+      (try? SocketAddress(ipAddress: name.host, port: name.port)).map { [$0] } ?? []
+    }
+    addresses = Self.unique(found)
+    if !found.contains(where: \.isEmpty) { resolvedAt = .distantFuture }
+  }
+
+  private static func unique(_ found: [[SocketAddress]]) -> [SocketAddress] {
+    var all: [SocketAddress] = []
+    for address in found.joined() where !all.contains(address) { all.append(address) }
+    return all
+  }
+
+  /// Whether the names stand for more than one server. One name with an IPv4 and an IPv6 address,
+  /// such as `localhost`, is one server.
+  var hasSeveralServers: Bool {
+    names.count > 1 || Set(addresses.map(\.protocol)).count < addresses.count
+  }
+
+  func isFresh(at now: NIODeadline) -> Bool { resolvedAt + Self.cacheLifetime > now }
+
+  /// Takes the resolver's answers, one for each name; an empty one leaves the addresses of its name
+  /// in use.
+  mutating func update(_ results: [[SocketAddress]], at now: NIODeadline) {
+    if resolvedAt != .distantFuture { resolvedAt = now }
+    for (index, result) in results.enumerated() where index < found.count && !result.isEmpty {
+      found[index] = result
+    }
+    addresses = Self.unique(found)
+    failedAt = failedAt.filter { [addresses] in addresses.contains($0.key) }
+  }
+
+  /// The configured name that stands for an address.
+  func name(of address: SocketAddress) -> RedisAddress? {
+    zip(names, found).first { $0.1.contains(address) }?.0 ?? names.first
+  }
+
+  /// The next attempt asks the resolver again.
+  mutating func expire() { if resolvedAt != .distantFuture { resolvedAt = .distantPast } }
+
+  func contains(_ address: SocketAddress) -> Bool { addresses.contains(address) }
+
+  mutating func failed(_ address: SocketAddress, at now: NIODeadline) {
+    failedAt[address] = now
+  }
+
+  mutating func succeeded(_ address: SocketAddress) { failedAt[address] = nil }
+
+  func isPenalized(_ address: SocketAddress, at now: NIODeadline) -> Bool {
+    failedAt[address].map { $0 + Self.failurePenalty > now } ?? false
+  }
+
+  /// The addresses in the order in which they are to be tried: near ones first, each call
+  /// beginning with another, those that failed lately last.
+  mutating func candidates(at now: NIODeadline) -> [SocketAddress] {
+    guard addresses.count > 1 else { return addresses }
+    rotation = (rotation + 1) % addresses.count
+    let rotated = Array(addresses[rotation...] + addresses[..<rotation])
+    let ordered = rotated.filter(isNear) + rotated.filter { !isNear($0) }
+    return ordered.filter { !isPenalized($0, at: now) }
+      + ordered.filter { isPenalized($0, at: now) }
+  }
+
+  /// Returns how many shared connections reads should use: one for each healthy address, or for
+  /// each healthy nearby address if there is one.
+  func readerConnectionCount(at now: NIODeadline) -> Int {
+    let healthy = addresses.filter { !isPenalized($0, at: now) }
+    let nearby = healthy.filter(isNear)
+    return max(1, min(16, nearby.isEmpty ? healthy.count : nearby.count))
+  }
+
+  private func isNear(_ address: SocketAddress) -> Bool { near.contains { $0.contains(address) } }
+
+  /// Asks the system's resolver; blocks.
+  static func resolve(_ host: String, port: Int) -> [SocketAddress] {
+    var hints = addrinfo()
+    hints.ai_socktype = Int32(SOCK_STREAM.rawValue)
+    var list: UnsafeMutablePointer<addrinfo>?
+    guard getaddrinfo(host, port.description, &hints, &list) == 0 else { return [] }
+    defer { freeaddrinfo(list) }
+    var found: [SocketAddress] = []
+    var next = list
+    while let entry = next?.pointee {
+      next = entry.ai_next
+      guard let raw = entry.ai_addr else { continue }
+      let address: SocketAddress? =
+        switch entry.ai_family {
+        case AF_INET:
+          raw.withMemoryRebound(to: sockaddr_in.self, capacity: 1) {
+            SocketAddress($0.pointee)
+          }
+        case AF_INET6:
+          raw.withMemoryRebound(to: sockaddr_in6.self, capacity: 1) {
+            SocketAddress($0.pointee)
+          }
+        default: nil
+        }
+      if let address, !found.contains(address) { found.append(address) }
+    }
+    return found
+  }
+}
+
+extension AddressRange {
+  func contains(_ address: SocketAddress) -> Bool {
+    address.ipAddress.flatMap { IPAddress($0) }.map { contains($0) } ?? false
+  }
+}

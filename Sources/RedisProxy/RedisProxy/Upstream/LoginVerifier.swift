@@ -1,0 +1,101 @@
+import NIOCore
+import Redis
+
+/// Asks the server whether it accepts a login, a protocol version or a database.
+///
+/// No verdict is cached, so a changed password applies at once. A password is checked with `AUTH` on
+/// an idle connection that has logged in with it before; only otherwise a connection is opened.
+/// Equal logins that arrive during a check share the next one.
+final class LoginVerifier {
+  typealias Completion = (Result<ServerInfo, UpstreamFailure>) -> Void
+
+  /// Connections that are being opened at one time.
+  private static let limit = 32
+  private static let retryDelay = TimeAmount.milliseconds(250)
+
+  private struct Login {
+    let key: UpstreamKey
+    let deadline: NIODeadline
+    let done: Completion
+  }
+
+  private unowned let worker: ProxyWorker
+  private var waiting = CircularBuffer<Login>(initialCapacity: 1)
+  private var opening = 0
+  /// For each key that is being checked, the callers that wait for the next check.
+  private var nextCheckWaiters: [UpstreamKey: [Completion]] = [:]
+
+  init(_ worker: ProxyWorker) { self.worker = worker }
+
+  /// Calls `done` once. An unreachable server is retried until the connect timeout.
+  func check(_ key: UpstreamKey, _ done: @escaping Completion) {
+    guard nextCheckWaiters[key] != nil else { return start(key, for: [done]) }
+    nextCheckWaiters[key]?.append(done)
+  }
+
+  private func start(_ key: UpstreamKey, for callers: [Completion]) {
+    nextCheckWaiters[key] = []
+    let deadline = worker.now + worker.configuration.connectTimeout
+    let login = Login(key: key, deadline: deadline) { [self] result in
+      let next = nextCheckWaiters.removeValue(forKey: key) ?? []
+      for done in callers { done(result) }
+      if case .failure(.unreachable) = result {
+        for done in next { done(result) }
+      } else if !next.isEmpty {
+        start(key, for: next)
+      }
+    }
+    guard case .client(let credentials) = key.identity,
+      let connections = worker.pools[worker.loginKey(for: key)]?.dedicated,
+      let upstream = connections.acquire(for: nil)
+    else { return enqueue(login) }
+    let timeout = worker.eventLoop.assumeIsolated().scheduleTask(deadline: deadline) {
+      upstream.close()
+    }
+    // A rejected AUTH leaves the connection logged in, for the clients that already are.
+    upstream.request(credentials.authCommand) { [self] reply in
+      timeout.cancel()
+      connections.release(upstream, isReusable: reply != nil)
+      guard let reply else { return enqueue(login) }
+      if let error = reply.error { return login.done(.failure(.refused(error))) }
+      login.done(.success(upstream.serverInfo))
+    }
+  }
+
+  private func addToPool(_ upstream: UpstreamConnection) {
+    let pool = worker.pool(upstream.key)
+    pool.add(upstream)
+    // For the next login, and for a transaction after the password has changed.
+    if upstream.key.identity != .proxy, pool.dedicated.isUnused { pool.dedicated.open() }
+  }
+
+  private func enqueue(_ login: Login) {
+    waiting.append(login)
+    openMore()
+  }
+
+  private func openMore() {
+    while opening < Self.limit, let login = waiting.popFirst() {
+      guard worker.now < login.deadline else {
+        login.done(.failure(.unreachable("the login timed out in the queue")))
+        continue
+      }
+      opening += 1
+      let key = worker.loginKey(for: login.key)
+      worker.connector.open(key, until: login.deadline) { [self] result in
+        if case .failure(.unreachable) = result, worker.now + Self.retryDelay < login.deadline {
+          worker.eventLoop.assumeIsolated().scheduleTask(in: Self.retryDelay) { [self] in
+            opening -= 1
+            waiting.append(login)
+            openMore()
+          }
+          return
+        }
+        opening -= 1
+        if case .success(let upstream) = result { addToPool(upstream) }
+        login.done(result.map { $0.serverInfo })
+        openMore()
+      }
+    }
+  }
+}

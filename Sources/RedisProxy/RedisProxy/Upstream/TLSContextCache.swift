@@ -1,0 +1,31 @@
+import NIOCore
+import NIOSSL
+import Redis
+import ServiceKit
+
+/// The TLS settings for one connection to a server.
+struct UpstreamTLS {
+  let context: NIOSSLContext
+  /// The name for SNI and verification; nil to verify the IP address.
+  let serverName: String?
+}
+
+/// Caches a TLS context until one of its files changes, because loading the system's CAs is slow.
+final class TLSContextCache {
+  private var cached: (tls: RedisTLS, stamps: [FileStamp?], context: NIOSSLContext)?
+
+  /// Returns the settings for the server configured as `address`, or nil for plain TCP.
+  func settings(for address: RedisAddress?, tls configured: RedisTLS?) throws -> UpstreamTLS? {
+    guard let address, let tls = configured ?? (address.usesTLS ? RedisTLS() : nil)
+    else { return nil }
+    let stamps = [tls.authorityFile, tls.certificateFile, tls.keyFile].map { path in
+      path.flatMap { FileStamp($0) }
+    }
+    if cached?.tls != tls || cached?.stamps != stamps {
+      cached = (tls, stamps, try tls.makeContext(address: address))
+    }
+    let name = tls.serverName ?? address.host
+    let isLiteral = (try? SocketAddress(ipAddress: name, port: 0)) != nil
+    return cached.map { UpstreamTLS(context: $0.context, serverName: isLiteral ? nil : name) }
+  }
+}

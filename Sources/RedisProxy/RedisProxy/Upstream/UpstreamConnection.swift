@@ -1,0 +1,511 @@
+import Logging
+import NIOCore
+import Redis
+
+/// One connection to a server. It pipelines the commands of many clients and returns each reply to
+/// its client.
+///
+/// Commands are copied into one buffer that is sent once per event loop iteration. Replies are
+/// framed but not parsed, and reach their clients as slices of the receive buffer. The connection
+/// and all its clients belong to one event loop.
+final class UpstreamConnection: ChannelDuplexHandler {
+  typealias InboundIn = ByteBuffer
+  typealias InboundOut = Never
+  typealias OutboundIn = Never
+  typealias OutboundOut = ByteBuffer
+
+  private enum State { case connecting, handshaking, open, closed }
+
+  /// A request of the proxy itself, whose reply is parsed.
+  private struct InternalRequest {
+    /// Receives nil if the connection ends or the reply cannot be parsed.
+    let completion: (RESPValue?) -> Void
+    var parser = RESPParser()
+  }
+
+  /// Commands above this size in bytes are written directly instead of being copied.
+  private static let copyLimit = 16 << 10
+  private static let missedCheckLimit = 3
+
+  let key: UpstreamKey
+  let worker: ProxyWorker
+  let address: SocketAddress
+  let openedAt: NIODeadline
+  /// When the connection reaches its maximum lifetime.
+  let retireAt: NIODeadline
+
+  var serverInfo = ServerInfo()
+  /// The client that has leased this connection as its dedicated one.
+  var owner: ClientHandler?
+  /// Whether a client has sent a command since the pool last cleared this flag.
+  var wasUsed = false
+  var idleSince = NIODeadline.distantPast
+  /// Whether a script was sent since the connection last had no commands in flight.
+  var isRunningScript = false
+  /// Whether clients' commands are copied, for a retry if the connection is lost.
+  var retriesReads: Bool
+  /// Whether it accepts no new commands and closes after the remaining replies.
+  private(set) var isRetiring = false
+  private(set) var isTunnel = false
+  /// The slow client because of which the socket is not being read.
+  private(set) var pausedBy: ClientHandler?
+  private(set) var pausedSince = NIODeadline.distantPast
+
+  private var state = State.connecting
+  private var context: ChannelHandlerContext?
+  private var handshake: UpstreamHandshake
+  private var handshakeParser = RESPParser()
+  private var onReady: ((UpstreamResult) -> Void)?
+
+  private var outbound = ByteBuffer()
+  private var isFlushScheduled = false
+  private var waitingForWritability: [ClientHandler] = []
+
+  private var expected = CircularBuffer<ExpectedReply>(initialCapacity: 16)
+  private var reads = InFlightReads()
+  private var framer = ReplyFramer()
+  private var internalRequest: InternalRequest?
+  private var missedChecks = 0
+  private var hasPendingRead = false
+  /// Whether `RESET` was sent through the tunnel and has no reply yet.
+  private var expectsReset = false
+
+  /// - Parameter onReady: Called once, when the handshake has succeeded or failed.
+  init(
+    key: UpstreamKey, worker: ProxyWorker, address: SocketAddress, retireAt: NIODeadline,
+    handshake: UpstreamHandshake, onReady: @escaping (UpstreamResult) -> Void
+  ) {
+    self.key = key
+    self.worker = worker
+    self.address = address
+    self.retireAt = retireAt
+    openedAt = worker.now
+    retriesReads = key.role == .reader
+    self.handshake = handshake
+    self.onReady = onReady
+  }
+
+  var isOpen: Bool { state == .open }
+  /// Whether it accepts commands as a shared connection.
+  var isSharable: Bool { state == .open && !isRetiring && pausedBy == nil }
+  /// Whether it is sharable and a new command would not queue behind a script.
+  var isAvailable: Bool { isSharable && !isRunningScript }
+  var isWritable: Bool { context?.channel.isWritable ?? false }
+  var isIdle: Bool { expected.isEmpty && !framer.isInReply }
+  var hasInternalRequest: Bool { internalRequest != nil }
+  var pendingReplies: Int { expected.reduce(0) { $0 + $1.count } }
+  /// When the oldest command in flight was sent; the distant future if there is none.
+  var oldestCommandTime: NIODeadline { expected.first?.sentAt ?? .distantFuture }
+  var localAddress: SocketAddress? { context?.channel.localAddress }
+
+  /// Returns whether clients other than `client` wait for replies.
+  func hasClients(besides client: ClientHandler) -> Bool {
+    expected.contains { $0.client !== client && $0.client?.isClosed == false }
+  }
+
+  // MARK: Channel events
+
+  func handlerAdded(context: ChannelHandlerContext) {
+    self.context = context
+    if context.channel.isActive { startHandshake() }
+  }
+
+  func channelActive(context: ChannelHandlerContext) {
+    startHandshake()
+    context.fireChannelActive()
+  }
+
+  func channelRead(context: ChannelHandlerContext, data: NIOAny) {
+    guard state == .open else { return receiveHandshake(unwrapInboundIn(data)) }
+    let buffer = framer.prependPartialLine(to: unwrapInboundIn(data))
+    do throws(RESPScanError) {
+      if isTunnel, expected.isEmpty { try relay(buffer) } else { try dispatchReplies(buffer) }
+    } catch {
+      worker.logger.error(
+        "A server sent an invalid reply",
+        metadata: ["server": "\(address)", "error": "\(error.detail)"])
+      fail("the server sent an invalid reply")
+    }
+  }
+
+  func read(context: ChannelHandlerContext) {
+    if pausedBy == nil { context.read() } else { hasPendingRead = true }
+  }
+
+  func channelWritabilityChanged(context: ChannelHandlerContext) {
+    if context.channel.isWritable { wakeWaitingClients() }
+    context.fireChannelWritabilityChanged()
+  }
+
+  func channelInactive(context: ChannelHandlerContext) {
+    tearDown("the server closed the connection")
+    context.fireChannelInactive()
+  }
+
+  func errorCaught(context: ChannelHandlerContext, error: any Error) {
+    tearDown(UpstreamFailure.describe(error))
+    context.close(promise: nil)
+  }
+
+  // MARK: Handshake
+
+  private func startHandshake() {
+    guard state == .connecting else { return }
+    state = .handshaking
+    perform(handshake.begin())
+  }
+
+  private func receiveHandshake(_ buffer: ByteBuffer) {
+    handshakeParser.append(buffer)
+    do throws(RESPError) {
+      while onReady != nil, let reply = try handshakeParser.next() {
+        perform(handshake.receive(reply))
+      }
+    } catch {
+      fail("the peer is not a Redis server")
+    }
+  }
+
+  private func perform(_ action: UpstreamHandshake.Action) {
+    guard let context else { return }
+    switch action {
+    case .send(let command): context.writeAndFlush(wrapOutboundOut(command.encoded), promise: nil)
+    case .ready(let info):
+      serverInfo = info
+      state = .open
+      completeHandshake(.success(self))
+    case .refused(let error):
+      completeHandshake(.failure(.refused(error)))
+      context.close(promise: nil)
+    }
+  }
+
+  private func completeHandshake(_ result: UpstreamResult) {
+    guard let onReady else { return }
+    self.onReady = nil
+    onReady(result)
+  }
+
+  // MARK: Sending
+
+  /// Sends a client's command.
+  ///
+  /// - Parameters:
+  ///   - continues: Whether the client's previous command also went to this connection.
+  ///   - isSilent: Whether to drop the reply.
+  func send(
+    _ command: ByteBuffer, of client: ClientHandler, continues: Bool,
+    transaction: TransactionCommand? = nil, isSilent: Bool = false, now: NIODeadline
+  ) {
+    wasUsed = true
+    if retriesReads { reads.append(command) }
+    expect(client, continues: continues, transaction, isSilent: isSilent, now: now)
+    sendRaw(command)
+  }
+
+  /// Sends bytes without expecting a reply: tunneled data, or a further chunk of the last command.
+  func sendRaw(_ bytes: ByteBuffer) {
+    if bytes.readableBytes <= Self.copyLimit {
+      outbound.writeImmutableBuffer(bytes)
+    } else {
+      writeOutbound()
+      outbound = ByteBuffer()
+      context?.write(wrapOutboundOut(bytes), promise: nil)
+    }
+    scheduleFlush()
+  }
+
+  /// Sends a command of the proxy itself. The reply is dropped unless there is a `completion`.
+  func sendInternal(_ command: RESPCommand, completion: ((RESPValue?) -> Void)? = nil) {
+    if let completion { internalRequest = InternalRequest(completion: completion) }
+    expect(nil, continues: false, nil, isSilent: true, isParsed: completion != nil, now: worker.now)
+    command.write(into: &outbound)
+    scheduleFlush()
+  }
+
+  /// Sends a health or role check between the commands of clients.
+  ///
+  /// It does nothing on a leased connection or while another internal request is in flight.
+  /// `completion` is not called if there is no reply.
+  func query(_ command: RESPCommand, _ completion: @escaping (RESPValue) -> Void) {
+    guard internalRequest == nil, state == .open, owner == nil else { return }
+    sendInternal(command) { if let reply = $0 { completion(reply) } }
+  }
+
+  /// Sends a command on a connection that is not shared, one at a time.
+  ///
+  /// - Parameter completion: Called once in a later event loop task, with nil if there is no reply.
+  func request(_ command: RESPCommand, _ completion: @escaping (RESPValue?) -> Void) {
+    let eventLoop = worker.eventLoop
+    let completeLater: (RESPValue?) -> Void = { reply in
+      eventLoop.assumeIsolated().execute { completion(reply) }
+    }
+    guard internalRequest == nil, state == .open else { return completeLater(nil) }
+    sendInternal(command, completion: completeLater)
+  }
+
+  /// Counts a health check that found a reply outstanding. Call it once a second.
+  ///
+  /// Checks are counted, not timed, so that a pause of the proxy does not look like a failure.
+  ///
+  /// - Returns: Whether the server has sent nothing for several checks in a row.
+  func recordMissedCheck() -> Bool {
+    missedChecks += 1
+    return missedChecks >= Self.missedCheckLimit
+  }
+
+  private func expect(
+    _ client: ClientHandler?, continues: Bool, _ transaction: TransactionCommand?,
+    isSilent: Bool, isParsed: Bool = false, now: NIODeadline
+  ) {
+    guard !isTunnel else { return }
+    if continues, transaction == nil, !expected.isEmpty {
+      let last = expected.index(before: expected.endIndex)
+      let entry = expected[last]
+      if entry.client === client, entry.transaction == nil, entry.isSilent == isSilent {
+        expected[last].count += 1
+        return
+      }
+    }
+    expected.append(
+      ExpectedReply(
+        client: client, count: 1, transaction: transaction, isSilent: isSilent,
+        isParsed: isParsed, sentAt: now))
+  }
+
+  private func scheduleFlush() {
+    guard !isFlushScheduled else { return }
+    isFlushScheduled = true
+    worker.scheduleFlush(self)
+  }
+
+  private func writeOutbound() {
+    guard outbound.readableBytes > 0, let context else { return }
+    context.write(wrapOutboundOut(outbound), promise: nil)
+  }
+
+  /// Sends the batched commands.
+  func flush() {
+    isFlushScheduled = false
+    guard let context, state != .closed else { return }
+    writeOutbound()
+    context.flush()
+    // The buffer's storage is reused unless the transport still holds it.
+    if outbound.capacity > 1 << 20 { outbound = ByteBuffer() } else { outbound.clear() }
+  }
+
+  // MARK: Receiving
+
+  /// Splits received bytes among the clients that expect them.
+  private func dispatchReplies(_ buffer: ByteBuffer) throws(RESPScanError) {
+    let bytes = buffer.readableBytesUInt8Span
+    let now = worker.updateCachedNow()
+    missedChecks = 0
+    var position = 0
+    // Consecutive replies for one client are delivered as one slice, which begins at `start`.
+    var start = 0
+    var replies = 0
+    while position < bytes.count {
+      let replyStart = position
+      let (next, isComplete) = try framer.scan(bytes, from: position)
+      position = next
+      if framer.isPush {
+        // No client of a shared connection has requested push messages, so skip it.
+        deliver(buffer, start..<replyStart, replies)
+        (start, replies) = (position, 0)
+        if next == replyStart { break }
+        continue
+      }
+      guard isComplete else {
+        if next == replyStart { break }
+        continue
+      }
+      guard !expected.isEmpty else { throw .replyType(bytes[replyStart]) }
+      if framer.isError {
+        worker.roleChecker.inspect(error: bytes.extracting(replyStart..<next), from: self)
+      }
+      if let transaction = expected[expected.startIndex].transaction,
+        let client = expected[expected.startIndex].client
+      {
+        client.router.observe(
+          bytes.extracting(replyStart..<next), isError: framer.isError, to: transaction)
+      }
+      if retriesReads, expected[expected.startIndex].client != nil { reads.removeFirst() }
+      replies += 1
+      expected[expected.startIndex].count -= 1
+      worker.metrics.replied(key.role, after: now - expected[expected.startIndex].sentAt)
+      if expected[expected.startIndex].count == 0 {
+        deliver(buffer, start..<position, replies)
+        expected.removeFirst()
+        (start, replies) = (position, 0)
+        if isTunnel, expected.isEmpty { break }
+      }
+    }
+    deliver(buffer, start..<position, replies)
+    if position < bytes.count {
+      let rest = buffer.slice(offsets: position..<bytes.count)
+      if isTunnel, expected.isEmpty { try relay(rest) } else { framer.keepPartialLine(rest) }
+    }
+    if expected.isEmpty { isRunningScript = false }
+    closeIfRetired()
+  }
+
+  /// Passes `range` of `buffer` to the sender of the oldest command.
+  private func deliver(_ buffer: ByteBuffer, _ range: Range<Int>, _ replies: Int) {
+    guard !range.isEmpty, let entry = expected.first else { return }
+    if entry.isParsed {
+      internalRequest?.parser.append(buffer.slice(offsets: range))
+      guard replies > 0, var request = internalRequest else { return }
+      internalRequest = nil
+      return request.completion(try? request.parser.next())
+    }
+    guard let client = entry.client else { return }
+    let bytes = entry.isSilent ? ByteBuffer() : buffer.slice(offsets: range)
+    client.deliver(bytes, replies: replies, from: self)
+  }
+
+  // MARK: Tunnels
+
+  /// From now on relays all received bytes to `client` without matching them to commands.
+  func becomeTunnel(of client: ClientHandler) {
+    owner = client
+    isTunnel = true
+  }
+
+  /// Starts to watch for the reply to `RESET`, which ends the tunnel.
+  func expectReset() { expectsReset = true }
+
+  private func relay(_ buffer: ByteBuffer) throws(RESPScanError) {
+    let bytes = buffer.readableBytesUInt8Span
+    var position = 0
+    var isReset = false
+    var isResetRefused = false
+    while position < bytes.count, !isReset {
+      let start = position
+      let (next, isComplete) = try framer.scan(bytes, from: position)
+      position = next
+      guard isComplete else { break }
+      guard expectsReset else { continue }
+      let reply = bytes.extracting(start..<next)
+      isReset = framer.isSimpleString && reply.starts(with: "+RESET\r\n")
+      // An error that does not name RESET belongs to an earlier command.
+      if framer.isError, reply.containsIgnoringCase("reset") { isResetRefused = true }
+    }
+    guard let owner else { return }
+    if position > 0 { owner.deliver(buffer.slice(offsets: 0..<position), replies: 0, from: self) }
+    if isReset { return owner.router.tunnelEnded() }
+    if position < bytes.count {
+      framer.keepPartialLine(buffer.slice(offsets: position..<bytes.count))
+    }
+    if isResetRefused {
+      expectsReset = false
+      owner.router.resume()
+    }
+  }
+
+  // MARK: Backpressure
+
+  /// Stops reading until ``resumeReading()``. Returns false if reading is already paused.
+  func pauseReading(for client: ClientHandler) -> Bool {
+    guard pausedBy == nil else { return false }
+    pausedBy = client
+    pausedSince = worker.now
+    return true
+  }
+
+  func resumeReading() {
+    pausedBy = nil
+    if owner == nil, isSharable { worker.pools[key]?.shared.resumed(self) }
+    guard hasPendingRead, let context else { return }
+    hasPendingRead = false
+    context.read()
+  }
+
+  /// Schedules a flush of `client` when the connection becomes writable or closes.
+  func notifyWhenWritable(_ client: ClientHandler) { waitingForWritability.append(client) }
+
+  private func wakeWaitingClients() {
+    for client in exchange(&waitingForWritability, with: []) { client.scheduleFlush() }
+  }
+
+  // MARK: Closing
+
+  /// Stops accepting commands, and closes after the remaining replies.
+  func retire() {
+    guard !isRetiring else { return }
+    isRetiring = true
+    closeIfRetired()
+  }
+
+  func closeIfRetired() {
+    if isRetiring, isIdle, owner == nil, state == .open { close() }
+  }
+
+  func close() {
+    guard let context, state != .closed else { return }
+    isRetiring = true
+    context.close(promise: nil)
+  }
+
+  /// Closes without waiting for the server, which a TLS shutdown would do.
+  func abort() {
+    isRetiring = true
+    fail("the server is no longer used")
+  }
+
+  private func fail(_ reason: String) {
+    let context = self.context
+    tearDown(reason)
+    context?.close(promise: nil)
+  }
+
+  private func tearDown(_ reason: String) {
+    guard state != .closed else { return }
+    let wasOpen = state == .open
+    state = .closed
+    pausedBy = nil
+    internalRequest?.completion(nil)
+    internalRequest = nil
+    context = nil
+    completeHandshake(.failure(.unreachable(reason)))
+    let isUnexpected = wasOpen && !isRetiring && key.role == .primary
+    let wasLeased = owner != nil
+    let lost = expected
+    expected.removeAll()
+    if retriesReads {
+      ReadRetry(lost: self, expected: lost, reads: reads, isMidReply: framer.isInReply).start()
+      reads = InFlightReads()
+    } else {
+      for entry in lost where entry.client?.isClosed == false { entry.fail() }
+    }
+    if wasOpen { worker.connectionClosed(self) }
+    if isUnexpected { worker.lostPrimaryConnection(self, wasLeased: wasLeased) }
+    if let owner {
+      self.owner = nil
+      if owner.router.dedicated === self { owner.closeGracefully() }
+    }
+    wakeWaitingClients()
+  }
+}
+
+/// Consecutive replies that one sender expects on a connection.
+struct ExpectedReply {
+  /// Nil for a command of the proxy itself.
+  let client: ClientHandler?
+  var count: Int
+  /// Set if the reply changes the transaction state. `count` is then 1.
+  let transaction: TransactionCommand?
+  /// Whether the reply is withheld from the client.
+  let isSilent: Bool
+  /// Whether the proxy itself parses the reply.
+  let isParsed: Bool
+  let sentAt: NIODeadline
+
+  /// Counts the replies as lost and closes the client.
+  ///
+  /// Client libraries reconnect after a lost connection, but treat an error reply as final.
+  func fail() {
+    client?.worker.metrics.lostCommands += count
+    client?.closeGracefully()
+  }
+}

@@ -1,0 +1,179 @@
+import NIOCore
+import NIOSSL
+import Redis
+
+/// Opens a worker's server connections: DNS, TCP, TLS, the handshake and a check of the role.
+final class UpstreamConnector {
+  private struct Attempt {
+    let key: UpstreamKey
+    let wantsTable: Bool
+    let deadline: NIODeadline
+    let done: (UpstreamResult) -> Void
+    var failure = UpstreamFailure.unreachable("the connect timeout has passed")
+  }
+
+  private unowned let worker: ProxyWorker
+  private let tlsCache = TLSContextCache()
+
+  init(_ worker: ProxyWorker) { self.worker = worker }
+
+  /// Tries the addresses of the key's role in turn, and calls `done` once.
+  ///
+  /// - Parameters:
+  ///   - excluded: Addresses to skip, for example because they already have a connection.
+  ///   - wantsTable: Whether to load the server's command table.
+  ///   - deadline: Includes name resolution. The default is the connect timeout from now.
+  func open(
+    _ key: UpstreamKey, avoiding excluded: [SocketAddress] = [], wantsTable: Bool = false,
+    until deadline: NIODeadline? = nil, _ done: @escaping (UpstreamResult) -> Void
+  ) {
+    let deadline = deadline ?? worker.now + worker.configuration.connectTimeout
+    worker.resolver.refresh(key.role, until: deadline) { [self, worker] in
+      let restart: () -> Void = { [self] in
+        open(key, avoiding: excluded, wantsTable: wantsTable, until: deadline, done)
+      }
+      let monitor = worker.monitor
+      if monitor.postpone(key.role, until: deadline, resume: restart) { return }
+      let generation = monitor.generation
+      let attempt = Attempt(key: key, wantsTable: wantsTable, deadline: deadline) { result in
+        if key.role == .primary, generation != monitor.generation {
+          // The primary has changed in the meantime.
+          try? result.get().close()
+          return restart()
+        }
+        monitor.record(result, for: key.role)
+        worker.credentialsMonitor.record(result, for: key)
+        done(result)
+      }
+      let addresses = monitor.candidates(for: key.role).filter { !excluded.contains($0) }
+      guard !addresses.isEmpty else { return attempt.done(.failure(noAddress(for: key.role))) }
+      tryNext(attempt, addresses[...])
+    }
+  }
+
+  /// Returns the credentials with which `identity` logs in to the server configured as `name`.
+  func credentials(of identity: ClientIdentity, at name: RedisAddress?) -> RedisCredentials? {
+    switch identity {
+    case .client(let credentials): credentials
+    case .proxy: worker.credentialsMonitor.credentials.current() ?? name?.credentials
+    }
+  }
+
+  /// Returns the TLS settings for the server configured as `name`, or nil for plain TCP.
+  func tls(for name: RedisAddress?) throws -> UpstreamTLS? {
+    try tlsCache.settings(for: name, tls: worker.configuration.remoteTLS)
+  }
+
+  /// Connects a socket and installs TLS and a handler in its pipeline.
+  ///
+  /// - Parameter makeHandler: Returns nil if the channel is no longer needed, which closes it.
+  func openChannel(
+    to address: SocketAddress, tls: () throws -> UpstreamTLS?, timeout: TimeAmount,
+    makeHandler: @escaping (any Channel) -> (any ChannelHandler)?,
+    onFailure: @escaping (_ reason: String) -> Void
+  ) {
+    let settings: UpstreamTLS?
+    do {
+      settings = try tls()
+    } catch {
+      return onFailure("\(error)")
+    }
+    worker.dial(worker.eventLoop, address, timeout).assumeIsolated().whenComplete { result in
+      do {
+        let channel = try result.get()
+        guard let handler = makeHandler(channel) else { return channel.close(promise: nil) }
+        let pipeline = channel.pipeline.syncOperations
+        if let settings {
+          try pipeline.addHandler(
+            NIOSSLClientHandler(context: settings.context, serverHostname: settings.serverName))
+        }
+        try pipeline.addHandler(handler)
+      } catch {
+        try? result.get().close(promise: nil)
+        onFailure(UpstreamFailure.describe(error))
+      }
+    }
+  }
+
+  private func noAddress(for role: UpstreamRole) -> UpstreamFailure {
+    guard let servers = worker.endpoints[role], !servers.names.isEmpty else {
+      return .unreachable("no sentinel has reported a \(role.name)")
+    }
+    guard servers.addresses.isEmpty else { return .unreachable("no other server can be used") }
+    return .unreachable("\(servers.names.map(\.host).joined(separator: ", ")) cannot be resolved")
+  }
+
+  private func tryNext(_ attempt: Attempt, _ addresses: ArraySlice<SocketAddress>) {
+    guard let address = addresses.first, worker.now < attempt.deadline, !worker.isClosed else {
+      worker.metrics.connectFailures += 1
+      return attempt.done(.failure(attempt.failure))
+    }
+    let role = attempt.key.role
+    let share = (attempt.deadline - worker.now).nanoseconds / Int64(addresses.count)
+    connect(attempt, to: address, timeout: max(.nanoseconds(share), .milliseconds(100))) {
+      [self] result in
+      let reason: String
+      switch result {
+      case .success(let upstream):
+        let status = upstream.serverInfo.status
+        guard let rejection = worker.monitor.rejectionReason(for: status, at: address, as: role)
+        else {
+          worker.endpoints[role]?.succeeded(address)
+          worker.connectionOpened(upstream)
+          return attempt.done(result)
+        }
+        upstream.close()
+        reason = rejection
+      case .failure(.refused(let error)) where !error.hasPrefix("LOADING"):
+        return attempt.done(result)
+      case .failure(let failure):
+        reason = failure.reason
+      }
+      worker.endpoints[role]?.failed(address, at: worker.now)
+      var next = attempt
+      next.failure = .unreachable("\(address): \(reason)")
+      tryNext(next, addresses.dropFirst())
+    }
+  }
+
+  private func connect(
+    _ attempt: Attempt, to address: SocketAddress, timeout: TimeAmount,
+    _ done: @escaping (UpstreamResult) -> Void
+  ) {
+    let (key, eventLoop) = (attempt.key, worker.eventLoop.assumeIsolated())
+    var isDone = false
+    let timer = eventLoop.scheduleTask(in: timeout) {
+      guard !exchange(&isDone, with: true) else { return }
+      done(.failure(.unreachable("no response within \(timeout.nanoseconds / 1_000_000) ms")))
+    }
+    let finish: (UpstreamResult) -> Void = { result in
+      timer.cancel()
+      if exchange(&isDone, with: true) { try? result.get().close() } else { done(result) }
+    }
+    let name = worker.endpoints[key.role]?.name(of: address)
+    openChannel(to: address, tls: { try tls(for: name) }, timeout: timeout) { [self] channel in
+      let handshake = UpstreamHandshake(
+        version: key.version, database: key.database,
+        credentials: credentials(of: key.identity, at: name), wantsTable: attempt.wantsTable,
+        checksLink: key.role == .reader)
+      let upstream = UpstreamConnection(
+        key: key, worker: worker, address: address, retireAt: retirementTime(),
+        handshake: handshake, onReady: finish)
+      let handshakeTimer = eventLoop.scheduleTask(in: timeout) {
+        if !upstream.isOpen { channel.close(promise: nil) }
+      }
+      channel.closeFuture.assumeIsolated().whenComplete { _ in handshakeTimer.cancel() }
+      return upstream
+    } onFailure: { reason in
+      finish(.failure(.unreachable(reason)))
+    }
+  }
+
+  /// Returns when a connection that is opened now reaches its jittered maximum lifetime.
+  private func retirementTime() -> NIODeadline {
+    guard let lifetime = worker.configuration.maximumLifetime else { return .distantFuture }
+    let jitter = worker.configuration.jitter
+    let factor = Double.random(in: (1 - jitter)...(1 + jitter))
+    return worker.now + .nanoseconds(Int64(Double(lifetime.nanoseconds) * factor))
+  }
+}

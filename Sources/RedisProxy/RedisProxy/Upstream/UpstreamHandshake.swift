@@ -1,0 +1,127 @@
+import Redis
+
+/// What the server said on a new connection.
+struct ServerInfo: Sendable {
+  /// The answer to `HELLO`, where the server knows it and lets the user in.
+  var hello: RESPValue?
+  /// Nil if the server does not report its role, for example without a login.
+  var status: ServerStatus?
+  /// The most informative query that the server has not refused on this connection.
+  var statusQuery = StatusQuery.info
+  /// The names of the commands that were forbidden or disabled.
+  var refusedCommands: [String] = []
+  var table: CommandTable?
+}
+
+/// The steps on a new connection: log in, protocol version, database, role, commands.
+///
+/// A server that asks for a login that nobody configured is not an error for version 2: the client
+/// is told so by the server itself, command by command.
+struct UpstreamHandshake {
+  private enum Step { case auth, hello, select, role, commands, done }
+
+  enum Action {
+    case send(RESPCommand)
+    case ready(ServerInfo)
+    case refused(String)
+  }
+
+  private let version: RESPVersion
+  private let database: Int
+  private let credentials: RedisCredentials?
+  private let wantsTable: Bool
+  private let checksLink: Bool
+  private var step = Step.auth
+  private var needsLogin = false
+  private var serverInfo = ServerInfo()
+
+  /// - Parameter checksLink: Whether to ask a replica about its link, which `HELLO` does not report.
+  init(
+    version: RESPVersion, database: Int, credentials: RedisCredentials?, wantsTable: Bool,
+    checksLink: Bool = false
+  ) {
+    self.checksLink = checksLink
+    self.version = version
+    self.database = database
+    self.credentials = credentials
+    self.wantsTable = wantsTable
+  }
+
+  mutating func begin() -> Action {
+    guard let credentials else { return sendHello() }
+    step = .auth
+    return .send(credentials.authCommand)
+  }
+
+  mutating func receive(_ reply: RESPValue) -> Action {
+    let error = reply.error
+    switch step {
+    case .auth:
+      if let error { return .refused(withoutPassword(error)) }
+      return sendHello()
+    case .hello:
+      if let error {
+        // A server that is full says so whatever it was asked, and hangs up.
+        guard version == .two, !error.hasPrefix("ERR max number") else { return .refused(error) }
+        needsLogin = reply.errorCode == "NOAUTH"
+      } else {
+        serverInfo.hello = reply
+        serverInfo.status = ServerStatus(reply)
+      }
+      return select()
+    case .select:
+      if let error { return .refused(error) }
+      return queryRole()
+    case .role:
+      if let fallback = serverInfo.statusQuery.fallback(after: reply) {
+        serverInfo.refusedCommands.append(serverInfo.statusQuery.command.name)
+        serverInfo.statusQuery = fallback
+        return queryRole()
+      }
+      serverInfo.status = ServerStatus(reply) ?? serverInfo.status
+      return queryCommands()
+    case .commands:
+      if reply.isCommandRefusal { serverInfo.refusedCommands.append("COMMAND") }
+      serverInfo.table = CommandTable(reply: reply)
+      return finish()
+    case .done: return .ready(serverInfo)
+    }
+  }
+
+  /// Servers repeat the arguments of a command that they do not know.
+  private func withoutPassword(_ error: String) -> String {
+    guard error.hasPrefix("ERR unknown command") else { return error }
+    return "ERR the server does not know AUTH"
+  }
+
+  private mutating func sendHello() -> Action {
+    step = .hello
+    return .send(RESPCommand("HELLO", .integer(Int64(version.rawValue))))
+  }
+
+  private mutating func select() -> Action {
+    guard database != 0 else { return queryRole() }
+    step = .select
+    return .send(RESPCommand("SELECT", .integer(Int64(database))))
+  }
+
+  private mutating func queryRole() -> Action {
+    guard !needsLogin else { return finish() }
+    let role = serverInfo.status?.role
+    let needsMore = role == nil || (checksLink && role == .replica)
+    guard needsMore, serverInfo.statusQuery != .hello else { return queryCommands() }
+    step = .role
+    return .send(serverInfo.statusQuery.command)
+  }
+
+  private mutating func queryCommands() -> Action {
+    guard wantsTable else { return finish() }
+    step = .commands
+    return .send(RESPCommand("COMMAND"))
+  }
+
+  private mutating func finish() -> Action {
+    step = .done
+    return .ready(serverInfo)
+  }
+}

@@ -1,0 +1,82 @@
+import NIOCore
+import Redis
+import Testing
+
+@testable import RedisProxy
+
+@Suite struct UpstreamHandshakeTests {
+  private func sent(_ action: UpstreamHandshake.Action) -> String {
+    guard case .send(let command) = action else { return "" }
+    var buffer = ByteBuffer()
+    command.write(into: &buffer)
+    return String(buffer: buffer).split(separator: "\r\n").filter {
+      !$0.hasPrefix("*") && !$0.hasPrefix("$")
+    }.joined(separator: " ")
+  }
+
+  @Test func itLogsInSaysItsVersionSelectsAndAsks() {
+    var setup = UpstreamHandshake(
+      version: .three, database: 2,
+      credentials: RedisCredentials(username: "u", password: "p"), wantsTable: true)
+    #expect(sent(setup.begin()) == "AUTH u p")
+    #expect(sent(setup.receive(.simpleString("OK"))) == "HELLO 3")
+    #expect(sent(setup.receive(.map([]))) == "SELECT 2")
+    #expect(sent(setup.receive(.simpleString("OK"))) == "INFO replication")
+    #expect(sent(setup.receive(.simpleError("NOPERM no"))) == "ROLE")
+    #expect(sent(setup.receive(["slave"])) == "COMMAND")
+    guard case .ready(let serverInfo) = setup.receive([]) else {
+      Issue.record("not ready")
+      return
+    }
+    #expect(serverInfo.status?.role == .replica)
+    #expect(serverInfo.refusedCommands == ["INFO"])
+    #expect(serverInfo.hello == .map([]))
+    #expect(serverInfo.table == nil)
+  }
+
+  @Test func theRoleInHelloIsEnough() {
+    var setup = UpstreamHandshake(version: .two, database: 0, credentials: nil, wantsTable: false)
+    _ = setup.begin()
+    guard case .ready(let serverInfo) = setup.receive(["role", "replica"]) else {
+      Issue.record("not ready")
+      return
+    }
+    #expect(serverInfo.status?.role == .replica)
+  }
+
+  @Test func aLockedServerIsLetThroughForVersion2SoThatItSpeaksForItself() {
+    var setup = UpstreamHandshake(version: .two, database: 0, credentials: nil, wantsTable: false)
+    #expect(sent(setup.begin()) == "HELLO 2")
+    guard case .ready(let serverInfo) = setup.receive(.simpleError("NOAUTH HELLO must be")) else {
+      Issue.record("not ready")
+      return
+    }
+    #expect(serverInfo.hello == nil)
+    var other = UpstreamHandshake(version: .three, database: 0, credentials: nil, wantsTable: false)
+    _ = other.begin()
+    guard case .refused("NOAUTH x") = other.receive(.simpleError("NOAUTH x")) else {
+      Issue.record("not refused")
+      return
+    }
+  }
+
+  @Test func aServerThatIsFullIsNoneThatLacksACommand() {
+    var setup = UpstreamHandshake(version: .two, database: 0, credentials: nil, wantsTable: false)
+    _ = setup.begin()
+    let error = "ERR max number of clients reached"
+    guard case .refused(error) = setup.receive(.simpleError(error)) else {
+      Issue.record("not refused")
+      return
+    }
+  }
+
+  @Test func aWrongPasswordIsTheServersToTell() {
+    var setup = UpstreamHandshake(
+      version: .two, database: 0, credentials: RedisCredentials(password: "p"), wantsTable: false)
+    #expect(sent(setup.begin()) == "AUTH p")
+    guard case .refused("WRONGPASS x") = setup.receive(.simpleError("WRONGPASS x")) else {
+      Issue.record("not refused")
+      return
+    }
+  }
+}
