@@ -181,7 +181,7 @@ class Playwright(unittest.TestCase):
         self.assertEqual(page.evaluate("fetch('/?posted', {method: 'POST'}).then(x => x.status)"), 200)
         self.assertEqual(self.site.posted, [1_200_000])
 
-    def test_sessions_of_the_protocol(self):
+    def test_cdp_sessions(self):
         browser, page = self.browser, self.page
         session = page.context.new_cdp_session(page)
         answer = session.send("Runtime.evaluate", {"expression": "6*7"})
@@ -206,10 +206,10 @@ class Playwright(unittest.TestCase):
     def test_downloads(self):
         download = self.download(self.page)
         if not DIRECT:
-            # Playwright looks for the file on its own machine: it is not there.
+            # Playwright looks for the file on its own machine, and does not find it.
             with self.assertRaises(Error):
                 download.save_as(self.shared / "saved")
-        # What works from any distance: the client asks for it, with the page's cookies.
+        # This works for remote clients too: the client requests the file with the page's cookies.
         answer = self.page.context.request.get(self.site.url + "/file")
         self.assertEqual(answer.body(), b"content of a file")
 

@@ -26,7 +26,7 @@ import Testing
         + "document.title = `${a} ${b}`; onbeforeunload = e => e.preventDefault()</script>"),
   ]
 
-  @Test func theOutcomeOfANavigationIsTold() async throws {
+  @Test func navigationsReportTheirResult() async throws {
     try await withChromium(Self.pages) { browser, address in
       #expect(try await browser.version().contains("Chrome"))
       try await browser.withPage { page in
@@ -66,7 +66,7 @@ import Testing
     }
   }
 
-  @Test func pagesThatDoNotComeAreErrors() async throws {
+  @Test func failedNavigationsThrow() async throws {
     try await withChromium(Self.pages) { browser, address in
       try await browser.withPage { page in
         let port = try FreePort.next()
@@ -77,7 +77,7 @@ import Testing
         #expect(refused?.description.contains("secret") == false)
         let nameless = await cdpError { try await page.navigate(to: "http://no-such.invalid/") }
         #expect(nameless?.kind == .navigationFailed("net::ERR_NAME_NOT_RESOLVED"))
-        #expect(await cdpError { try await page.navigate(to: "no address") } != nil)
+        #expect(await cdpError { try await page.navigate(to: "invalid URL") } != nil)
 
         let silent = await cdpError {
           try await page.navigate(to: address + "/silent", timeout: .milliseconds(500))
@@ -105,7 +105,7 @@ import Testing
         try await page.navigate(to: address + "/dialogs")
         #expect(try await page.title(timeout: .seconds(120)) == "false null")
         #expect(page.dialogCount == 3)
-        // A page that does not want to be left is left all the same.
+        // A `beforeunload` handler does not prevent navigation.
         try await page.evaluate("document.body.append('x')")
         #expect(try await page.navigate(to: address + "/plain").status == 200)
       }

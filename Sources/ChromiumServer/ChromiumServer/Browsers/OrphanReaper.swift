@@ -3,15 +3,15 @@ import Glibc
 import ServiceLifecycle
 import Synchronization
 
-/// Takes in processes whose parents have ended before them, and lets them go when they end too.
+/// Adopts orphaned descendant processes, and reaps them when they exit.
 ///
-/// As the first process of a container this one is their parent anyway, and elsewhere it asks to be.
-/// Children that this process has started itself are left to those who wait for them.
+/// This process adopts orphans anyway as PID 1 of a container, and elsewhere becomes a subreaper
+/// (prctl(2)). Its direct children are left to the code that spawned them.
 final class OrphanReaper: Service, CustomStringConvertible {
   private struct State {
-    /// Children that may exist already, with numbers that nobody knows yet.
-    var births = 0
-    var own: Set<Int32> = []
+    /// Spawns in progress. Their children may exist before their PIDs are known.
+    var pendingSpawns = 0
+    var ownChildren: Set<Int32> = []
   }
 
   private let state = Mutex(State())
@@ -19,7 +19,7 @@ final class OrphanReaper: Service, CustomStringConvertible {
 
   init(interval: Duration = .milliseconds(250)) {
     self.interval = interval
-    // Without it, orphans go to the first process of the machine or container.
+    // Otherwise orphans go to PID 1.
     _ = linux_adopt_orphans()
   }
 
@@ -31,43 +31,43 @@ final class OrphanReaper: Service, CustomStringConvertible {
     }
   }
 
-  /// Runs a child process.
+  /// Keeps the reaper from collecting the exit status of a child that `body` spawns.
   ///
-  /// - Parameter body: gets what is to be told the number of the child, once it has one; returns when
-  ///   the child has ended and its status was taken.
+  /// - Parameter body: Must report the child's PID through the callback, and return after it has
+  ///   collected the exit status.
   func withChild<Result>(
-    _ body: (_ born: @escaping @Sendable (Int32) -> Void) async throws -> Result
+    _ body: (_ didSpawn: @escaping @Sendable (Int32) -> Void) async throws -> Result
   ) async rethrows -> Result {
-    let number = Mutex<Int32?>(nil)
-    state.withLock { $0.births += 1 }
+    let pid = Mutex<Int32?>(nil)
+    state.withLock { $0.pendingSpawns += 1 }
     defer {
-      let child = number.withLock { $0 }
+      let child = pid.withLock { $0 }
       state.withLock { state in
-        if let child { state.own.remove(child) } else { state.births -= 1 }
+        if let child { state.ownChildren.remove(child) } else { state.pendingSpawns -= 1 }
       }
     }
     return try await body { [self] child in
-      let isFirst = number.withLock { number in
-        defer { number = child }
-        return number == nil
+      let isFirst = pid.withLock { pid in
+        defer { pid = child }
+        return pid == nil
       }
       guard isFirst else { return }
       state.withLock { state in
-        state.births -= 1
-        state.own.insert(child)
+        state.pendingSpawns -= 1
+        state.ownChildren.insert(child)
       }
     }
   }
 
-  /// Lets all orphans go that have ended.
+  /// Reaps the orphans that have exited.
   func reap() {
     state.withLock { state in
-      // Nobody is born meanwhile.
-      guard state.births == 0 else { return }
+      // The lock keeps new spawns from starting during the loop.
+      guard state.pendingSpawns == 0 else { return }
       while true {
         let child = linux_peek_ended_child()
-        // Somebody waits for it, and comes soon; others may stand behind it.
-        guard child > 0, !state.own.contains(child) else { return }
+        // A direct child is collected by its owner. Zombies behind it wait for the next round.
+        guard child > 0, !state.ownChildren.contains(child) else { return }
         waitpid(child, nil, WNOHANG)
       }
     }

@@ -36,7 +36,7 @@ final class CommandEnvelope {
   init(nesting: Int = 0) { self.nesting = nesting }
 
   /// The command as JSON, reduced to its routing fields.
-  var abridged: String {
+  var routingJSON: String {
     var writer = JSONWriter()
     writer.object { writer in
       if let id { writer.field("id", id) }
@@ -44,13 +44,12 @@ final class CommandEnvelope {
       writer.field("method", method ?? "")
       writer.object("params") { writer in
         for (name, value) in recipient { writer.field(name, value) }
-        if let inner { writer.field("message", inner.abridged) }
+        if let inner { writer.field("message", inner.routingJSON) }
       }
     }
     return writer.string
   }
 
-  /// Scans the next part of the command.
   func scan(_ bytes: UnsafeRawBufferPointer) {
     guard let start = bytes.baseAddress?.assumingMemoryBound(to: UInt8.self) else { return }
     let (count, quote, backslash) = (bytes.count, UInt8(ascii: "\""), UInt8(ascii: "\\"))

@@ -12,14 +12,14 @@ import Testing
   }
 
   private func reason(_ message: String, _ rules: CommandRules? = nil) -> String? {
-    let verdict = (rules ?? self.rules()).verdict(on: Array(message.utf8))
-    if case .isRefused(let refusal) = verdict { return refusal.reason }
+    let decision = (rules ?? self.rules()).decision(on: Array(message.utf8))
+    if case .reject(let refusal) = decision { return refusal.reason }
     return nil
   }
 
   private func change(_ message: String, _ rules: CommandRules? = nil) -> String? {
-    let verdict = (rules ?? self.rules()).verdict(on: Array(message.utf8))
-    if case .becomes(let bytes) = verdict { return String(decoding: bytes, as: UTF8.self) }
+    let decision = (rules ?? self.rules()).decision(on: Array(message.utf8))
+    if case .rewrite(let bytes) = decision { return String(decoding: bytes, as: UTF8.self) }
     return nil
   }
 
@@ -37,7 +37,7 @@ import Testing
     ("Target.createTarget", #"{"url":""}"#),
     ("Target.sendMessageToTarget", #"{"message":"{\"id\":1,\"method\":\"Page.enable\"}"}"#),
   ])
-  func whatPagesNeedPasses(_ method: String, _ parameters: String) {
+  func ordinaryCommandsAreForwarded(_ method: String, _ parameters: String) {
     #expect(reason(command(method, parameters)) == nil)
   }
 
@@ -48,24 +48,26 @@ import Testing
     "about:gpu?blank", "about:", "filesystem:file:///temporary", "chrome-extension://a/b",
     "fi\\u006ce:///etc", "ftp://example.org", "externalfile:a",
   ])
-  func whatIsNoPageOfTheWebIsRefused(_ url: String) {
+  func nonWebURLsAreRejected(_ url: String) {
     for method in ["Page.navigate", "Target.createTarget", "Fetch.continueRequest"] {
       let reason = reason(command(method, #"{"url":"\#(url)"}"#))
-      #expect(reason?.hasPrefix("\(method): this server opens no ") == true)
+      #expect(reason?.hasSuffix(": URLs are not allowed") == true)
     }
   }
 
-  @Test func aViewOfAViewIsNone() {
+  @Test func nestedViewSourceIsRejected() {
     let url = String(repeating: "view-source:", count: 80_000) + "http://a"
-    #expect(reason(command("Page.navigate", #"{"url":"\#(url)"}"#))?.contains("opens no") == true)
+    #expect(
+      reason(command("Page.navigate", #"{"url":"\#(url)"}"#))?.contains("URLs are not allowed")
+        == true)
   }
 
   @Test(arguments: ["PWA.launchFilesInApp", "Extensions.loadUnpacked", "Tethering.bind"])
-  func whatReachesThisMachineIsRefused(_ method: String) {
-    #expect(reason(command(method)) == "\(method): not on this server")
+  func commandsThatAccessTheHostAreRejected(_ method: String) {
+    #expect(reason(command(method)) == "\(method): not allowed on this server")
   }
 
-  @Test func aProxyOfOnesOwnIsRefusedUnlessAnyNetworkMayBeReached() {
+  @Test func aClientProxyIsRejectedUnlessPrivateNetworksAreAllowed() {
     for parameters in [
       #"{"proxyServer":"http://10.0.0.1:3128"}"#, #"{"proxyBypassList":"127.0.0.1"}"#,
       #"{"pr\u006fxyServer":"direct://"}"#,
@@ -76,7 +78,7 @@ import Testing
     }
   }
 
-  @Test func commandsWithinCommandsAreLookedAtToo() throws {
+  @Test func nestedCommandsAreChecked() throws {
     var message = command("Page.navigate", #"{"url":"file:///"}"#)
     for depth in 0..<6 {
       var writer = JSONWriter()
@@ -86,18 +88,18 @@ import Testing
         writer.object("params") { $0.field("message", message) }
       }
       message = writer.string
-      switch rules().verdict(on: Array(message.utf8)) {
-      case .isRefusedInTarget(let changed):
+      switch rules().decision(on: Array(message.utf8)) {
+      case .rejectInTarget(let changed):
         #expect(!String(decoding: changed, as: UTF8.self).contains("file:"))
       default: throw Unexpected()
       }
     }
     for method in ["Target.setRemoteLocations", "Target.exposeDevToolsProtocol"] {
-      #expect(reason(command(method)) == "\(method): not on this server")
+      #expect(reason(command(method)) == "\(method): not allowed on this server")
     }
   }
 
-  /// Of two readers each may take another one of two members.
+  /// Two parsers could pick different values of a duplicate key.
   @Test(arguments: [
     #"{"id":1,"method":"Page.enable","method":"Page.navigate"}"#,
     #"{"id":1,"method":"Page.navigate","params":{"url":"about:blank","url":"file:///"}}"#,
@@ -106,30 +108,30 @@ import Testing
     #"{"id":1,"method":"Page.navigate","params":{"url":"file:///"}} // "#,
     #"{"id":1,/**/"method":"Page.enable"}"#, "[]", "", "{", #"{"method":1}"#, "\u{0}",
   ])
-  func whatCanBeReadInTwoWaysIsRefused(_ message: String) {
+  func ambiguousJSONIsRejected(_ message: String) {
     #expect(reason(message)?.hasPrefix("Message must be a valid JSON object") == true)
   }
 
   @Test func theReplyNamesTheCommand() throws {
     let message = command("Target.exposeDevToolsProtocol")
-    guard case .isRefused(let refusal) = rules().verdict(on: Array(message.utf8)) else {
+    guard case .reject(let refusal) = rules().decision(on: Array(message.utf8)) else {
       throw Unexpected()
     }
     #expect(
       refusal.reply == #"{"id":7,"error":{"code":-32000,"message":"#
-        + #""Target.exposeDevToolsProtocol: not on this server"},"sessionId":"S"}"#)
+        + #""Target.exposeDevToolsProtocol: not allowed on this server"},"sessionId":"S"}"#)
     #expect(
-      CommandRefusal(code: -32700, reason: "a\"b").reply
+      CommandError(code: -32700, reason: "a\"b").reply
         == #"{"error":{"code":-32700,"message":"a\"b"}}"#)
   }
 
   @Test func theClientEndsItsSessionAndNotTheBrowser() throws {
-    guard case .endsSession(let reply) = rules().verdict(on: Array(command("Browser.close").utf8))
+    guard case .endSession(let reply) = rules().decision(on: Array(command("Browser.close").utf8))
     else { throw Unexpected() }
     #expect(reply == #"{"id":7,"result":{},"sessionId":"S"}"#)
   }
 
-  @Test func downloadsGoWhereTheSessionMayWrite() throws {
+  @Test func downloadsAreRedirectedToTheSessionDirectory() throws {
     for method in ["Browser.setDownloadBehavior", "Page.setDownloadBehavior"] {
       for path in ["/etc", "relative", "/shared", "/shared-not/a", ""] {
         let changed = try #require(
@@ -150,7 +152,7 @@ import Testing
     }
   }
 
-  @Test func pagesGetNoFilesOfThisMachine() {
+  @Test func pagesCannotAccessHostFiles() {
     let shared = rules(shared: "/shared")
     for (method, form) in [
       ("DOM.setFileInputFiles", #"{"files":[%],"nodeId":1}"#),
@@ -159,7 +161,7 @@ import Testing
       let parts = form.split(separator: "%", maxSplits: 1)
       func message(_ files: String) -> String { command(method, "\(parts[0])\(files)\(parts[1])") }
       #expect(reason(message("")) == nil)
-      #expect(reason(message(#""/etc/passwd""#))?.contains("gives pages no files") == true)
+      #expect(reason(message(#""/etc/passwd""#))?.contains("may not access files") == true)
       #expect(reason(message(#""/shared/a""#)) != nil)
       #expect(reason(message(#""/shared/a""#), shared) == nil)
       #expect(reason(message(#""/shared/a","/etc/passwd""#), shared) != nil)
@@ -168,7 +170,7 @@ import Testing
     }
   }
 
-  @Test func aChangeWithinACommandIsMadeThere() throws {
+  @Test func nestedCommandsAreRewritten() throws {
     let inner = #"{"id":1,"method":"Page.setDownloadBehavior","params":{"downloadPath":"/etc"}}"#
     var writer = JSONWriter()
     writer.string(inner)
@@ -182,7 +184,7 @@ import Testing
     )
   }
 
-  @Test func randomTextIsRefusedOrPasses() {
+  @Test func randomInputIsRejectedOrForwarded() {
     let seed = UInt64.random(in: 0 ... .max)
     print("seed: \(seed)")
     var random = SeededRandom(seed: seed)
@@ -193,7 +195,7 @@ import Testing
     let rules = rules()
     for _ in 0..<5_000 {
       let text = (0..<12).map { _ in pieces.randomElement(using: &random) ?? "" }.joined()
-      _ = rules.verdict(on: Array(text.utf8))
+      _ = rules.decision(on: Array(text.utf8))
     }
   }
 }
