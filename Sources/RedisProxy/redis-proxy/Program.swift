@@ -8,6 +8,7 @@ struct Program {
   static func main() async { await CommandLineProgram.main(Proxy.self) }
 }
 
+/// The `redis-proxy` command.
 struct Proxy: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "redis-proxy",

@@ -22,12 +22,12 @@ import Testing
 
   @Test func whatComesEarlyIsHeldUntilItsTurn() {
     var order = expecting(1, 2, 1)
-    #expect(!order.isNext(of: 2))
+    #expect(!order.isNext(2))
     order.buffer(bytes("b"), replies: 1, from: 2)
     #expect(order.bufferedBytes == 1)
     let released = order.written(1)
     #expect(released == [bytes("b")])
-    #expect(order.isNext(of: 1))
+    #expect(order.isNext(1))
     #expect(order.bufferedBytes == 0)
     #expect(order.outstanding == 1)
     let last = order.written(1)
@@ -40,7 +40,7 @@ import Testing
     order.buffer(bytes("be"), replies: 0, from: 2)
     let released = order.written(1)
     #expect(released == [bytes("be")])
-    #expect(order.isNext(of: 2))
+    #expect(order.isNext(2))
     #expect(order.outstanding == 1)
   }
 

@@ -1,42 +1,40 @@
 import NIOCore
 import Redis
 
-/// What a client has sent and what has not gone on yet; finds the command at its front.
+/// Buffers the bytes that a client has sent and finds the next command in them.
 ///
-/// A command can be taken only with the proof that all of it is there, which `peek()` gives. A
-/// command that is too long to be kept until its end has come is forwarded in pieces. The buffer
-/// holds no more than what is readable and as much again, whatever passes.
+/// A command can be removed only with the ``Complete`` token that ``peek()`` returns. A command
+/// that is too large to buffer is streamed in chunks. Memory use stays within about twice the
+/// unread bytes, however long the pipeline is.
 struct CommandBuffer {
-  /// Longer commands are forwarded while they arrive.
+  /// Incomplete commands above this size in bytes are streamed while they arrive.
   static let largeCommandSize = 64 << 10
-  /// No more bytes are read while so many wait.
+  /// The socket is not read while this many bytes are buffered.
   static let limit = 128 << 10
-  /// Slices above this size may still be in use when more arrives.
+  /// Slices above this size may still be in use when more bytes arrive.
   private static let sharedSliceSize = 16 << 10
 
   enum Peeked {
-    /// Bytes are missing.
     case incomplete
-    /// All of a command.
     case complete(Complete)
-    /// The start of a command, its name in it.
+    /// The start of a large command, with the position of its name.
     case large(name: Range<Int>)
   }
 
-  /// Proof that all of a command is there: good until the input is next changed.
+  /// A token for a command that has fully arrived. It is valid until the buffer changes.
   struct Complete {
-    /// Where the name is.
+    /// The position of the command's name.
     let name: Range<Int>
     fileprivate let length: Int
   }
 
   private var bytes = ByteBuffer()
-  /// The line at the front of the input, already taken from there, as an array.
+  /// An inline command that was removed from `bytes` and converted to a RESP array.
   private var line: ByteBuffer?
   private var scanner = RESPCommandScanner()
-  /// Nobody else holds a slice of `bytes`.
+  /// Whether no slice shares the storage of `bytes`, so that appending does not copy it.
   private var isExclusive = false
-  /// A part of the command at the front has been forwarded.
+  /// Whether part of the next command has already been forwarded.
   private(set) var isStreaming = false
 
   var count: Int { bytes.readableBytes + (line?.readableBytes ?? 0) }
@@ -60,16 +58,15 @@ struct CommandBuffer {
     bytes.writeImmutableBuffer(piece)
   }
 
-  /// Drops all of it.
   mutating func clear() { self = CommandBuffer() }
 
-  /// Lets the transport have its buffer back if nothing is left in it.
+  /// Releases an empty buffer, so that NIO can reuse it for the next read.
   mutating func releaseIfEmpty() { if bytes.readableBytes == 0 { bytes = ByteBuffer() } }
 
-  /// The bytes that it keeps in memory.
+  /// The allocated size in bytes.
   var capacity: Int { bytes.capacity }
 
-  /// Looks at the command at the front; may be asked again and again.
+  /// Scans the next command without removing it. Repeated calls do not scan the same bytes again.
   @inline(__always)
   mutating func peek() throws(RESPScanError) -> Peeked {
     let step = try scan()
@@ -92,7 +89,7 @@ struct CommandBuffer {
         let available = bytes.readableBytes
         guard available > Self.largeCommandSize else { return .incomplete }
         if scanner.hasName(in: available) { return .large(name: scanner.name) }
-        // Enough for any line and any name.
+        // This is enough for any inline command and any command name.
         if available >= Self.limit { throw .bulkTooLong }
         return .incomplete
       }
@@ -125,23 +122,24 @@ struct CommandBuffer {
     if !words.isEmpty { line = InlineCommand.encode(words) }
   }
 
-  /// The number of a command's entry in the table.
+  /// Returns the index of a command's entry in `table`.
   @inline(__always)
   func index(in table: CommandTable, _ name: Range<Int>) -> Int {
     if let line { return table.index(line.readableBytesUInt8Span, name) }
     return table.index(bytes.readableBytesUInt8Span, name)
   }
 
-  /// The words of a command, to look into.
+  /// Returns the name and arguments of a command.
   ///
-  /// - Parameter command: nil for a long one: then its words as far as they are all there.
+  /// - Parameter command: Nil for a large command, of which only the complete arguments are
+  ///   returned.
   func words(of command: Complete?) -> CommandArguments {
     let length = command?.length ?? bytes.readableBytes
     return CommandArguments(
       line ?? bytes.getSlice(at: bytes.readerIndex, length: length) ?? ByteBuffer())
   }
 
-  /// Takes a command away.
+  /// Removes and returns the next command.
   mutating func take(_ command: Complete) -> ByteBuffer {
     scanner.reset()
     if let line {
@@ -149,16 +147,16 @@ struct CommandBuffer {
       return line
     }
     guard let slice = bytes.readSlice(length: command.length) else {
-      preconditionFailure("a proof of a command was used twice")
+      preconditionFailure("a command token was used twice")
     }
     if command.length > Self.sharedSliceSize { isExclusive = false }
     return slice
   }
 
-  /// From now on the command at the front goes on in pieces.
+  /// Starts to forward the next command in chunks.
   mutating func beginStreaming() { isStreaming = true }
 
-  /// What has come of the command that is forwarded; its last piece ends that.
+  /// Removes the next chunk of the streamed command. The last chunk ends the streaming.
   mutating func takeChunk() throws(RESPScanError) -> ByteBuffer? {
     isExclusive = false
     if try Self.scan(&scanner, bytes) == .command {

@@ -1,56 +1,57 @@
-/// Decides on which connection a client's command goes, and when.
+/// A state machine that decides whether a command goes to a shared or a dedicated connection.
 ///
-/// A client shares connections with others until a command leaves something behind: then it gets
-/// one of its own, for as long as that lasts. Commands change connections only when all replies
-/// have come, so that they run in the order in which they were sent. It decides again and again
-/// about the same command until that can go: a decision keeps nothing but what it says.
+/// A client uses shared connections until a command blocks or leaves state on its connection. The
+/// client is then pinned to a dedicated connection for as long as that lasts. It changes
+/// connections only after all replies have arrived, so its commands run in order.
 struct PinningStateMachine {
+  /// Why a client has a dedicated connection.
   enum Pin: Hashable {
     case none
-    /// For one command: one that blocks, or one that is too long to wait for.
+    /// For one command that blocks, is urgent or is too large to buffer.
     case once
     /// Until `EXEC`, `DISCARD` or `UNWATCH` has cleared the connection.
     case transaction
-    /// For the rest of the client's life; bytes pass both ways unread.
+    /// Until the client disconnects or sends `RESET`. Replies are not matched to commands.
     case tunnel
   }
 
   enum Action: Hashable {
-    /// To a connection that others use too. Never a command that is not complete.
+    /// Never returned for an incomplete command.
     case sendShared
-    /// To the client's own connection.
     case sendDedicated
-    /// Not before all replies to earlier commands have come.
+    /// Try again once all earlier commands have their replies.
     case waitForReplies
-    /// A connection of its own first.
+    /// Acquire a dedicated connection, then try again.
     case pin(Pin)
-    /// The client's connection changes what it is for.
+    /// Keep the dedicated connection for another purpose, then try again.
     case repin(Pin)
-    /// Back to shared connections: its own is as clean as it came.
+    /// Release the dedicated connection, which has no state left, then try again.
     case unpin
-    /// The proxy answers.
+    /// The proxy replies itself.
     case handleLocally(SessionCommand)
     case refuseReplication
-    /// What no client of Redis sends: the connection ends.
+    /// The input is not from a Redis client.
     case disconnect
   }
 
   private(set) var pin = Pin.none
   private(set) var transaction = TransactionState()
-  /// The command that asked for the connection has not gone yet.
+  /// Whether the command that caused the pin has not been sent yet.
   private(set) var isNewlyPinned = false
-  /// A command is under way that may wait for what other clients do.
+  /// Whether a command in flight may block on what other clients do.
   private(set) var isBlocked = false
-  /// What goes to its own connection is queued there: `MULTI` was sent, and its end was not.
+  /// Whether `MULTI` was sent without `EXEC` or `DISCARD`, so that the server queues commands.
   private(set) var isQueueing = false
 
   /// Whether the dedicated connection is clean once all replies have arrived.
   var leavesNoState: Bool { pin == .transaction ? transaction.isOver : pin != .tunnel }
 
+  /// Returns what to do with the next command. It changes nothing, so it can be called again.
+  ///
   /// - Parameters:
-  ///   - blocks: whether it has the argument that makes it wait.
-  ///   - isLong: whether it is too long to be kept until it is complete.
-  ///   - outstanding: replies to earlier commands that have not come.
+  ///   - blocks: Whether the command has the `BLOCK` argument.
+  ///   - isLarge: Whether the command is too large to buffer.
+  ///   - outstanding: The number of earlier commands without a reply.
   func nextAction(
     _ kind: CommandKind, blocks: Bool = false, isLarge: Bool = false, outstanding: Int
   ) -> Action {
@@ -73,7 +74,7 @@ struct PinningStateMachine {
     switch kind {
     case .plain where !isLarge, .script where !isLarge: return .sendShared
     case .optionallyBlocking where !isLarge && !blocks: return .sendShared
-    // Without a transaction they have nothing to end, and leave nothing behind.
+    // Outside a transaction these have nothing to end and leave no state.
     case .transaction(.exec) where !isLarge, .transaction(.discard) where !isLarge,
       .transaction(.unwatch) where !isLarge:
       return .sendShared
@@ -98,21 +99,20 @@ struct PinningStateMachine {
     case .session(.quit), .session(.reset):
       guard outstanding == 0 else { return .waitForReplies }
       return kind == .session(.quit) ? .handleLocally(.quit) : .handleLocally(.reset)
-    // What it does to a transaction is the server's affair: from here on the connection is the
-    // client's alone.
+    // Only the server knows the effect on the transaction, so the connection becomes a tunnel.
     case .session, .changesMode: return outstanding > 0 ? .waitForReplies : .repin(.tunnel)
     case .httpRequest: return outstanding > 0 ? .waitForReplies : .disconnect
     }
   }
 
-  /// The client has got a connection of its own, or loses it.
+  /// Records that the client has acquired a dedicated connection, or released it with `.none`.
   mutating func pinned(_ pin: Pin) {
     self = PinningStateMachine()
     self.pin = pin
     isNewlyPinned = pin != .none
   }
 
-  /// Whether a command would wait for what other clients do.
+  /// Returns whether a command would block on what other clients do.
   func wouldBlock(_ kind: CommandKind, blocks: Bool) -> Bool {
     guard !isQueueing else { return false }
     return switch kind {
@@ -122,7 +122,7 @@ struct PinningStateMachine {
     }
   }
 
-  /// A command goes to its own connection.
+  /// Records a command sent on the dedicated connection.
   mutating func sent(_ kind: CommandKind, blocks: Bool) {
     isNewlyPinned = false
     if wouldBlock(kind, blocks: blocks) { isBlocked = true }
@@ -133,13 +133,11 @@ struct PinningStateMachine {
     }
   }
 
-  /// All replies have come.
   mutating func allRepliesReceived() {
     isBlocked = false
     isQueueing = transaction.isOpen
   }
 
-  /// Its own connection goes on for another purpose.
   mutating func repinned(_ pin: Pin) { self.pin = pin }
 
   mutating func receive(_ reply: Span<UInt8>, isError: Bool, to command: TransactionCommand) {

@@ -1,20 +1,18 @@
 import NIOCore
 
-/// Whether a client's reads have to see what it has written, and so have to go to the primary.
+/// Tracks whether a client's reads must go to the primary to see its own writes.
 ///
-/// From when a write is sent until it is answered, and for a while after that: a write may take
-/// long, and a replica can only have it after it is done.
+/// That applies from sending a write until a configured time after its reply. The time starts at
+/// the reply, because a write can be slow and is replicated only when it is done.
 struct ReadYourWrites {
-  /// The last write, as its number among the client's commands; 0: it is answered.
+  /// The sequence number of the last write; 0 once it has its reply.
   private var lastWrite = 0
   private var until = NIODeadline.distantPast
 
-  /// - Parameter number: of the command, counted from 1.
+  /// - Parameter number: The command's sequence number, from 1.
   mutating func wrote(_ number: Int) { lastWrite = number }
 
-  /// Notes replies.
-  ///
-  /// - Parameter answered: how many of the client's commands have their reply.
+  /// - Parameter completed: The number of the client's commands that have their reply.
   @inline(__always)
   mutating func completed(_ completed: Int, now: NIODeadline, lasting duration: TimeAmount) {
     guard lastWrite > 0, completed >= lastWrite else { return }

@@ -1,10 +1,10 @@
 import NIOCore
 
-/// The order in which one client has to get its replies, whichever connection they come from.
+/// Keeps one client's replies in command order when they come from several connections.
 ///
-/// Neighbouring commands on the same connection are one run, so that a pipeline to one server costs
-/// nothing. What arrives before its turn is held. A piece of a delivery never spans two runs:
-/// ``append(_:)`` tells whether a run goes on.
+/// Consecutive commands on one connection form a run, so a pipeline to one server needs only a
+/// counter. Replies that arrive early are buffered. One delivery must never span two runs;
+/// ``append(_:)`` reports whether a run continues.
 struct ReplyQueue<Source: Equatable> {
   private enum Run {
     case replies(from: Source, count: Int)
@@ -20,20 +20,20 @@ struct ReplyQueue<Source: Equatable> {
   private var runs = CircularBuffer<Run>(initialCapacity: 1)
   private var buffered: [Buffered] = []
 
-  /// Replies that are still to come, those of the proxy itself not counted.
+  /// The number of server replies that have not been written.
   private(set) var outstanding = 0
-  /// Replies that were ever expected.
+  /// The number of commands sent so far, which is the sequence number of the last one.
   private(set) var expected = 0
-  /// Replies that have been written.
+  /// The number of server replies that have been written.
   var completed: Int { expected - outstanding }
-  /// Bytes that arrived before their turn.
+  /// The size of the replies that arrived early.
   private(set) var bufferedBytes = 0
 
   var isEmpty: Bool { runs.isEmpty }
 
-  /// Expects one more reply, behind all others.
+  /// Expects one more reply from `source`, after all others.
   ///
-  /// - Returns: whether it continues the last run.
+  /// - Returns: Whether it continues the last run.
   mutating func append(_ source: Source) -> Bool {
     outstanding += 1
     expected += 1
@@ -45,22 +45,21 @@ struct ReplyQueue<Source: Equatable> {
     return false
   }
 
-  /// Puts a reply of the proxy itself behind all others.
+  /// Queues a reply that the proxy generated.
   ///
-  /// - Returns: false if it is its turn already, and nothing was kept.
+  /// - Returns: False, without queueing it, if it can be written immediately.
   mutating func append(local reply: ByteBuffer) -> Bool {
     guard !runs.isEmpty else { return false }
     runs.append(.local(reply))
     return true
   }
 
-  /// Whether what this source sends is to be written at once.
-  func isNext(of source: Source) -> Bool {
+  /// Returns whether the next reply to write comes from `source`.
+  func isNext(_ source: Source) -> Bool {
     if let first = runs.first, case .replies(source, _) = first { true } else { false }
   }
 
-  /// The number, counted from 1, of the first command whose reply is to come from `source`;
-  /// `Int.max` if there is none.
+  /// Returns the sequence number, from 1, of the first command waiting for `source`, or `Int.max`.
   func firstNumber(from source: Source) -> Int {
     var number = completed + 1
     for case .replies(let other, let count) in runs {
@@ -82,9 +81,9 @@ struct ReplyQueue<Source: Equatable> {
     }
   }
 
-  /// Notes that replies of the first run were written.
+  /// Records that replies of the first run were written.
   ///
-  /// - Returns: what may be written now.
+  /// - Returns: The buffered replies that can be written now.
   mutating func written(_ replies: Int) -> [ByteBuffer] {
     guard replies > 0, let first = runs.first, case .replies(let source, let count) = first else {
       return []
@@ -98,13 +97,13 @@ struct ReplyQueue<Source: Equatable> {
     return runs.isEmpty ? [] : release()
   }
 
-  /// Keeps what came before its turn.
+  /// Buffers bytes that arrived early. `replies` is the number of replies that end in them.
   mutating func buffer(_ piece: ByteBuffer, replies: Int, from source: Source) {
     bufferedBytes += piece.readableBytes
     if let last = buffered.indices.last(where: { buffered[$0].source == source }),
       buffered[last].replies == 0
     {
-      // The rest of a reply whose start is held.
+      // This continues a partly buffered reply.
       buffered[last].pieces.append(piece)
       buffered[last].replies = replies
     } else {

@@ -1,19 +1,19 @@
-/// What a connection remembers of `WATCH` and `MULTI`, as its replies tell.
+/// The `WATCH` and `MULTI` state of a connection, derived from the server's replies.
 struct TransactionState: Hashable {
   private(set) var isOpen = false
   private(set) var isWatching = false
 
-  /// Nothing is left of it on the connection.
+  /// Whether the connection has no transaction state.
   var isOver: Bool { !isOpen && !isWatching }
 
-  /// Notes the reply to one of its commands.
+  /// Updates the state from the reply to a transaction command.
   ///
-  /// Only what proves that the state is gone clears it: a connection that might keep some of it
+  /// Only a reply that proves the state is gone clears it, because a connection with leftover state
   /// must not go to another client.
   ///
   /// - Parameters:
-  ///   - reply: its end, as it was received last: the whole of it if it is a line.
-  ///   - isError: whether it began as an error does.
+  ///   - reply: The last received part of the reply; all of it if it is a single line.
+  ///   - isError: Whether the reply is an error.
   mutating func receive(_ reply: Span<UInt8>, isError: Bool, to command: TransactionCommand) {
     switch command {
     case .multi: if !isError { isOpen = true }

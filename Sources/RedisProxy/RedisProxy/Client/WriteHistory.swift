@@ -21,7 +21,7 @@ struct WriteHistory {
   private var epoch = 0
   private var spansServers = false
 
-  /// Notes a command that may write.
+  /// Records a command that may write.
   ///
   /// - Parameter epoch: The current ``ProxyWorker/primaryEpoch``.
   @inline(__always)
@@ -34,7 +34,7 @@ struct WriteHistory {
     self.epoch = epoch
   }
 
-  /// Notes that a barrier has moved the offset of `upstream` past all earlier writes.
+  /// Records that a barrier has moved the offset of `upstream` past all earlier writes.
   mutating func recordBarrier(_ scope: Scope, on upstream: UpstreamConnection, epoch: Int) {
     recordWrite(on: upstream, epoch: epoch)
     coverage = scope

@@ -1,10 +1,11 @@
 import NIOCore
 
-/// The arguments of a complete command, for the few commands that are looked into.
+/// A command split into its name and arguments. Only the few commands that the proxy inspects are
+/// split.
 struct CommandArguments {
   private(set) var words: [ByteBuffer] = []
 
-  /// - Parameter command: as the scanner delimited it.
+  /// - Parameter command: A RESP array that the scanner has validated. It may be truncated.
   init(_ command: ByteBuffer) {
     var rest = command
     guard let count = Self.number(&rest) else { return }
@@ -20,27 +21,27 @@ struct CommandArguments {
 
   var count: Int { words.count }
 
-  /// An argument as text; nil if there is none. Bytes that are no UTF-8 are repaired.
+  /// Returns a word as text, with invalid UTF-8 repaired, or nil. Index 0 is the command's name.
   subscript(index: Int) -> String? {
     words.indices.contains(index) ? String(buffer: words[index]) : nil
   }
 
-  /// Whether an argument is this word, in any case; as for the server, it ends at a zero byte.
+  /// Compares a word with the uppercase `word`, ignoring case. As in Redis, a zero byte ends it.
   func has(_ word: StaticString, at index: Int) -> Bool {
     guard words.indices.contains(index) else { return false }
     let text = words[index]
     let bytes = text.readableBytesUInt8Span
     let length = word.utf8CodeUnitCount
     guard bytes.count >= length, bytes.count == length || bytes[length] == 0 else { return false }
-    for place in 0..<length {
-      let byte = bytes[place]
+    for offset in 0..<length {
+      let byte = bytes[offset]
       let isLower = (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(byte)
-      guard word.utf8Start[place] == (isLower ? byte & 0xDF : byte) else { return false }
+      guard word.utf8Start[offset] == (isLower ? byte & 0xDF : byte) else { return false }
     }
     return true
   }
 
-  /// Whether any argument is this word, in any case.
+  /// Returns whether any argument equals the uppercase `word`, ignoring case.
   func contains(_ word: StaticString) -> Bool {
     words.indices.dropFirst().contains { has(word, at: $0) }
   }
@@ -52,7 +53,7 @@ struct CommandArguments {
     return ByteBuffer(bytes: words[index].readableBytesView.prefix(1024))
   }
 
-  /// Reads a type byte and the number behind it.
+  /// Reads a header line such as `$5` and returns its number.
   private static func number(_ rest: inout ByteBuffer) -> Int? {
     guard let end = rest.readableBytesView.firstIndex(of: 0x0A) else { return nil }
     guard let line = rest.readString(length: end - rest.readerIndex + 1) else { return nil }

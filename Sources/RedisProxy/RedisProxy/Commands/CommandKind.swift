@@ -1,15 +1,15 @@
-/// How a command has to be treated between a client and connections that others use too.
+/// How a command affects its connection, which determines whether it can use a shared one.
 enum CommandKind: Hashable, Sendable {
-  /// One reply, and nothing stays behind on the connection.
+  /// Has one reply and leaves no state on the connection.
   case plain
-  /// May keep its connection waiting.
+  /// May block its connection.
   case blocking
-  /// Waits only if it has the argument `BLOCK`.
+  /// Blocks only if it has the `BLOCK` argument.
   case optionallyBlocking
-  /// Waits for the replication of what the connection has done so far.
+  /// `WAIT` and `WAITAOF`, which wait until the connection's earlier writes are replicated.
   case waitForReplicas
   case transaction(TransactionCommand)
-  /// Changes what the connection sends from then on: subscriptions and `MONITOR`.
+  /// Changes the connection's mode permanently, as `SUBSCRIBE` and `MONITOR` do.
   case changesMode
   /// `SCRIPT` and `FUNCTION`: plain, unless the subcommand is urgent or changes the connection.
   case script
@@ -17,14 +17,14 @@ enum CommandKind: Hashable, Sendable {
   case urgent
   /// Lists, closes or unblocks clients: see ``ClientAdminCommand``.
   case clientAdmin
-  /// Belongs to the client's own connection; the proxy answers it.
+  /// Changes or reads the client's settings: see ``ClientSession``.
   case session(SessionCommand)
   /// Would turn the connection into a replica's.
   case replication
-  /// The first word of another protocol: a server takes that for an attack, and hangs up.
+  /// `POST` or `Host:`. Redis treats these as a cross-protocol attack and disconnects.
   case httpRequest
 
-  /// The commands that change the state of their connection, by name: flags do not tell.
+  /// Classifies the commands whose effect on the connection the server's flags do not show.
   init?(special name: String) {
     switch name {
     case "multi": self = .transaction(.multi)
@@ -89,12 +89,12 @@ enum CommandKind: Hashable, Sendable {
   }
 }
 
-/// The commands around transactions; what they did shows in their replies.
+/// The commands that start or end a transaction.
 enum TransactionCommand: Hashable, Sendable {
   case multi, exec, discard, watch, unwatch
 }
 
-/// The commands about the connection itself.
+/// The commands that the proxy handles itself.
 enum SessionCommand: Hashable, Sendable {
   case auth, hello, client, select, reset, quit
 }

@@ -1,14 +1,13 @@
-/// A command's name in upper case, packed for comparison: the name of a command is looked up for
-/// every command that passes.
+/// An uppercase command name packed into integers, so that a lookup does not allocate.
 struct CommandName: Hashable {
-  /// Names are shorter; longer ones are no command that matters here.
+  /// In bytes. Longer names are treated as unknown commands.
   static let maximumLength = 24
 
   private let first: UInt64
   private let second: UInt64
   private let third: UInt64
 
-  /// - Parameter bytes: in any case. Nil if there are too many of them or none.
+  /// Reads the name at `range`, in any case. Returns nil if it is empty or too long.
   @inline(__always)
   init?(_ bytes: Span<UInt8>, _ range: Range<Int>) {
     let count = range.count
@@ -34,7 +33,7 @@ struct CommandName: Hashable {
     return word
   }
 
-  /// Spreads names over a table.
+  /// A fast, non-cryptographic hash for ``CommandTable``.
   @inline(__always)
   var hash: Int {
     let mixed =

@@ -1,11 +1,11 @@
 import Redis
 
-/// What the proxy knows about commands, by name.
+/// The routing properties of each command, by name.
 ///
-/// Open addressing in a table at most a quarter full: one look-up for each command that passes.
+/// It is queried for every command, so it is an open-addressing hash table at most a quarter full.
 struct CommandTable: Sendable {
   struct Entry: Hashable, Sendable {
-    /// Lower case, as the server lists it: for labels.
+    /// The lowercase name, used as a metric label.
     let name: String
     let kind: CommandKind
     /// May go to a replica.
@@ -18,12 +18,12 @@ struct CommandTable: Sendable {
     var keyIndex = 0
   }
 
-  /// Stands for all commands that are not listed: they may be anything, so they go to the primary.
+  /// The entry for unlisted commands. They may write, so they go to the primary.
   static let unknown = Entry(name: "other", kind: .plain, isRead: false)
 
   /// The first one is ``unknown``.
   let entries: [Entry]
-  /// `CLIENT SETINFO` came with version 7.2.
+  /// Whether the server has `CLIENT SETINFO`, which was added in Redis 7.2.
   let supportsSetInfo: Bool
   private let names: [CommandName?]
   private let indices: [Int]
@@ -51,10 +51,9 @@ struct CommandTable: Sendable {
     mask = size - 1
   }
 
-  /// The number of a command's entry; 0 if there is none.
+  /// Returns the index in ``entries`` of the name at `range`, or 0 if it is unknown.
   ///
-  /// Servers compare names as C strings: one with a zero byte in it can be the command in front of
-  /// that byte.
+  /// Redis compares names as C strings, so a zero byte can end a name.
   func index(_ bytes: Span<UInt8>, _ range: Range<Int>) -> Int {
     let index = find(bytes, range)
     guard index == 0, let end = range.first(where: { bytes[$0] == 0 }) else { return index }
@@ -78,9 +77,9 @@ struct CommandTable: Sendable {
 
   // MARK: The server's table
 
-  /// The table of a server's answer to `COMMAND`
-  /// (https://redis.io/docs/latest/commands/command): its flags say what only reads and what
-  /// blocks. Nil if the answer is none.
+  /// Builds a table from the reply to `COMMAND`, or returns nil if it lists no commands.
+  ///
+  /// See https://redis.io/docs/latest/commands/command.
   init?(reply: RESPValue) {
     guard let commands = reply.array, !commands.isEmpty else { return nil }
     var listed: [Entry] = []
@@ -90,7 +89,7 @@ struct CommandTable: Sendable {
         continue
       }
       var flags = Set((parts[2].array ?? []).compactMap(\.string))
-      // Before version 7 no flag says what blocks, only its category.
+      // Before Redis 7, only the ACL category marks a blocking command.
       let categories = parts.count > 6 ? parts[6].array ?? [] : []
       if categories.contains(where: { $0.string == "@blocking" }) { flags.insert("blocking") }
       let firstKey = parts.count > 3 ? Int(clamping: parts[3].integer ?? 0) : 0
@@ -105,7 +104,7 @@ struct CommandTable: Sendable {
     self.init(listed + Self.httpRequest, supportsSetInfo: supportsSetInfo)
   }
 
-  /// What flags mean here, and the commands that they say too little about.
+  /// Derives an entry from a command's flags and the exceptions listed below.
   private static func entry(_ name: String, flags: Set<String>, firstKey: Int = 0) -> Entry {
     var entry = route(name, flags: flags)
     entry.mayWrite = !flags.contains("readonly") && !neverReplicated.contains(name)
@@ -138,16 +137,16 @@ struct CommandTable: Sendable {
     return Entry(name: name, kind: kind, isRead: isRead)
   }
 
-  /// Commands flagged as reads that need the primary all the same: cursors mean something to the
-  /// server that gave them only, scripts are known where they were loaded, and `TOUCH` and `OBJECT`
-  /// are about the use of a key.
+  /// Read-only commands that still need the primary. A cursor is valid only on the server that
+  /// issued it, a script is cached only where it was loaded, and `TOUCH` and `OBJECT` concern a
+  /// key's access statistics.
   private static let primaryReads: Set<String> = [
     "scan", "sscan", "hscan", "zscan", "evalsha_ro", "touch", "object",
   ]
 
   // MARK: The built-in table
 
-  /// Serves until a server has said what its commands are, and where it may not be asked.
+  /// The table used until the server's has been loaded, or if `COMMAND` is forbidden.
   static let builtIn: CommandTable = {
     var entries = special.map { entry($0, flags: []) }
     entries += blocking.map { entry($0, flags: ["blocking"], firstKey: 1) }
@@ -166,11 +165,11 @@ struct CommandTable: Sendable {
     xreadgroup wait waitaof sync psync replconf script function shutdown
     """)
 
-  /// Blocking whatever a server's table says of them.
+  /// These block regardless of the server's flags.
   private static let blocking = words(
     "blpop brpop brpoplpush blmove blmpop bzpopmin bzpopmax bzmpop")
 
-  /// What a server takes for another protocol, listed or not.
+  /// Added to every table, because servers reject them whether or not they list them.
   private static let httpRequest = words("post host:").map { entry($0, flags: []) }
 
   private static let reads = words(
@@ -185,7 +184,7 @@ struct CommandTable: Sendable {
     evalsha_ro touch object
     """)
 
-  /// For the names alone: labels of metrics. Whatever is missing is treated the same.
+  /// Listed for their metric labels. Unlisted commands are routed the same way.
   private static let writes = words(
     """
     append bitfield bitop copy decr decrby del echo eval evalsha expire expireat fcall flushall

@@ -3,9 +3,9 @@ import NIOCore
 import Redis
 import ServiceKit
 
-/// What a proxy does, as its options say.
+/// The validated options of the proxy.
 package struct ProxyConfiguration: Sendable {
-  /// A group of networks and its name, a zone for example.
+  /// A network and the name of its topology, such as a zone.
   struct Topology: Sendable, Hashable {
     var name: String
     var range: AddressRange
@@ -14,41 +14,41 @@ package struct ProxyConfiguration: Sendable {
   var localAddress = ListenAddress.tcp(host: "127.0.0.1", port: 16379)
   /// Empty only with ``sentinel``. Among several servers, the one whose role is master is used.
   var primary: [RedisAddress]
-  /// Empty: the primary.
+  /// The servers for reads. If it is empty, reads go to the primary.
   var reader: [RedisAddress] = []
-  /// Whether reads go to the reader's address.
+  /// Whether reads go to ``reader``.
   var splitsReads = false
-  /// For a connection, name resolution, TLS and greeting included, and for clients to wait for one.
+  /// Covers DNS, TCP, TLS and the handshake. It also limits a client's wait for a connection.
   var connectTimeout = TimeAmount.seconds(10)
-  /// Clients at one time.
+  /// The limit on concurrent clients.
   var maximumConnections = 10_000
-  /// Bytes of unread replies that are held for one client.
+  /// The limit in bytes on unread replies buffered for all clients together.
   var maximumReplyBuffer = 256 << 20
-  /// Connections per kind and event loop that wait to become some client's own.
+  /// The limit on idle dedicated connections, per pool and worker.
   var maximumIdleConnections = 64
   var minimumIdleConnections = 0
   var maximumIdleTime = TimeAmount.minutes(5)
-  /// Nil: for ever.
+  /// Nil for no limit.
   var maximumLifetime: TimeAmount?
-  /// The share by which lifetimes differ, so that connections do not all end at once.
+  /// The random variation of lifetimes, from 0 to 1, so that connections do not all expire at once.
   var jitter = 0.1
   var topologies: [Topology] = []
-  /// The topology of this address is near. Nil: none is.
+  /// This Pod's address, whose topology is preferred. Nil disables topology-aware routing.
   var ownAddress: SocketAddress?
   /// How long after a write a client's reads go to the primary.
   var readYourWrites = TimeAmount.zero
-  /// Secret. For clients that do not log in themselves.
+  /// The credentials for clients that do not log in.
   var credentials: RedisCredentials?
   var credentialFiles = CredentialFiles()
-  /// Nil: the servers are those in `primary` and `reader`.
+  /// Nil if the servers are listed in ``primary`` and ``reader``.
   var sentinel: SentinelConfiguration?
-  /// Nil: no TLS to the servers.
+  /// Nil unless `--remote-tls` is set.
   var remoteTLS: RedisTLS?
-  /// A directory with `tls.crt` and `tls.key`; nil: no TLS for clients.
+  /// The directory with `tls.crt` and `tls.key`; nil to serve clients without TLS.
   var certificateDirectory: String?
-  /// Nil: clients need no certificate.
+  /// Nil if clients need no certificate.
   var clientCAFile: String?
-  /// How many threads.
+  /// The number of worker threads.
   var eventLoops = 1
 
   func addresses(_ role: UpstreamRole) -> [RedisAddress] {

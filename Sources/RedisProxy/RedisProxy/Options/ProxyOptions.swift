@@ -4,108 +4,117 @@ import NIOCore
 import Redis
 package import ServiceKit
 
-/// The options of a proxy; each has an environment variable of the same name in upper case.
+/// The command-line options. Each has an environment variable of the same name in upper case.
 package struct ProxyOptions: ParsableArguments {
-  @Option(help: "Where clients connect to (default: 127.0.0.1:16379).")
+  @Option(help: "The address to listen on for clients (default: 127.0.0.1:16379).")
   package var localAddress: String?
   @Option(help: "The primary: host:port,… or redis:// URLs (default: 127.0.0.1:6379).")
   package var remoteAddress: String?
-  @Option(help: "Metrics and probes (default: 127.0.0.1:8080).")
+  @Option(help: "The address to serve metrics and probes on (default: 127.0.0.1:8080).")
   package var monitorAddress: String?
-  @Flag(help: "Send reads to the reader's address.")
+  @Flag(help: "Send reads to --reader-remote-address.")
   package var readerRouting = false
-  @Option(help: "Where reads go: host:port,… (default: the primary).")
+  @Option(help: "The servers for reads: host:port,… (default: the primary).")
   package var readerRemoteAddress: String?
-  @Option(help: "The longest wait for a connection to a server (default: 10s).")
+  @Option(help: "The timeout for connecting to a server (default: 10s).")
   package var connectTimeout: String?
-  @Option(help: "Clients at one time; more wait for the connect timeout (default: 10000).")
+  @Option(
+    help: "The client limit; further clients wait up to the connect timeout (default: 10000).")
   package var maxConnections: String?
-  @Option(help: "Unread replies held for all clients together (default: 268435456, or 256 MiB).")
+  @Option(
+    help: "The limit on unread replies buffered for all clients (default: 268435456, or 256 MiB).")
   package var maxReplyBufferBytes: String?
-  @Option(help: "Idle connections that are kept for clients that need their own (default: 64).")
+  @Option(help: "The most idle dedicated connections to keep (default: 64).")
   package var maxIdleConnections: String?
-  @Option(help: "Idle connections that are kept however long they idle (default: 0).")
+  @Option(help: "The fewest idle dedicated connections to keep (default: 0).")
   package var minIdleConnections: String?
-  @Option(help: "How long a connection may idle (default: 5m).")
+  @Option(help: "How long a server connection may be idle (default: 5m).")
   package var maxIdleTime: String?
-  @Option(help: "How long a connection may live; 0s: for ever (default: 0s).")
+  @Option(help: "The maximum lifetime of a server connection; 0s is unlimited (default: 0s).")
   package var maxLifetime: String?
-  @Option(help: "The share by which lifetimes differ, 0 to 1 (default: 0.1).")
+  @Option(help: "The random variation of lifetimes, from 0 to 1 (default: 0.1).")
   package var jitterPercentage: String?
   @Flag(help: "Prefer replicas in this Pod's topology.")
   package var topologyAwareRouting = false
   @Option(help: "The networks of the topologies: name=CIDR,…")
   package var topologies: String?
-  @Option(help: "This Pod's address.")
+  @Option(help: "This Pod's IP address.")
   package var ownIp: String?
-  @Option(help: "How long a client reads from the primary after it wrote (default: 0s).")
+  @Option(help: "How long a client's reads go to the primary after its write (default: 0s).")
   package var readYourWrites: String?
-  @Option(help: "The user of clients that do not log in themselves.")
+  @Option(help: "The Redis user for clients that do not log in.")
   package var remoteUsername: String?
-  @Option(help: "A file with that user's name; read again when it changes.", completion: .file())
+  @Option(help: "A file with that user's name; reloaded when it changes.", completion: .file())
   package var remoteUsernameFile: String?
   @Option(
-    help: "A file with that user's password; read again when it changes.", completion: .file())
+    help: "A file with that user's password; reloaded when it changes.", completion: .file())
   package var remotePasswordFile: String?
-  @Flag(name: .customLong("remote-tls"), help: "TLS to the servers.")
+  @Flag(name: .customLong("remote-tls"), help: "Connect to the servers with TLS.")
   package var remoteTLS = false
   @Option(
-    name: .customLong("remote-tls-ca-file"), help: "Who signs the servers' certificates.",
+    name: .customLong("remote-tls-ca-file"), help: "The CA bundle (PEM) that verifies the servers.",
     completion: .file())
   package var remoteTLSAuthorityFile: String?
   @Option(
-    name: .customLong("remote-tls-cert-file"), help: "The proxy's own certificate.",
+    name: .customLong("remote-tls-cert-file"), help: "The proxy's client certificate (PEM).",
     completion: .file())
   package var remoteTLSCertificateFile: String?
-  @Option(name: .customLong("remote-tls-key-file"), help: "Its key.", completion: .file())
+  @Option(
+    name: .customLong("remote-tls-key-file"), help: "The key of the client certificate (PEM).",
+    completion: .file())
   package var remoteTLSKeyFile: String?
   @Option(
-    name: .customLong("remote-tls-server-name"), help: "The name in the servers' certificates.")
+    name: .customLong("remote-tls-server-name"),
+    help: "The name to verify in the servers' certificates.")
   package var remoteTLSServerName: String?
-  @Option(help: "Sentinels to ask for the primary and its replicas: host:port,… or redis:// URLs.")
+  @Option(
+    help: "Sentinels to query for the primary and its replicas: host:port,… or redis:// URLs.")
   package var sentinelAddress: String?
   @Option(help: "The name under which the sentinels monitor the primary.")
   package var sentinelMasterName: String?
   @Option(help: "The proxy's user on the sentinels.")
   package var sentinelUsername: String?
-  @Option(help: "A file with that user's name; read again when it changes.", completion: .file())
+  @Option(help: "A file with that user's name; reloaded when it changes.", completion: .file())
   package var sentinelUsernameFile: String?
   @Option(
-    help: "A file with the sentinels' password; read again when it changes.", completion: .file())
+    help: "A file with the sentinels' password; reloaded when it changes.", completion: .file())
   package var sentinelPasswordFile: String?
   @Flag(
-    name: .customLong("sentinel-tls"), help: "TLS to the sentinels, with the files of --remote-tls."
+    name: .customLong("sentinel-tls"),
+    help: "Connect to the sentinels with TLS, using the --remote-tls files."
   )
   package var sentinelTLS = false
   @Option(
     name: .customLong("local-tls-cert-dir"),
-    help: "TLS for clients: a directory with tls.crt and tls.key.", completion: .directory)
+    help: "Serve clients over TLS with tls.crt and tls.key from this directory.",
+    completion: .directory)
   package var localTLSDirectory: String?
   @Option(
-    name: .customLong("local-tls-client-ca-file"), help: "Who signs the clients' certificates.",
+    name: .customLong("local-tls-client-ca-file"),
+    help: "The CA bundle (PEM) that verifies client certificates.",
     completion: .file())
   package var localTLSAuthorityFile: String?
-  @Option(help: "The longest time for clients to finish at the end (default: 10s).")
+  @Option(help: "How long clients may take to finish during shutdown (default: 10s).")
   package var terminationGracePeriod: String?
-  @Option(help: "For how long clients are still taken at the end (default: 1s).")
+  @Option(help: "How long new clients are still accepted during shutdown (default: 1s).")
   package var lameduck: String?
   @Option(help: "Whether monitor connections are kept open (default: true).")
   package var httpKeepalive: String?
-  @Option(help: "Threads for clients and servers (default: 1).")
+  @Option(help: "The number of worker threads (default: 1).")
   package var threads: String?
 
   package init() {}
 
-  /// Reads what the proxy needs; faults are noted in the reader.
+  /// Builds the configuration. Invalid values are recorded in `reader`.
   package func resolve(_ reader: inout OptionReader) -> ProxyConfiguration {
-    let standard = RedisAddress(host: "127.0.0.1")
+    let localhost = RedisAddress(host: "127.0.0.1")
     let primary = remote("remote-address", remoteAddress, &reader)
     let sentinel = resolveSentinel(&reader)
     if primary != nil, sentinel != nil {
       reader.reject(
         "remote-address", value: nil, allowed: "either this or --sentinel-address, not both")
     }
-    var configuration = ProxyConfiguration(primary: sentinel == nil ? primary ?? [standard] : [])
+    var configuration = ProxyConfiguration(primary: sentinel == nil ? primary ?? [localhost] : [])
     configuration.sentinel = sentinel
     configuration.localAddress = reader.address(
       "local-address", flag: localAddress, default: configuration.localAddress)
@@ -188,7 +197,7 @@ package struct ProxyOptions: ParsableArguments {
     let namesServerPort = text.split(separator: ":").dropFirst().contains { $0.hasPrefix("6379") }
     for index in addresses.indices {
       if usesTLS { addresses[index].usesTLS = true }
-      // The parser's default is the port of a server.
+      // The parser defaults to the server port, not the Sentinel port.
       if addresses[index].port == RedisAddress.defaultPort, !namesServerPort {
         addresses[index].port = 26379
       }
@@ -261,7 +270,7 @@ package struct ProxyOptions: ParsableArguments {
     }
   }
 
-  /// Addresses of one role; TLS and names of certificates are the same for all of them.
+  /// Parses an option that lists server addresses.
   private func remote(
     _ name: String, _ flag: String?, _ reader: inout OptionReader
   ) -> [RedisAddress]? {

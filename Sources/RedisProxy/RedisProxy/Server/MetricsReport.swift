@@ -1,7 +1,7 @@
 import NIOCore
 import Prometheus
 
-/// Puts the counts of event loops into families.
+/// Sums the snapshots of all workers into Prometheus metric families.
 struct MetricsReport {
   let families: [MetricFamily]
 
@@ -23,7 +23,7 @@ struct MetricsReport {
           }),
       Self.family(
         "tcp_idle_connections", .gauge,
-        "Clients without a command under way, and connections that wait for a client to own them.",
+        "Clients without a command in flight, and idle dedicated connections.",
         [(["peer": "client"], sum(\.idleClients))]
           + UpstreamRole.allCases.map { role in
             (["peer": role.name], sum { $0.idleConnections[role] ?? 0 })
@@ -36,30 +36,30 @@ struct MetricsReport {
           (["upstream": role.name], sum { $0.pending[role] ?? 0 })
         }),
       Self.family(
-        "redis_pinned_clients", .gauge, "Clients with a connection of their own.",
+        "redis_pinned_clients", .gauge, "Clients with a dedicated connection.",
         [([:], sum(\.pinnedClients))]),
-      counter("redis_pins_total", "Times that a client got a connection of its own.", \.pins),
+      counter("redis_pins_total", "Times a client got a dedicated connection.", \.pins),
       counter(
-        "redis_pool_waits_total", "Times that a client had to wait for a shared connection.",
-        \.wouldBlock),
-      counter("redis_connects_total", "Connections to servers that were made.", \.connects),
+        "redis_pool_waits_total", "Times a client waited for a shared connection.",
+        \.waits),
+      counter("redis_connects_total", "Server connections opened.", \.connects),
       counter(
-        "redis_connect_failures_total", "Connections to servers that could not be made.",
+        "redis_connect_failures_total", "Failed attempts to connect to a server.",
         \.connectFailures),
       Self.family(
-        "redis_waiting_clients", .gauge, "Clients that cannot go on yet, by what they wait for.",
+        "redis_waiting_clients", .gauge, "Waiting clients, by what they wait for.",
         WaitReason.allCases.filter { $0 != .none }.map { wait in
           (["for": wait.rawValue], sum { $0.waitingClients[wait] ?? 0 })
         }),
       Self.family(
         "redis_clients_refused_total", .counter,
-        "Clients that were not let in, or could not log in, by reason.",
+        "Clients that were rejected or failed to log in, by reason.",
         RefusalReason.allCases.map { reason in
           (["reason": reason.rawValue], sum { $0.metrics.refusedClients[reason] ?? 0 })
         }),
       Self.family(
         "redis_commands_refused_total", .counter,
-        "Commands that found no connection in time, by reason.",
+        "Commands that got no connection in time, by reason.",
         RefusalReason.allCases.filter { $0 != .clientLimit }.map { reason in
           (["reason": reason.rawValue], sum { $0.metrics.refusedCommands[reason] ?? 0 })
         }),
@@ -68,13 +68,14 @@ struct MetricsReport {
         "Commands whose connection was lost before the reply; they may have been executed.",
         \.lostCommands),
       counter(
-        "redis_replica_fallbacks_total", "Reads that went to the primary, as no replica was there.",
+        "redis_replica_fallbacks_total",
+        "Reads sent to the primary because no replica was available.",
         \.replicaFallbacks),
       counter(
-        "redis_role_lookups_total", "Times that roles were looked up again after a server's error.",
+        "redis_role_lookups_total", "Times the servers' roles were refreshed after an error reply.",
         \.roleLookups),
       counter(
-        "redis_primary_changes_total", "Times that the proxy left one primary for another.",
+        "redis_primary_changes_total", "Times the proxy switched to another primary.",
         \.primaryChanges),
       counter(
         "redis_reads_retried_total", "Reads sent again after their replica was lost.",
@@ -100,7 +101,7 @@ struct MetricsReport {
     }
     return family(
       "redis_commands_total", .counter,
-      "Commands by name and by who answered.",
+      "Commands by name and by where they ran.",
       samples)
   }
 

@@ -4,10 +4,13 @@ import NIOPosix
 package import ServiceKit
 import TLS
 
-/// All parts of a proxy's process.
+/// The services of the `redis-proxy` process: the proxy, the monitor server and certificate
+/// reloading.
 package struct ProxyProcess: Sendable {
   private let runner: ServiceRunner
-  /// Binds all addresses.
+  /// Binds the client and monitor addresses.
+  ///
+  /// - Throws: `FatalError` if an address cannot be bound or a certificate cannot be loaded.
   package init(
     configuration: ProxyConfiguration, monitorAddress: ListenAddress, keepsAlive: Bool = true,
     lameDuck: Duration, grace: Duration, registry: PrometheusRegistry, handlesSignals: Bool = true,
@@ -44,6 +47,6 @@ package struct ProxyProcess: Sendable {
       handlesSignals: handlesSignals, logger: logger)
   }
 
-  /// Runs until the process is told to stop.
+  /// Runs until a termination signal or cancellation.
   package func run() async throws { try await runner.run() }
 }

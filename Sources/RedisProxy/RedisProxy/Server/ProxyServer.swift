@@ -7,12 +7,12 @@ import ServiceKit
 import ServiceLifecycle
 import TLS
 
-/// Takes clients and serves them until a graceful shutdown.
+/// Accepts clients and distributes them over one ``ProxyWorker`` per event loop.
 ///
-/// It has bound its address when it has been made. During the shutdown it takes no more clients and
-/// closes each when that has all its replies; cancellation closes them at once.
+/// A graceful shutdown stops accepting and closes each client after its last reply. Cancellation
+/// closes all clients immediately.
 final class ProxyServer: Service, CustomStringConvertible {
-  /// Where it listens; port 0 has become the port that the kernel chose.
+  /// The bound address, with the actual port if port 0 was requested.
   let address: SocketAddress
   private let workers: [NIOLoopBound<ProxyWorker>]
   private let registry: ClientRegistry
@@ -20,9 +20,9 @@ final class ProxyServer: Service, CustomStringConvertible {
   private let group: MultiThreadedEventLoopGroup
   private let logger: Logger
 
-  /// Binds the address and begins to connect to the servers.
+  /// Binds the address and starts to connect to the servers.
   ///
-  /// - Parameter certificates: nil: no TLS for clients.
+  /// - Parameter certificates: Nil to serve clients without TLS.
   init(
     configuration: ProxyConfiguration, certificates: ServingCertificates? = nil, logger: Logger
   ) async throws(FatalError) {
@@ -59,7 +59,7 @@ final class ProxyServer: Service, CustomStringConvertible {
     }
     var bootstrap = Self.bootstrap(group, workers, registry, tls)
     if case .tcp = configuration.localAddress {
-      // As Redis does (`tcp-keepalive 300`), so that clients that vanish do not stay for ever.
+      // The same as Redis's `tcp-keepalive 300`, so that dead clients are eventually closed.
       for (option, value) in TCPKeepalive.options(idle: 300, interval: 100, count: 3) {
         bootstrap = bootstrap.childChannelOption(option, value: value)
       }
@@ -89,7 +89,7 @@ final class ProxyServer: Service, CustomStringConvertible {
 
   var description: String { "proxy" }
 
-  /// Serves until a graceful shutdown has let all clients finish, or cancellation.
+  /// Serves until all clients have finished after a graceful shutdown, or until cancellation.
   func run() async throws {
     logger.notice("Serving", metadata: ["address": "\(address)"])
     await withTaskCancellationHandler {
@@ -119,7 +119,7 @@ final class ProxyServer: Service, CustomStringConvertible {
     }
   }
 
-  /// What the proxy counts, added up over its event loops.
+  /// Returns the metrics, summed over all workers.
   func metricFamilies() async -> [MetricFamily] {
     var snapshots: [WorkerSnapshot] = []
     for worker in workers {
@@ -131,7 +131,7 @@ final class ProxyServer: Service, CustomStringConvertible {
 
   private func waitForClients() async {
     while registry.clientCount > 0, !Task.isCancelled {
-      // There is no event for the last one of all event loops, and no hurry.
+      // Polling is enough here, and avoids a signal across event loops.
       try? await Task.sleep(for: .milliseconds(20))
     }
   }
@@ -152,7 +152,7 @@ final class ProxyServer: Service, CustomStringConvertible {
       .serverChannelOption(.socketOption(.so_reuseaddr), value: 1)
       .childChannelOption(.allowRemoteHalfClosure, value: true)
       .childChannelOption(.socketOption(.so_keepalive), value: 1)
-      // Each client keeps the buffer of its last read: small ones to begin with.
+      // Each client retains its last receive buffer, so start small.
       .childChannelOption(
         .recvAllocator,
         value: AdaptiveRecvByteBufferAllocator(minimum: 64, initial: 256, maximum: 64 << 10)

@@ -1,12 +1,12 @@
-/// Why a client or a command got nothing, for labels.
+/// Why a client or a command was refused. The raw values are metric labels.
 enum RefusalReason: String, CaseIterable, Sendable {
-  /// The proxy has all the clients that it may have.
+  /// The proxy has reached `--max-connections`.
   case clientLimit = "client_limit"
-  /// No server answered in time.
+  /// No server responded in time.
   case unreachable
-  /// The server has all the clients that it takes (its `maxclients`).
+  /// The server has reached its `maxclients`.
   case serverFull = "server_full"
-  /// The server does not know the user or the password, or they may not do this.
+  /// The user or password is wrong, or the ACL denies the command.
   case credentials
   /// Any other error of the server.
   case server

@@ -1,13 +1,12 @@
 import NIOCore
 
-/// What one event loop counts. Nothing is shared while commands pass: a scrape adds the event loops
-/// up.
+/// The counters of one worker. They need no synchronization; a scrape sums all workers.
 struct WorkerMetrics: Sendable {
-  /// Commands of one name, by where they went.
+  /// The count of one command, by where it ran.
   struct Commands: Sendable {
     var primary: UInt64 = 0
     var reader: UInt64 = 0
-    /// Answered by the proxy.
+    /// Handled by the proxy.
     var local: UInt64 = 0
 
     mutating func add(_ other: Commands) {
@@ -17,19 +16,19 @@ struct WorkerMetrics: Sendable {
     }
   }
 
-  /// By the index of the command table.
+  /// Indexed like ``CommandTable/entries``.
   var commands: [Commands] = []
   var primaryLatency = LatencyHistogram()
   var readerLatency = LatencyHistogram()
   var connects = 0
   var connectFailures = 0
   var pins = 0
-  var wouldBlock = 0
-  /// Commands that found no connection.
+  var waits = 0
+  /// Commands for which no connection could be opened.
   var refusedCommands: [RefusalReason: Int] = [:]
-  /// Clients that were not let in, or could not log in.
+  /// Clients that were rejected or failed to log in.
   var refusedClients: [RefusalReason: Int] = [:]
-  /// Commands without a reply.
+  /// Commands whose connection was lost before the reply.
   var lostCommands = 0
   /// Connections to the primary that ended unexpectedly.
   var lostConnections = 0

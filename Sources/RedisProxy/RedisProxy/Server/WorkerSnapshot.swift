@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The counts of one event loop at one moment.
+/// A copy of one worker's counters and gauges, taken for a scrape.
 struct WorkerSnapshot: Sendable {
   var metrics: WorkerMetrics
   var commands: [String: WorkerMetrics.Commands]
@@ -8,10 +8,9 @@ struct WorkerSnapshot: Sendable {
   var idleClients = 0
   var pinnedClients = 0
   var waitingClients: [WaitReason: Int] = [:]
-  /// By role: open connections to servers, those of them that wait for a client, and commands
-  /// without a reply.
   var connections: [UpstreamRole: Int] = [:]
   var idleConnections: [UpstreamRole: Int] = [:]
+  /// Commands without a reply on shared connections.
   var pending: [UpstreamRole: Int] = [:]
 
   init(_ worker: ProxyWorker) {

@@ -39,7 +39,7 @@ struct PrimaryElection {
       // The same replication ID means another address of the same server.
       if other.replicationID != nil, other.replicationID == status.replicationID { continue }
       otherPrimaries.insert(address)
-      // Without a replication ID, the rival may be the newer one.
+      // Without a replication ID, the other server may be the newer one.
       if other.replicationID != nil { fencedUntil[address] = now + Self.fencingPeriod }
     }
   }

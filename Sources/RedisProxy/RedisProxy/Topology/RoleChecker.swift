@@ -2,9 +2,9 @@ import Logging
 import NIOCore
 import Redis
 
-/// Which server is what, and what becomes of connections when that changes.
+/// Stops using a server whose error replies or replication status show that its role has changed.
 final class RoleChecker {
-  /// The least time between two look-ups of roles.
+  /// The minimum time between two refreshes.
   private static let refreshInterval = TimeAmount.seconds(1)
 
   private unowned let worker: ProxyWorker
@@ -12,16 +12,15 @@ final class RoleChecker {
 
   init(_ worker: ProxyWorker) { self.worker = worker }
 
-  /// Looks for the errors that mean that servers have changed their roles.
+  /// Checks an error reply for signs of a failover.
   ///
-  /// A script can answer with any error, so the server itself is asked before anything is done
-  /// about connections that others use.
+  /// A script can return any error, so the server is queried before shared connections are retired.
   func inspect(error: Span<UInt8>, from upstream: UpstreamConnection) {
     let isAboutWrites = error.starts(with: "-READONLY ")
     let isUnavailable = error.starts(with: "-LOADING ") || error.starts(with: "-MASTERDOWN ")
     guard isUnavailable || (isAboutWrites && upstream.key.role == .primary) else { return }
     guard lastRefresh + Self.refreshInterval <= worker.now else {
-      // Newer ones have been made to what there is.
+      // Connections opened since the last refresh already reflect it.
       if upstream.openedAt <= lastRefresh { upstream.retire() }
       return
     }
@@ -31,15 +30,15 @@ final class RoleChecker {
         if status.role == .replica { refreshRoles(because: upstream) }
       }
     } else {
-      // Refused for the same reason as any other command.
+      // A server in this state refuses `DBSIZE` like any other data command.
       peer.query(RESPCommand("DBSIZE")) { [self] reply in
         if reply.error != nil { refreshRoles(because: upstream) }
       }
     }
   }
 
-  /// A connection to the same server that can be asked something: best one of the proxy's own user,
-  /// since that of a client may not be allowed to.
+  /// Returns a connection to the same server for a query. It prefers the proxy's own user, because
+  /// a client's ACL may forbid the query.
   private func peer(of upstream: UpstreamConnection) -> UpstreamConnection? {
     let peers = worker.sharedConnections(upstream.key.role)
       .filter { $0.address == upstream.address && $0.isSharable }
@@ -61,7 +60,7 @@ final class RoleChecker {
     }
   }
 
-  /// Asks again who is what: no further commands on the connections that there are.
+  /// Resolves the names again and stops using the server of `upstream`.
   private func refreshRoles(because upstream: UpstreamConnection) {
     let now = worker.now
     guard lastRefresh + Self.refreshInterval <= now else { return }
@@ -75,7 +74,7 @@ final class RoleChecker {
     avoid(upstream.address, as: role)
   }
 
-  /// No further commands to an address as long as there are others.
+  /// Retires the connections to `address`, which is then tried last.
   private func avoid(_ address: SocketAddress, as role: UpstreamRole) {
     worker.endpoints[role]?.failed(address, at: worker.now)
     for pool in worker.pools(for: role) {
@@ -91,7 +90,7 @@ final class RoleChecker {
         guard upstream.recordMissedCheck() else { continue }
         worker.logger.warning("A replica does not respond", metadata: ["server": "\(address)"])
         avoid(address, as: .reader)
-        // Closing the connections moves their unanswered reads to another server.
+        // Closing the connections moves their in-flight reads to another server.
         for other in worker.sharedConnections(.reader)
         where other.address == address && other.retriesReads {
           other.abort()

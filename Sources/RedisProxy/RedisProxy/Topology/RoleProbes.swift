@@ -75,7 +75,7 @@ final class RoleProbes {
   }
 }
 
-/// Polls one server's role over a connection of its own.
+/// Polls one server's role over a separate connection.
 private final class RoleProbe {
   /// Ticks between attempts to reach a server that is down or refuses the login.
   private static let retryTicks = 3

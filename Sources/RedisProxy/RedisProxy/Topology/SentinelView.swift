@@ -1,6 +1,6 @@
 import Redis
 
-/// What one sentinel says about the monitored primary.
+/// One sentinel's view of the monitored primary.
 struct SentinelReport: Hashable {
   private static let replicaLimit = 64
 

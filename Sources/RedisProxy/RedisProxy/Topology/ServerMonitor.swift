@@ -8,7 +8,7 @@ import Redis
 /// The primary comes from ``SentinelDiscovery``, from ``RoleProbes`` if several servers are
 /// configured, or else is the one configured address.
 final class ServerMonitor {
-  /// How often sentinels and probes are driven.
+  /// The interval of the timer for sentinel polls and role probes.
   static let tickInterval = TimeAmount.milliseconds(250)
   /// How long before the primary's failure a replica may have lost its link and still serve reads.
   private static let stalenessLimit: Int64 = 30
@@ -56,7 +56,7 @@ final class ServerMonitor {
     resumePostponed()
   }
 
-  /// Starts to probe roles once the configured names stand for several servers.
+  /// Starts to probe roles once the configured names resolve to several servers.
   func startProbesIfNeeded() {
     guard !discoversPrimary, worker.endpoints[.primary]?.hasSeveralServers == true else { return }
     probes = RoleProbes(worker: worker)
@@ -188,7 +188,7 @@ final class ServerMonitor {
 
   /// Checks that the primary responds, if replicas could serve reads instead. Call once a second.
   ///
-  /// Connections to a silent primary stay open: it may only be busy.
+  /// Connections to an unresponsive primary stay open: it may only be busy.
   func checkPrimary() {
     let connections = primaryConnections
     guard hasReplicas, !connections.isEmpty else { return }

@@ -22,7 +22,7 @@ final class CredentialsMonitor {
       logger: worker.logger)
   }
 
-  /// Notes the result of a connection attempt.
+  /// Records the result of a connection attempt.
   func record(_ result: UpstreamResult, for key: UpstreamKey) {
     guard key.identity == .proxy, key.role == .primary else { return }
     switch result {

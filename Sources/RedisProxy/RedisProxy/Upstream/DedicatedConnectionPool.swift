@@ -1,12 +1,11 @@
 import NIOCore
 
-/// The connections of one kind that belong to one client each for a while: those in use, those that
-/// wait for a client, and the clients that wait for one.
+/// A pool of connections that are leased to one client at a time, with a wait queue.
 ///
-/// However many clients ask at once, only a few connections are being made at one time, and only
-/// one, after a pause that grows, as long as that fails.
+/// The number of concurrent connection attempts is limited. After a failure, only one attempt runs
+/// at a time, with exponential backoff.
 final class DedicatedConnectionPool {
-  /// Connections that are being made at one time.
+  /// The maximum number of concurrent connection attempts.
   private static let openingLimit = 32
 
   private struct Request {
@@ -19,7 +18,7 @@ final class DedicatedConnectionPool {
   private let key: UpstreamKey
   private unowned let worker: ProxyWorker
 
-  /// Clean, and nobody's.
+  /// Connections without client state, the longest idle first.
   private(set) var idle: [UpstreamConnection] = []
   private(set) var leased: [ObjectIdentifier: UpstreamConnection] = [:]
   private var requests = CircularBuffer<Request>(initialCapacity: 1)
@@ -37,10 +36,9 @@ final class DedicatedConnectionPool {
 
   var isUnused: Bool { idle.isEmpty && leased.isEmpty && requests.isEmpty && opening == 0 }
 
-  // MARK: For clients
+  // MARK: Leasing
 
-  /// A clean connection, if there is one; the client gives it back with ``giveBack(_:)`` if it is
-  /// as clean as it came, else with ``drop(_:)``.
+  /// Leases an idle connection, if there is one. Return it with ``release(_:isReusable:)``.
   ///
   /// - Parameter client: Nil if the proxy itself needs the connection.
   func acquire(for client: ClientHandler?) -> UpstreamConnection? {
@@ -54,7 +52,7 @@ final class DedicatedConnectionPool {
     return nil
   }
 
-  /// Calls the client once there is a connection, or none can be had.
+  /// Queues `client` until a connection is available, the server refuses, or the deadline passes.
   func request(for client: ClientHandler, until deadline: NIODeadline) {
     lastUse = worker.now
     requests.append(Request(client: client, deadline: deadline))
@@ -66,17 +64,17 @@ final class DedicatedConnectionPool {
     leased[ObjectIdentifier(upstream)] = upstream
   }
 
-  /// Takes a connection back that is as clean as it was lent.
+  /// Ends a lease. A connection that is not reusable, because it may hold client state, is closed.
   func release(_ upstream: UpstreamConnection, isReusable: Bool) {
     leased[ObjectIdentifier(upstream)] = nil
     upstream.owner = nil
     if isReusable { add(upstream) } else { upstream.close() }
   }
 
-  /// Gives a clean connection to whoever waits, else keeps it.
+  /// Leases a connection to the first waiting client, or keeps it as idle.
   func add(_ upstream: UpstreamConnection) {
     guard upstream.isOpen else { return }
-    // One that a slow client has stopped would stop the next.
+    // A connection that a slow client has paused would stall the next client.
     guard !upstream.isRetiring, upstream.isIdle, upstream.pausedBy == nil else {
       return upstream.close()
     }
@@ -130,7 +128,7 @@ final class DedicatedConnectionPool {
     }
   }
 
-  /// What the server has refused it refuses to all; for a server that is away clients wait.
+  /// Fails all requests after an error reply. If the server is unreachable, only expired ones fail.
   private func failRequests(_ failure: UpstreamFailure) {
     let now = worker.now
     let isFinal = if case .refused = failure { true } else { false }
@@ -147,28 +145,28 @@ final class DedicatedConnectionPool {
 
   // MARK: Maintenance
 
-  /// A connection has ended by itself.
+  /// Removes a connection that has closed.
   func remove(_ upstream: UpstreamConnection) { idle.removeAll { $0 === upstream } }
 
-  /// Those in use are closed when they are given back.
+  /// Closes the matching connections; leased ones when they are released.
   func retire(where isOutdated: (UpstreamConnection) -> Bool) {
     for upstream in leased.values where isOutdated(upstream) { upstream.retire() }
     closeIdle(where: isOutdated)
   }
 
   private func closeIdle(where isUnwanted: (UpstreamConnection) -> Bool) {
-    // Closing one calls back, which must find the list as it will be.
+    // Closing re-enters this pool, so the list is updated first.
     let unwanted = idle.filter(isUnwanted)
     guard !unwanted.isEmpty else { return }
     idle.removeAll { upstream in unwanted.contains { $0 === upstream } }
     for upstream in unwanted { upstream.close() }
   }
 
-  /// Retires what is too old, closes what has idled for too long, and keeps as many ready as wanted.
+  /// Enforces the lifetime, the idle timeout, request deadlines and the minimum of idle
+  /// connections.
   func performMaintenance(now: NIODeadline) {
     let configuration = worker.configuration
     retire { $0.isRetiring || $0.retireAt <= now }
-    // The first ones have idled longest.
     var surplus = idle.count - configuration.minimumIdleConnections
     closeIdle { upstream in
       guard surplus > 0, upstream.idleSince + configuration.maximumIdleTime <= now else {

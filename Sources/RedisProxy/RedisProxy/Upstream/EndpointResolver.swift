@@ -2,13 +2,12 @@ import NIOCore
 import NIOPosix
 import Redis
 
-/// Keeps the addresses behind the names of a role up to date: one look-up per role at one time, and
-/// nobody waits for it longer than makes sense.
+/// Refreshes a worker's ``EndpointSet``s from DNS, with at most one lookup per role in flight.
 final class EndpointResolver {
-  /// For so long a new answer is worth waiting for while there is an old one.
+  /// How long to wait for a lookup before using the previous addresses.
   static let staleWaitLimit = TimeAmount.seconds(2)
 
-  /// Calls back once, whoever comes first.
+  /// Runs a callback once, after the lookup or its timeout.
   private final class Waiter {
     private var action: (() -> Void)?
     var timer: Scheduled<Void>?
@@ -23,10 +22,10 @@ final class EndpointResolver {
     }
   }
 
-  /// Finds the addresses of each name.
+  /// Returns the addresses of each name.
   typealias Resolver = ([RedisAddress], any EventLoop) -> EventLoopFuture<[[SocketAddress]]>
 
-  /// Asks the system, on a thread that may be blocked.
+  /// Runs the system resolver on a thread pool. Tests replace it.
   var lookUp: Resolver = { names, eventLoop in
     NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) {
       names.map { EndpointSet.resolve($0.host, port: $0.port) }
@@ -38,7 +37,7 @@ final class EndpointResolver {
 
   init(_ worker: ProxyWorker) { self.worker = worker }
 
-  /// Calls back when the addresses are known as of now, or as well as can be had in time.
+  /// Calls `done` once the addresses are fresh or the wait has timed out.
   func refresh(_ role: UpstreamRole, until deadline: NIODeadline, _ done: @escaping () -> Void) {
     guard let servers = worker.endpoints[role], !servers.isFresh(at: worker.now) else {
       return done()
@@ -55,7 +54,7 @@ final class EndpointResolver {
 
   private func resolve(_ names: [RedisAddress], for role: UpstreamRole) {
     lookUp(names, worker.eventLoop).assumeIsolated().whenComplete { [self] result in
-      // The sentinels may have named other servers in the meantime.
+      // The sentinels may have reported other servers in the meantime.
       if let servers = worker.endpoints[role], servers.names != names {
         if !servers.isFresh(at: worker.now) { return resolve(servers.names, for: role) }
       } else {

@@ -4,22 +4,21 @@ import NIOCore
 import NIOPosix
 import Redis
 
-/// The addresses behind the configured names of a role, and what is known of each: those that failed
-/// lately come last.
+/// The resolved addresses of a role's servers, ordered by locality and recent failures.
 struct EndpointSet {
-  /// How long an answer of the resolver is used.
+  /// How long a DNS result is used.
   static let cacheLifetime = TimeAmount.seconds(5)
-  /// How long an address that failed is left out while others work.
+  /// How long a failed address is tried last.
   static let failurePenalty = TimeAmount.seconds(5)
 
-  /// As they are configured.
+  /// The configured host names and ports.
   let names: [RedisAddress]
-  /// Networks near this Pod: their addresses come first.
+  /// The networks in this Pod's topology, whose addresses are tried first.
   private let near: [AddressRange]
   private(set) var addresses: [SocketAddress] = []
   private(set) var resolvedAt = NIODeadline.distantPast
   private var failedAt: [SocketAddress: NIODeadline] = [:]
-  /// By the number of the name.
+  /// The addresses of each name, indexed like `names`.
   private var found: [[SocketAddress]]
   private var rotation = 0
 
@@ -39,7 +38,7 @@ struct EndpointSet {
     return all
   }
 
-  /// Whether the names stand for more than one server. One name with an IPv4 and an IPv6 address,
+  /// Whether the names resolve to more than one server. One name with an IPv4 and an IPv6 address,
   /// such as `localhost`, is one server.
   var hasSeveralServers: Bool {
     names.count > 1 || Set(addresses.map(\.protocol)).count < addresses.count
@@ -47,8 +46,7 @@ struct EndpointSet {
 
   func isFresh(at now: NIODeadline) -> Bool { resolvedAt + Self.cacheLifetime > now }
 
-  /// Takes the resolver's answers, one for each name; an empty one leaves the addresses of its name
-  /// in use.
+  /// Stores one DNS result per name. An empty result keeps that name's previous addresses.
   mutating func update(_ results: [[SocketAddress]], at now: NIODeadline) {
     if resolvedAt != .distantFuture { resolvedAt = now }
     for (index, result) in results.enumerated() where index < found.count && !result.isEmpty {
@@ -58,12 +56,12 @@ struct EndpointSet {
     failedAt = failedAt.filter { [addresses] in addresses.contains($0.key) }
   }
 
-  /// The configured name that stands for an address.
+  /// Returns the configured name that resolves to `address`, or else the first name.
   func name(of address: SocketAddress) -> RedisAddress? {
     zip(names, found).first { $0.1.contains(address) }?.0 ?? names.first
   }
 
-  /// The next attempt asks the resolver again.
+  /// Invalidates the DNS results, so that the next connection attempt resolves the names again.
   mutating func expire() { if resolvedAt != .distantFuture { resolvedAt = .distantPast } }
 
   func contains(_ address: SocketAddress) -> Bool { addresses.contains(address) }
@@ -78,8 +76,8 @@ struct EndpointSet {
     failedAt[address].map { $0 + Self.failurePenalty > now } ?? false
   }
 
-  /// The addresses in the order in which they are to be tried: near ones first, each call
-  /// beginning with another, those that failed lately last.
+  /// Returns the addresses to try, round-robin, with nearby ones first and recently failed ones
+  /// last.
   mutating func candidates(at now: NIODeadline) -> [SocketAddress] {
     guard addresses.count > 1 else { return addresses }
     rotation = (rotation + 1) % addresses.count
@@ -99,7 +97,7 @@ struct EndpointSet {
 
   private func isNear(_ address: SocketAddress) -> Bool { near.contains { $0.contains(address) } }
 
-  /// Asks the system's resolver; blocks.
+  /// Calls `getaddrinfo`, which blocks. Returns no addresses on failure.
   static func resolve(_ host: String, port: Int) -> [SocketAddress] {
     var hints = addrinfo()
     hints.ai_socktype = Int32(SOCK_STREAM.rawValue)

@@ -18,7 +18,7 @@ struct InFlightReads {
     lengths.append(command.readableBytes)
   }
 
-  /// Forgets the oldest read, which has been answered.
+  /// Removes the oldest read after its reply.
   mutating func removeFirst() {
     guard let length = lengths.popFirst() else { return }
     bytes.moveReaderIndex(forwardBy: length)

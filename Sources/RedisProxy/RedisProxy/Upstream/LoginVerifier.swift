@@ -1,15 +1,15 @@
 import NIOCore
 import Redis
 
-/// Asks the server whether it accepts a login, a protocol version or a database.
+/// Checks whether the server accepts a login, a protocol version or a database.
 ///
-/// No verdict is cached, so a changed password applies at once. A password is checked with `AUTH` on
-/// an idle connection that has logged in with it before; only otherwise a connection is opened.
-/// Equal logins that arrive during a check share the next one.
+/// Results are not cached, so a changed password applies immediately. A password is checked with
+/// `AUTH` on an idle connection that has already logged in with it, or else on a new connection.
+/// Identical logins that arrive during a check share the next check.
 final class LoginVerifier {
   typealias Completion = (Result<ServerInfo, UpstreamFailure>) -> Void
 
-  /// Connections that are being opened at one time.
+  /// The maximum number of concurrent connection attempts.
   private static let limit = 32
   private static let retryDelay = TimeAmount.milliseconds(250)
 

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Sends the unanswered reads of a lost replica connection to another replica, or to the primary.
+/// Sends the in-flight reads of a lost replica connection to another replica, or to the primary.
 ///
 /// A read is retried once, so that a command that brings a server down does not reach all of them.
 /// A client whose reads cannot be retried sees a lost connection.

@@ -1,7 +1,7 @@
 import Logging
 import NIOCore
 
-/// The connections of one kind that clients share, and the clients that wait for one.
+/// The connections over which many clients pipeline their commands, with a wait queue.
 final class SharedConnectionPool {
   /// How long a read waits for a replica's first connection.
   private static let replicaWaitLimit = TimeAmount.milliseconds(250)
@@ -11,7 +11,7 @@ final class SharedConnectionPool {
   private let key: UpstreamKey
   private unowned let worker: ProxyWorker
 
-  /// Open ones that take commands, and those that only answer the ones they have.
+  /// All open connections, including retiring ones.
   private(set) var all: [UpstreamConnection] = []
   private(set) var lastUse: NIODeadline
   private var waiters: [ClientHandler] = []
@@ -31,7 +31,7 @@ final class SharedConnectionPool {
   var isUnused: Bool { all.isEmpty && waiters.isEmpty && !isConnecting }
   var hasSharable: Bool { all.contains(where: \.isSharable) }
 
-  /// A connection that takes commands; clients are spread over those that there are.
+  /// Selects a connection round-robin. Returns nil if one has to be opened.
   func select() -> UpstreamConnection? {
     lastUse = worker.now
     let available = all.filter(\.isAvailable)
@@ -52,17 +52,17 @@ final class SharedConnectionPool {
     return sharable.max { $0.oldestCommandTime < $1.oldestCommandTime }
   }
 
-  /// Whether a new connection may come soon, so that it is worth waiting for.
+  /// Whether a connection is likely to be ready soon, so that a read should wait for it.
   var expectsConnectionSoon: Bool {
     failures == 0 && (!isConnecting || worker.now - connectingSince < Self.replicaWaitLimit)
   }
 
-  /// Calls the client once there is a connection, or none can be had.
+  /// Queues `client` until a connection is available, the server refuses, or the wait times out.
   func wait(_ client: ClientHandler) {
     waiters.append(client)
     connect()
     guard key.role == .reader else { return }
-    // The primary can answer, too.
+    // After a short wait the read falls back to the primary.
     worker.eventLoop.assumeIsolated().scheduleTask(in: Self.replicaWaitLimit) { [weak self] in
       guard let self, self.waiters.contains(where: { $0 === client }) else { return }
       self.waiters.removeAll { $0 === client }
@@ -70,7 +70,7 @@ final class SharedConnectionPool {
     }
   }
 
-  /// Lets those go on who wait.
+  /// Ends the wait of all queued clients.
   private func wake(_ failure: UpstreamFailure? = nil) {
     for client in exchange(&waiters, with: []) { client.router.sharedWaitEnded(key.role, failure) }
   }
@@ -80,14 +80,13 @@ final class SharedConnectionPool {
     if all.contains(where: { $0 === upstream }) { wake() }
   }
 
-  /// Lets the clients go on whose next command a replica can run.
+  /// Wakes the clients whose next command can run on a replica.
   func wakeReads() {
     let reading = waiters.filter(\.router.route.mayUseReplica)
     waiters.removeAll(where: \.router.route.mayUseReplica)
     for client in reading { client.router.sharedWaitEnded(key.role, nil) }
   }
 
-  /// Tells those who have waited for too long.
   private func failExpired(_ failure: UpstreamFailure) {
     let now = worker.now
     let late = waiters.filter { $0.router.route.waitDeadline <= now || $0.isClosed }
@@ -97,7 +96,7 @@ final class SharedConnectionPool {
 
   // MARK: Connecting
 
-  /// Opens a connection unless that is under way.
+  /// Opens a connection after the backoff delay, unless an attempt is in progress.
   func connect() {
     guard !isConnecting else { return }
     isConnecting = true
@@ -112,7 +111,7 @@ final class SharedConnectionPool {
 
   private func attempt() {
     guard !worker.isClosed else { return }
-    // Meanwhile a login may have brought one.
+    // A login check may have added a connection in the meantime.
     if key.role == .primary, all.contains(where: \.isAvailable) {
       isConnecting = false
       return wake()
@@ -135,7 +134,7 @@ final class SharedConnectionPool {
     }
   }
 
-  /// Takes an open connection for sharing.
+  /// Adds an open connection and wakes the queued clients.
   func add(_ upstream: UpstreamConnection) {
     lastUse = worker.now
     all.append(upstream)
@@ -152,7 +151,7 @@ final class SharedConnectionPool {
   }
 
   private func failed(_ failure: UpstreamFailure) {
-    // One more server would have been good, that is all.
+    // Only an additional connection failed; clients can use the existing ones.
     guard !hasSharable else {
       if case .refused(let error) = failure, error.hasPrefix("BUSY") { return wake(failure) }
       extraConnectionRetryAt = worker.now + .seconds(1)
@@ -162,7 +161,7 @@ final class SharedConnectionPool {
       worker.disconnectClients(using: key)
     }
     failures += 1
-    // Not for each of the attempts that follow.
+    // Log only the first of consecutive failures.
     if failures == 1 {
       worker.logger.warning(
         "Cannot connect to the server",
@@ -177,23 +176,25 @@ final class SharedConnectionPool {
 
   // MARK: Maintenance
 
-  /// A connection has ended by itself.
+  /// Removes a connection that has closed.
   func remove(_ upstream: UpstreamConnection) { all.removeAll { $0 === upstream } }
 
   func retire(where isOutdated: (UpstreamConnection) -> Bool) {
     for upstream in all where isOutdated(upstream) { upstream.retire() }
   }
 
+  /// Enforces the lifetime, the idle timeout and wait deadlines, and closes clients that stall
+  /// others.
   func performMaintenance(now: NIODeadline) {
     let configuration = worker.configuration
-    // Clients that have a connection do not ask for one again.
+    // Clients cache their connection, so `select()` does not see all use.
     for upstream in all where upstream.wasUsed {
       upstream.wasUsed = false
       lastUse = now
     }
     retire { $0.retireAt <= now }
     for upstream in all { upstream.closeIfRetired() }
-    // Clients that come back find the configured user's first connections still there.
+    // Connections of the proxy's own user to database 0 stay open for new clients.
     if key.identity != .proxy || key.database != 0, lastUse + configuration.maximumIdleTime <= now {
       retire(where: \.isIdle)
     }

@@ -1,9 +1,10 @@
 import NIOCore
 import NIOPosix
 
-/// Makes the bare connection to a server, within a time.
+/// Opens a channel to a server within a timeout. Tests substitute in-memory channels.
 typealias Dialer = (any EventLoop, SocketAddress, TimeAmount) -> EventLoopFuture<any Channel>
 
+/// The default ``Dialer``.
 enum TCPDialer {
   static func connect(
     _ eventLoop: any EventLoop, _ address: SocketAddress, _ timeout: TimeAmount
@@ -13,7 +14,7 @@ enum TCPDialer {
       .channelOption(.socketOption(.so_keepalive), value: 1)
       .channelOption(TCPKeepalive.userTimeout, value: 20_000)
       .channelOption(.writeBufferWaterMark, value: .init(low: 256 << 10, high: 1 << 20))
-    // A server that is gone without a word is noticed although nobody waits for a reply for ever.
+    // Keepalive detects a dead server even while the connection is idle or blocked.
     for (option, value) in TCPKeepalive.options(idle: 10, interval: 5, count: 3) {
       bootstrap = bootstrap.channelOption(option, value: value)
     }
@@ -21,17 +22,17 @@ enum TCPDialer {
   }
 }
 
-/// How soon TCP notices a peer that is gone without a word, see tcp(7).
+/// Linux socket options that detect a dead peer; see tcp(7).
 enum TCPKeepalive {
   typealias Option = ChannelOptions.Types.SocketOption
 
-  /// In milliseconds, for what was sent and not acknowledged.
+  /// `TCP_USER_TIMEOUT`: how long sent data may stay unacknowledged, in milliseconds.
   static let userTimeout = option(18)
 
   /// - Parameters:
-  ///   - idle: seconds without anything before the first probe.
-  ///   - interval: seconds between probes.
-  ///   - count: probes without an answer.
+  ///   - idle: The idle seconds before the first probe (`TCP_KEEPIDLE`).
+  ///   - interval: The seconds between probes (`TCP_KEEPINTVL`).
+  ///   - count: The number of failed probes that close the connection (`TCP_KEEPCNT`).
   static func options(idle: Int, interval: Int, count: Int) -> [(option: Option, value: Int)] {
     [(option(4), idle), (option(5), interval), (option(6), count)]
   }

@@ -1,8 +1,8 @@
 import Redis
 
-/// What the server said on a new connection.
+/// What the handshake found out about a server.
 struct ServerInfo: Sendable {
-  /// The answer to `HELLO`, where the server knows it and lets the user in.
+  /// The reply to `HELLO`; nil if the server rejected that command.
   var hello: RESPValue?
   /// Nil if the server does not report its role, for example without a login.
   var status: ServerStatus?
@@ -13,10 +13,10 @@ struct ServerInfo: Sendable {
   var table: CommandTable?
 }
 
-/// The steps on a new connection: log in, protocol version, database, role, commands.
+/// A state machine for a new connection: `AUTH`, `HELLO`, `SELECT`, a role query and `COMMAND`.
 ///
-/// A server that asks for a login that nobody configured is not an error for version 2: the client
-/// is told so by the server itself, command by command.
+/// With RESP2, a missing login does not fail the handshake. The server then replies to each of the
+/// client's commands with `NOAUTH`.
 struct UpstreamHandshake {
   private enum Step { case auth, hello, select, role, commands, done }
 
@@ -61,7 +61,7 @@ struct UpstreamHandshake {
       return sendHello()
     case .hello:
       if let error {
-        // A server that is full says so whatever it was asked, and hangs up.
+        // A server at its `maxclients` limit sends this for any command, then disconnects.
         guard version == .two, !error.hasPrefix("ERR max number") else { return .refused(error) }
         needsLogin = reply.errorCode == "NOAUTH"
       } else {
@@ -88,7 +88,7 @@ struct UpstreamHandshake {
     }
   }
 
-  /// Servers repeat the arguments of a command that they do not know.
+  /// Redacts an "unknown command" error, which quotes the arguments.
   private func withoutPassword(_ error: String) -> String {
     guard error.hasPrefix("ERR unknown command") else { return error }
     return "ERR the server does not know AUTH"

@@ -1,22 +1,22 @@
 import Redis
 
-/// Which of the real servers a connection goes to.
+/// Whether a connection goes to the primary or to a server for reads.
 enum UpstreamRole: Int, Hashable, Sendable, CaseIterable {
   case primary, reader
 
-  /// For labels and messages.
+  /// The name in metric labels and logs.
   var name: String { self == .primary ? "primary" : "replica" }
 }
 
-/// Whose connection it is: clients of different users never share one.
+/// The user that a connection logs in as. Clients of different users never share a connection.
 enum ClientIdentity: Hashable, Sendable {
-  /// As the proxy is configured to log in, if at all.
+  /// The proxy's configured credentials, if it has any.
   case proxy
-  /// As a client logged in. Secret.
+  /// The credentials that a client sent.
   case client(RedisCredentials)
 }
 
-/// What clients have to have in common to share connections.
+/// The settings that clients must have in common to use the same connection pool.
 struct UpstreamKey: Hashable, Sendable {
   var role: UpstreamRole
   var identity = ClientIdentity.proxy

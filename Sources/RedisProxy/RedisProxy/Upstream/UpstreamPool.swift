@@ -1,6 +1,6 @@
 import NIOCore
 
-/// The connections of one kind on one event loop.
+/// One worker's shared and dedicated connections for an ``UpstreamKey``.
 final class UpstreamPool {
   let key: UpstreamKey
   let shared: SharedConnectionPool
@@ -16,31 +16,30 @@ final class UpstreamPool {
   var connections: [UpstreamConnection] { shared.all + dedicated.idle + dedicated.leased.values }
   var lastUse: NIODeadline { max(shared.lastUse, dedicated.lastUse) }
 
-  /// Takes a connection that was opened to prove something: shared if there is none yet, else kept
-  /// for a client that needs its own.
+  /// Adds a connection that was opened for a check: as the shared one if needed, else as an idle
+  /// one.
   func add(_ upstream: UpstreamConnection) {
     if shared.hasSharable { dedicated.add(upstream) } else { shared.add(upstream) }
   }
 
-  /// A connection has ended by itself.
+  /// Removes a connection that has closed.
   func remove(_ upstream: UpstreamConnection) {
     shared.remove(upstream)
     dedicated.remove(upstream)
   }
 
-  /// Retires what is too old or unused, and keeps as many ready as wanted.
   func performMaintenance(now: NIODeadline) {
     shared.performMaintenance(now: now)
     dedicated.performMaintenance(now: now)
   }
 
-  /// All connections to an address that is not in use any more.
+  /// Closes the matching connections after their remaining replies.
   func retire(where isOutdated: (UpstreamConnection) -> Bool) {
     shared.retire(where: isOutdated)
     dedicated.retire(where: isOutdated)
   }
 
-  /// At once, whatever is under way on them.
+  /// Closes the matching connections immediately, even with commands in flight.
   func abort(where isLost: (UpstreamConnection) -> Bool) {
     for upstream in connections where isLost(upstream) {
       upstream.abort()

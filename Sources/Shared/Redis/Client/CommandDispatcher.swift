@@ -1,25 +1,23 @@
 import NIOCore
 import Synchronization
 
-/// The way of commands from any thread to the connection of the moment, which lives on one event
-/// loop.
+/// Passes commands from any thread to the current connection on its event loop.
 ///
-/// Callers put commands into a queue under a short lock; the first one wakes the loop, which
-/// then sends all that have come together. One sweep per 10 ms, and only while commands are
-/// pending, stands in for a timer per command.
+/// Callers enqueue under a short lock. The first one wakes the event loop, which sends all queued
+/// commands in one batch. While commands are pending, one periodic check replaces a timer per
+/// command.
 final class CommandDispatcher: Sendable {
   private struct LoopState {
     var handler: RedisChannelHandler?
     var isCheckScheduled = false
   }
 
-  /// How late a deadline may be noticed.
+  /// The longest delay before an expired deadline is noticed.
   static let deadlineCheckInterval = TimeAmount.milliseconds(10)
 
   let eventLoop: any EventLoop
   private let address: String
   private let queue: Mutex<CommandQueue>
-  /// Belongs to the event loop.
   private let loopState: NIOLoopBoundBox<LoopState>
 
   init(configuration: RedisConfiguration, eventLoop: any EventLoop) {
@@ -34,10 +32,10 @@ final class CommandDispatcher: Sendable {
 
   var phase: CommandQueue.Phase { queue.withLock { $0.phase } }
 
-  /// Commands without a reply, sent and unsent.
+  /// The number of commands without a reply, sent or not.
   var pendingCount: Int { queue.withLock { $0.count } }
 
-  /// Whether the event loop has been woken, or is about to be, and has not looked yet.
+  /// Whether a wakeup of the event loop has been requested and has not run yet.
   var isWakeupPending: Bool { queue.withLock { $0.isWakeupPending } }
 
   // MARK: From any thread
@@ -66,21 +64,21 @@ final class CommandDispatcher: Sendable {
     }
   }
 
-  /// Commands fail from now on, and those that wait fail too.
+  /// Fails queued and new commands until a connection is ready.
   func refuse(_ error: RedisError) {
     for pending in queue.withLock({ $0.refuse(error) }) {
       pending.fail(.notConnected, "not sent, there is no connection", cause: error)
     }
   }
 
-  /// Commands fail until the connection that is there, or another, is ready again.
+  /// Fails queued and new commands until the server responds again or another connection is ready.
   func markUnresponsive(_ error: RedisError) {
     for pending in queue.withLock({ $0.markUnresponsive(error) }) {
-      pending.fail(.notConnected, "not sent, the server is silent", cause: error)
+      pending.fail(.notConnected, "not sent, the server is unresponsive", cause: error)
     }
   }
 
-  /// Like ``refuse(_:)``, and no connection changes that any more.
+  /// Fails queued and new commands permanently.
   func end(_ error: RedisError) {
     for pending in queue.withLock({ $0.end(error) }) {
       pending.fail(.notConnected, "not sent, there is no connection", cause: error)

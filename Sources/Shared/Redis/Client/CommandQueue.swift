@@ -1,35 +1,31 @@
 import NIOCore
 
-/// A command that nobody has sent yet.
+/// A command that has not been sent yet.
 struct QueuedCommand {
   let command: RESPCommand
   let pending: PendingCommand
 }
 
-/// Decides what happens to commands before they are sent, and how many may wait at once.
-///
-/// A value without I/O: ``CommandDispatcher`` guards it with a lock and does as it says.
+/// A bounded queue of unsent commands. It does no I/O; ``CommandDispatcher`` guards it with a lock.
 struct CommandQueue {
-  /// What becomes of a new command.
+  /// The connection state, which determines whether a new command is queued.
   ///
-  /// - `connecting` → `ready`: a connection is usable; → `refusing`: an attempt failed.
-  /// - `ready` → `connecting`: the connection ended; → `unresponsive`: replies do not come.
-  /// - `unresponsive` → `ready`: they come again, or over the next connection; → `refusing`: an attempt at
-  ///   that failed.
-  /// - `refusing` → `ready`: a later attempt succeeded.
-  /// - any → `refusing` for good: the client has ended.
+  /// - `connecting` → `ready` after a handshake, or → `refusing` after a failed attempt.
+  /// - `ready` → `connecting` when the connection ends, or → `unresponsive` when replies stop.
+  /// - `unresponsive` → `ready` when replies resume or on a new connection, or → `refusing`.
+  /// - `refusing` → `ready` after a successful attempt, unless the client has stopped.
   enum Phase {
-    /// Commands wait: the first connection is not there yet, or one that worked was lost.
+    /// Commands wait for the first connection, or for the replacement of a lost one.
     case connecting
     case ready
-    /// Commands fail at once with the reason.
+    /// Commands fail immediately with this cause.
     case refusing(RedisError)
-    /// Likewise, though a connection may be there.
+    /// Commands fail immediately, although a connection may be open.
     case unresponsive(RedisError)
   }
 
   enum Admission {
-    /// Queued; the event loop knows already that there is work.
+    /// Queued; a wakeup is already pending.
     case queued
     /// Queued; wake the event loop.
     case wake
@@ -37,9 +33,9 @@ struct CommandQueue {
   }
 
   private(set) var phase = Phase.connecting
-  /// Commands admitted and not released, sent ones included.
+  /// The number of commands admitted and not yet released, including sent ones.
   private(set) var count = 0
-  /// Their bytes.
+  /// The total size of those commands in bytes.
   private(set) var length = 0
   private var queued = CircularBuffer<QueuedCommand>(initialCapacity: 64)
   private(set) var isWakeupPending = false
@@ -58,7 +54,7 @@ struct CommandQueue {
     case .refusing(let error):
       return .refused(.notConnected, "not sent, there is no connection", cause: error)
     case .unresponsive(let error):
-      return .refused(.notConnected, "not sent, the server is silent", cause: error)
+      return .refused(.notConnected, "not sent, the server is unresponsive", cause: error)
     }
     guard count < maximumCount, length + command.pending.length <= maximumLength else {
       return .refused(
@@ -75,12 +71,12 @@ struct CommandQueue {
     return .wake
   }
 
-  /// The event loop is about to look: commands admitted from now on have to wake it again.
+  /// Records that the event loop has woken, so that the next command wakes it again.
   mutating func clearWakeup() {
     isWakeupPending = false
   }
 
-  /// Moves commands to be sent, oldest first, until they have that many bytes.
+  /// Moves the oldest commands to `batch` until they total at least `limit` bytes.
   mutating func take(into batch: inout [QueuedCommand], length limit: Int) {
     guard case .ready = phase else { return }
     var taken = 0
@@ -90,7 +86,7 @@ struct CommandQueue {
     }
   }
 
-  /// Gives back the room of commands that were answered or dropped.
+  /// Releases the capacity of commands that have a reply or were dropped.
   mutating func release(count: Int, length: Int) {
     self.count -= count
     self.length -= length
@@ -147,7 +143,7 @@ struct CommandQueue {
     return waiting
   }
 
-  /// Refuses commands for good; returns those that were waiting.
+  /// Refuses commands permanently; returns those that were waiting.
   mutating func end(_ error: RedisError) -> [PendingCommand] {
     defer { hasEnded = true }
     return refuse(error)

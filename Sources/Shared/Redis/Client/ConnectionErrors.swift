@@ -3,7 +3,7 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// Turns what the network stack throws into one line that a reader can act on.
+/// Converts NIO, TLS and system errors to readable ``RedisError``s.
 enum ConnectionErrors {
   static func describe(_ error: any Error, address: RedisAddress) -> RedisError {
     if let error = error as? RedisError { return error }
@@ -14,7 +14,7 @@ enum ConnectionErrors {
   static func closedDuringHandshake(address: String) -> RedisError {
     RedisError(
       .connectionClosed, address: address,
-      "connected, but the server closed the connection before it answered "
+      "connected, but the server closed the connection before it replied "
         + "(too many clients, protected mode, or TLS on one side only?)")
   }
 
@@ -34,7 +34,7 @@ enum ConnectionErrors {
     }
   }
 
-  /// BoringSSL names the fault between its own name and a line of its sources.
+  /// Extracts the reason code, such as `CERTIFICATE_VERIFY_FAILED`, from a BoringSSL error.
   private static func tlsMessage(for text: String) -> String {
     guard let name = text.firstRange(of: "OPENSSL_internal:") else { return "TLS: \(text)" }
     let code = text[name.upperBound...].prefix { $0.isLetter || $0.isNumber || $0 == "_" }
@@ -58,7 +58,7 @@ enum ConnectionErrors {
     case ECONNREFUSED: "connection refused"
     case ECONNRESET: "connection reset by peer"
     case EPIPE: "connection closed by peer"
-    case ETIMEDOUT: "no answer from the host"
+    case ETIMEDOUT: "no response from the host"
     case EHOSTUNREACH: "no route to the host"
     case ENETUNREACH: "network unreachable"
     case EADDRNOTAVAIL: "no local address or port left"

@@ -1,9 +1,9 @@
 import NIOCore
 
-/// The commands sent over one connection that have no reply yet, in the order sent.
+/// The commands sent on one connection that have no reply yet, oldest first.
 ///
-/// A command whose caller has given up keeps its place, so that its late reply is taken for what
-/// it is and the next reply goes to the next command.
+/// A command that timed out or was cancelled keeps its position, so that its late reply is not
+/// matched to the next command.
 struct InFlightCommands {
   private struct Entry {
     let pending: PendingCommand
@@ -11,7 +11,7 @@ struct InFlightCommands {
   }
 
   private var entries = CircularBuffer<Entry>(initialCapacity: 64)
-  /// No entry that has not expired yet has an earlier deadline.
+  /// A lower bound on the deadlines that have not expired.
   private var earliestDeadline = NIODeadline.distantFuture
 
   var isEmpty: Bool { entries.isEmpty }
@@ -21,12 +21,12 @@ struct InFlightCommands {
     earliestDeadline = min(earliestDeadline, pending.deadline)
   }
 
-  /// The command that the next reply answers; nil if none was sent.
+  /// Removes the command that the next reply belongs to.
   mutating func removeFirst() -> PendingCommand? {
     entries.popFirst()?.pending
   }
 
-  /// Commands whose deadline has passed. They stay.
+  /// Returns the commands whose deadline has passed, without removing them.
   mutating func expired(at now: NIODeadline) -> [PendingCommand] {
     guard earliestDeadline <= now else { return [] }
     earliestDeadline = .distantFuture

@@ -1,22 +1,22 @@
-/// When a server could be used, and when not: away, or still loading its data.
+/// Records the periods in which a server was unreachable or loading its data.
 struct OutageTracker: Sendable {
   typealias Instant = ContinuousClock.Instant
 
-  /// One that begins so soon after the last goes on with it: others had no time to come back.
+  /// An outage that starts within this time continues the previous one, because other clients have
+  /// had no time to recover.
   static let minimumGap = Duration.seconds(15)
 
-  /// Since when the server is away.
+  /// The start of the ongoing outage.
   private var startedAt: Instant?
   private(set) var last: RedisClient.Outage?
 
   var isUnavailable: Bool { startedAt != nil }
 
-  /// The one that lasts, up to now, or else the last.
+  /// Returns the ongoing outage up to `now`, or else the last one.
   func latest(at now: Instant) -> RedisClient.Outage? {
     startedAt.map { RedisClient.Outage(duration: $0.duration(to: now), end: now) } ?? last
   }
 
-  /// The server cannot be used.
   mutating func begin(at now: Instant) {
     guard startedAt == nil else { return }
     if let last, last.end.duration(to: now) < Self.minimumGap {
@@ -26,7 +26,6 @@ struct OutageTracker: Sendable {
     }
   }
 
-  /// The server works.
   mutating func end(at now: Instant) {
     guard let startedAt else { return }
     last = RedisClient.Outage(duration: startedAt.duration(to: now), end: now)

@@ -1,28 +1,27 @@
 import NIOCore
 import Synchronization
 
-/// The promise of a reply to one command.
+/// The eventual result of one command.
 ///
-/// The reply, the deadline, the caller's cancellation and the end of the connection race for it
-/// on different threads; the first to finish it wins, and the others do nothing. Sending takes
-/// part in that race: a finished command is never sent.
+/// The reply, the deadline, cancellation and the loss of the connection race on different threads,
+/// and the first one wins. A command that has finished is never sent.
 final class PendingCommand: Sendable {
   typealias Reply = Result<RESPValue, RedisError>
   typealias Continuation = CheckedContinuation<Reply, Never>
 
   private struct State {
     var continuation: Continuation?
-    /// Set if it was finished before anyone waited.
+    /// The result, if the command finished before the caller began to wait.
     var earlyReply: Reply?
     var isFinished = false
     var isSent = false
   }
 
-  /// The command's word, for messages.
+  /// The command's name, for error messages.
   let name: String
   /// On the event loop's clock.
   let deadline: NIODeadline
-  /// Bytes of the command.
+  /// The encoded size in bytes.
   let length: Int
   private let address: String
   private let state = Mutex(State())
@@ -34,8 +33,8 @@ final class PendingCommand: Sendable {
     self.address = address
   }
 
-  /// Leaves the continuation to whoever finishes the command. Returns false if that has happened
-  /// already: then it is resumed at once, and the command must not be queued.
+  /// Registers the caller's continuation. If the command has already finished, resumes it and
+  /// returns false; the command must then not be queued.
   func wait(with continuation: Continuation) -> Bool {
     let earlyReply = state.withLock { state -> Reply? in
       guard state.isFinished else {
@@ -49,7 +48,7 @@ final class PendingCommand: Sendable {
     return false
   }
 
-  /// Asks to send the command now. False if it is finished.
+  /// Marks the command as sent. Returns false if it has finished and must not be sent.
   func markSent() -> Bool {
     state.withLock { state in
       guard !state.isFinished else { return false }
@@ -109,7 +108,7 @@ final class PendingCommand: Sendable {
       state.continuation = nil
       return (continuation, reply)
     }
-    // Resumed outside of the lock: it runs code of the caller's executor.
+    // Resume outside the lock, because this calls into the caller's executor.
     if let (continuation, reply) = finished { continuation.resume(returning: reply) }
   }
 }

@@ -1,11 +1,11 @@
 import Core
 
-/// Where a server is and, if the address was a URL, how to enter.
+/// The address of a Redis server, with the TLS flag, database and credentials of a URL.
 package struct RedisAddress: Sendable, Hashable {
   /// A DNS name or an IP address, without brackets.
   package var host: String
   package var port: Int
-  /// `rediss://`
+  /// Whether the scheme is `rediss://`.
   package var usesTLS: Bool
   /// The path of a URL. Database 0 needs no `SELECT`.
   package var database: Int
@@ -115,7 +115,7 @@ package struct RedisAddress: Sendable, Hashable {
 }
 
 extension RedisAddress: CustomStringConvertible, CustomDebugStringConvertible {
-  /// `host:port`, an IPv6 address in brackets: fit for logs and labels, without credentials.
+  /// `host:port`, with an IPv6 address in brackets. It has no credentials, so it is safe to log.
   package var description: String { ServerURL.authority(host: host, port: port) }
 
   package var debugDescription: String { description }

@@ -1,9 +1,7 @@
 import NIOCore
 
-/// One connection: greets the server, then writes commands and hands replies to their callers.
-///
-/// Lives on the event loop of its channel. ``RedisHandshake``, ``InFlightCommands`` and `RESPParser`
-/// decide; it performs.
+/// The channel handler of one connection. It runs the ``RedisHandshake``, then writes commands and
+/// matches replies to them.
 final class RedisChannelHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -15,7 +13,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
     case closed
   }
 
-  /// Commands are gathered for one write until they have so many bytes.
+  /// The target size of one batched write, in bytes.
   private static let writeLength = 64 << 10
 
   private let configuration: RedisConfiguration
@@ -29,12 +27,12 @@ final class RedisChannelHandler: ChannelInboundHandler {
   private var isFlushing = false
   private var replies: [(PendingCommand, RESPValue)] = []
   private var replyCount = 0
-  /// Replies do not come: nothing more is sent.
+  /// Whether replies are overdue, so that no new commands are sent.
   private var isUnresponsive = false
-  /// Why the connection ends, where that is known before it does.
+  /// Why the connection is being closed, if this side initiated it.
   private var reason: RedisError?
 
-  /// Fulfils `ready` once the server has accepted the greeting, or fails it.
+  /// - Parameter ready: Completed with the result of the handshake.
   init(
     configuration: RedisConfiguration, dispatcher: CommandDispatcher,
     ready: EventLoopPromise<RedisSession>,
@@ -95,7 +93,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
   }
 
   private func receive(_ value: RESPValue, _ context: ChannelHandlerContext) {
-    // Not an answer: invalidations and the like, which nobody here has asked for.
+    // Push messages, such as invalidations, are not replies and were not requested.
     if case .push = value { return }
     switch state {
     case .handshaking(let handshake, let deadline):
@@ -118,13 +116,13 @@ final class RedisChannelHandler: ChannelInboundHandler {
     }
   }
 
-  /// Hands out the replies of one read together: their room in the queue is given back first, so
-  /// that a caller that goes on at once finds it free, and the server no longer silent.
+  /// Completes the commands of one read. The queue's capacity and state are updated first, so that
+  /// a caller can send its next command immediately.
   private func deliverReplies() {
     guard !replies.isEmpty else { return }
     replyCount += replies.count
     dispatcher.release(count: replies.count, length: replies.reduce(0) { $0 + $1.0.length })
-    // Ending the silence writes, and a write that fails leads back here.
+    // `checkResponsive()` can write, and a failed write re-enters this method.
     var due = exchange(&replies, with: [])
     checkResponsive()
     for (pending, value) in due { pending.succeed(value) }
@@ -148,11 +146,10 @@ final class RedisChannelHandler: ChannelInboundHandler {
     context.writeAndFlush(wrapOutboundOut(command.encoded), promise: nil)
   }
 
-  /// Sends what is queued for as long as the socket takes it. What it does not take stays in the
-  /// queue, where it can still expire.
+  /// Sends queued commands while the socket is writable. The rest stay queued and can still expire.
   ///
-  /// A write may end in this handler again before it returns: with a socket that has room once
-  /// more, or with the end of the connection. The loop sees to both.
+  /// A write can re-enter this handler through a writability change or a close. The loop handles
+  /// both.
   func flush() {
     guard let context, !isFlushing else { return }
     isFlushing = true
@@ -181,7 +178,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
       inFlight.append(entry.pending, at: now)
       entry.command.write(into: &buffer)
     }
-    // Flushed each time: TLS takes everything between flushes without telling whether it is full.
+    // Flush every batch, because with TLS only flushed bytes count against writability.
     if buffer.readableBytes > 0 {
       context.writeAndFlush(wrapOutboundOut(buffer), promise: nil)
     }
@@ -192,9 +189,9 @@ final class RedisChannelHandler: ChannelInboundHandler {
     context.fireChannelWritabilityChanged()
   }
 
-  /// Ends the wait of callers whose deadline has passed, and the connection if it has stalled.
+  /// Fails the commands whose deadline has passed, and closes the connection if it has stalled.
   func checkDeadlines(at now: NIODeadline) {
-    // First: whose wait ends here may ask again at once.
+    // Do this first, because a caller that times out below may retry immediately.
     if !isUnresponsive, let limit = configuration.silenceLimit,
       inFlight.age(at: now) >= TimeAmount(limit)
     {
@@ -209,7 +206,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
         "no reply for \(configuration.stallLimit), the connection was closed"))
   }
 
-  /// Goes on once no command has waited for too long.
+  /// Accepts commands again once no reply is overdue.
   private func checkResponsive() {
     guard isUnresponsive, case .ready = state, let context, let limit = configuration.silenceLimit,
       inFlight.age(at: context.eventLoop.now) < TimeAmount(limit)
@@ -218,9 +215,8 @@ final class RedisChannelHandler: ChannelInboundHandler {
     dispatcher.connectionIsReady(self)
   }
 
-  // MARK: The end
+  // MARK: Closing
 
-  /// Closes the connection for a reason.
   private func fail(_ error: RedisError) {
     reason = reason ?? error
     if case .handshaking = state { end() }
@@ -228,7 +224,7 @@ final class RedisChannelHandler: ChannelInboundHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    // A server that does not like how we start hangs up: `end()` says what that may mean.
+    // A server that rejects the handshake may just disconnect. `end()` reports the likely causes.
     if case .handshaking = state, error is IOError {
       context.close(promise: nil)
     } else {

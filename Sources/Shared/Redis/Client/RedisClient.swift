@@ -4,31 +4,32 @@ package import NIOCore
 import ServiceLifecycle
 import Synchronization
 
-/// One connection to one server, shared by all who send commands.
+/// A client that pipelines the commands of all callers over one connection, and reconnects as
+/// needed.
 ///
-/// Commands go out in the order in which they were sent, without waiting for each other's
-/// replies. Commands that change what a connection is (`SUBSCRIBE`, `MONITOR`, `RESET`, `QUIT`,
-/// `CLIENT REPLY`) or that block it (`BLPOP`) have no place here; for the latter there is
-/// ``takeAll(from:_:)``.
+/// Do not send commands that change the connection's mode (`SUBSCRIBE`, `MONITOR`, `RESET`, `QUIT`,
+/// `CLIENT REPLY`) or block it. For `BLPOP`, use `consume(list:_:)`.
 ///
-/// A command whose caller has given up, by time-out or cancellation, is dropped if it was not
-/// sent. If it was, it keeps its place: the server runs it, its late reply is discarded, and the
-/// connection stays in use. So a release sent after such an acquire is run after it.
+/// A command that times out or is cancelled is dropped if it has not been sent. Otherwise the
+/// server still runs it, its late reply is discarded, and the connection stays in use. Commands run
+/// in order, so a release sent after a timed-out acquire runs after that acquire.
 package final class RedisClient: Service, Sendable {
-  /// What the connection is doing.
+  /// The state of the connection.
   package enum Status: Sendable {
     /// No attempt has failed since the last connection; commands wait for the next one.
     case connecting
     case connected
-    /// Commands fail at once for this reason: that of the last attempt, or that replies do not come.
+    /// Commands fail immediately, because the last attempt failed or the server is unresponsive.
     case failing(RedisError)
   }
 
-  /// The last time that the server could not be used since ``run()`` was called: no connection, or
-  /// it was loading its data. One soon after another counts as long as both. One that lasts ends
-  /// now: what is sent during it may arrive right after it. Nil: there was none.
+  /// The most recent period in which the server was unreachable or loading its data, or nil.
+  ///
+  /// Outages in quick succession count as one, with their durations added. An ongoing outage is
+  /// reported as ending now, because a command sent during it may arrive right after it.
   package var lastOutage: Outage? { outages.withLock { $0.latest(at: .now) } }
 
+  /// A period in which the server was unavailable.
   package struct Outage: Sendable, Hashable {
     package let duration: Duration
     package let end: ContinuousClock.Instant
@@ -40,7 +41,7 @@ package final class RedisClient: Service, Sendable {
   private let dispatcher: CommandDispatcher
   private let logger: Logger
 
-  /// A client that connects once ``run()`` is called.
+  /// Creates a client. It connects when ``run()`` is called.
   package init(
     configuration: RedisConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
   ) {
@@ -60,20 +61,22 @@ package final class RedisClient: Service, Sendable {
     }
   }
 
-  /// Sends a command and returns its reply, which is never an error: those are thrown as
-  /// ``RedisError/Kind/server(code:)``. Errors inside of arrays are left in place.
+  /// Sends a command and returns its reply.
   ///
-  /// While the first attempt to connect is under way, and while a lost connection is replaced,
-  /// the command waits for it; once an attempt has failed, commands fail at once until one
-  /// succeeds. So they do behind others without a reply (``RedisConfiguration/silenceLimit``).
+  /// The command waits while the client connects or replaces a lost connection. After a failed
+  /// attempt, commands fail immediately until a connection succeeds. They also do so while the
+  /// server is unresponsive; see `RedisConfiguration.unresponsiveTimeout`.
+  ///
+  /// - Throws: ``RedisError/Kind/server(code:)`` for an error reply. Errors nested in arrays are
+  ///   returned as values.
   package func send(
     _ command: RESPCommand, timeout: Duration
   ) async throws(RedisError) -> RESPValue {
     try await send(command, deadline: deadline(after: timeout))
   }
 
-  /// Runs a script by its digest, and by its source if the server does not know it. The time-out
-  /// is for both attempts together.
+  /// Runs a script with `EVALSHA`, and with `EVAL` if the server has not cached it. The timeout
+  /// covers both attempts.
   package func evaluate(
     _ script: RedisScript, keys: [String], arguments: [RESPArgument] = [], timeout: Duration
   ) async throws(RedisError) -> RESPValue {
@@ -95,16 +98,16 @@ package final class RedisClient: Service, Sendable {
     _ command: RESPCommand, deadline: NIODeadline
   ) async throws(RedisError) -> RESPValue {
     let value = try await dispatcher.perform(command, deadline: deadline).get()
-    note(isLoading: value.errorCode == "LOADING")
+    recordReply(isLoading: value.errorCode == "LOADING")
     guard let text = value.error else { return value }
     throw RedisError(
       .server(code: value.errorCode ?? "ERR"), address: address.description,
       "\(command.name): \(text.prefix(300))", mayHaveRun: true)
   }
 
-  private func note(isLoading: Bool) {
+  private func recordReply(isLoading: Bool) {
     outages.withLock { outages in
-      // The time of an answer is of interest only if it changes something.
+      // Read the clock only if the state changes.
       if isLoading {
         outages.begin(at: .now)
       } else if outages.isUnavailable {
@@ -113,20 +116,21 @@ package final class RedisClient: Service, Sendable {
     }
   }
 
-  // MARK: The connection's life
+  // MARK: Connecting
 
-  /// Keeps the client connected until the task is cancelled or a graceful shutdown begins; then
-  /// closes the connection, and commands fail from there on. Call it once.
+  /// Keeps the client connected until cancellation or graceful shutdown. Afterwards all commands
+  /// fail. Call it once.
   package func run() async throws {
     await cancelWhenGracefulShutdown { await self.runUntilCancelled() }
   }
 
-  /// Like ``run()``, but a graceful shutdown does not end it: for an owner that still has to send
-  /// something then.
+  /// Like ``run()``, but ignores graceful shutdown, for an owner that sends commands while it
+  /// stops.
   package func runUntilCancelled() async {
     await reconnectLoop()
-    dispatcher.end(RedisError(.notConnected, address: address.description, "the client has ended"))
-    logger.debug("Redis client ended")
+    dispatcher.end(
+      RedisError(.notConnected, address: address.description, "the client has stopped"))
+    logger.debug("Redis client stopped")
   }
 
   private func reconnectLoop() async {
@@ -144,7 +148,7 @@ package final class RedisClient: Service, Sendable {
         outages.withLock { $0.begin(at: .now) }
         if Task.isCancelled { return }
         logger.warning("Lost the connection to Redis", metadata: ["reason": "\(end.reason)"])
-        // A server that only accepts and closes connections is as good as none.
+        // A connection that closed early without any reply counts as a failed attempt.
         let lifetime = connectedAt.duration(to: .now)
         if end.replyCount > 0 || lifetime >= configuration.reconnectDelays.upperBound {
           backoff.reset()
@@ -157,7 +161,7 @@ package final class RedisClient: Service, Sendable {
         report(error)
         dispatcher.refuse(error)
       }
-      // Ends early only by cancellation, which the loop checks.
+      // This throws only on cancellation, which the loop checks.
       try? await Task.sleep(for: backoff.next())
     }
   }
@@ -175,7 +179,7 @@ package final class RedisClient: Service, Sendable {
     }
   }
 
-  /// Warns of the first of a row of failures; the others are the same story.
+  /// Logs the first of consecutive failures as a warning, and the rest at debug level.
   private func report(_ error: RedisError) {
     if case .refusing = dispatcher.phase {
       logger.debug("Cannot connect to Redis", metadata: ["reason": "\(error)"])
@@ -184,14 +188,13 @@ package final class RedisClient: Service, Sendable {
     }
   }
 
-  /// How long the server holds one `BLPOP` back.
+  /// The timeout of one `BLPOP`, in seconds.
   private static let blockingTime = 3
 
-  /// Calls `body` for every element that is put into a list, and takes it out, until the task is
-  /// cancelled.
+  /// Pops the elements of a list and calls `body` for each, until the task is cancelled.
   ///
-  /// On a connection of its own, since waiting blocks one. What comes while that is lost stays in the
-  /// list until there is another; a server that refuses the command is asked again every few seconds.
+  /// It uses a separate connection, because `BLPOP` blocks. Elements pushed while that connection
+  /// is down stay in the list. After an error reply it retries every few seconds.
   package func takeAll(from list: String, _ body: @escaping @Sendable () -> Void) async {
     var configuration = configuration
     configuration.silenceLimit = nil

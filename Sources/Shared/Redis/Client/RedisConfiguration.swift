@@ -1,28 +1,27 @@
-/// How to reach one server and how much to ask of it at once.
+/// The address, timeouts and limits of a ``RedisClient``.
 package struct RedisConfiguration: Sendable {
   package var address: RedisAddress
-  /// Secret. Used where the address brings none of its own.
+  /// Used if the address has no credentials.
   package var credentials: RedisCredentials?
-  /// TLS with these files; nil for plain TCP, or for TLS with the system's authorities if the
-  /// address says `rediss://`.
+  /// Enables TLS. If it is nil, a `rediss://` address uses TLS with the system's CAs.
   package var tls: RedisTLS?
   /// Shown by `CLIENT LIST`. Characters other than printable ASCII without spaces are left out.
   package var clientName = "hippocampus"
-  /// For name resolution, TCP, TLS and the greeting together.
+  /// Covers DNS, TCP, TLS and the handshake together.
   package var connectTimeout: Duration = .seconds(1)
-  /// The first and the longest wait between connection attempts; jittered.
+  /// The first and the longest delay between connection attempts. Jitter shortens each by up to
+  /// half.
   package var reconnectDelays: ClosedRange<Duration> = .milliseconds(50) ... .seconds(2)
-  /// A connection whose oldest command has waited so long for its reply is closed and replaced.
+  /// The connection is replaced when its oldest command has waited this long for a reply.
   package var stallLimit: Duration = .seconds(10)
-  /// While the oldest command has waited so long for its reply, those that come after it fail at
-  /// once: for callers who would rather go on without the server than wait for one that stands
-  /// still. Replies of what was sent tell that it goes on. Nil: all wait.
+  /// New commands fail immediately while the oldest command has waited this long for a reply. This
+  /// suits callers that would rather fail open than wait. If it is nil, commands wait.
   package var silenceLimit: Duration?
-  /// Commands without a reply, sent and unsent.
+  /// The limit on commands without a reply, sent or not.
   package var maximumPendingCommands = 4096
-  /// Bytes of the commands without a reply.
+  /// The limit on the total size of those commands.
   package var maximumPendingBytes = 16 << 20
-  /// What a reply may hold before the connection is given up.
+  /// A reply that exceeds these limits closes the connection.
   package var replyLimits: RESPLimits = .client
 
   package init(

@@ -2,12 +2,12 @@ import NIOCore
 import NIOPosix
 import NIOSSL
 
-/// Makes one attempt at a connection: TCP, TLS, greeting, under one deadline.
+/// Makes one connection attempt: TCP, TLS and the handshake, under one deadline.
 struct RedisConnector: Sendable {
   let configuration: RedisConfiguration
   let dispatcher: CommandDispatcher
 
-  /// The connection, greeted and already carrying commands. Cancellation ends the attempt.
+  /// Returns a connection that is already sending queued commands. Cancellation ends the attempt.
   func connect() async throws(RedisError) -> RedisSession {
     let address = configuration.address
     let tls = try makeTLS()

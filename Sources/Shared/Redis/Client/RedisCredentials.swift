@@ -1,4 +1,4 @@
-/// What the client says to be let in. Secret: descriptions and mirrors never show it.
+/// A user name and password. Descriptions and mirrors are redacted.
 package struct RedisCredentials: Sendable, Hashable {
   /// The ACL user; nil for the default one.
   package let username: String?

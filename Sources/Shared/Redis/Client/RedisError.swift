@@ -1,33 +1,31 @@
-/// Why a command has no reply, or what the server answered instead of one.
+/// An error reply, or the reason why a command has no reply.
 package struct RedisError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
-    /// There is no connection and the last attempt failed, or the server is silent (see the
-    /// cause), or the client has ended. Nothing was sent.
+    /// The last connection attempt failed, the server is unresponsive, or the client has stopped.
+    /// The command was not sent.
     case notConnected
-    /// No reply in time. The server may be slow, paused or out of reach.
+    /// No reply arrived in time. The server may be slow, paused or unreachable.
     case timedOut
-    /// The calling task was cancelled: neither a failure nor an answer.
+    /// The calling task was cancelled.
     case cancelled
-    /// The server answered with an error; the code is its first word, `WRONGTYPE` say.
+    /// An error reply. The code is its first word, such as `WRONGTYPE`.
     case server(code: String)
-    /// The server sent what is not RESP, or more of it than the limits allow.
+    /// The reply is not valid RESP or exceeds the limits.
     case protocolViolation
-    /// As many commands (or bytes) wait for replies as the configuration allows: slow down.
-    /// Nothing was sent.
+    /// The limit on pending commands or bytes is reached. The command was not sent.
     case tooManyPending
     /// The connection ended before the reply came.
     case connectionClosed
-    /// An address, a certificate file or a setting is wrong: trying again will not help.
+    /// An address, a certificate file or a setting is invalid. A retry will not help.
     case configuration
   }
 
   package let kind: Kind
-  /// The server, without credentials; empty where there is none yet.
+  /// The server's `host:port`; empty if it is not known.
   package let address: String
-  /// What was tried and what came of it.
   package let message: String
-  /// The command was handed to the connection, so the server may have run it, or run it yet.
-  /// False means that it certainly has not and will not.
+  /// Whether the command was sent, so that the server may have run it or may still run it. If
+  /// false, it never runs.
   package let mayHaveRun: Bool
   package let cause: (any Error)?
 

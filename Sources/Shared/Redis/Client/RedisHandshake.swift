@@ -1,7 +1,9 @@
-/// The greeting on a new connection: protocol version, credentials, name and database.
+/// A state machine that sets the protocol version, credentials, name and database of a new
+/// connection.
 ///
-/// `HELLO 3 AUTH … SETNAME …` does most of it at once (https://redis.io/docs/latest/commands/hello).
-/// Servers that do not know it, or not that version, are spoken to in version 2.
+/// `HELLO 3 AUTH … SETNAME …` does most of this in one command. If the server rejects the command
+/// or the version, the handshake falls back to RESP2. See
+/// https://redis.io/docs/latest/commands/hello.
 struct RedisHandshake {
   /// The command that waits for its reply.
   private enum Step: String {
@@ -29,7 +31,7 @@ struct RedisHandshake {
     name = String(configuration.clientName.filter { $0.isASCII && $0 > " " && $0 < "\u{7F}" })
   }
 
-  /// What it waits for, for messages.
+  /// Describes the pending step for error messages.
   var expectedReply: String { "reply to \(step.rawValue)" }
 
   /// The first command.
@@ -62,7 +64,7 @@ struct RedisHandshake {
       if let error = reply.error { return .fail(refusal(error)) }
       return setName()
     case .setName:
-      // The name is a courtesy: a user without that permission can work all the same.
+      // The name is optional, so a user without this permission can still connect.
       return selectDatabase()
     case .select:
       if let error = reply.error { return .fail(refusal(error)) }
@@ -90,7 +92,7 @@ struct RedisHandshake {
 
   private func refusal(_ error: String) -> RedisError {
     let code = String(error.prefix { $0 != " " })
-    // Servers repeat the arguments of a command that they do not know.
+    // An "unknown command" error quotes the arguments, which may include the password.
     let isSafe = credentials.map { !error.contains($0.password) } ?? true
     var message = "\(step.rawValue) was refused: \(isSafe ? String(error.prefix(200)) : code)"
     if code == "NOAUTH" { message += " (no credentials are configured)" }

@@ -1,12 +1,12 @@
 import Crypto
 import NIOCore
 
-/// A Lua script with its digest and the start of its commands, encoded once.
+/// A Lua script, with its digest and command prefixes computed once.
 package struct RedisScript: Sendable {
-  /// For messages and metrics, `acquire` say.
+  /// A name for messages and metrics, such as `acquire`.
   package let name: String
   package let source: String
-  /// What `EVALSHA` calls it: SHA-1 in hexadecimal digits.
+  /// The hexadecimal SHA-1 digest of the source, for `EVALSHA`.
   package let digest: String
   private let byDigest: Prefix
   private let bySource: Prefix
@@ -28,7 +28,7 @@ package struct RedisScript: Sendable {
   package init(name: String, source: String) {
     self.name = name
     self.source = source
-    // Not for security: servers name cached scripts so.
+    // Redis identifies cached scripts by SHA-1. It has no security purpose here.
     let digits = Array("0123456789abcdef")
     digest = String(
       Insecure.SHA1.hash(data: Array(source.utf8)).flatMap { byte in
@@ -38,12 +38,12 @@ package struct RedisScript: Sendable {
     bySource = Prefix("EVAL", source, script: name)
   }
 
-  /// The script by its digest: fails with `NOSCRIPT` where the server does not know it.
+  /// Returns an `EVALSHA` command, which fails with `NOSCRIPT` if the script is not cached.
   package func byDigest(keys: [String], arguments: [RESPArgument]) -> RESPCommand {
     command(byDigest, keys: keys, arguments: arguments)
   }
 
-  /// The script itself: the server remembers it for the next `EVALSHA`.
+  /// Returns an `EVAL` command, which also caches the script on the server.
   package func bySource(keys: [String], arguments: [RESPArgument]) -> RESPCommand {
     command(bySource, keys: keys, arguments: arguments)
   }

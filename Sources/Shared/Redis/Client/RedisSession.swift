@@ -1,11 +1,11 @@
 import NIOCore
 
-/// A connection that has been greeted and is in use.
+/// A connection that has completed its handshake.
 struct RedisSession: Sendable {
   /// How a connection ended.
   struct End: Sendable {
     let reason: RedisError
-    /// Commands that had a reply.
+    /// The number of replies received.
     let replyCount: Int
   }
 

@@ -1,16 +1,16 @@
 import NIOCore
 package import NIOSSL
 
-/// Files and names for TLS. The files are read again at each connection attempt, so that
-/// replaced certificates are picked up.
+/// The TLS settings for a server. The files are read for each connection attempt, so rotated
+/// certificates take effect.
 package struct RedisTLS: Sendable, Hashable {
-  /// PEM: who may sign the server's certificate; nil for the system's authorities.
+  /// The PEM bundle of trusted CAs; nil for the system's.
   package var authorityFile: String?
-  /// PEM: the client's certificate chain, leaf first. Needs a key.
+  /// The client's PEM certificate chain, leaf first. It requires ``keyFile``.
   package var certificateFile: String?
-  /// PEM: the client's private key.
+  /// The client's PEM private key.
   package var keyFile: String?
-  /// The DNS name that the server's certificate has to bear, if not the address's host.
+  /// The DNS name to verify in the server's certificate; nil for the address's host.
   package var serverName: String?
 
   package init(
@@ -23,7 +23,7 @@ package struct RedisTLS: Sendable, Hashable {
     self.serverName = serverName
   }
 
-  /// Reads the files and prepares a TLS context; throws a ``RedisError`` that names the file.
+  /// Reads the files and creates a TLS context. An error names the file that is invalid.
   package func makeContext(address: RedisAddress) throws(RedisError) -> NIOSSLContext {
     var configuration = TLSConfiguration.makeClientConfiguration()
     configuration.minimumTLSVersion = .tlsv12
@@ -56,7 +56,7 @@ package struct RedisTLS: Sendable, Hashable {
     }
   }
 
-  /// The name to ask for and to verify; nil to verify the IP address that was connected to.
+  /// Returns the name for SNI and verification, or nil to verify the IP address.
   func verifiedName(address: RedisAddress) throws(RedisError) -> String? {
     let isAddress = { (name: String) in (try? SocketAddress(ipAddress: name, port: 0)) != nil }
     if let serverName, serverName != address.host {

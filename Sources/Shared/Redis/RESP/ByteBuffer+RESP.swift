@@ -22,7 +22,7 @@ extension ByteBuffer {
     writeLineEnd()
   }
 
-  /// Writes a type byte, a number and CR LF: an integer, or the start of whatever has a length.
+  /// Writes a type byte, a number and CR LF: an integer value or a length header.
   package mutating func writeRESPHeader(_ type: UInt8, _ number: Int64) {
     writeInteger(type)
     writeDecimal(number)
@@ -69,7 +69,7 @@ extension UInt8 {
 }
 
 extension Int64 {
-  /// Characters in decimal notation, a minus sign included.
+  /// The length in decimal notation, including a minus sign.
   var decimalDigits: Int {
     var digits = self < 0 ? 2 : 1
     var rest = magnitude

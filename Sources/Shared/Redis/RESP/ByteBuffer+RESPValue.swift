@@ -1,11 +1,11 @@
 package import NIOCore
 
 extension ByteBuffer {
-  /// Writes a value as a peer of that version can read it.
+  /// Encodes a value in the given protocol version, recursing into nested values.
   ///
-  /// Version 2 has fewer types: maps become arrays of keys and values in turn, sets and push
-  /// messages arrays, doubles and texts bulk strings, booleans 1 and 0; attributes are left out.
-  /// Values nest as deep as they were built or parsed: this recurses.
+  /// RESP2 has fewer types. Maps become arrays of alternating keys and values, sets and pushes
+  /// become arrays, doubles and verbatim strings become bulk strings, and booleans become 1 or 0.
+  /// Attributes are omitted.
   package mutating func writeRESP(_ value: RESPValue, version: RESPVersion = .three) {
     switch value {
     case .simpleString(let text): writeRESPLine(UInt8(ascii: "+"), text)
@@ -81,6 +81,6 @@ extension ByteBuffer {
 }
 
 extension Double {
-  /// As the protocol spells it; the standard library writes the rest the same way.
+  /// The RESP spelling, which differs from Swift's only for NaN.
   fileprivate var respText: String { isNaN ? "nan" : description }
 }

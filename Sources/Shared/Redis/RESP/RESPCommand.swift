@@ -1,13 +1,12 @@
 package import NIOCore
 
-/// A command with its arguments, encoded as they are added.
+/// A command whose arguments are encoded as they are appended.
 ///
-/// Only the count in front is missing until `write(into:)`, so that arguments need no list of
-/// their own. The description shows no argument: they may be secrets.
+/// The description omits the arguments, because they may be secrets.
 package struct RESPCommand: Sendable, Hashable, CustomStringConvertible {
-  /// The command's word, for messages.
+  /// The command's name, for error messages.
   package let name: String
-  /// Arguments so far, the command's word included.
+  /// The number of arguments, including the name.
   package private(set) var count: Int
   private var arguments: ByteBuffer
 
@@ -15,7 +14,7 @@ package struct RESPCommand: Sendable, Hashable, CustomStringConvertible {
     self.init(name, arguments: arguments)
   }
 
-  /// A command that sets aside `capacity` bytes for its arguments.
+  /// Creates a command and reserves `capacity` bytes for its arguments.
   package init(_ name: String, arguments: [RESPArgument], capacity: Int = 64) {
     self.name = name
     self.count = 1
@@ -25,8 +24,8 @@ package struct RESPCommand: Sendable, Hashable, CustomStringConvertible {
     append(contentsOf: arguments)
   }
 
-  /// A command that starts with bulk strings encoded before: `count` of them, the command's word
-  /// first. Sets aside `capacity` bytes for what follows.
+  /// Creates a command from `count` encoded bulk strings, the first of which is the command's name.
+  /// Reserves `capacity` bytes for further arguments.
   package init(_ name: String, prefix: ByteBuffer, count: Int, capacity: Int) {
     self.name = name
     self.count = count
@@ -62,7 +61,7 @@ package struct RESPCommand: Sendable, Hashable, CustomStringConvertible {
     for argument in arguments { append(argument) }
   }
 
-  /// Bytes on the wire.
+  /// The encoded size in bytes.
   package var encodedLength: Int {
     arguments.readableBytes + 3 + Int64(count).decimalDigits
   }

@@ -1,24 +1,23 @@
-/// Why bytes are not RESP, or more of it than the limits allow.
+/// Input that is not valid RESP or exceeds the limits.
 ///
-/// After one of these the stream has no known boundary: close the connection.
+/// The next value's boundary is unknown after this error, so close the connection.
 package struct RESPError: Error, Sendable, Hashable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     /// The first byte of a value is none of the protocol's types.
     case unknownType
     /// A line or a payload does not end in CR LF.
     case missingTerminator
-    /// A length, count, number, boolean or format is not what its type demands.
+    /// A length, count, number, boolean or format is invalid.
     case malformed
-    /// A type that has no place here: a chunk outside of a streamed string, say.
+    /// A type is not allowed here, such as a chunk outside a streamed string.
     case misplaced
-    /// One of the ``RESPLimits``.
+    /// One of the ``RESPLimits`` is exceeded.
     case limitExceeded
   }
 
   package let kind: Kind
-  /// Where the offending value starts: bytes since the first one given to the parser.
+  /// The byte offset of the invalid value from the start of the stream.
   package let offset: Int64
-  /// What was found and what would have been right.
   package let detail: String
 
   package init(_ kind: Kind, at offset: Int64, _ detail: String) {

@@ -8,7 +8,7 @@ struct RESPFrame: Sendable {
   private enum Kind {
     case aggregate(RESPAggregateKind)
     case streamedString
-    /// Attributes that are complete and wait for the value that they are about.
+    /// Attributes that are complete and wait for the value that they describe.
     case attributes
   }
 
@@ -21,9 +21,9 @@ struct RESPFrame: Sendable {
   }
 
   private let kind: Kind
-  /// Values still to come; nil until an end marker.
+  /// The number of values still expected; nil if an end marker terminates the aggregate.
   private var remaining: Int?
-  /// Values taken so far.
+  /// The number of values appended.
   private(set) var count = 0
   private var elements: [RESPValue] = []
   private var entries: [RESPMapEntry] = []
@@ -35,11 +35,11 @@ struct RESPFrame: Sendable {
   }
   var isStreamedAggregate: Bool { remaining == nil && !isStreamedString }
 
-  /// An aggregate that `values` values follow; nil if an end marker says how many.
+  /// Starts an aggregate of `values` values; nil for a streamed one.
   init(_ aggregate: RESPAggregateKind, values: Int?) {
     kind = .aggregate(aggregate)
     remaining = values
-    // A count is only a claim: reserve little on its word.
+    // The count is untrusted, so limit the reserved capacity.
     let capacity = min(values ?? 0, 256)
     if aggregate.valuesPerElement == 2 {
       entries.reserveCapacity(capacity / 2)
@@ -60,7 +60,7 @@ struct RESPFrame: Sendable {
 
   static var streamedString: RESPFrame { RESPFrame(kind: .streamedString) }
 
-  /// What an aggregate without children is.
+  /// The step right after the header: complete only if the aggregate is empty.
   var whenEmpty: Step { remaining == 0 ? finished : .pending }
 
   mutating func append(_ value: RESPValue, attach: Bool) -> Step {
@@ -82,13 +82,13 @@ struct RESPFrame: Sendable {
     return left == 1 ? finished : .pending
   }
 
-  /// - Returns: Bytes joined so far.
+  /// - Returns: The total length of the chunks so far.
   mutating func append(chunk: ByteBuffer) -> Int {
     text.writeImmutableBuffer(chunk)
     return text.readableBytes
   }
 
-  /// The value at an end marker; nil where a map still lacks the value of its last key.
+  /// Completes the value at an end marker. Returns nil if a map's last key has no value.
   func end() -> Step? { key == nil ? finished : nil }
 
   private var finished: Step {

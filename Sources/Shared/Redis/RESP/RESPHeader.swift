@@ -1,13 +1,13 @@
 import NIOCore
 
-/// What the line at the start of a value says.
+/// The parsed first line of a value.
 enum RESPHeader {
   /// The line was the whole value.
   case value(RESPValue)
   case payload(RESPPayloadKind, length: Int)
   /// `$?`: chunks follow.
   case streamedString
-  /// `nil` children: elements follow until an end marker.
+  /// A nil count means that elements follow until an end marker.
   case aggregate(RESPAggregateKind, count: Int?)
   /// `;4`: one chunk of a streamed string; the one of length 0 ends it.
   case chunk(length: Int)
@@ -29,13 +29,13 @@ enum RESPAggregateKind: Hashable {
   case map
   case attribute
 
-  /// Values that one counted element of this aggregate consists of.
+  /// The number of values per counted element: 2 for a key and its value.
   var valuesPerElement: Int { self == .map || self == .attribute ? 2 : 1 }
 }
 
 extension RESPHeader {
-  /// Reads the first `length` bytes of `line`, which are a line without its CR LF. `offset` says
-  /// where it is in the stream, for errors.
+  /// Parses the first `length` bytes of `line`, which exclude the CR LF. `offset` is the position
+  /// in the stream, for errors.
   init(line: ByteBuffer, length: Int, at offset: Int64) throws(RESPError) {
     let span = line.readableBytesUInt8Span.extracting(first: length)
     guard let type = span.indices.isEmpty ? nil : span[0] else {
@@ -73,14 +73,14 @@ extension RESPHeader {
       self = .chunk(length: try RESPLength(span, at: offset).exact(type, at: offset))
     case UInt8(ascii: "."):
       guard length == 1 else {
-        throw RESPError(.malformed, at: offset, "'.' stands alone on its line")
+        throw RESPError(.malformed, at: offset, "'.' must be alone on its line")
       }
       self = .end
     default: self = .value(try RESPValue(scalar: type, span, text: text, at: offset))
     }
   }
 
-  /// Fails at the first byte of something that is not RESP, not only at its first line end.
+  /// Rejects an unknown type byte without waiting for the end of the line.
   static func checkType(of line: ByteBuffer, at offset: Int64) throws(RESPError) {
     guard let type = line.getInteger(at: line.readerIndex, as: UInt8.self) else { return }
     guard "+-:$*_,#!=(%~>|;.".utf8.contains(type) else { throw .unknownType(type, at: offset) }
@@ -105,15 +105,15 @@ extension RESPError {
   }
 }
 extension RESPValue {
-  /// The values of version 3 that fit in a line: null, boolean, double and big number. `line`
-  /// includes the type byte, `text` does not.
+  /// Parses a single-line RESP3 value: null, boolean, double or big number. `line` includes the
+  /// type byte and `text` does not.
   fileprivate init(
     scalar type: UInt8, _ line: Span<UInt8>, text: @autoclosure () -> String, at offset: Int64
   ) throws(RESPError) {
     switch type {
     case UInt8(ascii: "_"):
       guard line.count == 1 else {
-        throw RESPError(.malformed, at: offset, "'_' stands alone on its line")
+        throw RESPError(.malformed, at: offset, "'_' must be alone on its line")
       }
       self = .null
     case UInt8(ascii: "#"):
@@ -142,7 +142,7 @@ extension Double {
     switch text {
     case "inf", "+inf": self = .infinity
     case "-inf": self = -.infinity
-    // Some C libraries print a sign in front of it, and so do servers that rely on them.
+    // Some C libraries print a signed NaN, and so do servers built with them.
     case "nan", "-nan": self = .nan
     default:
       // The standard library would also take hexadecimal digits and longer names.

@@ -1,9 +1,9 @@
-/// The number behind a type byte that announces how much follows.
+/// The length or count that follows a type byte.
 enum RESPLength: Hashable {
   case exactly(Int)
-  /// `-1`: the nulls of version 2.
+  /// `-1`: a RESP2 null.
   case null
-  /// `?`: as much as there is until an end marker.
+  /// `?`: terminated by an end marker.
   case streamed
 
   /// Reads the whole line, its type byte included.
@@ -41,7 +41,7 @@ enum RESPLength: Hashable {
 }
 
 extension Int64 {
-  /// The decimal number behind the first byte of a line; nil unless it is one and fits.
+  /// Parses the decimal number after the type byte. Returns nil if it is invalid or overflows.
   init?(resp line: Span<UInt8>) {
     var index = 1
     guard index < line.count else { return nil }

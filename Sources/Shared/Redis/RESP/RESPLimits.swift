@@ -1,10 +1,10 @@
-/// What a parser accepts before it calls the peer broken or hostile.
+/// The size limits of a ``RESPParser``, which bound the memory that a peer can make it use.
 package struct RESPLimits: Sendable, Hashable {
   /// Bytes in one bulk string, or in all chunks of a streamed one.
   package var bulkLength: Int
-  /// Bytes in one line, its type byte included, CR LF not.
+  /// Bytes in one line, including the type byte and excluding CR LF.
   package var lineLength: Int
-  /// Aggregates open inside each other.
+  /// The nesting depth of aggregates.
   package var depth: Int
   /// Children of one aggregate; a map entry counts as two.
   package var elementsPerAggregate: Int
@@ -25,7 +25,7 @@ package struct RESPLimits: Sendable, Hashable {
     self.replyLength = replyLength
   }
 
-  /// For replies from a server that one chose to connect to: 64 MiB and a million elements.
+  /// Limits for a trusted server: 64 MiB per string and about a million elements.
   package static let client = RESPLimits(
     bulkLength: 64 << 20, lineLength: 64 << 10, depth: 32, elementsPerAggregate: 1 << 20,
     elementsPerReply: 1 << 20, replyLength: 128 << 20)

@@ -1,10 +1,9 @@
 package import NIOCore
 
-/// An incremental parser for a stream of RESP values, either version.
+/// An incremental parser for a stream of RESP2 or RESP3 values.
 ///
-/// Give it bytes as they come (`append`), then take values until there are none
-/// (`next`). Open aggregates wait on an explicit stack, so neither deep nesting nor small
-/// pieces cost more than the bytes themselves.
+/// Call ``append(_:)`` with received bytes, then ``next()`` until it returns nil. Open aggregates
+/// are kept on an explicit stack, so the cost is linear however the input is nested or split.
 package struct RESPParser: Sendable {
   /// What to do with attributes, which servers may put in front of any value.
   package enum Attributes: Sendable {
@@ -32,20 +31,20 @@ package struct RESPParser: Sendable {
     self.attributes = attributes
   }
 
-  /// No value has been started.
+  /// Whether no partial value is buffered.
   package var isBetweenValues: Bool {
     if case .payload = expectation { return false }
     return input.count == 0 && frames.isEmpty
   }
 
-  /// Takes what arrived; nothing is parsed before ``next()``.
+  /// Buffers received bytes. Parsing happens in ``next()``.
   package mutating func append(_ bytes: ByteBuffer) {
     input.append(bytes)
   }
 
-  /// The next complete value, nil until more bytes arrive.
+  /// Returns the next complete value, or nil if more bytes are needed.
   ///
-  /// Once it has thrown, it throws the same error again: the stream is lost.
+  /// After an error, every later call throws the same error.
   package mutating func next() throws(RESPError) -> RESPValue? {
     if let failure { throw failure }
     do throws(RESPError) {
@@ -80,9 +79,9 @@ package struct RESPParser: Sendable {
     }
   }
 
-  /// Hands a completed value to the aggregates around it.
+  /// Adds a completed value to the enclosing aggregates.
   ///
-  /// - Returns: The value that is not part of another.
+  /// - Returns: The top-level value, once it is complete.
   private mutating func deliver(
     _ step: RESPFrame.Step, at start: Int64
   ) throws(RESPError) -> RESPValue? {
@@ -125,14 +124,14 @@ package struct RESPParser: Sendable {
       return try open(kind, count: count, at: start)
     case .chunk(let length):
       guard let frame = frames.last, frame.isStreamedString else {
-        throw RESPError(.misplaced, at: start, "';' has no '$?' in front")
+        throw RESPError(.misplaced, at: start, "';' is not preceded by '$?'")
       }
       guard length > 0 else { return frames.removeLast().end() ?? .pending }
       try expect(.chunk, length: length, at: start)
       return .pending
     case .end:
       guard let frame = frames.last, frame.isStreamedAggregate, let step = frame.end() else {
-        throw RESPError(.misplaced, at: start, "'.' ends nothing here")
+        throw RESPError(.misplaced, at: start, "'.' is outside a streamed aggregate")
       }
       frames.removeLast()
       return step
@@ -177,7 +176,8 @@ package struct RESPParser: Sendable {
     case .error: return .complete(.bulkError(payload))
     case .verbatim:
       guard let value = RESPValue(verbatim: payload) else {
-        throw RESPError(.malformed, at: start, "'=' needs three bytes and a colon in front")
+        throw RESPError(
+          .malformed, at: start, "'=' must start with a three-byte format and a colon")
       }
       return .complete(value)
     case .chunk:

@@ -1,15 +1,13 @@
 package import NIOCore
 
-/// One value of the Redis serialization protocol, in either of its versions.
+/// A RESP2 or RESP3 value.
 ///
-/// Payloads of bulk strings are slices of the buffer they arrived in: keeping one keeps that
-/// whole buffer, so copy what outlives the reply. Text in lines (simple strings and errors) is
-/// UTF-8; bytes that are not are replaced by U+FFFD.
+/// Bulk strings are slices that retain the whole receive buffer, so copy any that outlive the
+/// reply. Invalid UTF-8 in simple strings and errors is replaced by U+FFFD.
 ///
-/// Equality is that of the parts, so a `double` that is not a number differs from itself, and
-/// maps and sets compare in the order in which they were sent.
+/// Equality is structural: NaN differs from itself, and the order of maps and sets matters.
 ///
-/// Protocol: https://github.com/redis/redis-specifications/blob/master/protocol/RESP3.md
+/// See https://github.com/redis/redis-specifications/blob/master/protocol/RESP3.md.
 package enum RESPValue: Sendable, Hashable {
   /// `+OK`: a short text without line breaks.
   case simpleString(String)
@@ -27,19 +25,19 @@ package enum RESPValue: Sendable, Hashable {
   case double(Double)
   /// `#t` or `#f`
   case boolean(Bool)
-  /// `(123…`: decimal digits, perhaps behind a sign.
+  /// `(123…`: decimal digits, with an optional sign.
   case bigNumber(String)
   /// `!21`: an error that may hold any bytes; its first word is its code.
   case bulkError(ByteBuffer)
-  /// `=15`: a text that says in three bytes how to show it.
+  /// `=15`: text with a three-byte format, such as `txt`.
   case verbatim(RESPTextFormat, ByteBuffer)
   /// `%2`: entries in the order sent, repeated keys included.
   case map([RESPMapEntry])
   /// `~2`: elements in the order sent, repeated ones included.
   case set([RESPValue])
-  /// `>3`: sent by the server on its own account, never the answer to a command.
+  /// `>3`: an out-of-band message, never the reply to a command.
   case push([RESPValue])
-  /// `|1`: a value with attributes in front. Only from parsers told to attach them.
+  /// `|1`: a value with attributes, only from a parser created with `.attach`.
   indirect case attributed([RESPMapEntry], RESPValue)
 
   /// The value as text: simple, bulk and verbatim strings (UTF-8, repaired) and big numbers.
@@ -81,7 +79,7 @@ package enum RESPValue: Sendable, Hashable {
     }
   }
 
-  /// The entries of a map, or of an array that lists keys and values in turn as version 2 does.
+  /// The entries of a map, or of a RESP2 array of alternating keys and values.
   package var entries: [RESPMapEntry]? {
     switch self {
     case .map(let entries): entries
@@ -94,12 +92,12 @@ package enum RESPValue: Sendable, Hashable {
     }
   }
 
-  /// The first value under a text key of a map (or a version 2 list of keys and values).
+  /// The first value for a text key in ``entries``.
   package subscript(key: String) -> RESPValue? {
     entries?.first { $0.key.string == key }?.value
   }
 
-  /// The whole text of an error, simple or bulk, its code in front.
+  /// The text of a simple or bulk error, including its code.
   package var error: String? {
     switch self {
     case .simpleError(let text): text
@@ -109,7 +107,7 @@ package enum RESPValue: Sendable, Hashable {
     }
   }
 
-  /// The first word of an error, `WRONGTYPE` say; `ERR` where the server gives no reason.
+  /// The first word of an error, such as `WRONGTYPE` or the generic `ERR`.
   package var errorCode: String? {
     error.map { text in String(text.prefix { $0 != " " }) }
   }
@@ -134,7 +132,7 @@ package struct RESPMapEntry: Sendable, Hashable {
   }
 }
 
-/// The three bytes in front of a verbatim string that say how to show it.
+/// The three-byte format of a verbatim string.
 package struct RESPTextFormat: Sendable, Hashable {
   let first: UInt8
   let second: UInt8
@@ -147,7 +145,7 @@ package struct RESPTextFormat: Sendable, Hashable {
 }
 
 extension RESPValue {
-  /// A verbatim string from its payload, `txt:` in front; nil if there is no such prefix.
+  /// Parses a verbatim string's payload. Returns nil without a format prefix such as `txt:`.
   init?(verbatim payload: ByteBuffer) {
     var text = payload
     guard
@@ -158,7 +156,7 @@ extension RESPValue {
   }
 }
 
-/// The protocol version that a peer speaks.
+/// A version of the protocol.
 package enum RESPVersion: Int, Sendable, Hashable {
   case two = 2
   case three = 3

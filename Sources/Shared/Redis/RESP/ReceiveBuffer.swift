@@ -1,18 +1,17 @@
 import NIOCore
 
-/// Bytes that arrived and are not yet parsed, in whatever pieces they came.
+/// Buffers received bytes until they can be parsed.
 ///
-/// Every byte is looked at once and moved a bounded number of times: what a line search has
-/// seen is remembered, and payloads are handed out as slices. Once a slice is out, the storage
-/// is shared, and appending to it would copy all of it each time; so the rest then moves to
-/// storage of its own.
+/// Each byte is scanned once and copied a bounded number of times. Payloads are returned as slices.
+/// Appending to storage that a slice shares would copy all of it, so the unread bytes then move to
+/// new storage.
 struct ReceiveBuffer {
   private var bytes = ByteBuffer()
-  /// No slice of `bytes` is held by anyone else.
+  /// Whether no slice shares the storage of `bytes`.
   private var isExclusive = false
   /// Readable bytes already known to hold no line end.
   private var scanned = 0
-  /// Bytes handed out since the start of the stream.
+  /// The number of bytes consumed since the start of the stream.
   private(set) var offset: Int64 = 0
 
   var count: Int { bytes.readableBytes }
@@ -36,7 +35,7 @@ struct ReceiveBuffer {
     bytes.writeImmutableBuffer(piece)
   }
 
-  /// The next line parsed as the start of a value; nil until it is complete.
+  /// Reads the first line of a value, or returns nil if it is incomplete.
   mutating func readHeader(
     lineLength limit: Int
   ) throws(RESPError) -> (header: RESPHeader, length: Int)? {
@@ -47,7 +46,7 @@ struct ReceiveBuffer {
     return (header, length + 2)
   }
 
-  /// The next `length` bytes, without the CR LF that has to follow; nil until all are there.
+  /// Reads `length` bytes and the CR LF after them, or returns nil if they are incomplete.
   mutating func readPayload(length: Int) throws(RESPError) -> ByteBuffer? {
     guard bytes.readableBytes >= length + 2 else { return nil }
     let end = bytes.readerIndex + length
@@ -64,7 +63,7 @@ struct ReceiveBuffer {
   private mutating func consume(_ length: Int) {
     bytes.moveReaderIndex(forwardBy: length)
     offset += Int64(length)
-    // Lets the transport have its buffer back.
+    // Release the storage, so that NIO can reuse it.
     if bytes.readableBytes == 0 { bytes = ByteBuffer() }
   }
 
@@ -91,7 +90,7 @@ struct ReceiveBuffer {
     return isComplete ? end : nil
   }
 
-  /// The place of the first CR or LF.
+  /// Returns the offset of the first CR or LF.
   private static func firstLineEnd(in bytes: ByteBuffer, from start: Int) -> Int? {
     let span = bytes.readableBytesUInt8Span
     var index = start

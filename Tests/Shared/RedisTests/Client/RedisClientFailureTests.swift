@@ -129,7 +129,9 @@ import Testing
       #expect(try await client.send(RESPCommand("INCR", "counter")).integer == 1)
       try await server.pause()
       // Those who ask before it is known wait for their own time.
-      let waited = try await withDeadline(.seconds(120), "it is known that the server is silent") {
+      let waited = try await withDeadline(
+        .seconds(120), "it is known that the server is unresponsive"
+      ) {
         var waited = 0
         while true {
           let error = await #expect(throws: RedisError.self) {
@@ -145,7 +147,8 @@ import Testing
         }
         #expect(error?.mayHaveRun == false)
         #expect(
-          error?.description == "Redis \(server.address): INCR: not sent, the server is silent: "
+          error?.description
+            == "Redis \(server.address): INCR: not sent, the server is unresponsive: "
             + "no reply for 0.1 seconds")
       }
       server.resume()
@@ -234,7 +237,7 @@ import Testing
         try await client.send(RESPCommand("PING"))
       }
       #expect(error?.kind == .notConnected)
-      #expect(error?.description.contains("the client has ended") == true)
+      #expect(error?.description.contains("the client has stopped") == true)
     }
   }
 }

@@ -1,10 +1,10 @@
 package import NIOCore
 
-/// A line of words as a command, the way people type it.
+/// Parses inline commands: space-separated words on one line, as typed in telnet.
 package enum InlineCommand {
-  /// Splits a line as Redis does (`sdssplitargs`): blanks, double quotes with escapes, single quotes.
+  /// Splits a line as Redis's `sdssplitargs` does, including quotes and escapes.
   ///
-  /// - Parameter line: without its end.
+  /// - Parameter line: The line without its terminator.
   package static func words(_ line: Span<UInt8>) throws(RESPScanError) -> [[UInt8]] {
     var words: [[UInt8]] = []
     var index = 0
@@ -59,7 +59,7 @@ package enum InlineCommand {
     if quote != nil { throw .unbalancedQuotes }
   }
 
-  /// The byte that an escape stands for; leaves the index on its last character.
+  /// Decodes an escape sequence and leaves `index` on its last character.
   private static func escape(_ line: Span<UInt8>, _ index: inout Int) -> UInt8 {
     if line[index + 1] == UInt8(ascii: "x"), index + 3 < line.count,
       let high = hexadecimal(line[index + 2]), let low = hexadecimal(line[index + 3])

@@ -1,35 +1,35 @@
-/// Finds where a command ends without making values of its arguments.
+/// Finds the end of a command without allocating its arguments.
 ///
-/// It is given the bytes of a connection from the start of a command on, and goes on where it
-/// stopped when it is given more of them. It accepts what Redis accepts, limits included, except
-/// that every line end has to be CR LF: a proxy and its server must never disagree about where a
-/// command ends. Errors carry Redis's own words (`src/networking.c`, `processMultibulkBuffer`).
+/// Pass the bytes from the start of the command; with more bytes it resumes where it stopped. It
+/// accepts what Redis accepts, including the limits, except that every header and argument must end
+/// in CR LF: a proxy and its server must never disagree about where a command ends. Errors use
+/// Redis's wording (`processMultibulkBuffer` in `src/networking.c`).
 package struct RESPCommandScanner: Sendable, Hashable {
   package enum Step: Sendable, Hashable {
-    /// Bytes are missing.
+    /// More bytes are needed.
     case incomplete
     /// ``length`` bytes are a command.
     case command
-    /// ``length`` bytes are a line of words, its end included.
+    /// ``length`` bytes are an inline command, including the line terminator.
     case inline
-    /// ``length`` bytes mean nothing: an empty line, `*0` or `*-1`.
+    /// ``length`` bytes can be skipped: an empty line, `*0` or `*-1`.
     case nothing
   }
 
-  /// The most arguments of a command.
+  /// The maximum number of arguments.
   package static let maximumArguments = 1 << 20
-  /// The most bytes of an argument (`proto-max-bulk-len`).
+  /// The maximum size of an argument in bytes (`proto-max-bulk-len`).
   package static let maximumBulkLength = 512 << 20
   /// The longest line (`PROTO_INLINE_MAX_SIZE`).
   package static let maximumLineLength = 64 << 10
 
-  /// The bytes that the command takes up as far as they are known, received or not.
+  /// The size of the command in bytes as far as it is known. It can exceed the bytes received.
   package private(set) var length = 0
-  /// Arguments whose end is not known.
+  /// The number of arguments whose length is not known yet.
   package private(set) var argumentsLeft = 0
-  /// All arguments, the command's name included.
+  /// The number of arguments, including the name.
   package private(set) var argumentCount = 0
-  /// Where the first argument is.
+  /// The position of the command's name.
   package private(set) var name = 0..<0
 
   private var isStarted = false
@@ -37,7 +37,7 @@ package struct RESPCommandScanner: Sendable, Hashable {
 
   package init() {}
 
-  /// Begins with another command.
+  /// Prepares for the next command.
   package mutating func reset() { self = RESPCommandScanner() }
 
   /// Whether the name can be read from the bytes given so far.
@@ -45,8 +45,8 @@ package struct RESPCommandScanner: Sendable, Hashable {
     isStarted && name.upperBound > 0 && name.upperBound <= available
   }
 
-  /// Bytes at the front that nobody needs any more were taken away: those of a command that is
-  /// forwarded while it arrives. Two bytes in front of ``length`` have to stay.
+  /// Records that `count` leading bytes were forwarded and removed. The last two bytes before
+  /// ``length`` must stay.
   package mutating func drop(_ count: Int) { length -= count }
 
   /// Bytes that can be forwarded before the command is complete.

@@ -1,10 +1,10 @@
-/// Decimal numbers at the end of a line, strictly as Redis reads them (`string2ll`).
+/// Parses the number in a header line as strictly as Redis's `string2ll`.
 enum RESPNumber {
-  /// Digits of the longest number that counts anything here.
+  /// Numbers with this many digits are rejected, so parsing cannot overflow.
   private static let maximumDigits = 19
 
-  /// The number between `start` and CR LF, and where the next line starts; nil while bytes are
-  /// missing.
+  /// Returns the number from `start` to CR LF and the offset of the next line, or nil if
+  /// incomplete.
   @inline(__always)
   static func read(
     _ bytes: Span<UInt8>, from start: Int, tooLong: RESPScanError, invalid: RESPScanError

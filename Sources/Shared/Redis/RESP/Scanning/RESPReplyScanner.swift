@@ -1,16 +1,15 @@
-/// Finds where a reply ends without making values of it.
+/// Finds the end of a reply without allocating its values.
 ///
-/// Nested values need no stack: an aggregate only adds its children to the number of values that
-/// are still to come. Attributes belong to the reply that follows them. Streamed strings and
-/// aggregates are refused: no server sends them.
+/// It needs no stack, because an aggregate only adds to the number of values still expected.
+/// Attributes belong to the reply that follows them. Streamed strings and aggregates are rejected;
+/// no server sends them.
 package struct RESPReplyScanner: Sendable, Hashable {
-  /// So many bytes of a line of text are kept together, so that the code of an error is in one
-  /// piece.
+  /// An incomplete line is consumed only above this size, so that an error code is never split.
   private static let unsplitLineLength = 512
 
-  /// Values that are still to come; 0 between replies.
+  /// The number of values still expected; 0 between replies.
   private var valuesLeft = 0
-  /// Bytes of a payload that are still to come, its line end included.
+  /// The payload bytes still expected, including CR LF.
   private var payloadLeft = 0
   private var isInLine = false
 
@@ -19,10 +18,10 @@ package struct RESPReplyScanner: Sendable, Hashable {
   /// Whether a reply has begun and not ended.
   package var isInReply: Bool { valuesLeft > 0 || payloadLeft > 0 || isInLine }
 
-  /// Goes from `position` to the end of the reply, or as far as the bytes go.
+  /// Scans from `position` to the end of the reply or of `bytes`.
   ///
-  /// - Returns: where it stopped, and whether the reply ends there. Bytes behind that place are the
-  ///   start of a line whose end is missing: give them again, with what follows.
+  /// - Returns: Where it stopped, and whether the reply ends there. If not, any remaining bytes are
+  ///   an incomplete line: pass them again with the bytes that follow.
   package mutating func scan(
     _ bytes: Span<UInt8>, from position: Int
   ) throws(RESPScanError) -> (position: Int, isComplete: Bool) {
@@ -49,7 +48,7 @@ package struct RESPReplyScanner: Sendable, Hashable {
     }
   }
 
-  /// Reads the line at the start of a value; nil while it is not there.
+  /// Scans the first line of a value. Returns the next offset, or nil if more bytes are needed.
   private mutating func scanValue(
     _ bytes: Span<UInt8>, from start: Int
   ) throws(RESPScanError) -> Int? {
@@ -103,7 +102,7 @@ package struct RESPReplyScanner: Sendable, Hashable {
     return (number, end)
   }
 
-  /// The place behind the next line feed.
+  /// Returns the offset after the next line feed.
   private static func lineEnd(_ bytes: Span<UInt8>, from start: Int) -> Int? {
     var index = start
     let count = bytes.count

@@ -1,4 +1,4 @@
-/// Why bytes are no command or no reply: the connection has lost its boundaries.
+/// Malformed input found by a scanner. The connection cannot be used afterwards.
 package enum RESPScanError: Error, Sendable, Hashable {
   case multibulkLength
   case multibulkTooLong
@@ -8,12 +8,12 @@ package enum RESPScanError: Error, Sendable, Hashable {
   case expectedBulk(UInt8)
   case inlineTooLong
   case unbalancedQuotes
-  /// A byte that starts no reply.
+  /// A byte that is not a reply type.
   case replyType(UInt8)
-  /// A length in a reply that is none, or a streamed value, which no server sends.
+  /// An invalid length in a reply, or a streamed value.
   case replyLength
 
-  /// Redis's own words for faults of a client, without `ERR Protocol error: `.
+  /// The message, without `ERR Protocol error: `. For client errors it uses Redis's wording.
   package var detail: String {
     switch self {
     case .multibulkLength: "invalid multibulk length"
