@@ -1,12 +1,12 @@
 import NIOCore
 
-/// A connection that has been greeted and is in use.
+/// A connection that has completed its handshake.
 struct RedisSession: Sendable {
   /// How a connection ended.
   struct End: Sendable {
     let reason: RedisError
-    /// Commands that had a reply.
-    let answered: Int
+    /// The number of replies received.
+    let replyCount: Int
   }
 
   let channel: any Channel

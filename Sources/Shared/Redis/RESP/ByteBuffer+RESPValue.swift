@@ -1,11 +1,11 @@
 package import NIOCore
 
 extension ByteBuffer {
-  /// Writes a value as a peer of that version can read it.
+  /// Encodes a value in the given protocol version, recursing into nested values.
   ///
-  /// Version 2 has fewer types: maps become arrays of keys and values in turn, sets and push
-  /// messages arrays, doubles and texts bulk strings, booleans 1 and 0; attributes are left out.
-  /// Values nest as deep as they were built or parsed: this recurses.
+  /// RESP2 has fewer types. Maps become arrays of alternating keys and values, sets and pushes
+  /// become arrays, doubles and verbatim strings become bulk strings, and booleans become 1 or 0.
+  /// Attributes are omitted.
   package mutating func writeRESP(_ value: RESPValue, version: RESPVersion = .three) {
     switch value {
     case .simpleString(let text): writeRESPLine(UInt8(ascii: "+"), text)
@@ -22,7 +22,7 @@ extension ByteBuffer {
     switch value {
     case .null: writeRESPLine(UInt8(ascii: "_"), "")
     case .double(let number): writeRESPLine(UInt8(ascii: ","), number.respText)
-    case .boolean(let truth): writeRESPLine(UInt8(ascii: "#"), truth ? "t" : "f")
+    case .boolean(let flag): writeRESPLine(UInt8(ascii: "#"), flag ? "t" : "f")
     case .bigNumber(let digits): writeRESPLine(UInt8(ascii: "("), digits)
     case .bulkError(let bytes):
       writeRESPHeader(UInt8(ascii: "!"), Int64(bytes.readableBytes))
@@ -50,7 +50,7 @@ extension ByteBuffer {
     switch value {
     case .null: writeRESPHeader(UInt8(ascii: "$"), -1)
     case .double(let number): writeRESPBulk(number.respText)
-    case .boolean(let truth): writeRESPHeader(UInt8(ascii: ":"), truth ? 1 : 0)
+    case .boolean(let flag): writeRESPHeader(UInt8(ascii: ":"), flag ? 1 : 0)
     case .bigNumber(let digits): writeRESPBulk(digits)
     case .bulkError(let bytes): writeRESPLine(UInt8(ascii: "-"), String(buffer: bytes))
     case .verbatim(_, let bytes): writeRESPBulk(bytes)
@@ -81,6 +81,6 @@ extension ByteBuffer {
 }
 
 extension Double {
-  /// As the protocol spells it; the standard library writes the rest the same way.
+  /// The RESP spelling, which differs from Swift's only for NaN.
   fileprivate var respText: String { isNaN ? "nan" : description }
 }

@@ -1,0 +1,57 @@
+import NIOCore
+
+/// The counters of one worker. They need no synchronization; a scrape sums all workers.
+struct WorkerMetrics: Sendable {
+  /// The count of one command, by where it ran.
+  struct Commands: Sendable {
+    var primary: UInt64 = 0
+    var reader: UInt64 = 0
+    /// Handled by the proxy.
+    var local: UInt64 = 0
+
+    mutating func add(_ other: Commands) {
+      primary += other.primary
+      reader += other.reader
+      local += other.local
+    }
+  }
+
+  /// Indexed like ``CommandTable/entries``.
+  var commands: [Commands] = []
+  var primaryLatency = LatencyHistogram()
+  var readerLatency = LatencyHistogram()
+  var connects = 0
+  var connectFailures = 0
+  var pins = 0
+  var waits = 0
+  /// Commands for which no connection could be opened.
+  var refusedCommands: [RefusalReason: Int] = [:]
+  /// Clients that were rejected or failed to log in.
+  var refusedClients: [RefusalReason: Int] = [:]
+  /// Commands whose connection was lost before the reply.
+  var lostCommands = 0
+  /// Connections to the primary that ended unexpectedly.
+  var lostConnections = 0
+  var replicaFallbacks = 0
+  var roleLookups = 0
+  var primaryChanges = 0
+  var retriedReads = 0
+  /// Clients closed because they did not read their replies.
+  var slowClients = 0
+
+  @inline(__always)
+  mutating func count(_ index: Int, _ role: UpstreamRole) {
+    switch role {
+    case .primary: commands[index].primary += 1
+    case .reader: commands[index].reader += 1
+    }
+  }
+
+  @inline(__always)
+  mutating func replied(_ role: UpstreamRole, after duration: TimeAmount) {
+    switch role {
+    case .primary: primaryLatency.record(duration)
+    case .reader: readerLatency.record(duration)
+    }
+  }
+}
