@@ -7,28 +7,28 @@ package import ServiceLifecycle
 /// of a stream, never one in the middle.
 package protocol EntryStore: Service {
   /// Begins a stream. Does not wait for anything; what is appended is stored as soon as can be.
-  func open(_ name: StreamName, owner: OwnerMark) -> any EntrySink
+  func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink
 
   /// For a reader that stays: what it has yet to get, from behind `position` on, is the last that a
   /// full store gives up.
   ///
   /// - Returns: to be held until the reader leaves; nil if streams do not share a bound here.
-  func place(in name: StreamName, after position: UInt32) -> (any ReaderPlace)?
+  func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)?
 
   /// How many bytes any one reader that stays may leave for later, so that there is room for what
   /// all of them do. Less than that of a moment ago if others lag behind, down to zero: then a writer
   /// that can wait writes no event before its reader has the last one.
-  var room: Int { get }
+  var availableBytes: Int { get }
 
   /// The entries behind `position`, as many as fit in a page, and what is known of the writer.
   ///
   /// Counts as a sign that there is a reader.
   ///
   /// - Throws: ``ResumeError/gone`` if the stream is not known (any more) or the next entry is
-  ///   forgotten, ``ResumeError/foreign``, ``ResumeError/unavailable(_:)`` or
+  ///   forgotten, ``ResumeError/wrongOwner``, ``ResumeError/unavailable(_:)`` or
   ///   ``ResumeError/cancelled``.
   func read(
-    _ name: StreamName, owner: OwnerMark, after position: UInt32
+    _ name: StreamName, owner: OwnerTag, after position: UInt32
   ) async throws(ResumeError) -> EntryPage
 
   /// Waits until there is perhaps an entry behind `position`, or until `deadline` on the store's
@@ -48,7 +48,7 @@ package protocol EntryStore: Service {
 }
 
 /// A reader that is there, until nobody holds this any more.
-package protocol ReaderPlace: AnyObject, Sendable {
+package protocol ReaderPin: AnyObject, Sendable {
   /// The reader has everything up to this number.
   func move(to position: UInt32)
 }
@@ -64,7 +64,7 @@ package protocol EntrySink: Sendable {
 
   /// Returns when the store has all of a stream that is finished, or has given it up, or is away, or
   /// the task is cancelled.
-  func untilStored() async
+  func waitUntilStored() async
 
   /// How long ago the last sign of a reader of the stored stream was, on any replica; since the
   /// beginning if there was none. May be late by ``EntryPage/Writer``'s interval of looking.
@@ -80,7 +80,7 @@ package struct EntryPage: Sendable {
   /// What is known of who writes.
   enum Writer: Sendable, Hashable {
     /// Look again at the latest after so long.
-    case running(lookAgain: Duration)
+    case running(pollInterval: Duration)
     /// It did not say for its lease that it lives.
     case silent
     /// No entry will follow the last one stored.

@@ -26,7 +26,7 @@ package final class ResumableStreams: Service {
     owner: String, using generator: inout some RandomNumberGenerator
   ) -> StreamWriter {
     let cipher = StreamCipher(.random(using: &generator))
-    return StreamWriter(cipher: cipher, owner: cipher.mark(of: owner), store: store)
+    return StreamWriter(cipher: cipher, owner: cipher.ownerTag(of: owner), store: store)
   }
 
   /// The events behind the one with this id: first those that are stored, then those that come,
@@ -43,12 +43,12 @@ package final class ResumableStreams: Service {
   package func events(
     after id: String, owner: String
   ) async throws(ResumeError) -> ResumedEvents {
-    guard let id = EventID(id) else { throw .notAnID }
+    guard let id = EventID(id) else { throw .invalidID }
     // Nothing can follow it.
     guard id.number < .max else { throw .gone }
     let cipher = StreamCipher(id.secret)
     var cursor = StreamCursor(
-      store: store, cipher: cipher, owner: cipher.mark(of: owner), position: id.number)
+      store: store, cipher: cipher, owner: cipher.ownerTag(of: owner), position: id.number)
     try await cursor.begin()
     return ResumedEvents(cursor: cursor)
   }

@@ -13,12 +13,12 @@ package final class StreamWriter: Sendable {
   }
 
   private let cipher: StreamCipher
-  private let owner: OwnerMark
+  private let owner: OwnerTag
   private let store: any EntryStore
   private let sink: any EntrySink
   private let state = Mutex(State())
 
-  init(cipher: StreamCipher, owner: OwnerMark, store: any EntryStore) {
+  init(cipher: StreamCipher, owner: OwnerTag, store: any EntryStore) {
     self.cipher = cipher
     self.owner = owner
     self.store = store
@@ -46,13 +46,13 @@ package final class StreamWriter: Sendable {
   /// store, which must not give up before what comes next.
   ///
   /// - Returns: to be held until the listener has begun to read there, or leaves.
-  package func place() -> (any ReaderPlace)? {
-    store.place(in: cipher.name, after: state.withLock { $0.last })
+  package func pin() -> (any ReaderPin)? {
+    store.pin(in: cipher.name, after: state.withLock { $0.last })
   }
 
   /// How many bytes such a listener may lag behind at the moment. One who is waited for beyond that
   /// loses nothing, however many there are.
-  package var room: Int { store.room }
+  package var availableBytes: Int { store.availableBytes }
 
   /// Takes the next event, whatever its bytes mean.
   ///
@@ -77,9 +77,9 @@ package final class StreamWriter: Sendable {
   /// not waited for.
   ///
   /// - Parameter limit: returns after that in any case.
-  package func untilStored(within limit: Duration) async {
+  package func waitUntilStored(within limit: Duration) async {
     await withTaskGroup(of: Void.self) { group in
-      group.addTask { [sink] in await sink.untilStored() }
+      group.addTask { [sink] in await sink.waitUntilStored() }
       group.addTask { try? await Task.sleep(for: limit) }
       await group.next()
       group.cancelAll()

@@ -90,20 +90,20 @@ import Testing
     #expect(store.statistics.openStreams == 0)
   }
 
-  @Test func theMemoryOfStreamsShowsNothing() throws {
+  @Test func memoryHoldsNoPlaintext() throws {
     let store = MemoryEntryStore()
     let streams = ResumableStreams(store: store)
     let writer = streams.begin(owner: "ann-the-owner")
     let id = writer.append("what was said in private")
     writer.finish()
     let secret = try #require(EventID(id)).secret
-    let kept = store.buffer.withLock { buffer in
+    let slots = store.buffer.withLock { buffer in
       buffer.contents.flatMap { stream in
         [Array(stream.name.text.utf8), stream.owner.bytes] + stream.entries.map(\.bytes)
       }
     }
-    #expect(kept.count == 4)
-    for bytes in kept {
+    #expect(slots.count == 4)
+    for bytes in slots {
       for plain in [
         Array("what was said in private".utf8), Array("private".utf8),
         Array("ann-the-owner".utf8), secret.key, secret.identifier, Array(id.utf8.prefix(20)),
@@ -132,7 +132,7 @@ import Testing
     }
   }
 
-  @Test func waitersGoWithTheirDeadline() async throws {
+  @Test func waitersExpireAtTheirDeadline() async throws {
     let waiters = EntryWaiters()
     let name = StreamName(text: "a")
     try await withThrowingTaskGroup(of: Int.self) { group in

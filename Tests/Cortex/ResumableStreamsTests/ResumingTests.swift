@@ -8,7 +8,7 @@ import Testing
 /// What holds wherever streams lie.
 @Suite(.timeLimit(.minutes(5))) struct ResumingTests {
   @Test(arguments: StreamSetting.allCases)
-  func aClientCutAtAnyEventGetsTheRestExactlyOnce(_ setting: StreamSetting) async throws {
+  func resumingAtAnyEventDeliversTheRestExactlyOnce(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
       let count = 40
       let writer = try await sides.begin(owner: "ann")
@@ -34,7 +34,7 @@ import Testing
   }
 
   @Test(arguments: StreamSetting.allCases)
-  func aClientCutAgainAndAgainGetsEverythingOnce(_ setting: StreamSetting) async throws {
+  func repeatedResumesDeliverEveryEventOnce(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
       let count = Soak.size(100, soaking: 300)
       let progress = Observed(0)
@@ -99,16 +99,16 @@ import Testing
   }
 
   @Test(arguments: StreamSetting.allCases)
-  func wrongForeignAndUnknownIDsAreToldApart(_ setting: StreamSetting) async throws {
+  func invalidForeignAndUnknownIDsGiveDistinctErrors(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
       let writer = try await sides.begin(owner: "ann")
       let id = writer.append("one")
       writer.finish()
       #expect(try await sides.reading.texts(after: writer.startID) == ["one"])
-      #expect(try await sides.reading.refusal(of: "evt_1") == .notAnID)
-      #expect(try await sides.reading.refusal(of: String(id.dropLast()) + "!") == .notAnID)
-      #expect(try await sides.reading.refusal(of: id, owner: "bob") == .foreign)
-      #expect(try await sides.reading.refusal(of: id, owner: "") == .foreign)
+      #expect(try await sides.reading.refusal(of: "evt_1") == .invalidID)
+      #expect(try await sides.reading.refusal(of: String(id.dropLast()) + "!") == .invalidID)
+      #expect(try await sides.reading.refusal(of: id, owner: "bob") == .wrongOwner)
+      #expect(try await sides.reading.refusal(of: id, owner: "") == .wrongOwner)
       var random = SeededRandom(seed: 9)
       let unknown = StreamCipher(.random(using: &random))
       let start = ContinuousClock.now
@@ -124,7 +124,7 @@ import Testing
   }
 
   @Test(arguments: StreamSetting.allCases)
-  func anAbandonedStreamIsGoneBehindItsLastEvent(_ setting: StreamSetting) async throws {
+  func anAbandonedStreamIsGoneAfterItsLastEvent(_ setting: StreamSetting) async throws {
     try await withSides(setting) { sides in
       let start: String
       do {
@@ -205,11 +205,11 @@ import Testing
         writer.timeSinceReader > .milliseconds(500)
       }
       let start = writer.startID
-      let silence = writer.timeSinceReader
+      let readerIdleTime = writer.timeSinceReader
       try await waitUntil("the reader is noticed") {
         _ = try await sides.reading.events(after: start, owner: "ann")
         writer.append("another")
-        return writer.timeSinceReader < silence
+        return writer.timeSinceReader < readerIdleTime
       }
       writer.finish()
     }

@@ -155,8 +155,8 @@ struct EventStreamer: Sendable {
 
   private static func apiError(for error: ResumeError) throws(CancellationError) -> APIError {
     switch error {
-    case .notAnID: .invalidRequest("Last-Event-ID is not an event ID from this server.")
-    case .foreign: .forbidden("The stream belongs to another user.")
+    case .invalidID: .invalidRequest("Last-Event-ID is not an event ID from this server.")
+    case .wrongOwner: .forbidden("The stream belongs to another user.")
     case .gone: .gone("The stream has expired, or the events after this one were evicted.")
     case .unavailable: .unavailable("The stream buffer is unavailable: try again.")
     case .unreadable: .gone("The stream can no longer be read.")

@@ -9,34 +9,34 @@ struct MemoryBuffer {
   private var lastReader: UInt64 = 0
   private(set) var cost = 0
   /// What it costs to keep what readers that are here have yet to get.
-  private(set) var needed = 0
+  private(set) var pinnedBytes = 0
   private(set) var lostEvents = 0
   private(set) var openCount = 0
 
   init(limits: BufferLimits) { self.limits = limits }
 
   /// All that lies here, for tests that look for what must not.
-  var contents: [(name: StreamName, owner: OwnerMark, entries: [SealedEntry])] {
+  var contents: [(name: StreamName, owner: OwnerTag, entries: [SealedEntry])] {
     streams.map { ($0.key, $0.value.owner, $0.value.entries) }
   }
 
   /// How much more may be needed. Half of all is left for the next event of each stream, since that
   /// is written before its reader is waited for.
-  var room: Int { max(0, limits.totalBytes / 2 - needed) }
+  var availableBytes: Int { max(0, limits.totalBytes / 2 - pinnedBytes) }
 
   // MARK: Writing
 
-  mutating func open(_ name: StreamName, owner: OwnerMark, at now: Duration) {
+  mutating func open(_ name: StreamName, owner: OwnerTag, at now: Duration) {
     guard streams[name] == nil else { return }
     streams[name] = MemoryStream(owner: owner, at: now)
     cost += MemoryStream.overhead
     openCount += 1
-    makeRoom(for: name)
+    evictIfNeeded(for: name)
   }
 
   mutating func append(_ entry: SealedEntry, to name: StreamName) {
     change(name) { [limits] in $0.append(entry, limits) }
-    makeRoom(for: name)
+    evictIfNeeded(for: name)
   }
 
   mutating func finish(_ name: StreamName, at now: Duration) {
@@ -48,14 +48,14 @@ struct MemoryBuffer {
 
   /// Changes a stream, and the sums with it.
   private mutating func change(_ name: StreamName, _ body: (inout MemoryStream) -> Void) {
-    guard let place = streams.index(forKey: name) else { return }
+    guard let index = streams.index(forKey: name) else { return }
     func count(_ sign: Int) {
-      cost += sign * streams.values[place].cost
-      needed += sign * streams.values[place].needed
-      lostEvents += sign * streams.values[place].lostEvents
+      cost += sign * streams.values[index].cost
+      pinnedBytes += sign * streams.values[index].pinnedBytes
+      lostEvents += sign * streams.values[index].lostEvents
     }
     count(-1)
-    body(&streams.values[place])
+    body(&streams.values[index])
     count(1)
   }
 
@@ -64,18 +64,18 @@ struct MemoryBuffer {
   /// Keeps to the limit of all streams. What a reader that is here has yet to get goes last.
   ///
   /// - Parameter name: the stream that has grown.
-  private mutating func makeRoom(for name: StreamName) {
+  private mutating func evictIfNeeded(for name: StreamName) {
     while cost > limits.totalBytes {
       let excess = cost - limits.totalBytes
-      if let place = finished.firstIndex(where: { streams[$0]?.hasReaders != true }) {
-        remove(finished.remove(at: place))
-      } else if streams[name].map({ $0.spare > 0 }) == true {
-        change(name) { $0.forgetSpare(excess) }
-      } else if let (other, spare) = most(\.spare) {
+      if let index = finished.firstIndex(where: { streams[$0]?.hasReaders != true }) {
+        remove(finished.remove(at: index))
+      } else if streams[name].map({ $0.unpinnedBytes > 0 }) == true {
+        change(name) { $0.evictUnpinned(excess) }
+      } else if let (other, unpinnedBytes) = largest(\.unpinnedBytes) {
         // Half of it at once, since it takes a while to find.
-        change(other) { $0.forgetSpare(max(excess, spare / 2)) }
-      } else if let (other, _) = most(\.needed) {
-        change(other) { $0.forgetFirst() }
+        change(other) { $0.evictUnpinned(max(excess, unpinnedBytes / 2)) }
+      } else if let (other, _) = largest(\.pinnedBytes) {
+        change(other) { $0.evictFirst() }
       } else {
         return
       }
@@ -83,16 +83,16 @@ struct MemoryBuffer {
   }
 
   /// The stream that has most of something, if any has.
-  private func most(_ amount: (MemoryStream) -> Int) -> (name: StreamName, amount: Int)? {
-    guard let most = streams.max(by: { amount($0.value) < amount($1.value) }) else { return nil }
-    let found = amount(most.value)
-    return found > 0 ? (most.key, found) : nil
+  private func largest(_ amount: (MemoryStream) -> Int) -> (name: StreamName, amount: Int)? {
+    guard let largest = streams.max(by: { amount($0.value) < amount($1.value) }) else { return nil }
+    let found = amount(largest.value)
+    return found > 0 ? (largest.key, found) : nil
   }
 
   private mutating func remove(_ name: StreamName) {
     guard let stream = streams.removeValue(forKey: name) else { return }
     cost -= stream.cost
-    needed -= stream.needed
+    pinnedBytes -= stream.pinnedBytes
   }
 
   /// Forgets what has expired.
@@ -118,7 +118,7 @@ struct MemoryBuffer {
   /// There is a reader, who has everything up to `position`.
   ///
   /// - Returns: what it is called, until it leaves.
-  mutating func enter(_ name: StreamName, after position: UInt32) -> UInt64 {
+  mutating func addReader(_ name: StreamName, after position: UInt32) -> UInt64 {
     lastReader += 1
     move(lastReader, in: name, to: position)
     return lastReader
@@ -130,16 +130,16 @@ struct MemoryBuffer {
   }
 
   mutating func read(
-    _ name: StreamName, owner: OwnerMark, after position: UInt32, lookAgain: Duration,
+    _ name: StreamName, owner: OwnerTag, after position: UInt32, pollInterval: Duration,
     at now: Duration
   ) throws(ResumeError) -> EntryPage {
     guard let stream = streams[name], stream.expiry.map({ $0 > now }) ?? true else { throw .gone }
-    guard stream.owner == owner else { throw .foreign }
+    guard stream.owner == owner else { throw .wrongOwner }
     guard position + 1 >= stream.first else { throw .gone }
     streams[name]?.readAt = now
     streams[name]?.readPosition = position
     return EntryPage(
       entries: stream.page(after: position, limits),
-      writer: stream.isOpen ? .running(lookAgain: lookAgain) : .ended)
+      writer: stream.isOpen ? .running(pollInterval: pollInterval) : .ended)
   }
 }

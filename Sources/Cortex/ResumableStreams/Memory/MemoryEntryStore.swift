@@ -11,13 +11,13 @@ package final class MemoryEntryStore: EntryStore {
 
     func finish() { store.finish(name) }
 
-    func untilStored() async {}
+    func waitUntilStored() async {}
 
     var timeSinceReader: Duration { store.timeSinceReader(of: name) }
     func pollReaderPosition() -> UInt32 { store.buffer.withLock { $0.readPosition(of: name) } }
   }
 
-  private final class Place: ReaderPlace {
+  private final class Pin: ReaderPin {
     private let reader: UInt64
     private let name: StreamName
     private let store: MemoryEntryStore
@@ -25,7 +25,7 @@ package final class MemoryEntryStore: EntryStore {
     init(in name: StreamName, of store: MemoryEntryStore, after position: UInt32) {
       self.name = name
       self.store = store
-      reader = store.buffer.withLock { $0.enter(name, after: position) }
+      reader = store.buffer.withLock { $0.addReader(name, after: position) }
     }
 
     deinit { store.buffer.withLock { $0.move(reader, in: name, to: nil) } }
@@ -36,7 +36,7 @@ package final class MemoryEntryStore: EntryStore {
   }
 
   /// How often a waiting reader shows that it is there.
-  private static let lookAgain = Duration.seconds(5)
+  private static let pollInterval = Duration.seconds(5)
   private static let sweepInterval = Duration.seconds(1)
 
   package let limits: BufferLimits
@@ -81,7 +81,7 @@ package final class MemoryEntryStore: EntryStore {
 
   // MARK: Writing
 
-  package func open(_ name: StreamName, owner: OwnerMark) -> any EntrySink {
+  package func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink {
     buffer.withLock { $0.open(name, owner: owner, at: clock.now) }
     return Sink(name: name, store: self)
   }
@@ -100,21 +100,21 @@ package final class MemoryEntryStore: EntryStore {
     buffer.withLock { $0.timeSinceReader(of: name, at: clock.now) }
   }
 
-  package var room: Int { buffer.withLock { $0.room } }
+  package var availableBytes: Int { buffer.withLock { $0.availableBytes } }
 
   // MARK: Reading
 
-  package func place(in name: StreamName, after position: UInt32) -> (any ReaderPlace)? {
-    Place(in: name, of: self, after: position)
+  package func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)? {
+    Pin(in: name, of: self, after: position)
   }
 
   package func read(
-    _ name: StreamName, owner: OwnerMark, after position: UInt32
+    _ name: StreamName, owner: OwnerTag, after position: UInt32
   ) async throws(ResumeError) -> EntryPage {
     let now = clock.now
     return try buffer.withLock { buffer throws(ResumeError) in
       try buffer.read(
-        name, owner: owner, after: position, lookAgain: Self.lookAgain, at: now)
+        name, owner: owner, after: position, pollInterval: Self.pollInterval, at: now)
     }
   }
 

@@ -1,37 +1,39 @@
+import Core
+
 /// A reader's place in a stream.
 struct StreamCursor: Sendable {
   /// How long to bear with a store that is away before the first answer.
-  static let firstPatience = Duration.seconds(2)
+  static let initialRetryTimeout = Duration.seconds(2)
   /// And once the reader has been promised the rest: enough for a restart.
-  static let patience = Duration.seconds(20)
+  static let retryTimeout = Duration.seconds(20)
   /// A writer without a lease may only have lost its connection together with us: it has so long to
   /// show up again.
-  static let confirmation = Duration.seconds(3)
+  static let leaseGracePeriod = Duration.seconds(3)
 
   private let store: any EntryStore
   private let cipher: StreamCipher
-  private let owner: OwnerMark
-  private let place: (any ReaderPlace)?
+  private let owner: OwnerTag
+  private let pin: (any ReaderPin)?
   /// The number of the last entry handed out.
   private var position: UInt32
   private var page: ArraySlice<SealedEntry> = []
   private var hasEnded = false
-  private var silentSince: Duration?
+  private var leaseExpiredAt: Duration?
 
-  init(store: any EntryStore, cipher: StreamCipher, owner: OwnerMark, position: UInt32) {
+  init(store: any EntryStore, cipher: StreamCipher, owner: OwnerTag, position: UInt32) {
     self.store = store
     self.cipher = cipher
     self.owner = owner
     self.position = position
-    place = store.place(in: cipher.name, after: position)
+    pin = store.pin(in: cipher.name, after: position)
   }
 
   private var now: Duration { store.clock.now }
 
   /// Looks whether there is something to continue.
   mutating func begin() async throws(ResumeError) {
-    while try await fill(patience: Self.firstPatience) == .silent {
-      try await store.wait(for: cipher.name, after: position, until: now + Self.confirmation)
+    while try await fill(retryTimeout: Self.initialRetryTimeout) == .silent {
+      try await store.wait(for: cipher.name, after: position, until: now + Self.leaseGracePeriod)
     }
     // Known now rather than in the middle of an answer.
     if let next = page.first, let (kind, _) = cipher.open(next, owner: owner), kind == .abandoned {
@@ -75,55 +77,55 @@ struct StreamCursor: Sendable {
   private mutating func fetch() async throws(ResumeError) {
     while true {
       let limit: Duration
-      switch try await fill(patience: Self.patience) {
+      switch try await fill(retryTimeout: Self.retryTimeout) {
       case .filled: return
-      case .silent: limit = Self.confirmation
-      case .nothing(let lookAgain): limit = lookAgain
+      case .silent: limit = Self.leaseGracePeriod
+      case .nothing(let pollInterval): limit = pollInterval
       }
       // However long it takes: a writer that dies leaves an end, or falls silent.
       try await store.wait(for: cipher.name, after: position, until: now + limit)
     }
   }
 
-  private enum Filling: Equatable {
+  private enum FillResult: Equatable {
     case filled
-    case nothing(lookAgain: Duration)
+    case nothing(pollInterval: Duration)
     case silent
   }
 
-  private mutating func fill(patience: Duration) async throws(ResumeError) -> Filling {
-    let found = try await read(patience: patience)
+  private mutating func fill(retryTimeout: Duration) async throws(ResumeError) -> FillResult {
+    let found = try await read(retryTimeout: retryTimeout)
     if let last = found.entries.last {
       page = found.entries[...]
-      place?.move(to: last.number)
-      silentSince = nil
+      pin?.move(to: last.number)
+      leaseExpiredAt = nil
       return .filled
     }
     switch found.writer {
-    case .running(let lookAgain):
-      silentSince = nil
-      return .nothing(lookAgain: lookAgain)
+    case .running(let pollInterval):
+      leaseExpiredAt = nil
+      return .nothing(pollInterval: pollInterval)
     case .silent:
-      let since = silentSince ?? now
-      guard now - since < Self.confirmation else { throw .gone }
-      silentSince = since
+      let since = leaseExpiredAt ?? now
+      guard now - since < Self.leaseGracePeriod else { throw .gone }
+      leaseExpiredAt = since
       return .silent
     // The end would have been there to read.
     case .ended: throw .gone
     }
   }
 
-  private func read(patience: Duration) async throws(ResumeError) -> EntryPage {
+  private func read(retryTimeout: Duration) async throws(ResumeError) -> EntryPage {
     let start = now
-    var pause = Duration.milliseconds(50)
+    var backoff = Backoff(.milliseconds(50) ... .milliseconds(500))
     while true {
+      let delay = backoff.next()
       do throws(ResumeError) {
         return try await store.read(cipher.name, owner: owner, after: position)
       } catch {
-        guard case .unavailable = error, now - start + pause < patience else { throw error }
+        guard case .unavailable = error, now - start + delay < retryTimeout else { throw error }
       }
-      do { try await store.clock.sleep(until: now + pause) } catch { throw .cancelled }
-      pause = min(pause * 2, .milliseconds(500))
+      do { try await store.clock.sleep(until: now + delay) } catch { throw .cancelled }
     }
   }
 }

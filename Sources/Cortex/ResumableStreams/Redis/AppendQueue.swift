@@ -1,3 +1,4 @@
+import Core
 import NIOCore
 
 /// The entries of one stream that Redis has not confirmed, and when to send them.
@@ -6,7 +7,7 @@ import NIOCore
 /// it is, entries gather for the next. A batch that fails is sent again: the script knows what is
 /// there already.
 struct AppendQueue {
-  struct Terms: Sendable {
+  struct Configuration: Sendable {
     /// What may wait; beyond it the oldest entries are given up.
     var maximumBytes: Int
     /// A batch is sent at once when so much waits, and has no more.
@@ -15,13 +16,13 @@ struct AppendQueue {
     /// How long entries gather while nobody reads them from the store.
     var delay: Duration
     /// How long there is at least between two batches while somebody does.
-    var attendedDelay: Duration
+    var activeReaderDelay: Duration
     /// Someone who has looked within this time reads.
-    var attention: Duration
+    var readerTimeout: Duration
     /// How often to say that the writer lives.
-    var beat: Duration
+    var heartbeatInterval: Duration
     /// How long to try to store the rest of a stream that has ended.
-    var patience: Duration
+    var retryTimeout: Duration
   }
 
   struct Batch: Sendable {
@@ -40,7 +41,7 @@ struct AppendQueue {
     case nothing
   }
 
-  private let terms: Terms
+  private let configuration: Configuration
   private var entries = CircularBuffer<SealedEntry>()
   private(set) var bytes = 0
   private(set) var lostEvents = 0
@@ -53,19 +54,19 @@ struct AppendQueue {
   private var hasBegun = false
   private var waitingSince: Duration?
   private var retryAt: Duration?
-  private var failures = 0
+  private var backoff = Backoff(.milliseconds(100) ... .milliseconds(1600))
   private var sentAt: Duration
   private(set) var readAt: Duration
-  private var isAttended = false
+  private var hasActiveReader = false
 
-  init(terms: Terms, now: Duration) {
-    self.terms = terms
+  init(configuration: Configuration, now: Duration) {
+    self.configuration = configuration
     sentAt = now
     readAt = now
   }
 
   /// Whether there is no batch to wait for: the last one is stored, or did not reach the store.
-  var isOver: Bool { isDone || failures > 0 }
+  var isSettled: Bool { isDone || retryAt != nil }
 
   /// How long the oldest entry has been waiting.
   func lag(at now: Duration) -> Duration {
@@ -76,20 +77,20 @@ struct AppendQueue {
     guard !isDone, finishedAt == nil, entry.number >= next else { return }
     if entry.number > next {
       lostEvents += Int(entry.number - next)
-      giveUp()
+      dropAll()
     }
     next = entry.number + 1
     entries.append(entry)
     bytes += entry.cost
     if waitingSince == nil { waitingSince = now }
-    while bytes > terms.maximumBytes, let oldest = entries.popFirst() {
+    while bytes > configuration.maximumBytes, let oldest = entries.popFirst() {
       bytes -= oldest.cost
       lostEvents += 1
     }
   }
 
   /// Forgets everything that waits.
-  mutating func giveUp() {
+  mutating func dropAll() {
     lostEvents += entries.count
     entries.removeAll(keepingCapacity: false)
     bytes = 0
@@ -102,8 +103,8 @@ struct AppendQueue {
 
   /// Makes a batch due even without entries, for what its answer says of readers: as soon as entries
   /// would be while somebody reads, and else about once a second.
-  mutating func askAboutReader(at now: Duration) {
-    guard !isDone, waitingSince == nil, isAttended || now - sentAt >= .seconds(1) else { return }
+  mutating func requestReaderStatus(at now: Duration) {
+    guard !isDone, waitingSince == nil, hasActiveReader || now - sentAt >= .seconds(1) else { return }
     waitingSince = now
   }
 
@@ -113,23 +114,23 @@ struct AppendQueue {
   var due: Duration? {
     if isDone || isSending { return nil }
     if let retryAt { return retryAt }
-    if !hasBegun || finishedAt != nil || bytes >= terms.batchBytes { return .zero }
+    if !hasBegun || finishedAt != nil || bytes >= configuration.batchBytes { return .zero }
     if let waitingSince {
-      return isAttended ? sentAt + terms.attendedDelay : waitingSince + terms.delay
+      return hasActiveReader ? sentAt + configuration.activeReaderDelay : waitingSince + configuration.delay
     }
-    return sentAt + terms.beat
+    return sentAt + configuration.heartbeatInterval
   }
 
-  /// What to do now. The fate of a batch is told by ``confirm(_:silence:at:)`` or ``fail(at:)``.
+  /// What to do now. The fate of a batch is told by ``confirm(_:readerIdleTime:at:)`` or ``fail(at:)``.
   ///
   /// - Parameter hasRoom: whether a batch may be sent.
-  mutating func take(at now: Duration, ifRoom hasRoom: Bool = true) -> Decision {
+  mutating func take(at now: Duration, canSend: Bool = true) -> Decision {
     guard let due else { return .nothing }
     guard due <= now else {
       let isIdle = hasBegun && retryAt == nil && entries.isEmpty && finishedAt == nil
       return isIdle ? .nothing : .later
     }
-    return hasRoom ? .send(nextBatch(at: now)) : .later
+    return canSend ? .send(nextBatch(at: now)) : .later
   }
 
   private mutating func nextBatch(at now: Duration) -> Batch {
@@ -139,7 +140,7 @@ struct AppendQueue {
     var length = 0
     for entry in entries {
       length += entry.cost
-      if !batch.isEmpty, length > terms.batchBytes || batch.count == terms.batchEntries { break }
+      if !batch.isEmpty, length > configuration.batchBytes || batch.count == configuration.batchEntries { break }
       batch.append(entry)
     }
     return Batch(
@@ -150,13 +151,13 @@ struct AppendQueue {
   /// The store has the batch.
   ///
   /// - Parameter silence: how long ago somebody read from the store; nil if nobody ever has.
-  mutating func confirm(_ batch: Batch, silence: Duration?, at now: Duration) {
+  mutating func confirm(_ batch: Batch, readerIdleTime: Duration?, at now: Duration) {
     isSending = false
     hasBegun = true
-    failures = 0
+    backoff.reset()
     retryAt = nil
-    isAttended = silence.map { $0 < terms.attention } ?? false
-    if let silence { readAt = max(readAt, now - silence) }
+    hasActiveReader = readerIdleTime.map { $0 < configuration.readerTimeout } ?? false
+    if let readerIdleTime { readAt = max(readAt, now - readerIdleTime) }
     if let last = batch.entries.last { stored = last.number }
     while let oldest = entries.first, oldest.number <= stored {
       entries.removeFirst()
@@ -169,12 +170,11 @@ struct AppendQueue {
   /// The store could not be asked, or has not answered.
   mutating func fail(at now: Duration) {
     isSending = false
-    if let finishedAt, now - finishedAt >= terms.patience {
-      giveUp()
+    if let finishedAt, now - finishedAt >= configuration.retryTimeout {
+      dropAll()
       isDone = true
       return
     }
-    failures = min(failures + 1, 5)
-    retryAt = now + .milliseconds(50) * (1 << failures)
+    retryAt = now + backoff.next()
   }
 }

@@ -6,8 +6,8 @@ import Synchronization
 /// there is anything in it, and sleeps otherwise.
 final class RedisOutbox: Sendable {
   private struct State {
-    var listed: [ObjectIdentifier: RedisSink] = [:]
-    var batchesUnderWay = 0
+    var scheduled: [ObjectIdentifier: RedisSink] = [:]
+    var batchesInFlight = 0
   }
 
   private let state = Mutex(State())
@@ -27,22 +27,22 @@ final class RedisOutbox: Sendable {
 
   var bytes: Int { pending.load(ordering: .relaxed) }
   var lostEvents: Int { lost.load(ordering: .relaxed) }
-  var isOverfull: Bool { bytes > maximumBytes }
+  var isOverLimit: Bool { bytes > maximumBytes }
 
   /// Whether something waits or is under way.
   var isBusy: Bool {
-    bytes > 0 || state.withLock { !$0.listed.isEmpty || $0.batchesUnderWay > 0 }
+    bytes > 0 || state.withLock { !$0.scheduled.isEmpty || $0.batchesInFlight > 0 }
   }
 
-  func note(bytes: Int, lostEvents: Int) {
+  func record(bytes: Int, lostEvents: Int) {
     if bytes != 0 { pending.add(bytes, ordering: .relaxed) }
     if lostEvents != 0 { lost.add(lostEvents, ordering: .relaxed) }
   }
 
-  func list(_ sink: RedisSink) {
+  func schedule(_ sink: RedisSink) {
     let isFirst = state.withLock { state in
-      let isFirst = state.listed.isEmpty
-      state.listed[ObjectIdentifier(sink)] = sink
+      let isFirst = state.scheduled.isEmpty
+      state.scheduled[ObjectIdentifier(sink)] = sink
       return isFirst
     }
     if isFirst { signal.yield() }
@@ -51,31 +51,31 @@ final class RedisOutbox: Sendable {
   /// What is due now. Sinks that are due later stay listed.
   ///
   /// - Returns: the batches, and whether to come back soon.
-  func take(at now: Duration) -> (batches: [(RedisSink, AppendQueue.Batch)], isMore: Bool) {
+  func take(at now: Duration) -> (batches: [(RedisSink, AppendQueue.Batch)], hasMore: Bool) {
     // Emptied first: what is listed from now on stays listed.
-    let (sinks, room) = state.withLock { state in
-      defer { state.listed = [:] }
-      return (state.listed, maximumBatches - state.batchesUnderWay)
+    let (sinks, availableBytes) = state.withLock { state in
+      defer { state.scheduled = [:] }
+      return (state.scheduled, maximumBatches - state.batchesInFlight)
     }
     var batches: [(RedisSink, AppendQueue.Batch)] = []
     var later: [ObjectIdentifier: RedisSink] = [:]
     for (id, sink) in sinks {
-      switch sink.take(at: now, ifRoom: batches.count < room) {
+      switch sink.take(at: now, canSend: batches.count < availableBytes) {
       case .send(let batch): batches.append((sink, batch))
       case .later: later[id] = sink
       case .nothing: break
       }
     }
     return state.withLock { state in
-      state.listed.merge(later) { current, _ in current }
-      state.batchesUnderWay += batches.count
-      return (batches, !state.listed.isEmpty)
+      state.scheduled.merge(later) { current, _ in current }
+      state.batchesInFlight += batches.count
+      return (batches, !state.scheduled.isEmpty)
     }
   }
 
   /// A batch is over, well or not.
   func settle(_ sink: RedisSink) {
-    state.withLock { $0.batchesUnderWay -= 1 }
-    if !sink.isDone { list(sink) }
+    state.withLock { $0.batchesInFlight -= 1 }
+    if !sink.isDone { schedule(sink) }
   }
 }

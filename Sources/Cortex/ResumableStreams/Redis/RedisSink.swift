@@ -4,50 +4,50 @@ import Synchronization
 /// The writer's end of a stream whose entries go to Redis.
 final class RedisSink: EntrySink {
   let name: StreamName
-  let owner: OwnerMark
+  let owner: OwnerTag
   private let queue: Mutex<AppendQueue>
   private let clock: any StreamClock
   private let outbox: RedisOutbox
   /// Nothing is left to wait for: all is stored, or the store is away.
-  private let isOver = Observed(false)
+  private let isSettled = Observed(false)
   private let readerPosition = Atomic<UInt32>(0)
 
   init(
-    name: StreamName, owner: OwnerMark, terms: AppendQueue.Terms, clock: any StreamClock,
+    name: StreamName, owner: OwnerTag, configuration: AppendQueue.Configuration, clock: any StreamClock,
     outbox: RedisOutbox
   ) {
     self.name = name
     self.owner = owner
     self.clock = clock
     self.outbox = outbox
-    queue = Mutex(AppendQueue(terms: terms, now: clock.now))
+    queue = Mutex(AppendQueue(configuration: configuration, now: clock.now))
   }
 
   func append(_ entry: SealedEntry) {
     change { [clock] in $0.append(entry, at: clock.now) }
-    if outbox.isOverfull { change { $0.giveUp() } }
-    outbox.list(self)
+    if outbox.isOverLimit { change { $0.dropAll() } }
+    outbox.schedule(self)
   }
 
   func finish() {
     change { [clock] in $0.finish(at: clock.now) }
-    outbox.list(self)
+    outbox.schedule(self)
   }
 
-  func untilStored() async {
+  func waitUntilStored() async {
     // Fails by cancellation only.
-    _ = try? await isOver.first { $0 ? true : nil }
+    _ = try? await isSettled.first { $0 ? true : nil }
   }
 
   var timeSinceReader: Duration { queue.withLock { clock.now - $0.readAt } }
 
   func pollReaderPosition() -> UInt32 {
-    queue.withLock { $0.askAboutReader(at: clock.now) }
-    outbox.list(self)
+    queue.withLock { $0.requestReaderStatus(at: clock.now) }
+    outbox.schedule(self)
     return readerPosition.load(ordering: .relaxed)
   }
 
-  func note(readerPosition position: UInt32) { readerPosition.store(position, ordering: .relaxed) }
+  func record(readerPosition position: UInt32) { readerPosition.store(position, ordering: .relaxed) }
 
   /// The last entry that Redis has.
   var stored: UInt32 { queue.withLock { $0.stored } }
@@ -58,8 +58,8 @@ final class RedisSink: EntrySink {
 
   // MARK: For the outbox
 
-  func take(at now: Duration, ifRoom hasRoom: Bool) -> AppendQueue.Decision {
-    queue.withLock { $0.take(at: now, ifRoom: hasRoom) }
+  func take(at now: Duration, canSend: Bool) -> AppendQueue.Decision {
+    queue.withLock { $0.take(at: now, canSend: canSend) }
   }
 
   /// Whether there is something to send, be it only that the writer lives.
@@ -67,24 +67,24 @@ final class RedisSink: EntrySink {
     queue.withLock { queue in queue.due.map { $0 <= now } ?? false }
   }
 
-  func confirm(_ batch: AppendQueue.Batch, silence: Duration?) {
-    change { [clock] in $0.confirm(batch, silence: silence, at: clock.now) }
+  func confirm(_ batch: AppendQueue.Batch, readerIdleTime: Duration?) {
+    change { [clock] in $0.confirm(batch, readerIdleTime: readerIdleTime, at: clock.now) }
   }
 
   func fail() { change { [clock] in $0.fail(at: clock.now) } }
 
   /// Changes the queue and tells the outbox what that means for all of them.
   private func change(_ body: @Sendable (inout AppendQueue) -> Void) {
-    let (bytes, lost, isOver) = queue.withLock { queue -> (Int, Int, Bool?) in
-      let before = (queue.bytes, queue.lostEvents, queue.isOver)
+    let (bytes, lost, isSettled) = queue.withLock { queue -> (Int, Int, Bool?) in
+      let before = (queue.bytes, queue.lostEvents, queue.isSettled)
       body(&queue)
       return (
         queue.bytes - before.0, queue.lostEvents - before.1,
-        queue.isOver == before.2 ? nil : queue.isOver
+        queue.isSettled == before.2 ? nil : queue.isSettled
       )
     }
-    outbox.note(bytes: bytes, lostEvents: lost)
+    outbox.record(bytes: bytes, lostEvents: lost)
     // Only the fate of a batch changes it, and there is one batch at a time.
-    if let isOver { self.isOver.update { $0 = isOver } }
+    if let isSettled { self.isSettled.update { $0 = isSettled } }
   }
 }

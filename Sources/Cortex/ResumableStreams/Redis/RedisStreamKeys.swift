@@ -5,10 +5,10 @@ struct RedisStreamKeys: Sendable {
 
   func entries(of name: StreamName) -> String { "\(prefix)stream:{\(name.text)}" }
 
-  func about(_ name: StreamName) -> String { "\(prefix)stream:{\(name.text)}:about" }
+  func metadata(_ name: StreamName) -> String { "\(prefix)stream:{\(name.text)}:about" }
 
-  func both(_ name: StreamName) -> [String] { [entries(of: name), about(name)] }
+  func both(_ name: StreamName) -> [String] { [entries(of: name), metadata(name)] }
 
   /// What a replica watches for word that it should watch something else.
-  func bell(_ replica: String) -> String { "\(prefix)stream-bell:{\(replica)}" }
+  func wakeupKey(_ replica: String) -> String { "\(prefix)stream-bell:{\(replica)}" }
 }

@@ -15,7 +15,7 @@ import Redis
 /// | `read` | when a reader last looked, Unix time in ms |
 /// | `position` | behind which entry that was |
 enum RedisStreamScripts {
-  private static let terms = """
+  private static let prelude = """
     local entries, about = KEYS[1], KEYS[2]
     local time = redis.call('TIME')
     local now = time[1] * 1000 + math.floor(time[2] / 1000)
@@ -34,7 +34,7 @@ enum RedisStreamScripts {
   /// has}.
   static let append = RedisScript(
     name: "append",
-    source: terms + """
+    source: prelude + """
       local known = redis.call('HMGET', about, 'first', 'last', 'bytes', 'ended', 'read', 'position')
       local first, last, bytes = tonumber(known[1]), tonumber(known[2]), tonumber(known[3])
       local position, silence = tonumber(known[6]) or 0, -1
@@ -73,11 +73,11 @@ enum RedisStreamScripts {
   /// Entries behind a position, and a mark that somebody reads. ARGV: owner, position, bytes and
   /// entries of a page.
   ///
-  /// Returns {`unknown`}, {`foreign`}, {`gone`}, or {`open`, 1 if it has ended, ms left of the
+  /// Returns {`unknown`}, {`wrongOwner`}, {`gone`}, or {`open`, 1 if it has ended, ms left of the
   /// writer's lease, id, entry, id, entry, …}.
   static let read = RedisScript(
     name: "read",
-    source: terms + """
+    source: prelude + """
       local known = redis.call('HMGET', about, 'owner', 'first', 'last', 'lease', 'ended')
       if not known[1] then return {'unknown'} end
       if known[1] ~= ARGV[1] then return {'foreign'} end
@@ -99,7 +99,7 @@ enum RedisStreamScripts {
       """)
 
   /// Ends the wait of a replica that watches this key among others. ARGV: time to live in ms.
-  static let ring = RedisScript(
+  static let wakeup = RedisScript(
     name: "ring",
     source: """
       redis.call('XADD', KEYS[1], 'MAXLEN', 1, '*', 'e', '')

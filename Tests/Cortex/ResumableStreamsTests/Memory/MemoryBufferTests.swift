@@ -4,7 +4,7 @@ import Testing
 @testable import ResumableStreams
 
 @Suite struct MemoryBufferTests {
-  private static let owner = OwnerMark(bytes: [1])
+  private static let owner = OwnerTag(bytes: [1])
   private static let second = Duration.seconds(1)
 
   /// An entry that costs 1000.
@@ -23,7 +23,7 @@ import Testing
     _ buffer: inout MemoryBuffer, _ name: StreamName, after position: UInt32 = 0,
     at now: Duration = .zero
   ) throws(ResumeError) -> [UInt32] {
-    try buffer.read(name, owner: Self.owner, after: position, lookAgain: Self.second, at: now)
+    try buffer.read(name, owner: Self.owner, after: position, pollInterval: Self.second, at: now)
       .entries.map(\.number)
   }
 
@@ -90,7 +90,7 @@ import Testing
     #expect(try numbers(&buffer, name, after: 4) == [5])
   }
 
-  @Test func aHoleForgetsWhatIsBeforeIt() throws {
+  @Test func aGapEvictsEarlierEntries() throws {
     var buffer = MemoryBuffer(limits: BufferLimits())
     let name = StreamName(text: "hole")
     add(name, 3, to: &buffer)
@@ -127,25 +127,25 @@ import Testing
     #expect(buffer.cost == 0)
   }
 
-  @Test func whatIsForeignIsRefused() {
+  @Test func anotherOwnerIsRejected() {
     var buffer = MemoryBuffer(limits: BufferLimits())
     let name = StreamName(text: "mine")
     add(name, 2, to: &buffer)
-    #expect(throws: ResumeError.foreign) {
+    #expect(throws: ResumeError.wrongOwner) {
       try buffer.read(
-        name, owner: OwnerMark(bytes: [2]), after: 0, lookAgain: Self.second, at: .zero)
+        name, owner: OwnerTag(bytes: [2]), after: 0, pollInterval: Self.second, at: .zero)
     }
   }
 
-  @Test func whatReadersNeedGoesLast() throws {
+  @Test func pinnedEntriesAreEvictedLast() throws {
     var buffer = MemoryBuffer(limits: Self.limits(total: 20_000, stream: 12_000))
     let names = ["read", "finished", "running", "growing"].map(StreamName.init(text:))
     add(names[0], 8, to: &buffer, finishedAt: .zero)
     add(names[1], 3, to: &buffer, finishedAt: .zero)
     add(names[2], 3, to: &buffer)
-    let reader = buffer.enter(names[0], after: 2)
+    let reader = buffer.addReader(names[0], after: 2)
     buffer.open(names[3], owner: Self.owner, at: .zero)
-    let listener = buffer.enter(names[3], after: 0)
+    let listener = buffer.addReader(names[3], after: 0)
     // First a finished stream that nobody reads, though another one ended before.
     add(names[3], 5, to: &buffer)
     #expect(throws: ResumeError.gone) { try numbers(&buffer, names[1]) }
@@ -155,12 +155,12 @@ import Testing
     #expect(throws: ResumeError.gone) { try numbers(&buffer, names[0]) }
     #expect(try numbers(&buffer, names[0], after: 2) == Array(3...8))
     #expect(try numbers(&buffer, names[3]) == Array(1...10))
-    #expect(buffer.needed == 16_000)
-    #expect(buffer.room == 0)
+    #expect(buffer.pinnedBytes == 16_000)
+    #expect(buffer.availableBytes == 0)
     // The limit holds in any case: the longest stream pays for it.
     let late = StreamName(text: "late")
     buffer.open(late, owner: Self.owner, at: .zero)
-    _ = buffer.enter(late, after: 0)
+    _ = buffer.addReader(late, after: 0)
     add(late, 1, to: &buffer)
     for number in 11...12 as ClosedRange<UInt32> { buffer.append(Self.entry(number), to: names[3]) }
     #expect(buffer.cost <= 20_000)
@@ -169,10 +169,10 @@ import Testing
     #expect(throws: ResumeError.gone) { try numbers(&buffer, names[3]) }
     buffer.move(listener, in: names[3], to: nil)
     buffer.move(reader, in: names[0], to: nil)
-    #expect(buffer.needed == 1000)
+    #expect(buffer.pinnedBytes == 1000)
   }
 
-  @Test func theSumsAreThoseOfWhatIsKept() {
+  @Test func totalsMatchTheStoredEntries() {
     var random = SeededRandom(seed: 5)
     var buffer = MemoryBuffer(limits: Self.limits(total: 60_000, stream: 9000))
     var next: [UInt32] = []
@@ -190,12 +190,12 @@ import Testing
       case 0: buffer.finish(name, at: .zero)
       case 1...3 where buffer.last(of: name) != nil:
         let position = UInt32.random(in: 0..<next[stream], using: &random)
-        readers[buffer.enter(name, after: position)] = (name, position)
+        readers[buffer.addReader(name, after: position)] = (name, position)
       case 4...6:
-        guard let (reader, place) = readers.randomElement(using: &random) else { break }
-        let position = place.position + UInt32.random(in: 0..<4, using: &random)
-        readers[reader] = position.isMultiple(of: 4) ? nil : (place.stream, position)
-        buffer.move(reader, in: place.stream, to: readers[reader]?.position)
+        guard let (reader, index) = readers.randomElement(using: &random) else { break }
+        let position = index.position + UInt32.random(in: 0..<4, using: &random)
+        readers[reader] = position.isMultiple(of: 4) ? nil : (index.stream, position)
+        buffer.move(reader, in: index.stream, to: readers[reader]?.position)
       default:
         let length = Int.random(in: 0..<3000, using: &random)
         buffer.append(
@@ -204,16 +204,16 @@ import Testing
       }
       #expect(buffer.cost <= 60_000)
     }
-    var (cost, needed) = (0, 0)
+    var (cost, pinnedBytes) = (0, 0)
     for stream in buffer.contents {
       cost += 512 + stream.entries.reduce(0) { $0 + $1.cost }
       guard let first = stream.entries.first?.number else { continue }
       let positions = readers.values.filter { $0.stream == stream.name }.map(\.position)
       guard let position = positions.filter({ $0 + 1 >= first }).min() else { continue }
-      needed += stream.entries.reduce(0) { $0 + ($1.number > position ? $1.cost : 0) }
+      pinnedBytes += stream.entries.reduce(0) { $0 + ($1.number > position ? $1.cost : 0) }
     }
     #expect(buffer.cost == cost)
-    #expect(buffer.needed == needed)
-    #expect(needed > 0)
+    #expect(buffer.pinnedBytes == pinnedBytes)
+    #expect(pinnedBytes > 0)
   }
 }

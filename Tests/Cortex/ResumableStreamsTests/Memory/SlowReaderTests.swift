@@ -13,7 +13,7 @@ import Testing
     return limits
   }
 
-  @Test func whatAReaderHasYetToGetOutlivesWhatNobodyReads() async throws {
+  @Test func pinnedEventsOutliveUnreadStreams() async throws {
     let store = MemoryEntryStore(limits: Self.limits)
     let streams = ResumableStreams(store: store)
     let writers = (0..<6).map { _ in streams.begin(owner: "ann") }
@@ -46,41 +46,41 @@ import Testing
   private struct Listener {
     let writer: StreamWriter
     let id: String
-    var place: (any ReaderPlace)?
+    var pin: (any ReaderPin)?
     var reader: ResumedEvents.Iterator?
     var lag = 0
     var written = 0
     var read = 0
   }
 
-  @Test func listenersThatAreWaitedForLoseNothing() async throws {
+  @Test func backpressurePreventsEventLoss() async throws {
     let store = MemoryEntryStore(limits: Self.limits)
     let streams = ResumableStreams(store: store)
     var random = SeededRandom(seed: 3)
     var listeners = (0..<200).map { _ in
       let writer = streams.begin(owner: "ann")
       let id = writer.append(Self.event)
-      return Listener(writer: writer, id: id, place: writer.place())
+      return Listener(writer: writer, id: id, pin: writer.pin())
     }
     for _ in 0..<20_000 {
-      let place = listeners.indices.randomElement(using: &random) ?? 0
+      let index = listeners.indices.randomElement(using: &random) ?? 0
       if Bool.random(using: &random) {
         // All that its writer may write without waiting for it.
-        while listeners[place].lag <= min(listeners[place].writer.room, 100_000) {
-          listeners[place].writer.append(Self.event)
-          listeners[place].lag += Self.event.utf8.count + 256
-          listeners[place].written += 1
+        while listeners[index].lag <= min(listeners[index].writer.availableBytes, 100_000) {
+          listeners[index].writer.append(Self.event)
+          listeners[index].lag += Self.event.utf8.count + 256
+          listeners[index].written += 1
         }
-      } else if listeners[place].lag > 0 {
-        if listeners[place].reader == nil {
-          listeners[place].reader = try await streams.events(
-            after: listeners[place].id, owner: "ann"
+      } else if listeners[index].lag > 0 {
+        if listeners[index].reader == nil {
+          listeners[index].reader = try await streams.events(
+            after: listeners[index].id, owner: "ann"
           ).makeAsyncIterator()
-          listeners[place].place = nil
+          listeners[index].pin = nil
         }
-        #expect(try await listeners[place].reader?.next(isolation: nil) != nil)
-        listeners[place].lag -= Self.event.utf8.count + 256
-        listeners[place].read += 1
+        #expect(try await listeners[index].reader?.next(isolation: nil) != nil)
+        listeners[index].lag -= Self.event.utf8.count + 256
+        listeners[index].read += 1
       }
       #expect(store.statistics.bytes <= 1 << 20)
     }

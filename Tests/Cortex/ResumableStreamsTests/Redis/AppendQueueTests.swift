@@ -3,10 +3,10 @@ import Testing
 @testable import ResumableStreams
 
 @Suite struct AppendQueueTests {
-  private static let terms = AppendQueue.Terms(
+  private static let configuration = AppendQueue.Configuration(
     maximumBytes: 10_000, batchBytes: 4000, batchEntries: 5, delay: .milliseconds(200),
-    attendedDelay: .milliseconds(20),
-    attention: .seconds(15), beat: .seconds(5), patience: .seconds(30))
+    activeReaderDelay: .milliseconds(20),
+    readerTimeout: .seconds(15), heartbeatInterval: .seconds(5), retryTimeout: .seconds(30))
 
   /// An entry that costs 1000 unless told otherwise.
   private static func entry(_ number: UInt32, cost: Int = 1000) -> SealedEntry {
@@ -15,14 +15,14 @@ import Testing
 
   /// A queue whose stream Redis knows.
   private static func begun() throws -> AppendQueue {
-    var queue = AppendQueue(terms: terms, now: .zero)
+    var queue = AppendQueue(configuration: configuration, now: .zero)
     let batch = try #require(queue.take(at: .zero).batch)
-    queue.confirm(batch, silence: nil, at: .zero)
+    queue.confirm(batch, readerIdleTime: nil, at: .zero)
     return queue
   }
 
-  @Test func theStreamIsMadeKnownAtOnce() throws {
-    var queue = AppendQueue(terms: Self.terms, now: .zero)
+  @Test func theFirstBatchIsSentImmediately() throws {
+    var queue = AppendQueue(configuration: Self.configuration, now: .zero)
     let batch = try #require(queue.take(at: .zero).batch)
     #expect(batch.first == 1)
     #expect(batch.entries.isEmpty)
@@ -30,7 +30,7 @@ import Testing
     #expect(queue.take(at: .zero).batch == nil)
   }
 
-  @Test func entriesGatherWhileNobodyReads() throws {
+  @Test func entriesAreBatchedWithoutAReader() throws {
     var queue = try Self.begun()
     queue.append(Self.entry(1, cost: 100), at: .milliseconds(10))
     queue.append(Self.entry(2, cost: 100), at: .milliseconds(150))
@@ -39,7 +39,7 @@ import Testing
     #expect(batch.entries.map(\.number) == [1, 2])
     queue.append(Self.entry(3, cost: 100), at: .milliseconds(211))
     #expect(queue.due == nil)
-    queue.confirm(batch, silence: nil, at: .milliseconds(220))
+    queue.confirm(batch, readerIdleTime: nil, at: .milliseconds(220))
     #expect(queue.stored == 2)
     #expect(queue.bytes == 100)
     #expect(queue.due == .milliseconds(420))
@@ -49,31 +49,31 @@ import Testing
     var queue = try Self.begun()
     queue.append(Self.entry(1, cost: 100), at: .milliseconds(10))
     let batch = try #require(queue.take(at: .milliseconds(210)).batch)
-    queue.confirm(batch, silence: .milliseconds(100), at: .milliseconds(300))
+    queue.confirm(batch, readerIdleTime: .milliseconds(100), at: .milliseconds(300))
     #expect(queue.readAt == .milliseconds(200))
     queue.append(Self.entry(2, cost: 100), at: .seconds(1))
     let second = try #require(queue.take(at: .seconds(1)).batch)
     #expect(second.entries.map(\.number) == [2])
-    queue.confirm(second, silence: .milliseconds(100), at: .milliseconds(1001))
+    queue.confirm(second, readerIdleTime: .milliseconds(100), at: .milliseconds(1001))
     // Not for each token, though.
     queue.append(Self.entry(3, cost: 100), at: .milliseconds(1002))
     #expect(queue.take(at: .milliseconds(1019)).isLater)
     #expect(queue.take(at: .milliseconds(1020)).batch != nil)
   }
 
-  @Test func muchIsSentAtOnceAndInParts() throws {
+  @Test func aLargeBacklogIsSentImmediatelyInBatches() throws {
     var queue = try Self.begun()
     for number in 1...9 as ClosedRange<UInt32> { queue.append(Self.entry(number), at: .zero) }
     var sent: [[UInt32]] = []
     while let batch = queue.take(at: .seconds(sent.count)).batch {
       sent.append(batch.entries.map(\.number))
-      queue.confirm(batch, silence: .zero, at: .seconds(sent.count))
+      queue.confirm(batch, readerIdleTime: .zero, at: .seconds(sent.count))
     }
     #expect(sent == [[1, 2, 3, 4], [5, 6, 7, 8], [9]])
     #expect(queue.bytes == 0)
   }
 
-  @Test func whatFailedIsSentAgain() throws {
+  @Test func aFailedBatchIsRetried() throws {
     var queue = try Self.begun()
     queue.append(Self.entry(1), at: .zero)
     _ = queue.take(at: .seconds(1))
@@ -83,20 +83,20 @@ import Testing
     #expect(queue.take(at: .seconds(3)).batch?.entries.map(\.number) == [1, 2])
   }
 
-  @Test func nothingIsWaitedForWhileTheStoreIsAway() throws {
+  @Test func writersDoNotWaitDuringAnOutage() throws {
     var queue = try Self.begun()
     queue.append(Self.entry(1), at: .zero)
     queue.finish(at: .zero)
-    #expect(!queue.isOver)
+    #expect(!queue.isSettled)
     _ = queue.take(at: .zero)
     queue.fail(at: .seconds(1))
-    #expect(queue.isOver && !queue.isDone)
+    #expect(queue.isSettled && !queue.isDone)
     let batch = try #require(queue.take(at: .seconds(2)).batch)
-    queue.confirm(batch, silence: nil, at: .seconds(2))
-    #expect(queue.isOver && queue.isDone)
+    queue.confirm(batch, readerIdleTime: nil, at: .seconds(2))
+    #expect(queue.isSettled && queue.isDone)
   }
 
-  @Test func theOldestAreGivenUpWhileTheStoreIsAway() throws {
+  @Test func theOldestEntriesAreDroppedDuringAnOutage() throws {
     var queue = try Self.begun()
     for number in 1...4 as ClosedRange<UInt32> { queue.append(Self.entry(number), at: .zero) }
     let batch = try #require(queue.take(at: .seconds(1)).batch)
@@ -104,22 +104,22 @@ import Testing
     #expect(queue.bytes == 10_000)
     #expect(queue.lostEvents == 3)
     // The late word still counts.
-    queue.confirm(batch, silence: nil, at: .seconds(2))
+    queue.confirm(batch, readerIdleTime: nil, at: .seconds(2))
     #expect(queue.bytes == 9000)
     #expect(queue.take(at: .seconds(2)).batch?.first == 5)
   }
 
-  @Test func anEventThatIsTooLongLeavesAHoleThatIsTold() throws {
+  @Test func anOversizedEventLeavesAReportedGap() throws {
     var queue = try Self.begun()
     queue.append(Self.entry(1), at: .zero)
     queue.append(Self.entry(2, cost: 20_000), at: .zero)
     #expect(queue.bytes == 0)
-    let beat = try #require(queue.take(at: .seconds(60)).batch)
-    #expect(beat.first == 3)
-    #expect(beat.entries.isEmpty)
+    let heartbeatInterval = try #require(queue.take(at: .seconds(60)).batch)
+    #expect(heartbeatInterval.first == 3)
+    #expect(heartbeatInterval.entries.isEmpty)
   }
 
-  @Test func aHoleInTheNumbersForgetsWhatIsBefore() throws {
+  @Test func aGapDropsEarlierQueuedEntries() throws {
     var queue = try Self.begun()
     queue.append(Self.entry(1), at: .zero)
     queue.append(Self.entry(3), at: .zero)
@@ -127,22 +127,22 @@ import Testing
     #expect(queue.take(at: .seconds(1)).batch?.first == 3)
   }
 
-  @Test func theEndIsToldAtOnceAndOnce() throws {
+  @Test func theEndIsSentImmediatelyAndOnce() throws {
     var queue = try Self.begun()
     for number in 1...6 as ClosedRange<UInt32> { queue.append(Self.entry(number), at: .zero) }
     queue.finish(at: .zero)
     let first = try #require(queue.take(at: .zero).batch)
     #expect(!first.isLast)
-    queue.confirm(first, silence: nil, at: .zero)
+    queue.confirm(first, readerIdleTime: nil, at: .zero)
     let last = try #require(queue.take(at: .zero).batch)
     #expect(last.isLast)
     #expect(last.entries.map(\.number) == [5, 6])
-    queue.confirm(last, silence: nil, at: .zero)
+    queue.confirm(last, readerIdleTime: nil, at: .zero)
     #expect(queue.isDone)
     #expect(queue.due == nil)
   }
 
-  @Test func anEndThatCannotBeToldIsGivenUp() throws {
+  @Test func theFinalBatchIsDroppedAfterTheRetryTimeout() throws {
     var queue = try Self.begun()
     queue.append(Self.entry(1), at: .zero)
     queue.finish(at: .zero)
@@ -156,7 +156,7 @@ import Testing
     #expect(queue.bytes == 0)
   }
 
-  @Test func anIdleWriterShowsThatItLives() throws {
+  @Test func anIdleWriterSendsHeartbeats() throws {
     var queue = try Self.begun()
     #expect(queue.due == .seconds(5))
     #expect(queue.take(at: .seconds(4)).isNothing)
@@ -164,21 +164,21 @@ import Testing
   }
 
   @Test func outagesAreReportedOnceEach() {
-    var outages = StoreOutages()
+    var outages = OutageLogThrottle()
     var reports: [Int] = []
     let changes: [(Int, Bool)] = [
       (0, false), (1, true), (2, true), (3, false), (4, true), (5, false), (70, true), (71, false),
     ]
-    for (second, isAway) in changes {
-      if outages.note(isAway: isAway, at: .seconds(second)) { reports.append(second) }
+    for (second, isUnavailable) in changes {
+      if outages.record(isUnavailable: isUnavailable, at: .seconds(second)) { reports.append(second) }
     }
     #expect(reports == [1, 3, 70, 71])
   }
 
-  @Test func withoutRoomItWaits() throws {
+  @Test func aBatchWaitsForCapacity() throws {
     var queue = try Self.begun()
     queue.append(Self.entry(1), at: .zero)
-    #expect(queue.take(at: .seconds(1), ifRoom: false).isLater)
+    #expect(queue.take(at: .seconds(1), canSend: false).isLater)
     #expect(queue.take(at: .seconds(1)).batch != nil)
   }
 }

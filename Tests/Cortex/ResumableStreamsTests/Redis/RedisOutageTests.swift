@@ -53,7 +53,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatForgetsMakesNoHoles() async throws {
+  @Test func dataLossInRedisCausesNoGaps() async throws {
     try await withReplicas(2) { server, replicas in
       let writer = try await replicas[0].begin(owner: "ann")
       var ids = [writer.startID]
@@ -72,7 +72,7 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func whatTheServerForgotIsGoneAlsoWhereItIsWritten(comesBackEmpty: Bool) async throws {
+  func lostEntriesAreGoneOnTheWritingReplicaToo(comesBackEmpty: Bool) async throws {
     // No word of the writer comes in between.
     try await withReplicas(1, configuration: .lease(.seconds(36_000))) { server, replicas in
       let streams = replicas[0].streams
@@ -80,14 +80,14 @@ import Testing
       var ids = [writer.startID]
       for number in 1...5 { ids.append(writer.append("event \(number)")) }
       try await replicas[0].waitUntilStored()
-      try await replicas[0].client.ask("SAVE")
+      try await replicas[0].client.command("SAVE")
       for number in 6...10 { ids.append(writer.append("event \(number)")) }
       try await replicas[0].waitUntilStored()
       try await server.restart(empty: comesBackEmpty)
       for replica in replicas { try await replica.waitUntilConnected() }
       #expect(try await streams.refusal(of: ids[5]) == .gone)
       #expect(try await streams.refusal(of: ids[9]) == .gone)
-      #expect(try await streams.refusal(of: ids[9], owner: "bob") == .foreign)
+      #expect(try await streams.refusal(of: ids[9], owner: "bob") == .wrongOwner)
       // Who has everything goes on.
       async let texts = streams.texts(after: ids[10])
       try await waitUntil("the reader waits") { streams.statistics.waitingReaders == 1 }
@@ -122,7 +122,7 @@ import Testing
       }
       #expect(store.outbox.bytes <= 101_000)
       #expect(store.statistics.lostEvents > 1000)
-      try await waitUntil("it is said") { !log.current.filter(Self.isAway).isEmpty }
+      try await waitUntil("it is said") { !log.current.filter(Self.isUnavailable).isEmpty }
       guard case .unavailable = try await replicas[0].streams.refusal(of: last) else {
         Issue.record("a store that is away does not know")
         return
@@ -136,14 +136,14 @@ import Testing
       #expect(try await replicas[0].streams.texts(after: last) == ["after it all"])
       #expect(try await replicas[0].streams.texts(after: next) == [])
       #expect(try await replicas[0].streams.refusal(of: writer.startID) == .gone)
-      #expect(log.current.filter(Self.isAway).count == 1)
-      #expect(log.current.filter { $0.hasPrefix("Streams reach Redis again") }.count == 1)
+      #expect(log.current.filter(Self.isUnavailable).count == 1)
+      #expect(log.current.filter { $0.hasPrefix("Writing streams to Redis again") }.count == 1)
     }
   }
 
-  private static func isAway(_ line: String) -> Bool { line.hasPrefix("Streams do not reach") }
+  private static func isUnavailable(_ line: String) -> Bool { line.hasPrefix("Cannot write streams") }
 
-  @Test func aServerThatStandsStillHoldsUpNobodyAndLosesNothing() async throws {
+  @Test func aFrozenServerBlocksNoWriterAndLosesNothing() async throws {
     var configuration = RedisEntryStore.Configuration.patient
     configuration.commandTimeout = .milliseconds(300)
     let log = Observed<[String]>([])
@@ -163,7 +163,7 @@ import Testing
       try await server.pause()
       for number in 2...50 { writer.append("event \(number)") }
       // Batches are sent again and again: those that were late run too, and add nothing.
-      try await waitUntil("a batch has timed out") { log.current.contains(where: Self.isAway) }
+      try await waitUntil("a batch has timed out") { log.current.contains(where: Self.isUnavailable) }
       for number in 51...100 { writer.append("event \(number)") }
       server.resume()
       writer.finish()
@@ -179,7 +179,7 @@ import Testing
         try await waitUntil("the reader waits") {
           replicas[1].store.statistics.waitingReaders == 1
         }
-        try await replicas[0].client.ask("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
+        try await replicas[0].client.command("CLIENT", "KILL", "TYPE", "normal", "SKIPME", "yes")
         writer.append("event \(number)")
       }
       writer.finish()
@@ -193,7 +193,7 @@ import Testing
       let id = writer.append("one")
       try await replicas[0].waitUntilStored()
       for key in try await replicas[0].client.streamKeys() {
-        try await replicas[0].client.ask("SET", .string(key), "something else")
+        try await replicas[0].client.command("SET", .string(key), "something else")
       }
       guard case .unavailable = try await replicas[0].streams.refusal(of: id) else {
         Issue.record("what cannot be read is not there")

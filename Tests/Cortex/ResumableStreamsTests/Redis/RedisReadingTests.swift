@@ -42,10 +42,10 @@ import Testing
       let writer = try await replicas[0].begin(owner: "ann")
       let start = writer.startID
       try await withThrowingTaskGroup(of: Void.self) { group in
-        for (place, replica) in replicas.enumerated() {
+        for (index, replica) in replicas.enumerated() {
           group.addTask {
             for try await _ in try await replica.streams.events(after: start, owner: "ann") {
-              received.update { $0[place] += 1 }
+              received.update { $0[index] += 1 }
             }
           }
         }
@@ -61,7 +61,7 @@ import Testing
     }
   }
 
-  @Test func moreStreamsThanCanBeWatchedAreWatchedByTurns() async throws {
+  @Test func streamsOverTheWatchLimitAreSampled() async throws {
     var configuration = RedisEntryStore.Configuration.patient
     configuration.watchedStreams = 3
     try await withReplicas(2, configuration: configuration) { _, replicas in
@@ -95,12 +95,12 @@ import Testing
       let cipher = StreamCipher(id.secret)
       for position in [0, 50, 99] as [UInt32] {
         let page = try await replicas[0].store.read(
-          cipher.name, owner: cipher.mark(of: "ann"), after: position)
+          cipher.name, owner: cipher.ownerTag(of: "ann"), after: position)
         #expect(page.entries.first?.number == position + 1)
         #expect(page.entries.reduce(0) { $0 + $1.bytes.count } <= 5000)
       }
       let long = try await replicas[0].store.read(
-        cipher.name, owner: cipher.mark(of: "ann"), after: 100)
+        cipher.name, owner: cipher.ownerTag(of: "ann"), after: 100)
       #expect(long.entries.map(\.number) == [101])
       writer.finish()
     }
@@ -115,9 +115,9 @@ import Testing
         try await waitUntil("all readers wait") {
           replicas[1].store.statistics.waitingReaders == 50
         }
-        try await replicas[1].client.ask("CONFIG", "RESETSTAT")
+        try await replicas[1].client.command("CONFIG", "RESETSTAT")
         try await Task.sleep(for: .seconds(2))
-        let stats = try await replicas[1].client.ask("INFO", "stats").string ?? ""
+        let stats = try await replicas[1].client.command("INFO", "stats").string ?? ""
         let commands = stats.split(whereSeparator: \.isNewline)
           .first { $0.hasPrefix("total_commands_processed:") }
           .flatMap { Int($0.drop { $0 != ":" }.dropFirst()) }

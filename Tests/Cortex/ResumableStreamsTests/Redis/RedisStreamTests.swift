@@ -27,12 +27,12 @@ import Testing
       var checked = 0
       for key in try await client.streamKeys() {
         // The value as it is stored, compression aside, and as commands show it.
-        let dump = try #require(try await client.ask("DUMP", .string(key)).bytes)
+        let dump = try #require(try await client.command("DUMP", .string(key)).bytes)
         var shown = [Array(key.utf8), Array(dump.readableBytesView)]
-        switch try await client.ask("TYPE", .string(key)).string {
+        switch try await client.command("TYPE", .string(key)).string {
         case "stream":
-          shown += try await client.ask("XRANGE", .string(key), "-", "+").flattened
-        case "hash": shown += try await client.ask("HGETALL", .string(key)).flattened
+          shown += try await client.command("XRANGE", .string(key), "-", "+").flattened
+        case "hash": shown += try await client.command("HGETALL", .string(key)).flattened
         default: Issue.record("an unexpected key: \(key)")
         }
         for bytes in shown {
@@ -60,7 +60,7 @@ import Testing
       #expect(try await texts == ["one", "two"])
       for key in try await replicas[0].client.streamKeys() {
         #expect(key.hasPrefix("cortex:stream"))
-        let left = try #require(try await replicas[0].client.ask("PTTL", .string(key)).integer)
+        let left = try #require(try await replicas[0].client.command("PTTL", .string(key)).integer)
         #expect((1...100_000).contains(left))
       }
     }
@@ -81,7 +81,7 @@ import Testing
     }
   }
 
-  @Test func whatWasTamperedWithIsNotHandedOut() async throws {
+  @Test func tamperedEntriesAreNotDelivered() async throws {
     try await withReplicas(1) { _, replicas in
       let client = replicas[0].client
       let writer = try await replicas[0].begin(owner: "ann")
@@ -89,17 +89,17 @@ import Testing
       writer.finish()
       try await replicas[0].waitUntilStored()
       let key = try #require(try await client.streamKeys().first { !$0.hasSuffix(":about") })
-      let entries = try #require(try await client.ask("XRANGE", .string(key), "-", "+").array)
+      let entries = try #require(try await client.command("XRANGE", .string(key), "-", "+").array)
       let sealed = try entries.map { try #require($0.array?.last?.array?.last?.bytes) }
-      try await client.ask("DEL", .string(key))
-      for (number, place) in [(1, 0), (2, 2), (3, 1), (4, 3)] {
-        try await client.ask("XADD", .string(key), "\(number)-0", "e", .bytes(sealed[place]))
+      try await client.command("DEL", .string(key))
+      for (number, index) in [(1, 0), (2, 2), (3, 1), (4, 3)] {
+        try await client.command("XADD", .string(key), "\(number)-0", "e", .bytes(sealed[index]))
       }
       let end = try await replicas[0].streams.events(after: writer.startID, owner: "ann").failure()
       #expect(end.texts == ["event 1"])
       #expect(end.error == .unreadable)
       // One that is missing is not skipped either.
-      try await client.ask("XDEL", .string(key), "1-0")
+      try await client.command("XDEL", .string(key), "1-0")
       let gone = try await replicas[0].streams.events(after: writer.startID, owner: "ann").failure()
       #expect(gone.texts == [])
       #expect(gone.error == .gone)
@@ -116,7 +116,7 @@ import Testing
       writer.finish()
       try await replicas[0].waitUntilStored()
       #expect(try await replicas[0].streams.texts(after: writer.startID).count == 3000)
-      let stats = try await replicas[0].client.ask("INFO", "commandstats").string ?? ""
+      let stats = try await replicas[0].client.command("INFO", "commandstats").string ?? ""
       let calls = stats.split(whereSeparator: \.isNewline).filter { $0.hasPrefix("cmdstat_eval") }
         .compactMap { $0.split(separator: "calls=").last?.prefix { $0 != "," } }
         .compactMap { Int($0) }.reduce(0, +)

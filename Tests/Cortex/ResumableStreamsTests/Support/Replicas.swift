@@ -41,14 +41,14 @@ struct Replica: Sendable {
     let name = StreamCipher(try #require(EventID(writer.startID)).secret).name
     let keys = store.keys.both(name)
     try await waitUntil("Redis knows the stream") {
-      (try? await client.ask("EXISTS", .string(keys[0]), .string(keys[1])).integer) ?? 0 > 0
+      (try? await client.command("EXISTS", .string(keys[0]), .string(keys[1])).integer) ?? 0 > 0
     }
     return writer
   }
 
   /// Waits for a connection. A new reader waits for one only for 2 s.
   func waitUntilConnected() async throws {
-    try await waitUntil("Redis responds") { (try? await client.ask("PING")) != nil }
+    try await waitUntil("Redis responds") { (try? await client.command("PING")) != nil }
   }
 
   /// Returns once Redis has all that was appended to all streams.
@@ -108,12 +108,12 @@ extension RedisEntryStore.Configuration {
 extension RedisClient {
   /// Asks the server itself.
   @discardableResult
-  func ask(_ name: String, _ arguments: RESPArgument...) async throws -> RESPValue {
+  func command(_ name: String, _ arguments: RESPArgument...) async throws -> RESPValue {
     try await send(RESPCommand(name, arguments: arguments), timeout: .seconds(60))
   }
 
   /// All keys of streams.
   func streamKeys() async throws -> [String] {
-    try await ask("KEYS", "*").array?.compactMap(\.string) ?? []
+    try await command("KEYS", "*").array?.compactMap(\.string) ?? []
   }
 }

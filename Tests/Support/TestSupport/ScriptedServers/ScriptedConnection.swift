@@ -1,4 +1,6 @@
 package import NIOCore
+package import WebSocket
+
 
 /// A connection whose server's side a test plays. Belongs to the script's task.
 package final class ScriptedConnection {
@@ -54,4 +56,90 @@ package final class ScriptedConnection {
   package func waitForEnd() async throws {
     while try await readMore() { received.clear() }
   }
+
+  // MARK: WebSocket
+
+  /// A frame that a client has sent.
+  package struct Frame: Sendable, Hashable {
+    package let opcode: WebSocketOpcode
+    package let isFinal: Bool
+    package let payload: ByteBuffer
+  }
+
+  /// The value of a field in the head of a request.
+  package static func field(_ name: String, of head: String) -> String? {
+    for line in head.split(separator: "\r\n").dropFirst() {
+      guard let colon = line.firstIndex(of: ":") else { continue }
+      if line[..<colon].lowercased() == name.lowercased() {
+        return String(line[line.index(after: colon)...].drop { $0 == " " })
+      }
+    }
+    return nil
+  }
+
+  /// Answers the opening handshake.
+  ///
+  /// - Parameter lines: more fields of the answer.
+  /// - Returns: the head of the request.
+  @discardableResult
+  package func acceptWebSocket(_ lines: [String] = []) async throws -> String {
+    let head = try await readHead()
+    let key = Self.field("Sec-WebSocket-Key", of: head) ?? ""
+    let answer =
+      [
+        "HTTP/1.1 101 Switching Protocols", "Upgrade: websocket", "Connection: Upgrade",
+        "Sec-WebSocket-Accept: \(WebSocketKey.accept(key))",
+      ] + lines
+    try await write(answer.joined(separator: "\r\n") + "\r\n\r\n")
+    return head
+  }
+
+  package func send(
+    _ opcode: WebSocketOpcode, _ payload: ByteBuffer = ByteBuffer(), isFinal: Bool = true
+  ) async throws {
+    var frame = ByteBuffer()
+    WebSocketFrameHead(isFinal: isFinal, opcode: opcode, length: payload.readableBytes)
+      .write(to: &frame)
+    frame.writeImmutableBuffer(payload)
+    try await write(frame)
+  }
+
+  package func sendText(_ text: String) async throws {
+    try await send(.text, ByteBuffer(string: text))
+  }
+
+  package func sendClose(_ code: UInt16, _ reason: String = "") async throws {
+    var payload = ByteBuffer(integer: code)
+    payload.writeString(reason)
+    try await send(.close, payload)
+  }
+
+  /// The next frame, unmasked; nil at the end of the connection.
+  package func readFrame() async throws -> Frame? {
+    var head: WebSocketFrameHead?
+    while true {
+      head = try head ?? WebSocketFrameHead.read(from: &received, sentBy: .client)
+      if let head, var payload = received.readSlice(length: head.length) {
+        received.discardReadBytes()
+        head.maskKey?.apply(to: &payload, at: 0)
+        return Frame(opcode: head.opcode, isFinal: head.isFinal, payload: payload)
+      }
+      guard try await readMore() else { return nil }
+    }
+  }
+
+  /// The next text; nil when the client closes, which is answered, or ends the connection.
+  package func readText() async throws -> String? {
+    while let frame = try await readFrame() {
+      switch frame.opcode {
+      case .text: return String(buffer: frame.payload)
+      case .close:
+        try await send(.close, frame.payload)
+        return nil
+      default: continue
+      }
+    }
+    return nil
+  }
 }
+

@@ -22,9 +22,9 @@ struct BufferSink: EventSink {
     isUnsent = false
     for event in events {
       let payload = ResumableEvent.payload(event)
-      feed.willAppend(payload.count) { writer.place() }
+      feed.willAppend(payload.count) { writer.pin() }
       feed.offer(writer.append(payload), payload)
-      await feed.waitForReader(min(maximumLag, writer.room))
+      await feed.waitForReader(min(maximumLag, writer.availableBytes))
       if feed.timeSinceDisconnect != nil {
         try await waitForResumingReader(LiveFeed.cost(payload.count))
       }

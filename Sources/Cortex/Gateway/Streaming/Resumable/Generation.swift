@@ -54,7 +54,7 @@ struct Generation<Source: EventSource>: Sendable {
       let failure = try await usage.meter(source, to: sink)
       writer.finish()
       // The client already has every event; only the end of its response waits for the store.
-      await writer.untilStored(within: .milliseconds(500))
+      await writer.waitUntilStored(within: .milliseconds(500))
       feed.finish()
       return failure
     } catch {

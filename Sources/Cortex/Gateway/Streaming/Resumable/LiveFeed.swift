@@ -33,7 +33,7 @@ final class LiveFeed: Sendable {
     /// The buffer cost of the events that a slow client has yet to replay.
     var lag = 0
     /// Keeps the buffer from evicting events until the slow client starts reading there.
-    var pin: (any ReaderPlace)?
+    var pin: (any ReaderPin)?
     var end: End?
     var disconnectedAt: ContinuousClock.Instant?
     var isUnattended = false
@@ -56,7 +56,7 @@ final class LiveFeed: Sendable {
   /// Call before appending an event to the buffer, which could evict it at once.
   ///
   /// - Parameter makePin: Called if the client must switch to the buffer at this event.
-  func willAppend(_ byteCount: Int, _ makePin: () -> (any ReaderPlace)?) {
+  func willAppend(_ byteCount: Int, _ makePin: () -> (any ReaderPin)?) {
     state.withLock { state in
       guard state.overflows(byteCount) else { return }
       state.isBehind = true

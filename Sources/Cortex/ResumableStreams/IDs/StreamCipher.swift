@@ -28,15 +28,15 @@ struct StreamCipher: Sendable {
     entryKey = key(for: "entries")
     ownerKey = key(for: "owner")
     checkKey = key(for: "ids")
-    idPrefix = Base64URL.encode([EventID.version] + secret.identifier + secret.key)
+    idPrefix = ([EventID.version] + secret.identifier + secret.key).base64URL
     let name = HMAC<SHA256>.authenticationCode(
       for: secret.identifier, using: key(for: "name"))
-    self.name = StreamName(text: Base64URL.encode(Array(name.prefix(18))))
+    self.name = StreamName(text: Array(name.prefix(18)).base64URL)
   }
 
   /// The text of the id of an event.
   func id(_ number: UInt32) -> String {
-    idPrefix + Base64URL.encode(number.bigEndianBytes + check(of: number))
+    idPrefix + (number.bigEndianBytes + check(of: number)).base64URL
   }
 
   func check(of number: UInt32) -> [UInt8] {
@@ -45,8 +45,8 @@ struct StreamCipher: Sendable {
   }
 
   /// Tells owners apart without naming them: nothing can be made of it without an id.
-  func mark(of owner: String) -> OwnerMark {
-    OwnerMark(
+  func ownerTag(of owner: String) -> OwnerTag {
+    OwnerTag(
       bytes: Array(
         HMAC<SHA256>.authenticationCode(for: Array(owner.utf8), using: ownerKey).prefix(16)))
   }
@@ -59,7 +59,7 @@ struct StreamCipher: Sendable {
 
   /// - Returns: nil if the library refuses, which it has no reason for.
   func seal(
-    _ kind: EntryKind, _ payload: some Collection<UInt8>, number: UInt32, owner: OwnerMark
+    _ kind: EntryKind, _ payload: some Collection<UInt8>, number: UInt32, owner: OwnerTag
   ) -> SealedEntry? {
     var plain: [UInt8] = []
     plain.reserveCapacity(payload.count + 1)
@@ -67,7 +67,7 @@ struct StreamCipher: Sendable {
     plain.append(contentsOf: payload)
     guard let nonce = try? AES.GCM.Nonce(data: nonce(number)),
       let box = try? AES.GCM.seal(
-        plain, using: entryKey, nonce: nonce, authenticating: terms(number, owner)),
+        plain, using: entryKey, nonce: nonce, authenticating: associatedData(number, owner)),
       let combined = box.combined
     else { return nil }
     // The nonce in front is known from the number.
@@ -75,11 +75,11 @@ struct StreamCipher: Sendable {
   }
 
   /// - Returns: nil for an entry that was not sealed so for this place.
-  func open(_ entry: SealedEntry, owner: OwnerMark) -> (kind: EntryKind, payload: [UInt8])? {
+  func open(_ entry: SealedEntry, owner: OwnerTag) -> (kind: EntryKind, payload: [UInt8])? {
     guard entry.bytes.count >= Self.overhead,
       let box = try? AES.GCM.SealedBox(combined: nonce(entry.number) + entry.bytes),
       let plain = try? AES.GCM.open(
-        box, using: entryKey, authenticating: terms(entry.number, owner))
+        box, using: entryKey, authenticating: associatedData(entry.number, owner))
     else { return nil }
     let bytes = Array(plain)
     guard let kind = EntryKind(rawValue: bytes[0]) else { return nil }
@@ -90,7 +90,7 @@ struct StreamCipher: Sendable {
     [UInt8](repeating: 0, count: Self.nonceLength - 4) + number.bigEndianBytes
   }
 
-  private func terms(_ number: UInt32, _ owner: OwnerMark) -> [UInt8] {
+  private func associatedData(_ number: UInt32, _ owner: OwnerTag) -> [UInt8] {
     [EventID.version] + identifier + number.bigEndianBytes + owner.bytes
   }
 }

@@ -14,9 +14,9 @@ import Testing
   }
 
   @Test(arguments: [0, 1, 15, 16, 17, 1000, 100_000])
-  func whatWasSealedOpens(length: Int) throws {
+  func sealedEntriesRoundTrip(length: Int) throws {
     let payload = (0..<length).map { UInt8(truncatingIfNeeded: $0) }
-    let owner = cipher.mark(of: "ann")
+    let owner = cipher.ownerTag(of: "ann")
     let entry = try #require(cipher.seal(.event, payload, number: 3, owner: owner))
     #expect(entry.number == 3)
     #expect(entry.bytes.count == length + StreamCipher.overhead)
@@ -25,13 +25,13 @@ import Testing
     #expect(opened.payload == payload)
   }
 
-  @Test func whatWasChangedDoesNotOpen() throws {
-    let owner = cipher.mark(of: "ann")
+  @Test func modifiedEntriesAreRejected() throws {
+    let owner = cipher.ownerTag(of: "ann")
     let entry = try #require(cipher.seal(.event, "hello".utf8, number: 3, owner: owner))
-    for place in entry.bytes.indices {
+    for index in entry.bytes.indices {
       for bit in 0..<8 {
         var bytes = entry.bytes
-        bytes[place] ^= 1 << bit
+        bytes[index] ^= 1 << bit
         #expect(cipher.open(SealedEntry(number: 3, bytes: bytes), owner: owner) == nil)
       }
     }
@@ -41,19 +41,19 @@ import Testing
     }
   }
 
-  @Test func whatWasMovedOrIsForeignDoesNotOpen() throws {
-    let owner = cipher.mark(of: "ann")
+  @Test func movedOrForeignEntriesAreRejected() throws {
+    let owner = cipher.ownerTag(of: "ann")
     let entry = try #require(cipher.seal(.event, "hello".utf8, number: 3, owner: owner))
     for number in [0, 2, 4, UInt32.max] {
       #expect(cipher.open(SealedEntry(number: number, bytes: entry.bytes), owner: owner) == nil)
     }
-    #expect(cipher.open(entry, owner: cipher.mark(of: "bob")) == nil)
+    #expect(cipher.open(entry, owner: cipher.ownerTag(of: "bob")) == nil)
     #expect(other.open(entry, owner: owner) == nil)
-    #expect(other.open(entry, owner: other.mark(of: "ann")) == nil)
+    #expect(other.open(entry, owner: other.ownerTag(of: "ann")) == nil)
   }
 
   @Test func theSameTextIsSealedDifferentlyEachTime() throws {
-    let owner = cipher.mark(of: "ann")
+    let owner = cipher.ownerTag(of: "ann")
     let texts = try (1...100).map { number in
       try #require(
         cipher.seal(.event, "hello".utf8, number: UInt32(number), owner: owner)
@@ -62,10 +62,10 @@ import Testing
     #expect(Set(texts).count == 100)
   }
 
-  @Test func anOwnersMarkTellsNothingWithoutTheStream() {
-    #expect(cipher.mark(of: "ann") == cipher.mark(of: "ann"))
-    #expect(cipher.mark(of: "ann") != cipher.mark(of: "bob"))
-    #expect(cipher.mark(of: "ann") != other.mark(of: "ann"))
-    #expect(cipher.mark(of: "").bytes.count == 16)
+  @Test func ownerTagsDependOnTheStream() {
+    #expect(cipher.ownerTag(of: "ann") == cipher.ownerTag(of: "ann"))
+    #expect(cipher.ownerTag(of: "ann") != cipher.ownerTag(of: "bob"))
+    #expect(cipher.ownerTag(of: "ann") != other.ownerTag(of: "ann"))
+    #expect(cipher.ownerTag(of: "").bytes.count == 16)
   }
 }

@@ -18,7 +18,7 @@ struct EventID: Sendable, Hashable {
 
   /// - Returns: nil for a text that is not an id.
   init?(_ text: String) {
-    guard text.utf8.count == Self.length, let bytes = Base64URL.decode(text),
+    guard text.utf8.count == Self.length, let bytes = [UInt8](base64URL: text),
       bytes[0] == Self.version
     else { return nil }
     let identifierEnd = 1 + StreamSecret.identifierLength

@@ -10,11 +10,11 @@ import Synchronization
 /// bell, which is rung from the shared connection when another stream has to be watched. It asks for
 /// what lies behind a position, so nothing is missed between two of them. Entries themselves are not
 /// used: readers fetch them, at their own pace.
-final class RedisWatch: Sendable {
+final class RedisStreamWatcher: Sendable {
   private struct State {
     /// What the command that Redis is blocked on names; nil if there is none.
     var watched: [StreamName: UInt32]?
-    var isRinging = false
+    var isWakeupPending = false
   }
 
   /// How long one command blocks at most, and so how long a lost bell delays a reader.
@@ -23,22 +23,22 @@ final class RedisWatch: Sendable {
   private static let pausePerStream = Duration.microseconds(10)
 
   private let client: RedisClient
-  private let bellClient: RedisClient
+  private let sharedClient: RedisClient
   private let keys: RedisStreamKeys
-  private let bell: String
+  private let wakeupKey: String
   private let waiters: EntryWaiters
   /// More streams are watched by turns.
-  private let mostStreams: Int
+  private let maximumStreams: Int
   private let clock: any StreamClock
   private let state = Mutex(State())
   private let arrivals: AsyncStream<Void>
   private let arrival: AsyncStream<Void>.Continuation
-  private let rings: AsyncStream<Void>
-  private let ring: AsyncStream<Void>.Continuation
+  private let wakeups: AsyncStream<Void>
+  private let wakeup: AsyncStream<Void>.Continuation
 
   init(
-    connection: RedisConfiguration, eventLoopGroup: any EventLoopGroup, bellClient: RedisClient,
-    keys: RedisStreamKeys, waiters: EntryWaiters, mostStreams: Int,
+    connection: RedisConfiguration, eventLoopGroup: any EventLoopGroup, sharedClient: RedisClient,
+    keys: RedisStreamKeys, waiters: EntryWaiters, maximumStreams: Int,
     clock: any StreamClock, logger: Logger
   ) {
     var connection = connection
@@ -47,56 +47,54 @@ final class RedisWatch: Sendable {
     connection.silenceLimit = nil
     client = RedisClient(
       configuration: connection, eventLoopGroup: eventLoopGroup, logger: logger)
-    self.bellClient = bellClient
+    self.sharedClient = sharedClient
     self.keys = keys
-    var generator = SystemRandomNumberGenerator()
-    bell = keys.bell(
-      Base64URL.encode((0..<12).map { _ in UInt8.random(in: 0...255, using: &generator) }))
+    wakeupKey = keys.wakeupKey((0..<12).map { _ in UInt8.random(in: 0...255) }.base64URL)
     self.waiters = waiters
-    self.mostStreams = mostStreams
+    self.maximumStreams = maximumStreams
     self.clock = clock
     (arrivals, arrival) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
-    (rings, ring) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
+    (wakeups, wakeup) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
   /// A reader has begun to wait, and is among the waiters.
-  func attend(_ name: StreamName, after position: UInt32) {
-    let mustRing = state.withLock { state in
-      guard let watched = state.watched, !state.isRinging else { return false }
+  func readerDidStartWaiting(_ name: StreamName, after position: UInt32) {
+    let needsWakeup = state.withLock { state in
+      guard let watched = state.watched, !state.isWakeupPending else { return false }
       if let from = watched[name], from <= position { return false }
-      state.isRinging = true
+      state.isWakeupPending = true
       return true
     }
-    if mustRing { ring.yield() } else { arrival.yield() }
+    if needsWakeup { wakeup.yield() } else { arrival.yield() }
   }
 
   func run() async {
     await withDiscardingTaskGroup { group in
       group.addTask { await self.client.runUntilCancelled() }
-      group.addTask { await self.ringBells() }
+      group.addTask { await self.sendWakeups() }
       await watchStreams()
       group.cancelAll()
     }
   }
 
-  private func ringBells() async {
-    for await _ in rings {
+  private func sendWakeups() async {
+    for await _ in wakeups {
       // If it fails, the command that is to be ended ends by itself soon.
-      _ = try? await bellClient.evaluate(
-        RedisStreamScripts.ring, keys: [bell], arguments: [.integer(60_000)],
+      _ = try? await sharedClient.evaluate(
+        RedisStreamScripts.wakeup, keys: [wakeupKey], arguments: [.integer(60_000)],
         timeout: Self.block)
     }
   }
 
   private func watchStreams() async {
-    var lastRing = "0-0"
+    var lastWakeupID = "0-0"
     for await _ in arrivals {
       while !Task.isCancelled, let streams = begin() {
         do throws(RedisError) {
           let reply = try await client.send(
-            command(for: streams, lastRing: lastRing), timeout: Self.block + .seconds(3))
+            command(for: streams, lastWakeupID: lastWakeupID), timeout: Self.block + .seconds(3))
           end()
-          lastRing = tell(reply, of: streams) ?? lastRing
+          lastWakeupID = wakeReaders(reply, of: streams) ?? lastWakeupID
           await pause(Self.pausePerStream * streams.count)
         } catch {
           end()
@@ -117,8 +115,8 @@ final class RedisWatch: Sendable {
     state.withLock { state in
       var streams = waiters.remotePositions()
       if streams.isEmpty { return nil }
-      if streams.count > mostStreams {
-        let some = streams.shuffled().prefix(mostStreams)
+      if streams.count > maximumStreams {
+        let some = streams.shuffled().prefix(maximumStreams)
         streams = Dictionary(uniqueKeysWithValues: some.map { ($0.key, $0.value) })
       }
       state.watched = streams
@@ -129,19 +127,19 @@ final class RedisWatch: Sendable {
   private func end() {
     state.withLock { state in
       state.watched = nil
-      state.isRinging = false
+      state.isWakeupPending = false
     }
   }
 
-  private func command(for streams: [StreamName: UInt32], lastRing: String) -> RESPCommand {
+  private func command(for streams: [StreamName: UInt32], lastWakeupID: String) -> RESPCommand {
     // By turns means not for long.
-    let block = streams.count < mostStreams ? Self.block : .milliseconds(50)
+    let block = streams.count < maximumStreams ? Self.block : .milliseconds(50)
     var command = RESPCommand(
       "XREAD", arguments: ["COUNT", 1, "BLOCK", .integer(block.milliseconds), "STREAMS"],
       capacity: 64 + 80 * (streams.count + 1))
-    command.append(bell)
+    command.append(wakeupKey)
     for name in streams.keys { command.append(keys.entries(of: name)) }
-    command.append(lastRing)
+    command.append(lastWakeupID)
     for position in streams.values { command.append("\(position)-0") }
     return command
   }
@@ -149,7 +147,7 @@ final class RedisWatch: Sendable {
   /// Wakes readers.
   ///
   /// - Returns: the id of the last ring, if there was one.
-  private func tell(_ reply: RESPValue, of streams: [StreamName: UInt32]) -> String? {
+  private func wakeReaders(_ reply: RESPValue, of streams: [StreamName: UInt32]) -> String? {
     // Version 3 answers with a map, version 2 with pairs.
     let found: [(String?, RESPValue)] =
       if case .map(let entries) = reply {
@@ -162,15 +160,15 @@ final class RedisWatch: Sendable {
     guard !found.isEmpty else { return nil }
     let names = Dictionary(
       uniqueKeysWithValues: streams.keys.map { (keys.entries(of: $0), $0) })
-    var lastRing: String?
+    var lastWakeupID: String?
     for case (let key?, let entries) in found {
       guard let id = entries.array?.last?.array?.first?.string else { continue }
-      if key == bell {
-        lastRing = id
+      if key == wakeupKey {
+        lastWakeupID = id
       } else if let name = names[key], let number = RedisEntryStore.number(ofEntry: id) {
         waiters.wake(name, upTo: number)
       }
     }
-    return lastRing
+    return lastWakeupID
   }
 }

@@ -10,7 +10,7 @@ import Testing
     return (secret, StreamCipher(secret))
   }
 
-  @Test func idsComeBackAsWhatTheyWere() throws {
+  @Test func idsRoundTrip() throws {
     for (seed, number) in [0, 1, 2, 255, 256, 65_536, UInt32.max].enumerated() {
       let (secret, cipher) = Self.cipher(UInt64(seed))
       let text = cipher.id(number)
@@ -35,21 +35,21 @@ import Testing
     }
   }
 
-  @Test func anIDWithOneOtherCharacterIsNone() {
+  @Test func anIDWithOneChangedCharacterIsRejected() {
     let (_, cipher) = Self.cipher(2)
     let text = Array(cipher.id(7).utf8)
     let alphabet = Array("ABCXYZabcxyz0189-_=+/ \n".utf8)
-    for place in text.indices {
-      let isRefused = alphabet.filter { $0 != text[place] }.allSatisfy { character in
+    for index in text.indices {
+      let isRefused = alphabet.filter { $0 != text[index] }.allSatisfy { character in
         var changed = text
-        changed[place] = character
+        changed[index] = character
         return EventID(String(decoding: changed, as: UTF8.self)) == nil
       }
-      #expect(isRefused, "\(place)")
+      #expect(isRefused, "\(index)")
     }
   }
 
-  @Test func textsOfAllKindsAreNotIDs() {
+  @Test func arbitraryStringsAreRejected() {
     var random = SeededRandom(seed: 3)
     let (_, cipher) = Self.cipher(3)
     let id = cipher.id(1)
@@ -61,15 +61,15 @@ import Testing
       let bytes = (0..<length).map { _ in UInt8.random(in: 0...255, using: &random) }
       texts.append(String(decoding: bytes, as: UTF8.self))
       // Well formed, as far as that can be seen.
-      let well = (0..<57).map { place in
-        place == 0 ? EventID.version : UInt8.random(in: 0...255, using: &random)
+      let wellFormed = (0..<57).map { index in
+        index == 0 ? EventID.version : UInt8.random(in: 0...255, using: &random)
       }
-      texts.append(Base64URL.encode(well))
+      texts.append(wellFormed.base64URL)
     }
     #expect(texts.allSatisfy { EventID($0) == nil })
   }
 
-  @Test func partsOfTwoIDsMakeNone() {
+  @Test func splicedIDsAreRejected() {
     let (_, one) = Self.cipher(4)
     let (_, other) = Self.cipher(5)
     let (first, second) = (one.id(1), other.id(2))
@@ -82,7 +82,7 @@ import Testing
     #expect(EventID(String(one.id(1).prefix(66) + one.id(2).suffix(10))) == nil)
   }
 
-  @Test func whatIsShownOfAnIDIsNotTheSecret() throws {
+  @Test func descriptionsOmitTheSecret() throws {
     let (secret, cipher) = Self.cipher(6)
     let text = cipher.id(9)
     let id = try #require(EventID(text))
@@ -98,18 +98,21 @@ import Testing
     let (secret, cipher) = Self.cipher(7)
     let text = cipher.id(9)
     #expect(!text.contains(cipher.name.text))
-    #expect(!cipher.name.text.contains(Base64URL.encode(secret.identifier)))
+    #expect(!cipher.name.text.contains(secret.identifier.base64URL))
   }
 
   @Test func base64HasOneTextForEachValue() {
     for first in 0..<256 {
       let bytes = [UInt8(first), UInt8(255 - first), 0x5A]
-      #expect(Base64URL.decode(Base64URL.encode(bytes)) == bytes)
+      #expect([UInt8](base64URL: bytes.base64URL) == bytes)
     }
-    #expect(Base64URL.encode([0xFB, 0xFF, 0xBF]) == "-_-_")
-    #expect(Base64URL.encode(Array("Man".utf8)) == "TWFu")
-    #expect(Base64URL.decode("TWF") == nil)
-    #expect(Base64URL.decode("TW==") == nil)
-    #expect(Base64URL.decode("TW+/") == nil)
+    #expect(([0xFB, 0xFF, 0xBF] as [UInt8]).base64URL == "-_-_")
+    #expect(Array("Man".utf8).base64URL == "TWFu")
+    #expect([UInt8](base64URL: "TWF") == nil)
+    #expect([UInt8](base64URL: "TW==") == nil)
+    #expect([UInt8](base64URL: "TW+/") == nil)
+    for text in ["TQ==", "TWE=", "====", "TWFu====", "TWF\n", "TW u", "TWé"] {
+      #expect([UInt8](base64URL: text) == nil)
+    }
   }
 }

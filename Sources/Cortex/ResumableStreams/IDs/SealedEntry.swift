@@ -4,7 +4,7 @@ package struct StreamName: Sendable, Hashable {
 }
 
 /// A keyed hash of the user whom a stream belongs to.
-package struct OwnerMark: Sendable, Hashable {
+package struct OwnerTag: Sendable, Hashable {
   let bytes: [UInt8]
 }
 
