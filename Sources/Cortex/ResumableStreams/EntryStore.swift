@@ -1,45 +1,38 @@
 package import ServiceLifecycle
 
-/// Where the sealed entries of streams lie until they expire.
+/// Stores the encrypted entries of streams until they expire.
 ///
-/// Each stream has one writer, on whichever replica, and any number of readers on any replica that
-/// shares the store. Entries are numbered from one without gaps. A store may forget the oldest ones
-/// of a stream, never one in the middle.
+/// A stream has one writer and any number of readers, on any replica that shares the store. Entries
+/// are numbered from 1 without gaps. A store evicts only the oldest entries of a stream.
 package protocol EntryStore: Service {
-  /// Begins a stream. Does not wait for anything; what is appended is stored as soon as can be.
+  /// Creates a stream without blocking. Entries may be stored asynchronously.
   func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink
 
-  /// For a reader that stays: what it has yet to get, from behind `position` on, is the last that a
-  /// full store gives up.
+  /// Pins the entries after `position`, so that a full store evicts them last.
   ///
-  /// - Returns: to be held until the reader leaves; nil if streams do not share a bound here.
+  /// - Returns: A pin to hold while reading, or nil if streams share no size limit in this store.
   func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)?
 
-  /// How many bytes any one reader that stays may leave for later, so that there is room for what
-  /// all of them do. Less than that of a moment ago if others lag behind, down to zero: then a writer
-  /// that can wait writes no event before its reader has the last one.
+  /// How many bytes a connected reader may lag behind. Shrinks as other readers lag. At zero, a
+  /// writer should apply backpressure after every event.
   var availableBytes: Int { get }
 
-  /// The entries behind `position`, as many as fit in a page, and what is known of the writer.
+  /// Returns one page of entries after `position`, and records reader activity.
   ///
-  /// Counts as a sign that there is a reader.
-  ///
-  /// - Throws: ``ResumeError/gone`` if the stream is not known (any more) or the next entry is
-  ///   forgotten, ``ResumeError/wrongOwner``, ``ResumeError/unavailable(_:)`` or
-  ///   ``ResumeError/cancelled``.
+  /// - Throws: ``ResumeError/gone`` if the stream is unknown or the next entry was evicted; also
+  ///   ``ResumeError/wrongOwner``, ``ResumeError/unavailable(_:)`` and ``ResumeError/cancelled``.
   func read(
     _ name: StreamName, owner: OwnerTag, after position: UInt32
   ) async throws(ResumeError) -> EntryPage
 
-  /// Waits until there is perhaps an entry behind `position`, or until `deadline` on the store's
-  /// clock.
+  /// Waits for an entry after `position`, or until `deadline`. May return spuriously.
   ///
-  /// - Throws: ``ResumeError/cancelled``, nothing else.
+  /// - Throws: Only ``ResumeError/cancelled``.
   func wait(
     for name: StreamName, after position: UInt32, until deadline: Duration
   ) async throws(ResumeError)
 
-  /// What the deadlines of ``wait(for:after:until:)`` are counted in.
+  /// The clock for deadlines.
   var clock: any StreamClock { get }
 
   var limits: BufferLimits { get }
@@ -47,41 +40,38 @@ package protocol EntryStore: Service {
   var statistics: BufferStatistics { get }
 }
 
-/// A reader that is there, until nobody holds this any more.
+/// Protects a reader's unread entries from eviction until the pin is released.
 package protocol ReaderPin: AnyObject, Sendable {
-  /// The reader has everything up to this number.
+  /// Records that the reader has received all entries up to `position`.
   func move(to position: UInt32)
 }
 
-/// The writer's end of a stream in a store. Nothing here waits or fails.
+/// The write side of a stream in a store. Writes never block or fail.
 package protocol EntrySink: Sendable {
-  /// Takes the next entry; the caller sees to it that entries come in the order of their numbers.
-  /// If one is left out, those before it are forgotten.
+  /// Appends an entry. Numbers must ascend; a gap evicts all earlier entries.
   func append(_ entry: SealedEntry)
 
-  /// The last entry was appended.
+  /// Marks the stream as complete.
   func finish()
 
-  /// Returns when the store has all of a stream that is finished, or has given it up, or is away, or
-  /// the task is cancelled.
+  /// Waits until a finished stream is stored or dropped, the store fails, or the task is cancelled.
   func waitUntilStored() async
 
-  /// How long ago the last sign of a reader of the stored stream was, on any replica; since the
-  /// beginning if there was none. May be late by ``EntryPage/Writer``'s interval of looking.
+  /// The time since the last read on any replica, or since the stream began. May be stale by the
+  /// readers' poll interval.
   var timeSinceReader: Duration { get }
 
-  /// Behind which entry the stored stream was last read, on any replica; zero if it never was. A store
-  /// that has to be asked for it is asked now, and a later call has its answer.
+  /// Returns the position of the last read on any replica, or 0. A remote store returns a cached
+  /// value and starts a refresh.
   func pollReaderPosition() -> UInt32
 }
 
-/// Some entries of a stream.
+/// The result of one read: consecutive entries and the writer's status.
 package struct EntryPage: Sendable {
-  /// What is known of who writes.
   enum Writer: Sendable, Hashable {
-    /// Look again at the latest after so long.
+    /// The writer is alive. Read again within `pollInterval`.
     case running(pollInterval: Duration)
-    /// It did not say for its lease that it lives.
+    /// The writer's lease has expired.
     case silent
     /// No entry will follow the last one stored.
     case ended

@@ -1,16 +1,12 @@
 import ServiceLifecycle
 
-/// Buffers of streamed answers: a client that lost its connection gets the rest, exactly once, from
-/// the event after the last one it has.
-///
-/// ``begin(owner:)`` for each stream that may be resumed; its writer names every event. A client that
-/// comes back with the name of an event gets ``events(after:owner:)``.
+/// Buffers streamed responses, so that a client that reconnects receives the rest exactly once.
 package final class ResumableStreams: Service {
   private let store: any EntryStore
 
   package init(store: any EntryStore) { self.store = store }
 
-  /// Runs the store: without it nothing reaches Redis, nothing expires and nobody is woken in time.
+  /// Runs the store's background work: writes to Redis, expiry and reader deadlines.
   package func run() async throws { try await store.run() }
 
   package var statistics: BufferStatistics { store.statistics }
@@ -21,7 +17,7 @@ package final class ResumableStreams: Service {
     return begin(owner: owner, using: &generator)
   }
 
-  /// - Parameter generator: the stream's key comes from it.
+  /// Begins a stream whose key comes from `generator`.
   package func begin(
     owner: String, using generator: inout some RandomNumberGenerator
   ) -> StreamWriter {
@@ -29,17 +25,14 @@ package final class ResumableStreams: Service {
     return StreamWriter(cipher: cipher, owner: cipher.ownerTag(of: owner), store: store)
   }
 
-  /// The events behind the one with this id: first those that are stored, then those that come,
-  /// until the stream's end.
+  /// Returns the stored and future events after the client's `Last-Event-ID`.
   ///
-  /// Returns once it is clear that the stream can be continued. Waits for two seconds for a store
-  /// that is away (if it stands still, for one command's time-out more), for half a second for a
-  /// stream that nobody knows, and for three for a writer that seems to have died.
+  /// Waits up to 2 s for an unavailable store (plus one command timeout if it hangs), 0.5 s for an
+  /// unknown stream, and 3 s for a writer whose lease has expired. An idle writer is awaited
+  /// indefinitely.
   ///
-  /// - Parameter id: as it came from the client.
-  /// - Throws: any ``ResumeError``. So does the sequence, if what was promised cannot be kept:
-  ///   ``ResumeError/gone`` if the writer died, or wrote more than is kept while nothing was read. A
-  ///   writer that lives is waited for, however long it is silent.
+  /// - Throws: ``ResumeError``. The sequence throws ``ResumeError/gone`` if the writer dies or
+  ///   unread events are evicted.
   package func events(
     after id: String, owner: String
   ) async throws(ResumeError) -> ResumedEvents {

@@ -1,16 +1,16 @@
-/// Why a stream cannot be continued.
+/// The reason why a stream cannot be resumed.
 package enum ResumeError: Error, Sendable, Hashable {
-  /// The text is not the id of an event (400).
+  /// The event ID is malformed (400).
   case invalidID
-  /// The stream belongs to somebody else (403).
+  /// The stream belongs to another user (403).
   case wrongOwner
-  /// The stream is not known, or no longer, or not from that event on; or its writer has died (410).
+  /// The stream is unknown or expired, the next event was evicted, or the writer died (410).
   case gone
-  /// The store did not answer in time: try again (503).
+  /// The store is unavailable; the client may retry (503).
   case unavailable(String)
-  /// What lies in the store is not what was written: it was tampered with.
+  /// A stored entry is corrupt or was tampered with.
   case unreadable
-  /// The calling task was cancelled: neither a failure nor an answer.
+  /// The calling task was cancelled.
   case cancelled
 }
 

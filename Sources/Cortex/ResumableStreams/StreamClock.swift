@@ -1,5 +1,4 @@
-/// Time that only moves forward; what leases and times to live are counted in. Injected, so that
-/// tests decide what time it is.
+/// A monotonic clock for leases and TTLs, which tests can replace.
 package protocol StreamClock: Sendable {
   /// The time since an arbitrary origin.
   var now: Duration { get }
@@ -8,7 +7,7 @@ package protocol StreamClock: Sendable {
   func sleep(until instant: Duration) async throws
 }
 
-/// The machine's clock, counted from the first use in this process.
+/// `ContinuousClock`, measured from its first use in this process.
 package struct SystemStreamClock: StreamClock {
   private static let origin = ContinuousClock.now
 

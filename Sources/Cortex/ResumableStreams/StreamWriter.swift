@@ -1,10 +1,9 @@
 import Synchronization
 
-/// Writes one stream into the buffer, beside the listener who gets it at once.
+/// Encrypts and buffers the events of one stream.
 ///
-/// Nothing here waits: the listener is never slowed down by the store. If the store is away, events
-/// wait within the limits of one stream; beyond them the oldest are given up, and a listener whose
-/// last event was before them cannot resume. A writer that goes away without having finished
+/// Appending never waits for the store. During an outage, events queue up to the per-stream limit;
+/// then the oldest are dropped and can no longer be resumed from. Releasing an unfinished writer
 /// abandons its stream.
 package final class StreamWriter: Sendable {
   private struct State {
@@ -27,56 +26,47 @@ package final class StreamWriter: Sendable {
 
   deinit { abandon() }
 
-  /// The id to resume with by a listener who has had no event yet.
+  /// The ID that resumes the stream from its first event.
   package var startID: String { cipher.id(0) }
 
-  /// How long ago the last sign of a resumed reader was, on any replica; since the beginning if
-  /// there was none. A sign may arrive ten seconds late. The listener who gets the stream directly
-  /// does not count: whoever serves it knows about it. Nor does a resumed one that takes nothing
-  /// from its connection for so long.
+  /// The time since a resumed client last read on any replica, or since the stream began. May be 10
+  /// s stale. The original client and stalled clients do not count.
   package var timeSinceReader: Duration { sink.timeSinceReader }
 
-  /// How many of the last events the latest resumed reader has yet to get, on any replica; all if
-  /// there was none. It may be too many: ask again in a moment.
+  /// Returns how many events the latest resumed reader has not received, or all if there was none.
+  /// May overestimate; poll again for a fresher value.
   package func pollUnreadEvents() -> Int {
     max(0, Int(state.withLock { $0.last }) - Int(sink.pollReaderPosition()))
   }
 
-  /// For a listener who gets the stream directly, but no event from now on: it will read on from the
-  /// store, which must not give up before what comes next.
+  /// Pins all future events, for a live client that is about to switch to reading from the store.
   ///
-  /// - Returns: to be held until the listener has begun to read there, or leaves.
+  /// - Returns: A pin to hold until the client has started reading or disconnects.
   package func pin() -> (any ReaderPin)? {
     store.pin(in: cipher.name, after: state.withLock { $0.last })
   }
 
-  /// How many bytes such a listener may lag behind at the moment. One who is waited for beyond that
-  /// loses nothing, however many there are.
+  /// How many bytes such a client may lag behind. Backpressure beyond that prevents event loss.
   package var availableBytes: Int { store.availableBytes }
 
-  /// Takes the next event, whatever its bytes mean.
-  ///
-  /// - Returns: the event's id, to be sent with it.
+  /// Appends an event and returns the ID to send with it.
   package func append(_ payload: some Collection<UInt8>) -> String {
     let number = state.withLock { state in
-      // The last number is kept for the end.
+      // The last number is reserved for the end marker.
       guard state.isOpen, state.last < .max - 1 else { return state.last }
       state.last += 1
-      // Under the lock for the order's sake; sinks take their own, short one and call nobody.
+      // Holding the lock preserves order. Sinks only take short locks and never call back.
       put(.event, payload, state.last)
       return state.last
     }
     return cipher.id(number)
   }
 
-  /// The stream is complete: readers come to its end.
+  /// Marks the stream as complete.
   package func finish() { close(.end) }
 
-  /// Waits until the store has all of a finished stream: whoever is told of the end only then can
-  /// resume it from anywhere, also if this process is gone the next moment. A store that is away is
-  /// not waited for.
-  ///
-  /// - Parameter limit: returns after that in any case.
+  /// Waits up to `limit` for a finished stream to be stored, so that it can be resumed even if this
+  /// process exits. Returns early if the store is unavailable.
   package func waitUntilStored(within limit: Duration) async {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { [sink] in await sink.waitUntilStored() }
@@ -86,7 +76,7 @@ package final class StreamWriter: Sendable {
     }
   }
 
-  /// The stream ends unfinished: readers are told that it is gone.
+  /// Ends the stream as incomplete. Readers get ``ResumeError/gone``.
   package func abandon() { close(.abandoned) }
 
   private func close(_ kind: EntryKind) {

@@ -60,6 +60,6 @@ package final class ChromiumBrowser: Sendable {
       port: port, webSocketAddress: address, directory: directory, process: process)
   }
 
-  /// Kills the browser without a word (SIGKILL); returns when it is gone.
+  /// Kills the browser (SIGKILL); returns when it is gone.
   package func kill() async throws { try await process.kill() }
 }

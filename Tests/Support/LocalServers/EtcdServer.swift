@@ -8,8 +8,7 @@ package final class EtcdServer: Sendable {
     package var certificates: TestCertificates?
     /// Whether clients need a certificate of the same authority.
     package var requiresClientCertificate: Bool
-    /// How often the leader shows that it lives, in milliseconds; an election begins after ten
-    /// times that without a sign.
+    /// The leader's heartbeat interval. The election timeout is ten times as long.
     package var heartbeatMilliseconds: Int
     /// More options of `etcd`, such as `["--quota-backend-bytes", "100000"]`.
     package var arguments: [String]
@@ -57,7 +56,7 @@ package final class EtcdServer: Sendable {
 
   private var authority: String { "127.0.0.1:\(port)" }
 
-  /// What it logged lately.
+  /// Its recent log lines.
   package var output: [String] { process.withLock { $0 }?.output ?? [] }
 
   private func running() throws -> LocalProcess {
@@ -67,14 +66,13 @@ package final class EtcdServer: Sendable {
     return process
   }
 
-  /// Freezes the member (SIGSTOP): connections stay open, nothing is answered. Returns once it stands
-  /// still.
+  /// Suspends the member (SIGSTOP) and waits until it has stopped. Connections stay open.
   package func pause() async throws { try await running().standStill() }
 
   /// Lets a paused member go on.
   package func resume() throws { try running().signal(.resume) }
 
-  /// Kills the member without a word (SIGKILL); returns when it is gone.
+  /// Kills the member (SIGKILL); returns when it is gone.
   package func kill() async throws { try await running().kill() }
 
   /// Starts the member again on the same ports and data, after killing it if it runs. Returns once

@@ -3,10 +3,7 @@ import Glibc
 import Subprocess
 import SystemPackage
 
-
-/// A child process with everything that a test does to one: watch it, signal it, await its end.
-///
-/// Its lifetime belongs to the ``LocalProcesses`` that started it.
+/// A child process that a test can observe, signal and await. ``LocalProcesses`` owns it.
 package final class LocalProcess: Sendable {
   /// What to start.
   package struct Command: Sendable {
@@ -17,7 +14,7 @@ package final class LocalProcess: Sendable {
     package var arguments: [String]
     /// Added to the inherited environment.
     package var environment: [String: String]
-    /// Said when the executable does not exist: how to get it.
+    /// Installation advice for the error about a missing executable.
     package var installHint: String
 
     package init(
@@ -35,9 +32,9 @@ package final class LocalProcess: Sendable {
   package enum Signal: Sendable, Hashable {
     case terminate, interrupt, hangUp
     case kill
-    /// SIGSTOP: the process stands still, its sockets stay open.
+    /// SIGSTOP: suspends the process; its sockets stay open.
     case stop
-    /// SIGCONT: it goes on.
+    /// SIGCONT.
     case resume
   }
 
@@ -67,7 +64,7 @@ package final class LocalProcess: Sendable {
     self.command = command
   }
 
-  /// The operating system's number of the process while it runs.
+  /// The PID while the process runs.
   package var processIdentifier: Int32? {
     if case .running(let process) = state.current.stage { process.identifier } else { nil }
   }
@@ -136,18 +133,17 @@ package final class LocalProcess: Sendable {
 
   // MARK: Suspending
 
-  /// Freezes the process (SIGSTOP): its sockets stay open, nothing is answered. Returns once it
-  /// stands still.
+  /// Suspends the process (SIGSTOP) and waits until it has stopped. Its sockets stay open.
   package func standStill() async throws {
     signal(.stop)
-    try await withDeadline(.seconds(10), "\(command.name) stands still") { [self] in
+    try await withDeadline(.seconds(10), "\(command.name) is suspended") { [self] in
       while let identifier = processIdentifier, !Self.isStopped(identifier) {
         try await Task.sleep(for: .milliseconds(1))
       }
     }
   }
 
-  /// Whether all threads of a process stand still (`T` in `/proc/<pid>/stat`).
+  /// Whether the process is stopped (`T` in `/proc/<pid>/stat`).
   private static func isStopped(_ identifier: Int32) -> Bool {
     guard let file = fopen("/proc/\(identifier)/stat", "r") else { return true }
     defer { fclose(file) }
@@ -162,9 +158,8 @@ package final class LocalProcess: Sendable {
 
   // MARK: Running
 
-  /// Runs the process to its end, or kills it when the task is cancelled.
-  ///
-  /// - Parameter watchdog: learns of the process before anybody else does.
+  /// Runs the process until it exits, or kills it on cancellation. Registers it with `watchdog`
+  /// first.
   func run(watchedBy watchdog: Watchdog) async {
     do {
       let result = try await Subprocess.run(
@@ -180,7 +175,7 @@ package final class LocalProcess: Sendable {
         // A read error ends the output, not the process.
         try? await read(execution.standardOutput)
         await Self.waitUntilDead(identifier)
-        // From here on the number may be given to another process.
+        // The PID may be reused from now on.
         move(to: .ending)
         return identifier
       }
@@ -243,13 +238,11 @@ package final class LocalProcess: Sendable {
   }
 }
 
-
-/// A process as long as it can be signalled.
+/// A handle for signalling a running process.
 struct RunningProcess: Sendable {
   let identifier: Int32
   let send: @Sendable (LocalProcess.Signal) -> Bool
 }
-
 
 extension LocalProcess.Signal {
   fileprivate var subprocessSignal: Subprocess.Signal {

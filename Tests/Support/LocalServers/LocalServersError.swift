@@ -1,4 +1,4 @@
-/// Why a server or process on this machine could not be had.
+/// A failure to start or await a local server or process.
 package struct LocalServersError: Error, Sendable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable {
     /// An executable is not installed or not built; the message says how to get it.

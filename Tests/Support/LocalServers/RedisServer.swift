@@ -60,7 +60,7 @@ package final class RedisServer: Sendable {
   /// `127.0.0.1:<port>`, as `--redis-addresses` takes it.
   package var address: String { "127.0.0.1:\(port)" }
 
-  /// What it logged lately.
+  /// Its recent log lines.
   package var output: [String] { running.output }
 
   private var running: LocalProcess { process.withLock { $0 } }
@@ -88,8 +88,7 @@ package final class RedisServer: Sendable {
     }
   }
 
-  /// Freezes the server (SIGSTOP): connections stay open, nothing is answered. Returns once it stands
-  /// still.
+  /// Suspends the server (SIGSTOP) and waits until it has stopped. Connections stay open.
   package func pause() async throws {
     try await running.standStill()
   }
@@ -99,7 +98,7 @@ package final class RedisServer: Sendable {
     running.signal(.resume)
   }
 
-  /// Kills the server without a word (SIGKILL); returns when it is gone.
+  /// Kills the server (SIGKILL); returns when it is gone.
   package func kill() async throws {
     try await running.kill()
   }

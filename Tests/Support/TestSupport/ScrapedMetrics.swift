@@ -1,7 +1,7 @@
 import FoundationEssentials
 import LocalServers
 
-/// The text format of Prometheus, read strictly.
+/// A strict parser for the Prometheus text format.
 package struct ScrapedMetrics {
   struct Malformed: Error {
     let line: String

@@ -1,22 +1,20 @@
-/// The id of one event of a stream, as it stands in its `id:` line and comes back in
-/// `Last-Event-ID`: all that is needed to continue behind the event.
+/// The ID of an event, sent in its `id:` line and returned in `Last-Event-ID`.
 ///
-/// 76 characters of base64url: a version byte, the stream's identifier (12 bytes) and key (32), the
-/// event's number (4, big-endian) and a check (8), which is an HMAC of all the rest under a key
-/// that the stream's gives. So what is not an id is told from one whose stream nobody knows (any
-/// more), without asking anyone.
+/// It is 76 characters of base64url: a version byte, the stream's identifier (12 bytes) and key
+/// (32), the event number (4, big-endian) and a truncated HMAC (8) under a key derived from both.
+/// The HMAC distinguishes a malformed ID from an unknown stream without a store lookup.
 ///
-/// Whoever has an id can read the stream from the store if they are also its owner: it is a secret.
+/// An ID is a secret: it lets the stream's owner decrypt the stream.
 struct EventID: Sendable, Hashable {
   static let version: UInt8 = 1
-  /// Characters of every id.
+  /// The length of an ID in characters.
   static let length = 76
 
   let secret: StreamSecret
-  /// Counted from one; zero stands before the first event.
+  /// Starts at 1; 0 is the position before the first event.
   let number: UInt32
 
-  /// - Returns: nil for a text that is not an id.
+  /// Parses an ID. Returns nil if it is malformed.
   init?(_ text: String) {
     guard text.utf8.count == Self.length, let bytes = [UInt8](base64URL: text),
       bytes[0] == Self.version
@@ -33,7 +31,7 @@ struct EventID: Sendable, Hashable {
 }
 
 extension EventID: CustomStringConvertible {
-  /// Without the secret.
+  /// Omits the secret.
   var description: String { "event \(number) of a stream" }
 }
 

@@ -1,26 +1,26 @@
-/// What a store calls a stream: 24 characters of base64url, derived from the stream's secret.
+/// A stream's key in a store: 24 characters of base64url, derived from its secret.
 package struct StreamName: Sendable, Hashable {
   let text: String
 }
 
-/// A keyed hash of the user whom a stream belongs to.
+/// A keyed hash of the user who owns a stream.
 package struct OwnerTag: Sendable, Hashable {
   let bytes: [UInt8]
 }
 
-/// One event, or the end, as stores see it.
+/// An encrypted event or end marker.
 package struct SealedEntry: Sendable, Hashable {
-  /// What a store counts for an entry beside its bytes.
+  /// The bookkeeping bytes charged per entry.
   static let overhead = 64
 
   let number: UInt32
   let bytes: [UInt8]
 
-  /// What it costs to keep.
+  /// The bytes charged against the buffer limits.
   var cost: Int { bytes.count + Self.overhead }
 }
 
-/// What an entry says; sealed with its payload.
+/// The type of an entry, encrypted with its payload.
 enum EntryKind: UInt8, Sendable {
   case event = 0
   /// The stream is complete.

@@ -1,20 +1,18 @@
 import Crypto
 
-/// What is done with a stream's secret: texts of ids, the stream's name in stores, the mark of its
-/// owner, and the sealing of entries.
+/// Derives a stream's event IDs, store name and owner tag, and encrypts its entries.
 ///
-/// Every use has a key of its own, derived with HKDF-SHA256 from the stream's. Entries are sealed
-/// with AES-256-GCM; the nonce is the event's number, which occurs once under a key since a stream
-/// has one writer that counts. Stream, number and owner are authenticated with it, so an entry that
-/// was changed, moved to another place or taken from elsewhere does not open.
+/// Each purpose has its own key, derived with HKDF-SHA256. Entries use AES-256-GCM. The nonce is
+/// the event number, which is unique because a stream has one writer. The stream, number and owner
+/// are authenticated, so a modified or moved entry fails to decrypt.
 struct StreamCipher: Sendable {
-  /// What the stream is called in stores: nobody can tell the ids from it.
+  /// The stream's name in stores. Event IDs cannot be derived from it.
   let name: StreamName
   private let identifier: [UInt8]
   private let entryKey: SymmetricKey
   private let ownerKey: SymmetricKey
   private let checkKey: SymmetricKey
-  /// The part that all ids of the stream share.
+  /// The prefix shared by all IDs of the stream.
   private let idPrefix: String
 
   init(_ secret: StreamSecret) {
@@ -34,7 +32,7 @@ struct StreamCipher: Sendable {
     self.name = StreamName(text: Array(name.prefix(18)).base64URL)
   }
 
-  /// The text of the id of an event.
+  /// Returns the encoded ID of an event.
   func id(_ number: UInt32) -> String {
     idPrefix + (number.bigEndianBytes + check(of: number)).base64URL
   }
@@ -44,7 +42,7 @@ struct StreamCipher: Sendable {
       HMAC<SHA256>.authenticationCode(for: number.bigEndianBytes, using: checkKey).prefix(8))
   }
 
-  /// Tells owners apart without naming them: nothing can be made of it without an id.
+  /// Returns a tag that identifies `owner` only to a holder of the stream's secret.
   func ownerTag(of owner: String) -> OwnerTag {
     OwnerTag(
       bytes: Array(
@@ -53,11 +51,11 @@ struct StreamCipher: Sendable {
 
   // MARK: Entries
 
-  /// Bytes of a sealed entry beyond those of its payload.
+  /// The bytes added to a payload: the entry kind and the GCM tag.
   static let overhead = 1 + 16
   private static let nonceLength = 12
 
-  /// - Returns: nil if the library refuses, which it has no reason for.
+  /// Encrypts an entry. Returns nil only if swift-crypto fails, which is not expected.
   func seal(
     _ kind: EntryKind, _ payload: some Collection<UInt8>, number: UInt32, owner: OwnerTag
   ) -> SealedEntry? {
@@ -70,11 +68,11 @@ struct StreamCipher: Sendable {
         plain, using: entryKey, nonce: nonce, authenticating: associatedData(number, owner)),
       let combined = box.combined
     else { return nil }
-    // The nonce in front is known from the number.
+    // Drop the leading nonce: it is derived from the number.
     return SealedEntry(number: number, bytes: Array(Array(combined)[Self.nonceLength...]))
   }
 
-  /// - Returns: nil for an entry that was not sealed so for this place.
+  /// Decrypts an entry. Returns nil if authentication fails.
   func open(_ entry: SealedEntry, owner: OwnerTag) -> (kind: EntryKind, payload: [UInt8])? {
     guard entry.bytes.count >= Self.overhead,
       let box = try? AES.GCM.SealedBox(combined: nonce(entry.number) + entry.bytes),

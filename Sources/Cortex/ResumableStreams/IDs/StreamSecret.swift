@@ -1,15 +1,14 @@
-/// What opens a stream: it is in the ids of its events and, while the stream is written or read, in
-/// the memory of this process. No store ever sees it.
+/// A stream's key material. It exists only in event IDs and in process memory, never in a store.
 struct StreamSecret: Sendable, Hashable {
   static let identifierLength = 12
   static let keyLength = 32
 
-  /// 96 random bits that tell streams apart. A store knows the stream by another name.
+  /// 96 random bits that identify the stream. Stores use a derived name instead.
   let identifier: [UInt8]
   /// 256 random bits from which all keys of the stream are derived.
   let key: [UInt8]
 
-  /// A new secret. Its worth is that of the generator: the system's is fit for keys.
+  /// Generates a secret. Outside tests, `generator` must be cryptographically secure.
   static func random(using generator: inout some RandomNumberGenerator) -> StreamSecret {
     StreamSecret(
       identifier: bytes(identifierLength, using: &generator),
@@ -24,8 +23,8 @@ struct StreamSecret: Sendable, Hashable {
 }
 
 extension StreamSecret: CustomStringConvertible, CustomReflectable {
-  /// Says nothing, so that no log can.
-  var description: String { "secret of a stream" }
+  /// Redacted, to keep the secret out of logs.
+  var description: String { "<redacted stream secret>" }
 
   var customMirror: Mirror { Mirror(self, children: [:]) }
 }

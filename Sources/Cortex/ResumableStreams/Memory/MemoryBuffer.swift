@@ -1,27 +1,27 @@
 import NIOCore
 
-/// The streams in memory: what is kept and what goes first. A value without locks or time.
+/// The state and eviction policy of the in-memory store. Has no lock or clock of its own.
 struct MemoryBuffer {
   private let limits: BufferLimits
   private var streams: [StreamName: MemoryStream] = [:]
-  /// Finished streams, the oldest end first.
+  /// Finished streams, in the order they ended.
   private var finished = CircularBuffer<StreamName>()
   private var lastReader: UInt64 = 0
   private(set) var cost = 0
-  /// What it costs to keep what readers that are here have yet to get.
+  /// The size of the entries that connected readers have not received yet.
   private(set) var pinnedBytes = 0
   private(set) var lostEvents = 0
   private(set) var openCount = 0
 
   init(limits: BufferLimits) { self.limits = limits }
 
-  /// All that lies here, for tests that look for what must not.
+  /// All stored data, for tests that check it for plaintext.
   var contents: [(name: StreamName, owner: OwnerTag, entries: [SealedEntry])] {
     streams.map { ($0.key, $0.value.owner, $0.value.entries) }
   }
 
-  /// How much more may be needed. Half of all is left for the next event of each stream, since that
-  /// is written before its reader is waited for.
+  /// How many more bytes may be pinned. Half of the limit is reserved for each stream's next event,
+  /// which is written before backpressure applies.
   var availableBytes: Int { max(0, limits.totalBytes / 2 - pinnedBytes) }
 
   // MARK: Writing
@@ -46,7 +46,7 @@ struct MemoryBuffer {
     finished.append(name)
   }
 
-  /// Changes a stream, and the sums with it.
+  /// Mutates a stream and updates the totals.
   private mutating func change(_ name: StreamName, _ body: (inout MemoryStream) -> Void) {
     guard let index = streams.index(forKey: name) else { return }
     func count(_ sign: Int) {
@@ -59,11 +59,9 @@ struct MemoryBuffer {
     count(1)
   }
 
-  // MARK: Forgetting
+  // MARK: Eviction
 
-  /// Keeps to the limit of all streams. What a reader that is here has yet to get goes last.
-  ///
-  /// - Parameter name: the stream that has grown.
+  /// Enforces the total size limit after the stream `name` has grown. Evicts pinned entries last.
   private mutating func evictIfNeeded(for name: StreamName) {
     while cost > limits.totalBytes {
       let excess = cost - limits.totalBytes
@@ -72,7 +70,7 @@ struct MemoryBuffer {
       } else if streams[name].map({ $0.unpinnedBytes > 0 }) == true {
         change(name) { $0.evictUnpinned(excess) }
       } else if let (other, unpinnedBytes) = largest(\.unpinnedBytes) {
-        // Half of it at once, since it takes a while to find.
+        // Evict at least half, to amortize the linear search.
         change(other) { $0.evictUnpinned(max(excess, unpinnedBytes / 2)) }
       } else if let (other, _) = largest(\.pinnedBytes) {
         change(other) { $0.evictFirst() }
@@ -82,7 +80,7 @@ struct MemoryBuffer {
     }
   }
 
-  /// The stream that has most of something, if any has.
+  /// Returns the stream with the largest positive `amount`.
   private func largest(_ amount: (MemoryStream) -> Int) -> (name: StreamName, amount: Int)? {
     guard let largest = streams.max(by: { amount($0.value) < amount($1.value) }) else { return nil }
     let found = amount(largest.value)
@@ -95,7 +93,7 @@ struct MemoryBuffer {
     pinnedBytes -= stream.pinnedBytes
   }
 
-  /// Forgets what has expired.
+  /// Removes expired streams.
   mutating func expire(at now: Duration) {
     while let name = finished.first {
       if let expiry = streams[name]?.expiry, expiry > now { return }
@@ -115,16 +113,14 @@ struct MemoryBuffer {
   /// The number of the last entry; nil if the stream is not known.
   func last(of name: StreamName) -> UInt32? { streams[name].map { $0.next - 1 } }
 
-  /// There is a reader, who has everything up to `position`.
-  ///
-  /// - Returns: what it is called, until it leaves.
+  /// Registers a reader at `position` and returns its ID.
   mutating func addReader(_ name: StreamName, after position: UInt32) -> UInt64 {
     lastReader += 1
     move(lastReader, in: name, to: position)
     return lastReader
   }
 
-  /// A reader has got on; nil: it leaves.
+  /// Updates a reader's position, or removes the reader if `position` is nil.
   mutating func move(_ reader: UInt64, in name: StreamName, to position: UInt32?) {
     change(name) { $0.move(reader, to: position) }
   }

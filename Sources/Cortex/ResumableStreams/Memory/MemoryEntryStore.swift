@@ -1,7 +1,7 @@
 import ServiceLifecycle
 import Synchronization
 
-/// Streams in this process's memory: for one replica, until it ends.
+/// Stores streams in memory. They are local to one replica and lost when it exits.
 package final class MemoryEntryStore: EntryStore {
   private struct Sink: EntrySink {
     let name: StreamName
@@ -35,7 +35,7 @@ package final class MemoryEntryStore: EntryStore {
     }
   }
 
-  /// How often a waiting reader shows that it is there.
+  /// How often a waiting reader reads again, which records its activity.
   private static let pollInterval = Duration.seconds(5)
   private static let sweepInterval = Duration.seconds(1)
 
@@ -52,8 +52,7 @@ package final class MemoryEntryStore: EntryStore {
     buffer = Mutex(MemoryBuffer(limits: limits))
   }
 
-  /// Lets streams expire and readers look again, until the task is cancelled or a graceful shutdown
-  /// begins.
+  /// Expires streams and reader deadlines until cancellation or graceful shutdown.
   package func run() async throws {
     await cancelWhenGracefulShutdown {
       while (try? await self.clock.sleep(until: self.clock.now + Self.sweepInterval)) != nil {
@@ -123,7 +122,7 @@ package final class MemoryEntryStore: EntryStore {
   ) async throws(ResumeError) {
     try await waiters.wait(for: name, after: position, until: deadline) {
       self.buffer.withLock { buffer in
-        // A stream that is gone has something to tell, too.
+        // Do not wait for a removed stream: the next read reports it.
         buffer.last(of: name).map { $0 > position } ?? true
       }
     }

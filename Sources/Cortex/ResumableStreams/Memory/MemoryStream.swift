@@ -1,13 +1,13 @@
 import NIOCore
 
-/// One stream in memory, and who reads it.
+/// The entries and reader positions of one in-memory stream.
 struct MemoryStream {
-  /// What a stream takes without entries.
+  /// The bytes charged for an empty stream.
   static let overhead = 512
 
   private struct Slot {
     let entry: SealedEntry
-    /// What all entries before it have cost, also those that are forgotten.
+    /// The total cost of all earlier entries, including evicted ones.
     let start: Int
   }
 
@@ -15,18 +15,18 @@ struct MemoryStream {
   private var slots = CircularBuffer<Slot>()
   /// The number of the oldest entry that is kept, or of the next one.
   private(set) var first: UInt32 = 1
-  /// What all entries have cost, also those that are forgotten.
+  /// The total cost of all entries, including evicted ones.
   private var end = 0
-  /// What the readers that are here have: everything up to a number.
+  /// The last entry that each connected reader has received, by reader ID.
   private var readerPositions: [UInt64: UInt32] = [:]
-  /// What it costs to keep what some reader that is here has yet to get.
+  /// The cost of the entries that a connected reader has not received yet.
   private(set) var pinnedBytes = 0
   private(set) var lostEvents = 0
-  /// When a finished stream goes; nil while it is written.
+  /// When a finished stream expires; nil while it is open.
   var expiry: Duration?
-  /// When there was last a reader, or when it began.
+  /// The time of the last read, or of creation.
   var readAt: Duration
-  /// Behind which entry that reader read.
+  /// The position of the last read.
   var readPosition: UInt32 = 0
 
   init(owner: OwnerTag, at now: Duration) {
@@ -36,17 +36,15 @@ struct MemoryStream {
 
   var isOpen: Bool { expiry == nil }
   var next: UInt32 { first + UInt32(slots.count) }
-  /// What its entries cost.
   private var bytes: Int { end - (slots.first?.start ?? end) }
   var cost: Int { Self.overhead + bytes }
-  /// What nobody who is here would miss.
   var unpinnedBytes: Int { bytes - pinnedBytes }
   var hasReaders: Bool { !readerPositions.isEmpty }
   var entries: [SealedEntry] { slots.map(\.entry) }
 
   // MARK: Writing
 
-  /// Takes an entry and forgets the oldest ones that are too many for one stream.
+  /// Appends an entry and evicts the oldest ones beyond the per-stream limits.
   mutating func append(_ entry: SealedEntry, _ limits: BufferLimits) {
     guard isOpen, entry.number >= next else { return }
     if entry.number > next {
@@ -62,7 +60,7 @@ struct MemoryStream {
     updatePinnedBytes()
   }
 
-  // MARK: Forgetting
+  // MARK: Eviction
 
   private mutating func dropFirst() {
     guard slots.popFirst() != nil else { return }
@@ -70,13 +68,13 @@ struct MemoryStream {
     lostEvents += 1
   }
 
-  /// Forgets the oldest entries until `bytes` are given back, but nothing that is needed.
+  /// Evicts the oldest unpinned entries until `bytes` are freed.
   mutating func evictUnpinned(_ bytes: Int) {
     let target = max(self.bytes - bytes, pinnedBytes)
     while self.bytes > target { dropFirst() }
   }
 
-  /// Forgets the oldest entry. Who needs it needs none of the others any more.
+  /// Evicts the oldest entry. A reader that had not received it no longer pins anything.
   mutating func evictFirst() {
     dropFirst()
     updatePinnedBytes()
@@ -84,7 +82,7 @@ struct MemoryStream {
 
   // MARK: Reading
 
-  /// Entries behind a position that is not before the first one.
+  /// Returns a page of entries after `position`, which must be at least `first - 1`.
   func page(after position: UInt32, _ limits: BufferLimits) -> [SealedEntry] {
     var entries: [SealedEntry] = []
     var bytes = 0
@@ -96,14 +94,14 @@ struct MemoryStream {
     return entries
   }
 
-  /// A reader has everything up to a number; nil: it is not here any more.
+  /// Updates a reader's position, or removes the reader if `position` is nil.
   mutating func move(_ reader: UInt64, to position: UInt32?) {
     readerPositions[reader] = position
     updatePinnedBytes()
   }
 
   private mutating func updatePinnedBytes() {
-    // Who has missed an entry gets no more.
+    // A reader that missed an entry cannot continue.
     let position = readerPositions.values.lazy.filter { [first] in $0 + 1 >= first }.min()
     guard let position, position + 1 < next else { return pinnedBytes = 0 }
     let oldest = slots.index(slots.startIndex, offsetBy: Int(position + 1 - first))

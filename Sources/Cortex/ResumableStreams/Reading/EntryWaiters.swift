@@ -31,12 +31,10 @@ final class EntryWaiters: Sendable {
 
   var count: Int { state.withLock { $0.count } }
 
-  /// Waits until ``wake(_:upTo:)`` says that there is an entry behind `position`, until
-  /// ``expire(at:)`` comes to the deadline, or for nothing.
+  /// Waits for an entry after `position`, or until `deadline`. May return spuriously.
   ///
-  /// - Parameters:
-  ///   - isRemote: whether it is among ``remotePositions()``.
-  ///   - isReady: asked once the waiter cannot be missed any more: whether not to wait.
+  /// - Parameter isRemote: Whether ``remotePositions()`` includes this waiter.
+  /// - Parameter isReady: Called after registration, so no wakeup is lost. True skips the wait.
   func wait(
     for name: StreamName, after position: UInt32, until deadline: Duration, isRemote: Bool = false,
     unless isReady: @Sendable () -> Bool
@@ -48,7 +46,7 @@ final class EntryWaiters: Sendable {
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
         let isWaiting = state.withLock { state in
-          // Whoever cancels before this finds no waiter, and who does so later finds it.
+          // Checked under the lock: a later cancellation finds the registered waiter.
           if Task.isCancelled { return false }
           state.streams[name, default: [:]][id] = Waiter(
             position: position, deadline: deadline, isRemote: isRemote, continuation: continuation)
@@ -67,15 +65,15 @@ final class EntryWaiters: Sendable {
     if Task.isCancelled { throw .cancelled }
   }
 
-  /// There are entries up to this one.
+  /// Wakes the readers whose position is before `number`.
   func wake(_ name: StreamName, upTo number: UInt32) {
     end(name) { _, waiter in waiter.position < number }
   }
 
-  /// Something else has become of the stream.
+  /// Wakes all readers of a stream.
   func wake(_ name: StreamName) { end(name) { _, _ in true } }
 
-  /// Lets those go whose deadline has come.
+  /// Wakes the readers whose deadline has passed.
   func expire(at now: Duration) {
     let expired = state.withLock { state in
       Array(state.streams.keys).flatMap { name in
@@ -85,7 +83,7 @@ final class EntryWaiters: Sendable {
     for waiter in expired { waiter.continuation.resume() }
   }
 
-  /// For each stream that somebody waits for and that is written elsewhere, the earliest position.
+  /// Returns the earliest awaited position of each stream that another replica writes.
   func remotePositions() -> [StreamName: UInt32] {
     state.withLock { state in
       state.streams.compactMapValues { waiters in

@@ -1,14 +1,14 @@
 /// One event of a resumed stream.
 package struct StoredEvent: Sendable, Hashable {
-  /// The same that it had when it was first sent.
+  /// The ID that the event was first sent with.
   package let id: String
   package let payload: [UInt8]
 }
 
-/// The rest of a stream, in order and without gaps.
+/// The remaining events of a stream, in order and without gaps.
 ///
-/// Nothing is fetched before it is asked for: a listener that does not read costs one page
-/// (``BufferLimits/pageBytes``). Cancelling the task ends it with ``ResumeError/cancelled``.
+/// Pages are fetched on demand, so a stalled client holds one page (``BufferLimits/pageBytes``).
+/// Cancellation throws ``ResumeError/cancelled``.
 package struct ResumedEvents: AsyncSequence, Sendable {
   package typealias Element = StoredEvent
   package typealias Failure = ResumeError

@@ -1,20 +1,19 @@
 import Core
 
-/// A reader's place in a stream.
+/// Reads and decrypts a stream page by page, retrying while the store is unavailable.
 struct StreamCursor: Sendable {
-  /// How long to bear with a store that is away before the first answer.
+  /// How long to retry before the response has started.
   static let initialRetryTimeout = Duration.seconds(2)
-  /// And once the reader has been promised the rest: enough for a restart.
+  /// How long to retry after that: long enough for a Redis restart.
   static let retryTimeout = Duration.seconds(20)
-  /// A writer without a lease may only have lost its connection together with us: it has so long to
-  /// show up again.
+  /// How long to wait after the writer's lease expires. The same outage may have hit the writer.
   static let leaseGracePeriod = Duration.seconds(3)
 
   private let store: any EntryStore
   private let cipher: StreamCipher
   private let owner: OwnerTag
   private let pin: (any ReaderPin)?
-  /// The number of the last entry handed out.
+  /// The number of the last entry returned.
   private var position: UInt32
   private var page: ArraySlice<SealedEntry> = []
   private var hasEnded = false
@@ -30,12 +29,12 @@ struct StreamCursor: Sendable {
 
   private var now: Duration { store.clock.now }
 
-  /// Looks whether there is something to continue.
+  /// Fetches the first page, and throws if the stream cannot be resumed.
   mutating func begin() async throws(ResumeError) {
     while try await fill(retryTimeout: Self.initialRetryTimeout) == .silent {
       try await store.wait(for: cipher.name, after: position, until: now + Self.leaseGracePeriod)
     }
-    // Known now rather than in the middle of an answer.
+    // Fail now rather than after the response has started.
     if let next = page.first, let (kind, _) = cipher.open(next, owner: owner), kind == .abandoned {
       throw .gone
     }
@@ -59,7 +58,7 @@ struct StreamCursor: Sendable {
     }
   }
 
-  /// Nil for the end.
+  /// Decrypts an entry. Returns nil for the end marker.
   private mutating func open(_ entry: SealedEntry) throws(ResumeError) -> StoredEvent? {
     guard entry.number == position + 1 else { throw .gone }
     guard let (kind, payload) = cipher.open(entry, owner: owner) else { throw .unreadable }
@@ -82,7 +81,7 @@ struct StreamCursor: Sendable {
       case .silent: limit = Self.leaseGracePeriod
       case .nothing(let pollInterval): limit = pollInterval
       }
-      // However long it takes: a writer that dies leaves an end, or falls silent.
+      // No overall timeout: a dead writer leaves an end marker, or its lease expires.
       try await store.wait(for: cipher.name, after: position, until: now + limit)
     }
   }
@@ -110,7 +109,7 @@ struct StreamCursor: Sendable {
       guard now - since < Self.leaseGracePeriod else { throw .gone }
       leaseExpiredAt = since
       return .silent
-    // The end would have been there to read.
+    // The end marker is missing, or the position is past it.
     case .ended: throw .gone
     }
   }

@@ -1,27 +1,26 @@
 import Core
 import NIOCore
 
-/// The entries of one stream that Redis has not confirmed, and when to send them.
+/// A state machine that batches the entries of one stream until Redis confirms them.
 ///
-/// A value without I/O. One batch is under way at a time, so that order needs no other care; while
-/// it is, entries gather for the next. A batch that fails is sent again: the script knows what is
-/// there already.
+/// One batch is in flight at a time, which preserves order. A failed batch is retried; the append
+/// script is idempotent.
 struct AppendQueue {
   struct Configuration: Sendable {
-    /// What may wait; beyond it the oldest entries are given up.
+    /// The queue's size limit. The oldest entries are dropped beyond it.
     var maximumBytes: Int
-    /// A batch is sent at once when so much waits, and has no more.
+    /// The size limit of a batch. A full batch is sent immediately.
     var batchBytes: Int
     var batchEntries: Int
-    /// How long entries gather while nobody reads them from the store.
+    /// The batching delay while the stream has no active reader.
     var delay: Duration
-    /// How long there is at least between two batches while somebody does.
+    /// The minimum interval between batches while it has one.
     var activeReaderDelay: Duration
-    /// Someone who has looked within this time reads.
+    /// How long a reader counts as active after a read.
     var readerTimeout: Duration
-    /// How often to say that the writer lives.
+    /// How often to renew the writer's lease.
     var heartbeatInterval: Duration
-    /// How long to try to store the rest of a stream that has ended.
+    /// How long to retry after the stream has finished.
     var retryTimeout: Duration
   }
 
@@ -29,7 +28,6 @@ struct AppendQueue {
     /// The number of the first entry, or of the next one if there is none.
     let first: UInt32
     let entries: [SealedEntry]
-    /// Nothing follows.
     let isLast: Bool
   }
 
@@ -37,7 +35,7 @@ struct AppendQueue {
     case send(Batch)
     /// There is something to send, but not yet.
     case later
-    /// Nothing to send, until something is appended or the writer has to show that it lives.
+    /// Nothing to send until the next append or heartbeat.
     case nothing
   }
 
@@ -65,7 +63,7 @@ struct AppendQueue {
     readAt = now
   }
 
-  /// Whether there is no batch to wait for: the last one is stored, or did not reach the store.
+  /// Whether the stream is fully stored or the latest attempt failed.
   var isSettled: Bool { isDone || retryAt != nil }
 
   /// How long the oldest entry has been waiting.
@@ -89,7 +87,7 @@ struct AppendQueue {
     }
   }
 
-  /// Forgets everything that waits.
+  /// Drops all queued entries and counts them as lost.
   mutating func dropAll() {
     lostEvents += entries.count
     entries.removeAll(keepingCapacity: false)
@@ -101,29 +99,30 @@ struct AppendQueue {
     if finishedAt == nil { finishedAt = now }
   }
 
-  /// Makes a batch due even without entries, for what its answer says of readers: as soon as entries
-  /// would be while somebody reads, and else about once a second.
+  /// Schedules a batch, even an empty one, because its reply reports on readers. Without an active
+  /// reader, this happens about once a second.
   mutating func requestReaderStatus(at now: Duration) {
-    guard !isDone, waitingSince == nil, hasActiveReader || now - sentAt >= .seconds(1) else { return }
+    guard !isDone, waitingSince == nil, hasActiveReader || now - sentAt >= .seconds(1) else {
+      return
+    }
     waitingSince = now
   }
 
   // MARK: Sending
 
-  /// When to ask for a batch; nil if nothing has to be sent before something else happens.
+  /// When the next batch is due; nil if one is in flight or the stream is done.
   var due: Duration? {
     if isDone || isSending { return nil }
     if let retryAt { return retryAt }
     if !hasBegun || finishedAt != nil || bytes >= configuration.batchBytes { return .zero }
     if let waitingSince {
-      return hasActiveReader ? sentAt + configuration.activeReaderDelay : waitingSince + configuration.delay
+      return hasActiveReader
+        ? sentAt + configuration.activeReaderDelay : waitingSince + configuration.delay
     }
     return sentAt + configuration.heartbeatInterval
   }
 
-  /// What to do now. The fate of a batch is told by ``confirm(_:readerIdleTime:at:)`` or ``fail(at:)``.
-  ///
-  /// - Parameter hasRoom: whether a batch may be sent.
+  /// Returns the next action. Report a batch's outcome with `confirm` or `fail`.
   mutating func take(at now: Duration, canSend: Bool = true) -> Decision {
     guard let due else { return .nothing }
     guard due <= now else {
@@ -140,7 +139,11 @@ struct AppendQueue {
     var length = 0
     for entry in entries {
       length += entry.cost
-      if !batch.isEmpty, length > configuration.batchBytes || batch.count == configuration.batchEntries { break }
+      if !batch.isEmpty,
+        length > configuration.batchBytes || batch.count == configuration.batchEntries
+      {
+        break
+      }
       batch.append(entry)
     }
     return Batch(
@@ -148,9 +151,9 @@ struct AppendQueue {
       isLast: finishedAt != nil && batch.count == entries.count)
   }
 
-  /// The store has the batch.
+  /// Records that Redis stored `batch`.
   ///
-  /// - Parameter silence: how long ago somebody read from the store; nil if nobody ever has.
+  /// - Parameter readerIdleTime: The time since the last read; nil if there was none.
   mutating func confirm(_ batch: Batch, readerIdleTime: Duration?, at now: Duration) {
     isSending = false
     hasBegun = true
@@ -167,7 +170,7 @@ struct AppendQueue {
     isDone = batch.isLast
   }
 
-  /// The store could not be asked, or has not answered.
+  /// Records a failed or timed-out batch and schedules a retry.
   mutating func fail(at now: Duration) {
     isSending = false
     if let finishedAt, now - finishedAt >= configuration.retryTimeout {

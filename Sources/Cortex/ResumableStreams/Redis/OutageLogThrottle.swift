@@ -1,14 +1,13 @@
-/// What is worth a line in the log: that the store is away, and that it is back, but not every
-/// change of a server that comes and goes.
+/// Decides which outages and recoveries to log, so that a flapping store does not flood the log.
 struct OutageLogThrottle {
-  /// A new outage is not news so soon after the last one that was.
+  /// The minimum time between two logged outages.
   static let interval = Duration.seconds(60)
 
   private var isUnavailable = false
   private var reportedAt: Duration?
   private var isReported = false
 
-  /// - Returns: whether to report it.
+  /// Records the store's status. Returns whether to log it.
   mutating func record(isUnavailable: Bool, at now: Duration) -> Bool {
     guard isUnavailable != self.isUnavailable else { return false }
     self.isUnavailable = isUnavailable

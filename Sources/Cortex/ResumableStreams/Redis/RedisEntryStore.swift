@@ -4,42 +4,33 @@ package import Redis
 import ServiceLifecycle
 import Synchronization
 
-
-/// Streams on a Redis server, for all replicas that use it; with persistence they survive its
-/// restart.
+/// Stores streams in Redis, shared by all replicas. With persistence, they survive a Redis restart.
 ///
-/// **Writing.** Every stream has a queue in this process, bounded by what one stream may take, and
-/// all queues together by ``BufferLimits/totalBytes``. They are emptied in batches: at most every
-/// 20 ms while somebody reads the stream from the store, and every 200 ms otherwise, so that a stream
-/// costs Redis five small scripts a second at most, however many tokens it has. While Redis is away
-/// batches are tried again; what outgrows the queue is given up from its oldest end, the stream
-/// itself goes on, and it can be resumed from what came later. The log says once that buffers do not
-/// get through, and once that they do again.
+/// **Writing.** Each stream has a bounded local queue; ``BufferLimits/totalBytes`` bounds their
+/// sum. Batches are sent at most every 20 ms while the stream has a reader, and otherwise every 200
+/// ms or when full. During an outage, batches are retried and a full queue drops its oldest
+/// entries. The stream continues and can be resumed from later events.
 ///
-/// **Reading.** Readers fetch pages over the shared connection. One that has all there is waits: for
-/// the confirmation of the next batch if the stream is written in this process, else on a connection
-/// of its own, where one `XREAD BLOCK` watches all such streams at once. The delay from one replica
-/// to the other is that of the writer's batch plus a round trip, plus 10 µs for every stream watched
-/// (a bound on what a thousand of them cost Redis). Every waiting reader looks again by itself every
-/// few seconds: to show that it is there and to see that the writer is.
+/// **Reading.** Readers fetch pages over the shared connection. A reader that has caught up waits
+/// for the next confirmed batch if the writer is local. Otherwise one `XREAD BLOCK` on a dedicated
+/// connection watches all such streams. Latency across replicas is the batching delay, a round trip
+/// and 10 µs per watched stream. Waiting readers also poll every few seconds, to record their
+/// activity and check the writer's lease.
 ///
-/// **Liveness.** A writer has a lease of 15 s and renews it every 5 s. When it has run out, readers
-/// wait for 3 s more and are then told that the stream is gone.
+/// **Liveness.** A writer renews its 15 s lease every 5 s. Readers fail 3 s after it expires.
 ///
-/// One script uses the two keys of one stream, which share a hash tag; but watching names many
-/// streams and blocks, so it takes a server that is asked directly, not a Redis Cluster or a proxy
-/// that shares connections.
+/// `XREAD BLOCK` spans many hash slots and blocks its connection, so Redis Cluster and multiplexing
+/// proxies are not supported.
 package final class RedisEntryStore: EntryStore {
   package struct Configuration: Sendable {
-    /// In front of every key.
     package var keyPrefix = "cortex:"
     /// How long the server may take for one command.
     package var commandTimeout = Duration.seconds(2)
-    /// How long a writer is believed to live without a word.
+    /// How long a writer counts as alive without a heartbeat.
     package var lease = Duration.seconds(15)
     /// How long a graceful shutdown waits until Redis has everything.
     package var flushTimeout = Duration.seconds(2)
-    /// How many streams one command watches; more are watched by turns.
+    /// The maximum number of streams per `XREAD`. Beyond it, each call watches a random sample.
     package var watchedStreams = 1000
 
     package init() {}
@@ -60,9 +51,8 @@ package final class RedisEntryStore: EntryStore {
   private let outages = Mutex(OutageLogThrottle())
   private let logger: Logger
 
-  /// - Parameters:
-  ///   - client: shared with others; somebody else runs it.
-  ///   - connection: the same server, for a second connection, which the store runs itself.
+  /// - Parameter client: A shared client, which the caller runs.
+  /// - Parameter connection: The same server, for the store's own blocking connection.
   package init(
     client: RedisClient, connection: RedisConfiguration, limits: BufferLimits = BufferLimits(),
     configuration: Configuration = Configuration(), eventLoopGroup: any EventLoopGroup,
@@ -98,13 +88,15 @@ package final class RedisEntryStore: EntryStore {
   // MARK: Writing
 
   package func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink {
-    let sink = RedisSink(name: name, owner: owner, queueConfiguration: queueConfiguration, clock: clock, outbox: outbox)
+    let sink = RedisSink(
+      name: name, owner: owner, queueConfiguration: queueConfiguration, clock: clock, outbox: outbox
+    )
     sinks.withLock { $0[name] = sink }
     outbox.schedule(sink)
     return sink
   }
 
-  /// - Returns: whether to come back soon.
+  /// Starts sending the batches that are due. Returns whether more are scheduled.
   private func sendDueBatches(in group: inout DiscardingTaskGroup) -> Bool {
     let (batches, hasMore) = outbox.take(at: clock.now)
     for (sink, batch) in batches { group.addTask { await self.send(batch, of: sink) } }
@@ -124,13 +116,15 @@ package final class RedisEntryStore: EntryStore {
     outbox.settle(sink)
     if sink.isDone {
       sinks.withLock { $0[sink.name] = nil }
-      // Whoever still waits has to look elsewhere from now on.
+      // Remaining readers must now wait on Redis instead of the local sink.
       waiters.wake(sink.name)
     }
   }
 
   private func record(isUnavailable: Bool, _ error: RedisError? = nil) {
-    guard outages.withLock({ $0.record(isUnavailable: isUnavailable, at: clock.now) }) else { return }
+    guard outages.withLock({ $0.record(isUnavailable: isUnavailable, at: clock.now) }) else {
+      return
+    }
     if let error {
       logger.warning(
         "Cannot write streams to Redis: they continue, but may not be resumable",
@@ -142,15 +136,16 @@ package final class RedisEntryStore: EntryStore {
 
   // MARK: Commands
 
-  /// How long to wait before looking again for a stream that nobody knows: its id may have been
-  /// faster than its first batch.
-  private static let unknownStreamRetryDelays: [Duration] = [.milliseconds(100), .milliseconds(400)]
+  /// Delays between reads of an unknown stream, whose ID may arrive before its first batch.
+  private static let unknownStreamRetryDelays: [Duration] = [
+    .milliseconds(100), .milliseconds(400),
+  ]
 
-  /// - Returns: how long ago somebody read the stream; nil if nobody ever has.
+  /// Stores a batch. Returns the time since the last read, or nil if there was none.
   private func append(
     _ batch: AppendQueue.Batch, of sink: RedisSink
   ) async throws(RedisError) -> Duration? {
-    // Until its end a stream is kept for as long as its writer is believed to live.
+    // An open stream must not expire before its writer's lease.
     let timeToLive =
       batch.isLast ? limits.timeToLive : max(limits.timeToLive, configuration.lease)
     var arguments: [RESPArgument] = [
@@ -168,7 +163,7 @@ package final class RedisEntryStore: EntryStore {
     return .milliseconds(readerIdleTime)
   }
 
-  /// A stream is bounded by itself alone, and readers come from anywhere.
+  /// Returns nil: streams in Redis share no size limit.
   package func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)? { nil }
 
   package var availableBytes: Int { .max }
@@ -184,12 +179,12 @@ package final class RedisEntryStore: EntryStore {
     return page
   }
 
-  /// - Returns: nil if nobody knows the stream.
+  /// Reads a page. Returns nil if neither Redis nor this process knows the stream.
   private func readPage(
     _ name: StreamName, owner: OwnerTag, after position: UInt32
   ) async throws(ResumeError) -> EntryPage? {
     let sink = sinks.withLock { $0[name] }
-    // Noted before Redis is asked: what it had then and does not show, it has forgotten.
+    // Read before the request: if the reply lacks an entry confirmed by now, Redis lost it.
     let stored = sink?.stored ?? 0
     let reply: RESPValue
     do throws(RedisError) {
@@ -208,7 +203,7 @@ package final class RedisEntryStore: EntryStore {
     switch status {
     case "open":
       let page = try self.page(parts)
-      // It has come back with what it had some time ago.
+      // Redis restarted with older data.
       if page.entries.isEmpty, position < stored { throw .gone }
       return page
     case "foreign": throw .wrongOwner
@@ -217,7 +212,7 @@ package final class RedisEntryStore: EntryStore {
       guard let sink else { return nil }
       guard sink.owner == owner else { throw .wrongOwner }
       guard position >= stored else { throw .gone }
-      // It is written here, and Redis has not heard of it yet.
+      // The writer is local and its first batch has not reached Redis yet.
       return EntryPage(entries: [], writer: .running(pollInterval: .milliseconds(100)))
     }
   }
@@ -239,7 +234,7 @@ package final class RedisEntryStore: EntryStore {
       } else if lease <= 0 {
         .silent
       } else {
-        // Half of a lease: a reader must not seem absent for a whole one.
+        // Poll at least twice per lease, so that the writer sees the reader as active.
         .running(pollInterval: min(.milliseconds(lease + 100), configuration.lease / 2))
       }
     return EntryPage(entries: entries, writer: writer)
@@ -267,15 +262,14 @@ package final class RedisEntryStore: EntryStore {
 
   private static let sweepInterval = Duration.seconds(1)
 
-  /// Sends what is appended and wakes readers, until the task is cancelled or a graceful shutdown
-  /// begins, which lets what was appended reach Redis first.
+  /// Sends batches and wakes readers until cancellation or graceful shutdown, which flushes first.
   ///
-  /// End it after those who write, and before the client that it shares.
+  /// Shut it down after the writers and before the shared client.
   package func run() async throws {
     await withTaskGroup(of: Void.self) { group in
       group.addTask { await self.runUntilCancelled() }
       group.addTask {
-        // Fails when the task is cancelled: then there is no time for more.
+        // Throws on cancellation, which skips the flush.
         guard (try? await gracefulShutdown()) != nil else { return }
         await self.flush()
       }
@@ -308,7 +302,7 @@ package final class RedisEntryStore: EntryStore {
     }
   }
 
-  /// Waits until Redis has everything, but not for long.
+  /// Waits for all queued entries to be stored, up to `flushTimeout`.
   private func flush() async {
     let deadline = clock.now + configuration.flushTimeout
     while outbox.isBusy, clock.now < deadline, !Task.isCancelled { await pause(Self.tick) }
@@ -320,7 +314,6 @@ package final class RedisEntryStore: EntryStore {
   }
 }
 
-
 extension Duration {
   /// Whole milliseconds, at least one.
   var milliseconds: Int64 {
@@ -328,4 +321,3 @@ extension Duration {
     return max(1, seconds * 1000 + attoseconds / 1_000_000_000_000_000)
   }
 }
-

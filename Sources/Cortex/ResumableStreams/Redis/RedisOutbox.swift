@@ -1,9 +1,8 @@
 import Synchronization
 
-/// Which sinks have something to send, and what waits in all of them together.
+/// Tracks the sinks that have data to send, and their total queued bytes.
 ///
-/// A sink is listed when something is appended; the outbox is emptied every few milliseconds while
-/// there is anything in it, and sleeps otherwise.
+/// The store polls the outbox while any sink is scheduled, and otherwise waits for `signals`.
 final class RedisOutbox: Sendable {
   private struct State {
     var scheduled: [ObjectIdentifier: RedisSink] = [:]
@@ -15,7 +14,7 @@ final class RedisOutbox: Sendable {
   private let lost = Atomic<Int>(0)
   private let maximumBytes: Int
   private let maximumBatches: Int
-  /// Yields when something is listed after there was nothing.
+  /// Yields when the outbox becomes non-empty.
   let signals: AsyncStream<Void>
   private let signal: AsyncStream<Void>.Continuation
 
@@ -29,7 +28,7 @@ final class RedisOutbox: Sendable {
   var lostEvents: Int { lost.load(ordering: .relaxed) }
   var isOverLimit: Bool { bytes > maximumBytes }
 
-  /// Whether something waits or is under way.
+  /// Whether any entry is queued or in flight.
   var isBusy: Bool {
     bytes > 0 || state.withLock { !$0.scheduled.isEmpty || $0.batchesInFlight > 0 }
   }
@@ -48,11 +47,9 @@ final class RedisOutbox: Sendable {
     if isFirst { signal.yield() }
   }
 
-  /// What is due now. Sinks that are due later stay listed.
-  ///
-  /// - Returns: the batches, and whether to come back soon.
+  /// Returns the batches that are due, and whether any sink remains scheduled.
   func take(at now: Duration) -> (batches: [(RedisSink, AppendQueue.Batch)], hasMore: Bool) {
-    // Emptied first: what is listed from now on stays listed.
+    // Clear the set first, so that sinks scheduled concurrently are not lost.
     let (sinks, availableBytes) = state.withLock { state in
       defer { state.scheduled = [:] }
       return (state.scheduled, maximumBatches - state.batchesInFlight)
@@ -73,7 +70,7 @@ final class RedisOutbox: Sendable {
     }
   }
 
-  /// A batch is over, well or not.
+  /// Records that a batch succeeded or failed.
   func settle(_ sink: RedisSink) {
     state.withLock { $0.batchesInFlight -= 1 }
     if !sink.isDone { schedule(sink) }

@@ -1,19 +1,20 @@
 import Core
 import Synchronization
 
-/// The writer's end of a stream whose entries go to Redis.
+/// The write side of a stream in Redis: a thread-safe `AppendQueue`.
 final class RedisSink: EntrySink {
   let name: StreamName
   let owner: OwnerTag
   private let queue: Mutex<AppendQueue>
   private let clock: any StreamClock
   private let outbox: RedisOutbox
-  /// Nothing is left to wait for: all is stored, or the store is away.
+  /// Whether the stream is fully stored or the latest attempt failed.
   private let isSettled = Observed(false)
   private let readerPosition = Atomic<UInt32>(0)
 
   init(
-    name: StreamName, owner: OwnerTag, configuration: AppendQueue.Configuration, clock: any StreamClock,
+    name: StreamName, owner: OwnerTag, configuration: AppendQueue.Configuration,
+    clock: any StreamClock,
     outbox: RedisOutbox
   ) {
     self.name = name
@@ -47,7 +48,9 @@ final class RedisSink: EntrySink {
     return readerPosition.load(ordering: .relaxed)
   }
 
-  func record(readerPosition position: UInt32) { readerPosition.store(position, ordering: .relaxed) }
+  func record(readerPosition position: UInt32) {
+    readerPosition.store(position, ordering: .relaxed)
+  }
 
   /// The last entry that Redis has.
   var stored: UInt32 { queue.withLock { $0.stored } }
@@ -62,7 +65,7 @@ final class RedisSink: EntrySink {
     queue.withLock { $0.take(at: now, canSend: canSend) }
   }
 
-  /// Whether there is something to send, be it only that the writer lives.
+  /// Whether a batch or heartbeat is due.
   func isDue(at now: Duration) -> Bool {
     queue.withLock { queue in queue.due.map { $0 <= now } ?? false }
   }
@@ -73,7 +76,7 @@ final class RedisSink: EntrySink {
 
   func fail() { change { [clock] in $0.fail(at: clock.now) } }
 
-  /// Changes the queue and tells the outbox what that means for all of them.
+  /// Mutates the queue and updates the outbox's totals.
   private func change(_ body: @Sendable (inout AppendQueue) -> Void) {
     let (bytes, lost, isSettled) = queue.withLock { queue -> (Int, Int, Bool?) in
       let before = (queue.bytes, queue.lostEvents, queue.isSettled)
@@ -84,7 +87,7 @@ final class RedisSink: EntrySink {
       )
     }
     outbox.record(bytes: bytes, lostEvents: lost)
-    // Only the fate of a batch changes it, and there is one batch at a time.
+    // Safe outside the lock: only a batch's outcome changes this, and one batch is in flight.
     if let isSettled { self.isSettled.update { $0 = isSettled } }
   }
 }

@@ -1,6 +1,5 @@
-/// Where things lie on Redis.
+/// The Redis key layout. The two keys of a stream share a hash tag.
 struct RedisStreamKeys: Sendable {
-  /// In front of every key.
   let prefix: String
 
   func entries(of name: StreamName) -> String { "\(prefix)stream:{\(name.text)}" }
@@ -9,6 +8,6 @@ struct RedisStreamKeys: Sendable {
 
   func both(_ name: StreamName) -> [String] { [entries(of: name), metadata(name)] }
 
-  /// What a replica watches for word that it should watch something else.
+  /// The key that interrupts a replica's blocking read.
   func wakeupKey(_ replica: String) -> String { "\(prefix)stream-bell:{\(replica)}" }
 }

@@ -1,19 +1,19 @@
 import Redis
 
-/// What happens to a stream on Redis: each script is one atomic step. The time is the server's.
+/// The atomic Lua scripts that operate on a stream. They use the server's clock.
 ///
-/// KEYS: the entries (stream: `<number>-0` → field `e`, the sealed bytes) and what is known about
-/// them (hash), both with the same time to live:
+/// KEYS: the entries (stream: `<number>-0` → field `e`, the sealed bytes) and their metadata
+/// (hash), both with the same time to live:
 ///
 /// | field | |
 /// | --- | --- |
 /// | `owner` | keyed hash of the user |
 /// | `first`, `last` | numbers of the oldest entry kept and of the last one ever stored |
 /// | `bytes` | what the entries cost |
-/// | `lease` | until when the writer is believed to live, Unix time in ms |
-/// | `ended` | 1 behind the last entry |
-/// | `read` | when a reader last looked, Unix time in ms |
-/// | `position` | behind which entry that was |
+/// | `lease` | when the writer's lease expires, Unix time in ms |
+/// | `ended` | 1 once the stream has ended |
+/// | `read` | the time of the last read, Unix time in ms |
+/// | `position` | the position of that read |
 enum RedisStreamScripts {
   private static let prelude = """
     local entries, about = KEYS[1], KEYS[2]
@@ -22,16 +22,13 @@ enum RedisStreamScripts {
 
     """
 
-  /// Adds entries, or none to say that the writer lives. ARGV: owner, time to live in ms, lease in
-  /// ms, bytes and entries to keep, 1 for the last call, the number of the first entry given (of the
-  /// next one if there is none), then entries.
+  /// Appends entries and renews the writer's lease. ARGV: owner, TTL in ms, lease in ms, byte
+  /// limit, entry limit, 1 for the final batch, the first (or next) entry number, then any entries.
   ///
-  /// What is there already is not added again, so a call whose reply was lost can be repeated. If
-  /// entries are missing before the first one given, because the writer had to give them up or the
-  /// server has forgotten them, those before are dropped: what is kept never has a hole.
+  /// Existing entries are skipped, so the call is idempotent. If there is a gap before the batch,
+  /// all earlier entries are deleted: a stored stream never has gaps.
   ///
-  /// Returns {the last reader's position, for how many ms no reader has looked, or -1 if none ever
-  /// has}.
+  /// Returns {position of the last read, ms since that read or -1 if there was none}.
   static let append = RedisScript(
     name: "append",
     source: prelude + """
@@ -70,11 +67,10 @@ enum RedisStreamScripts {
       return {position, silence}
       """)
 
-  /// Entries behind a position, and a mark that somebody reads. ARGV: owner, position, bytes and
-  /// entries of a page.
+  /// Reads a page and records reader activity. ARGV: owner, position, byte limit, entry limit.
   ///
-  /// Returns {`unknown`}, {`wrongOwner`}, {`gone`}, or {`open`, 1 if it has ended, ms left of the
-  /// writer's lease, id, entry, id, entry, …}.
+  /// Returns {`unknown`}, {`foreign`}, {`gone`}, or {`open`, 1 if it has ended, ms left of the
+  /// writer's lease, ID, entry, ID, entry, …}.
   static let read = RedisScript(
     name: "read",
     source: prelude + """
@@ -98,7 +94,7 @@ enum RedisStreamScripts {
       return page
       """)
 
-  /// Ends the wait of a replica that watches this key among others. ARGV: time to live in ms.
+  /// Interrupts the `XREAD` that watches this key. ARGV: TTL in ms.
   static let wakeup = RedisScript(
     name: "ring",
     source: """

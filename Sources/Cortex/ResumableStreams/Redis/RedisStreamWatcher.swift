@@ -3,23 +3,22 @@ import NIOCore
 import Redis
 import Synchronization
 
-/// Waits on Redis for the next entries of the streams that readers in this process wait for and that
-/// other replicas write.
+/// Wakes local readers when other replicas append to their streams.
 ///
-/// One `XREAD BLOCK` at a time, on a connection of its own, names all of them and this replica's
-/// bell, which is rung from the shared connection when another stream has to be watched. It asks for
-/// what lies behind a position, so nothing is missed between two of them. Entries themselves are not
-/// used: readers fetch them, at their own pace.
+/// One `XREAD BLOCK` on a dedicated connection watches all awaited streams and this replica's
+/// wakeup key. Writing to that key interrupts the call so that a stream can be added. Each call
+/// starts from the readers' positions, so nothing is missed between calls. Readers fetch the
+/// entries themselves.
 final class RedisStreamWatcher: Sendable {
   private struct State {
-    /// What the command that Redis is blocked on names; nil if there is none.
+    /// The streams and positions of the `XREAD` in flight, if any.
     var watched: [StreamName: UInt32]?
     var isWakeupPending = false
   }
 
-  /// How long one command blocks at most, and so how long a lost bell delays a reader.
+  /// The `XREAD` timeout, which bounds the delay after a lost wakeup.
   private static let block = Duration.seconds(2)
-  /// A pause per stream between two commands, which cost Redis time in proportion.
+  /// The delay between calls per watched stream. Limits the load on Redis.
   private static let pausePerStream = Duration.microseconds(10)
 
   private let client: RedisClient
@@ -27,7 +26,7 @@ final class RedisStreamWatcher: Sendable {
   private let keys: RedisStreamKeys
   private let wakeupKey: String
   private let waiters: EntryWaiters
-  /// More streams are watched by turns.
+  /// Beyond this limit, each call watches a random sample.
   private let maximumStreams: Int
   private let clock: any StreamClock
   private let state = Mutex(State())
@@ -57,7 +56,7 @@ final class RedisStreamWatcher: Sendable {
     (wakeups, wakeup) = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
   }
 
-  /// A reader has begun to wait, and is among the waiters.
+  /// Ensures that the stream is watched. The reader must already be registered in `waiters`.
   func readerDidStartWaiting(_ name: StreamName, after position: UInt32) {
     let needsWakeup = state.withLock { state in
       guard let watched = state.watched, !state.isWakeupPending else { return false }
@@ -79,7 +78,7 @@ final class RedisStreamWatcher: Sendable {
 
   private func sendWakeups() async {
     for await _ in wakeups {
-      // If it fails, the command that is to be ended ends by itself soon.
+      // On failure, the `XREAD` soon times out anyway.
       _ = try? await sharedClient.evaluate(
         RedisStreamScripts.wakeup, keys: [wakeupKey], arguments: [.integer(60_000)],
         timeout: Self.block)
@@ -98,7 +97,7 @@ final class RedisStreamWatcher: Sendable {
           await pause(Self.pausePerStream * streams.count)
         } catch {
           end()
-          // Readers look by themselves every few seconds, and meet the reason there.
+          // Readers poll every few seconds and see the error themselves.
           await pause(.milliseconds(200))
         }
       }
@@ -110,7 +109,7 @@ final class RedisStreamWatcher: Sendable {
     try? await clock.sleep(until: clock.now + duration)
   }
 
-  /// - Returns: what to watch; nil if there is nothing.
+  /// Selects the streams for the next `XREAD`. Returns nil if no reader is waiting.
   private func begin() -> [StreamName: UInt32]? {
     state.withLock { state in
       var streams = waiters.remotePositions()
@@ -132,7 +131,7 @@ final class RedisStreamWatcher: Sendable {
   }
 
   private func command(for streams: [StreamName: UInt32], lastWakeupID: String) -> RESPCommand {
-    // By turns means not for long.
+    // Block only briefly when watching a sample.
     let block = streams.count < maximumStreams ? Self.block : .milliseconds(50)
     var command = RESPCommand(
       "XREAD", arguments: ["COUNT", 1, "BLOCK", .integer(block.milliseconds), "STREAMS"],
@@ -144,11 +143,9 @@ final class RedisStreamWatcher: Sendable {
     return command
   }
 
-  /// Wakes readers.
-  ///
-  /// - Returns: the id of the last ring, if there was one.
+  /// Wakes the readers of the streams in `reply`. Returns the last wakeup's ID, if any.
   private func wakeReaders(_ reply: RESPValue, of streams: [StreamName: UInt32]) -> String? {
-    // Version 3 answers with a map, version 2 with pairs.
+    // RESP3 replies with a map, RESP2 with pairs.
     let found: [(String?, RESPValue)] =
       if case .map(let entries) = reply {
         entries.map { ($0.key.string, $0.value) }

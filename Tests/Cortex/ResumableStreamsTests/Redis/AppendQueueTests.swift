@@ -170,7 +170,9 @@ import Testing
       (0, false), (1, true), (2, true), (3, false), (4, true), (5, false), (70, true), (71, false),
     ]
     for (second, isUnavailable) in changes {
-      if outages.record(isUnavailable: isUnavailable, at: .seconds(second)) { reports.append(second) }
+      if outages.record(isUnavailable: isUnavailable, at: .seconds(second)) {
+        reports.append(second)
+      }
     }
     #expect(reports == [1, 3, 70, 71])
   }

@@ -141,7 +141,9 @@ import Testing
     }
   }
 
-  private static func isUnavailable(_ line: String) -> Bool { line.hasPrefix("Cannot write streams") }
+  private static func isUnavailable(_ line: String) -> Bool {
+    line.hasPrefix("Cannot write streams")
+  }
 
   @Test func aFrozenServerBlocksNoWriterAndLosesNothing() async throws {
     var configuration = RedisEntryStore.Configuration.patient
@@ -163,7 +165,9 @@ import Testing
       try await server.pause()
       for number in 2...50 { writer.append("event \(number)") }
       // Batches are sent again and again: those that were late run too, and add nothing.
-      try await waitUntil("a batch has timed out") { log.current.contains(where: Self.isUnavailable) }
+      try await waitUntil("a batch has timed out") {
+        log.current.contains(where: Self.isUnavailable)
+      }
       for number in 51...100 { writer.append("event \(number)") }
       server.resume()
       writer.finish()

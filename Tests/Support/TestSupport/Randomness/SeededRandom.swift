@@ -1,5 +1,4 @@
-/// Random numbers that a seed repeats, for tests that can be run again as they failed: SplitMix64
-/// (https://prng.di.unimi.it/splitmix64.c).
+/// A seeded generator for reproducible tests: SplitMix64 (https://prng.di.unimi.it/splitmix64.c).
 package struct SeededRandom: RandomNumberGenerator, Sendable {
   private var state: UInt64
 

@@ -2,16 +2,15 @@ import Core
 import NIOCore
 import NIOPosix
 
-/// Stands between clients and a server of this machine, so that a test can do to their connections
-/// what a network does.
+/// A TCP proxy that injects network faults between clients and a local server.
 package final class ConnectionRelay: Sendable {
   package enum Link: Sendable, Hashable {
     case whole
-    /// Connections end, and new ones too.
+    /// Existing and new connections are closed.
     case cut
-    /// Requests arrive; answers are on their way until the link is whole again.
+    /// Requests are delivered; responses are held until the link is healthy again.
     case silent
-    /// Every answer takes that much longer.
+    /// Responses are delayed.
     case slow(Duration)
   }
 

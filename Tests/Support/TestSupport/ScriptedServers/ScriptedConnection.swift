@@ -1,8 +1,7 @@
 package import NIOCore
 package import WebSocket
 
-
-/// A connection whose server's side a test plays. Belongs to the script's task.
+/// The server side of a connection, driven by a test script. Confined to the script's task.
 package final class ScriptedConnection {
   package struct Ended: Error {}
 
@@ -66,7 +65,7 @@ package final class ScriptedConnection {
     package let payload: ByteBuffer
   }
 
-  /// The value of a field in the head of a request.
+  /// Returns the value of a header in a request head.
   package static func field(_ name: String, of head: String) -> String? {
     for line in head.split(separator: "\r\n").dropFirst() {
       guard let colon = line.firstIndex(of: ":") else { continue }
@@ -77,10 +76,7 @@ package final class ScriptedConnection {
     return nil
   }
 
-  /// Answers the opening handshake.
-  ///
-  /// - Parameter lines: more fields of the answer.
-  /// - Returns: the head of the request.
+  /// Accepts the WebSocket handshake, adding the header `lines`. Returns the request head.
   @discardableResult
   package func acceptWebSocket(_ lines: [String] = []) async throws -> String {
     let head = try await readHead()
@@ -142,4 +138,3 @@ package final class ScriptedConnection {
     return nil
   }
 }
-

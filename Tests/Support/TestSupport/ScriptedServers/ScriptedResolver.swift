@@ -1,7 +1,7 @@
 package import Core
 package import NIOCore
 
-/// Names whose addresses a test chooses: each answer is used once, the last one for ever.
+/// A DNS resolver with scripted results. Each is used once; the last one repeats.
 package struct ScriptedResolver: NameResolving {
   private let answers: Observed<[String: [[IPAddress]]]>
   /// The names that were asked for.

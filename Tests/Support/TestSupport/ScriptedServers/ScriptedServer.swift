@@ -1,7 +1,7 @@
 package import NIOCore
 import NIOPosix
 
-/// What stands between the socket and a script.
+/// The channel handlers, such as TLS, between the socket and a script.
 package struct ScriptedTransport: Sendable {
   let prepare: @Sendable (any Channel) throws -> Void
 
