@@ -89,7 +89,7 @@ package final class RedisEntryStore: EntryStore {
 
   package func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink {
     let sink = RedisSink(
-      name: name, owner: owner, queueConfiguration: queueConfiguration, clock: clock, outbox: outbox
+      name: name, owner: owner, configuration: queueConfiguration, clock: clock, outbox: outbox
     )
     sinks.withLock { $0[name] = sink }
     outbox.schedule(sink)
