@@ -4,12 +4,12 @@ import NIOCore
 import NIOHTTP1
 import ServiceKit
 
-/// The request that a chat sends, once or until it has the whole answer.
+/// The HTTP request of a chat, which is sent again to resume the stream.
 struct ChatRequest: Sendable {
   let body: ByteBuffer
   private let target: String
   private let headers: HTTPHeaders
-  private let times: ChatTimes
+  private let timeouts: ChatTimeouts
 
   init(_ configuration: ChatConfiguration, question: String, path: String) {
     var writer = JSONWriter(reserving: question.utf8.count + 256)
@@ -34,16 +34,16 @@ struct ChatRequest: Sendable {
     }
     if configuration.usesAgent { headers.add(name: "Cortex-Mode", value: "true") }
     self.headers = headers
-    times = configuration.times
+    timeouts = configuration.timeouts
   }
 
-  /// - Parameter id: of the last event that is here already.
+  /// `id` is the ID of the last event received, if resuming.
   func upstream(after id: String?) -> HTTPUpstreamRequest {
     var headers = headers
     if let id { headers.add(name: "Last-Event-ID", value: id) }
     return HTTPUpstreamRequest(
       .POST, target, headers: headers, body: .bytes([body]), isRepeatable: false,
-      answerTimeout: times.answer)
+      answerTimeout: timeouts.response)
   }
 }
 

@@ -1,142 +1,237 @@
-import Core
-import GRPCCore
 package import Logging
 package import NIOCore
 import ServiceLifecycle
-import SwiftProtobuf
 import Synchronization
 
-/// A cluster of etcd, by its v3 interface: 3.4 and later.
+/// A client for the v3 gRPC API of an etcd cluster, version 3.4 or later.
 ///
-/// One connection to each member from each event loop of the group. A call goes to one member; if
-/// that does not answer within its attempt time, or says that it cannot serve now, the next one is
-/// asked, until the deadline. A member that failed is asked last until a probe in the background
-/// finds it well.
+/// It has one connection to each member from each event loop. A call goes to one member and fails
+/// over to the next if that member times out or is unavailable, until the call's timeout. A failed
+/// member is tried last until a background probe finds it healthy.
 ///
-/// A call that was repeated may have been run by several members: see
+/// A retried call may be applied by more than one member. See
 /// ``EtcdTransactionResult/mayHaveRunBefore`` and ``EtcdError/mayHaveRun``.
 package final class EtcdClient: Service, Sendable {
   package let addresses: [EtcdAddress]
-  let configuration: EtcdConfiguration
-  /// The members, once for each event loop that has connections of its own to them: what runs there
-  /// uses these without a change of thread.
-  private let lanes: EventLoopLanes<[EtcdEndpoint]>
-  private let session = EtcdSession()
-  /// The member that calls begin with.
-  private let preferred: Atomic<Int>
-  /// That of the last read or transaction; 0: there was none.
-  let lastRaftTerm = Atomic<UInt64>(0)
+  private let cluster: EtcdCluster
+  /// The Raft term of the last read or transaction, or 0 before the first.
+  private let lastRaftTerm = Atomic<UInt64>(0)
   private let logger: Logger
 
-  /// A client that connects once ``run()`` is called. Calls made before wait for that.
+  /// Creates a client that connects when ``run()`` is called. Earlier calls wait for that.
   package init(
     configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
   ) {
-    precondition(!configuration.addresses.isEmpty, "a cluster has members")
-    self.configuration = configuration
     self.logger = logger
     addresses = configuration.addresses
-    lanes = EventLoopLanes(
-      eventLoopGroup.makeIterator().map { eventLoop in
-        let deadlines = CallDeadlines(eventLoop: eventLoop)
-        return (
-          eventLoop,
-          configuration.addresses.map {
-            EtcdEndpoint($0, configuration, on: eventLoop, deadlines: deadlines, logger: logger)
-          }
-        )
-      })
-    let first = configuration.preferredMember ?? Int.random(in: 0..<configuration.addresses.count)
-    preferred = Atomic(first % configuration.addresses.count)
+    cluster = EtcdCluster(
+      configuration: configuration, eventLoopGroup: eventLoopGroup, logger: logger)
   }
 
-  /// Keeps the client connected until the task is cancelled or a graceful shutdown begins. Call it
-  /// once.
+  /// Maintains the connections until cancellation or graceful shutdown. Call it once.
   package func run() async throws {
     await cancelWhenGracefulShutdown { await self.runUntilCancelled() }
   }
 
-  /// Like ``run()``, but a graceful shutdown does not end it: for an owner that still has to send
-  /// something then.
+  /// Like ``run()``, but ignores graceful shutdown, so that the owner can still send requests.
   package func runUntilCancelled() async {
-    await withDiscardingTaskGroup { group in
-      for endpoint in lanes.all.joined() { group.addTask { await endpoint.run() } }
-    }
-    logger.debug("etcd client ended")
+    await cluster.run()
+    logger.debug("etcd client stopped")
   }
 
-  /// The members, by the connections of the event loop that this runs on.
-  var endpoints: [EtcdEndpoint] { lanes[lanes.current] }
+  /// The members that failed on any connection and have not recovered since.
+  package var failingMembers: [EtcdAddress] { cluster.failingMembers }
 
-  /// The members that failed, on any connection, and have not been found well since.
-  package var failingMembers: [EtcdAddress] {
-    addresses.indices.filter { index in
-      lanes.all.contains { $0[index].failedAt != nil }
-    }.map { addresses[$0] }
+  // MARK: Keys
+
+  /// Runs a transaction.
+  ///
+  /// If `isRepeatable` is true, it is retried on another member even if an unresponsive one may
+  /// have applied it. ``EtcdTransactionResult/mayHaveRunBefore`` reports that case.
+  package func transaction(
+    _ transaction: EtcdTransaction, isRepeatable: Bool, timeout: Duration
+  ) async throws(EtcdError) -> EtcdTransactionResult {
+    let result: EtcdCluster.CallResult<Etcdserverpb_TxnResponse> = try await cluster.call(
+      Etcdserverpb_KV.Method.Txn.descriptor, transaction.message, timeout: timeout,
+      isRepeatable: isRepeatable)
+    let expected = result.response.succeeded ? transaction.success : transaction.failure
+    guard result.response.responses.count == expected.count else {
+      throw EtcdError(
+        .malformedResponse,
+        "Txn: \(result.response.responses.count) results for \(expected.count)"
+          + " operations", mayHaveRun: true)
+    }
+    lastRaftTerm.store(result.response.header.raftTerm, ordering: .relaxed)
+    return EtcdTransactionResult(result.response, mayHaveRunBefore: result.mayHaveRunBefore)
   }
 
-  static func metadata(token: String?) -> Metadata {
-    // A member without a leader answers at once that it has none, rather than wait for one.
-    var metadata: Metadata = ["hasleader": "true"]
-    if let token { metadata.addString(token, forKey: "token") }
-    return metadata
+  /// Performs a linearizable read, which sees every write that completed before the call.
+  package func range(
+    _ range: EtcdRange, timeout: Duration
+  ) async throws(EtcdError) -> EtcdRangeResult {
+    let result: EtcdCluster.CallResult<Etcdserverpb_RangeResponse> = try await cluster.call(
+      Etcdserverpb_KV.Method.Range.descriptor, range.message, timeout: timeout)
+    lastRaftTerm.store(result.response.header.raftTerm, ordering: .relaxed)
+    return EtcdRangeResult(result.response)
   }
 
-  /// Members in the order in which they are asked: the preferred one and those behind it, those that
-  /// failed last, the one that failed longest ago first.
-  func order(of endpoints: [EtcdEndpoint]) -> [Int] {
-    if endpoints.count == 1 { return [0] }
-    let first = preferred.load(ordering: .relaxed)
-    if endpoints[first].failedAt == nil {
-      // The usual case needs no sorting: the others only matter when this one fails.
-      return endpoints.indices.map { ($0 + first) % endpoints.count }
-    }
-    let failedAt = endpoints.map(\.failedAt)
-    return endpoints.indices.map { ($0 + first) % endpoints.count }.sorted { left, right in
-      switch (failedAt[left], failedAt[right]) {
-      case (nil, nil), (_?, nil): false
-      case (nil, _?): true
-      case (let left?, let right?): left < right
-      }
-    }
+  /// Reads one key. Returns nil if it does not exist.
+  package func get(_ key: String, timeout: Duration) async throws(EtcdError) -> EtcdKeyValue? {
+    try await range(EtcdRange(.key(key)), timeout: timeout).keyValues.first
   }
 
-  func prefer(_ index: Int) { preferred.store(index, ordering: .relaxed) }
-
-  // MARK: Authentication
-
-  func metadata(deadline: NIODeadline) async throws(EtcdError) -> (Metadata, token: String?) {
-    guard let credentials = configuration.credentials else {
-      return (Self.metadata(token: nil), nil)
-    }
-    if let known = session.known { return (Self.metadata(token: known), known) }
-    let timeout = Duration.nanoseconds((deadline - .now()).nanoseconds)
-    let token = try await session.token(within: timeout) { [self] in
-      // For all who wait for it, whatever their own deadlines are.
-      await authenticate(credentials, deadline: .now() + .seconds(5))
-    }
-    return (Self.metadata(token: token), token)
+  /// Passes every change in a range to `handle`, in order and exactly once, until that returns
+  /// false.
+  ///
+  /// The next changes are read only after `handle` returns, which applies backpressure. If a member
+  /// fails, the watch resumes on another from the revision that it had reached.
+  ///
+  /// - Parameters:
+  ///   - range: The keys to watch.
+  ///   - revision: The first revision to report, or nil for changes from now on.
+  ///   - retryTimeout: How long to keep retrying while no member responds.
+  ///   - onStart: Called when the watch is established. Every later change is reported.
+  ///   - handle: Receives each batch of changes.
+  /// - Throws: ``EtcdError``, `CancellationError`, or the error of `handle`. After `compacted`,
+  ///   read the range again and start a new watch.
+  package func watch(
+    _ range: EtcdKeyRange, from revision: Int64? = nil, retryTimeout: Duration = .seconds(30),
+    onStart: @escaping @Sendable () -> Void = {},
+    handle: @escaping @Sendable ([EtcdEvent]) async throws -> Bool
+  ) async throws {
+    try await cluster.watch(
+      range, from: revision, retryTimeout: retryTimeout, onStart: onStart, handle: handle)
   }
 
-  func discard(token: String?) { session.discard(token) }
+  // MARK: Leases
 
-  private func authenticate(
-    _ credentials: EtcdCredentials, deadline: NIODeadline
-  ) async -> Result<String?, EtcdError> {
-    var request = Etcdserverpb_AuthenticateRequest()
-    request.name = credentials.username
-    request.password = credentials.password
+  /// Grants a lease. A retry may leave an unused lease behind, which expires.
+  ///
+  /// - Parameters:
+  ///   - ttl: The TTL, rounded up to whole seconds.
+  ///   - lease: The ID to use, or nil to let the server choose. It is not an error if a retry finds
+  ///     the ID in use by its own first attempt.
+  ///   - timeout: The time limit, including retries.
+  package func grantLease(
+    ttl: Duration, as lease: EtcdLease? = nil, timeout: Duration
+  ) async throws(EtcdError) -> EtcdLeaseGrant {
+    var request = Etcdserverpb_LeaseGrantRequest()
+    request.ttl = seconds(ttl)
+    request.id = lease?.id ?? 0
+    let term = lastRaftTerm.load(ordering: .relaxed)
     do throws(EtcdError) {
-      let answer: Etcdserverpb_AuthenticateResponse = try await call(
-        Etcdserverpb_Auth.Method.Authenticate.descriptor, request, deadline: deadline,
-        isAuthenticated: false
-      ).answer
-      return .success(answer.token)
-    } catch {
-      if error.kind == .refused, error.message.contains("authentication is not enabled") {
-        return .success(nil)
+      let response: Etcdserverpb_LeaseGrantResponse = try await cluster.call(
+        Etcdserverpb_Lease.Method.LeaseGrant.descriptor, request, timeout: timeout
+      ).response
+      guard response.id != 0, response.ttl > 0 else {
+        throw EtcdError(.malformedResponse, "LeaseGrant: \(response.error)", mayHaveRun: true)
       }
-      return .failure(error)
+      return EtcdLeaseGrant(
+        lease: EtcdLease(response.id), ttl: .seconds(response.ttl),
+        raftTerm: term == 0 ? response.header.raftTerm : term)
+    } catch  where error.kind == .leaseExists && error.mayHaveRun {
+      guard let lease else { throw error }
+      let state = try await timeToLive(of: lease, timeout: timeout)
+      guard state.timeLeft != nil else { throw error }
+      return EtcdLeaseGrant(lease: lease, ttl: state.grantedTTL, raftTerm: term)
     }
   }
+
+  /// Resets a lease's TTL.
+  ///
+  /// Each call opens its own stream, so it fails over like any other call. A shared stream to a
+  /// stalled member would block all leases until the stall is detected.
+  ///
+  /// A recently deposed leader may renew a lease that its successor has expired. To detect this,
+  /// compare ``EtcdResponseHeader/raftTerm`` with that of a later linearizable read.
+  package func keepAlive(
+    _ lease: EtcdLease, timeout: Duration
+  ) async throws(EtcdError) -> EtcdKeepAlive {
+    var request = Etcdserverpb_LeaseKeepAliveRequest()
+    request.id = lease.id
+    let response: Etcdserverpb_LeaseKeepAliveResponse = try await cluster.call(
+      Etcdserverpb_Lease.Method.LeaseKeepAlive.descriptor, request, timeout: timeout
+    ).response
+    guard response.id == lease.id else {
+      throw EtcdError(
+        .malformedResponse, "LeaseKeepAlive: the response is for another lease", mayHaveRun: true)
+    }
+    return EtcdKeepAlive(
+      ttl: response.ttl > 0 ? .seconds(response.ttl) : nil,
+      header: EtcdResponseHeader(response.header))
+  }
+
+  /// Revokes a lease and deletes its keys.
+  ///
+  /// - Returns: False if the lease did not exist.
+  @discardableResult
+  package func revoke(_ lease: EtcdLease, timeout: Duration) async throws(EtcdError) -> Bool {
+    var request = Etcdserverpb_LeaseRevokeRequest()
+    request.id = lease.id
+    do throws(EtcdError) {
+      let _: EtcdCluster.CallResult<Etcdserverpb_LeaseRevokeResponse> = try await cluster.call(
+        Etcdserverpb_Lease.Method.LeaseRevoke.descriptor, request, timeout: timeout)
+      return true
+    } catch  where error.kind == .leaseNotFound {
+      return error.mayHaveRun
+    }
+  }
+
+  package func timeToLive(
+    of lease: EtcdLease, timeout: Duration
+  ) async throws(EtcdError) -> EtcdLeaseState {
+    var request = Etcdserverpb_LeaseTimeToLiveRequest()
+    request.id = lease.id
+    let response: Etcdserverpb_LeaseTimeToLiveResponse = try await cluster.call(
+      Etcdserverpb_Lease.Method.LeaseTimeToLive.descriptor, request, timeout: timeout
+    ).response
+    return EtcdLeaseState(
+      timeLeft: response.ttl >= 0 ? .seconds(response.ttl) : nil,
+      grantedTTL: .seconds(max(0, response.grantedTtl)))
+  }
+
+  private func seconds(_ duration: Duration) -> Int64 {
+    let (seconds, attoseconds) = duration.components
+    return max(1, seconds + (attoseconds > 0 ? 1 : 0))
+  }
+
+  // MARK: Maintenance
+
+  /// Requests every member's status in parallel. Members that do not respond in time are omitted.
+  package func statuses(timeout: Duration) async -> [EtcdMemberStatus] {
+    await withTaskGroup(of: EtcdMemberStatus?.self) { group in
+      for endpoint in cluster.endpoints {
+        group.addTask {
+          let response = await endpoint.status(deadline: .now() + TimeAmount(timeout))
+          guard case .success(let status) = response else { return nil }
+          return EtcdMemberStatus(
+            member: endpoint.address, version: status.version,
+            isLeader: status.leader == status.header.memberID && status.leader != 0,
+            hasLeader: status.leader != 0, databaseBytes: status.dbSize)
+        }
+      }
+      var statuses: [EtcdMemberStatus] = []
+      for await case let status? in group { statuses.append(status) }
+      return statuses
+    }
+  }
+
+  /// Whether the cluster has exceeded its space quota, so that it accepts only reads and deletes.
+  package func isOutOfSpace(timeout: Duration) async throws(EtcdError) -> Bool {
+    var request = Etcdserverpb_AlarmRequest()
+    request.action = .get
+    let response: Etcdserverpb_AlarmResponse = try await cluster.call(
+      Etcdserverpb_Maintenance.Method.Alarm.descriptor, request, timeout: timeout
+    ).response
+    return response.alarms.contains { $0.alarm == .nospace }
+  }
+}
+
+/// The status that one member reports.
+package struct EtcdMemberStatus: Sendable, Hashable {
+  package let member: EtcdAddress
+  package let version: String
+  package let isLeader: Bool
+  package let hasLeader: Bool
+  package let databaseBytes: Int64
 }

@@ -5,21 +5,22 @@ import ServiceKit
 
 import func Glibc.fflush
 
+/// The `release` command, which releases a lock manually.
 struct Release: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
-    abstract: "Shows who holds a lock, and releases it by hand.",
+    abstract: "Shows the holder of a lock and releases the lock manually.",
     discussion: """
-      Either --value or --force has to be there.
-      The Pod that holds it notices at its next renewal and gives up; until then two Pods can run.
+      Either --value or --force is required.
+      The holder notices at its next renewal and stops. Until then, two Pods can run.
       """)
 
   @Argument(help: "The lock: <namespace>/<key>.")
   var key: String
 
-  @Option(help: "The token that must hold it.")
+  @Option(help: "Release the lock only if it has this token.")
   var value: String?
 
-  @Flag(help: "Release it whoever holds it.")
+  @Flag(help: "Release the lock regardless of its holder.")
   var force = false
 
   @OptionGroup(title: "Store") var store: StoreOptions
@@ -28,22 +29,22 @@ struct Release: AsyncParsableCommand {
   func validate() throws {
     if value == nil, !force {
       throw ValidationError(
-        "--value TOKEN or --force is missing: release it if that token holds it, or whoever does.")
+        "--value TOKEN or --force is missing: give the holder's token, or release any holder.")
     }
     if value != nil, force {
-      throw ValidationError("--value and --force exclude each other: leave one of them out.")
+      throw ValidationError("--value and --force are mutually exclusive.")
     }
   }
 
   func run() async throws {
     var reader = OptionReader()
     let lockKey = NamespacedKey.read(key, &reader)
-    let makeStore = store.reading(&reader, logging)
+    let makeStore = store.commandStoreFactory(&reader, logging)
     try reader.finish()
     guard let lockKey else { return }
     let token = value.map { Token($0) }
     let locks = makeStore()
-    let result = try await withRunning([locks]) {
+    let result = try await withRunningStores([locks]) {
       let inspection = LockInspection(store: locks)
       let report = try await inspection.report(lockKey)
       print(LockReport.table([report], now: WallClock.now.seconds), terminator: "")
@@ -52,8 +53,8 @@ struct Release: AsyncParsableCommand {
     }
     switch result {
     case .released: print("released")
-    case .free: print("was free already")
-    case .others:
+    case .free: print("already free")
+    case .tokenMismatch:
       throw FatalError("not released: another token holds \(lockKey)")
     case .taken(let record):
       let pod = record.holder.map { "Pod \($0.displayName)" } ?? "another"

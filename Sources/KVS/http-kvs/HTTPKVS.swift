@@ -14,7 +14,7 @@ struct Program {
 struct HTTPKVS: AsyncParsableCommand {
   static let configuration = CommandConfiguration(
     commandName: "http-kvs",
-    abstract: "Keeps values of any size under keys, over plain HTTP, in S3 or a directory.",
+    abstract: "An HTTP key-value store for values of any size, backed by S3 or a directory.",
     discussion: "It also serves as a build cache and as a state backend for OpenTofu.",
     version: CommandLineProgram.version)
 
@@ -24,7 +24,7 @@ struct HTTPKVS: AsyncParsableCommand {
 
   func run() async throws {
     LargeAllocations.returnToSystem()
-    // A write beyond the limit for file sizes is an error of that write (`EFBIG`), not the end.
+    // A write beyond `RLIMIT_FSIZE` should fail with `EFBIG` instead of killing the process.
     signal(SIGXFSZ, SIG_IGN)
     var reader = OptionReader()
     let configuration = serving.resolve(&reader, store: store.resolve(&reader))
@@ -33,7 +33,7 @@ struct HTTPKVS: AsyncParsableCommand {
     try reader.finish()
 
     let telemetry = KeyValueTelemetry(bootstrap: level, traces: traces)
-    configuration.warn(telemetry.logger)
+    configuration.logWarnings(to: telemetry.logger)
     let group = MultiThreadedEventLoopGroup.singleton
     let process = try KeyValueProcess(
       configuration: configuration,

@@ -117,7 +117,7 @@ class Pages(AgentCase):
         self.provider.enqueue(shapes.chat("Done."))
         self.agent()
         for result in self.results(1):
-            self.assertIn("A picture from", result)
+            self.assertIn("An image from", result)
 
     def test_redirect_loops_and_error_statuses(self):
         self.site.pages["/loop"] = lambda handler: handler.respond(
@@ -487,7 +487,7 @@ class SSRFGuard(AgentCase):
         self.provider.enqueue(shapes.chat("Done."))
         self.agent()
         for host, result in zip(INTERNAL, self.results(1), strict=True):
-            self.assertIn("may not be asked", result, host)
+            self.assertIn("are blocked", result, host)
         self.assertEqual(self.site.seen, [])
 
 
@@ -535,7 +535,7 @@ class PromptInjection(AgentCase):
         self.assertTrue(page.rstrip().endswith(f"[end {mark}]"), page)
         shell, metadata = self.results(2)[1:]
         self.assertIn("shell", shell)
-        self.assertIn("may not be asked", metadata)
+        self.assertIn("are blocked", metadata)
         self.assertEqual({tool["function"]["name"] for tool in third["tools"]}, self.offered())
 
     def test_credentials_are_not_sent_to_pages_or_redirects(self):
@@ -589,8 +589,7 @@ class Connectors(AgentCase):
     def test_rate_limited_service(self):
         self.services.busy = True
         self.addCleanup(setattr, self.services, "busy", False)
-        self.assertRegex(self.open(f"{self.services.url}/o/r/issues/7#"),
-                         "no more requests.*minutes")
+        self.assertRegex(self.open(f"{self.services.url}/o/r/issues/7#"), "rate limit.*minutes")
 
     def test_slack_message_in_public_channels_only(self):
         result = self.open("https://x.slack.com/archives/C1/p1700000000000100")

@@ -5,16 +5,18 @@ import secrets
 LOCK, SEMAPHORE = "exactly-one-pod-hook", "at-least-semaphore-pod-hook"
 
 
-def guards(hook, key, **more):
+def hook_annotations(hook, key, **more):
     """Annotations; `length` says how many permits a semaphore has. No lease expires during a test."""
     settings = {hook.removesuffix("-hook"): "true", "key": key, "expiration": "3600", **more}
     return {f"{hook}.kaidotio.github.io/{name}": value for name, value in settings.items()}
 
 
 def template(annotations, **spec):
-    """A Pod on a node that nobody runs: the tests play its kubelet.
+    """A Pod template on a nonexistent node; the tests act as its kubelet.
 
-    Kubernetes removes all Pods of a node that it has missed for 40 s, so each template has another."""
+    Kubernetes deletes the Pods of a node that is missing for 40 s, so each template uses a new
+    name.
+    """
     return {"metadata": {"annotations": annotations}, "spec": {
         "nodeName": f"played-by-tests-{secrets.token_hex(3)}", "terminationGracePeriodSeconds": 60,
         "containers": [{"name": "app", "image": "example.test/app:1"}], **spec}}

@@ -3,21 +3,21 @@ import JSON
 import LLMProtocols
 import Logging
 
-/// One answer of an agent, from the client's request to the end or to calls of the client's own tools.
+/// One agent response. It runs until the model finishes or calls one of the client's tools.
 struct AgentTurn<Model: AgentModel>: Sendable {
-  let request: ChatCompletionRequest
+  private let request: ChatCompletionRequest
   private let owner: String
-  let agent: Agent
-  var model: PatientModel<Model>
-  let spent: SpentTokens
+  private let agent: Agent
+  private var model: RetryingModel<Model>
+  private let spent: SpentTokens
   private let tools: ToolBox
-  /// What the client does itself.
+  /// The names of the tools that the client runs.
   private let clientTools: Set<String>
-  let rounds: RoundRequest
-  let mark = ExternalText.newMark()
+  private let rounds: RoundRequest
+  private let delimiter = UntrustedText.newDelimiter()
   private let deadline: ContinuousClock.Instant
-  var conversation: Conversation
-  var writer: AnswerWriter
+  private var conversation: Conversation
+  private var writer: ResponseWriter
 
   init(
     _ request: ChatCompletionRequest, owner: String, name: String, agent: Agent, model: Model,
@@ -26,7 +26,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     self.request = request
     self.owner = owner
     self.agent = agent
-    self.model = PatientModel(model)
+    self.model = RetryingModel(model)
     self.spent = spent
     clientTools = Set(
       (request.tools?.elements ?? []).compactMap { $0.member("function")?.member("name")?.string })
@@ -34,98 +34,186 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     tools = others.first(agent.limits.tools - clientTools.count)
     if let name = others.names.dropFirst(tools.names.count).first {
       agent.logger.notice(
-        "Not all tools are offered: a model takes \(agent.limits.tools)",
+        "Some tools are not offered: the limit is \(agent.limits.tools)",
         metadata: ["first_left_out": "\(name)"])
     }
     rounds = RoundRequest(request, serverTools: tools.definitions)
     deadline = .now + agent.limits.time
-    conversation = await HiddenTurn.restore(
+    conversation = await SuspendedTurn.restore(
       request.messages.elements.map { AgentMessage($0) }, of: owner, from: agent.store)
-    conversation.note(mark: mark)
-    writer = AnswerWriter(
+    conversation.note(delimiter: delimiter)
+    writer = ResponseWriter(
       ChunkEncoder(
-        id: "chatcmpl-\(HiddenTurn.newSecret())", model: name,
+        id: "chatcmpl-\(SuspendedTurn.newSecret())", model: name,
         created: Int(Date().timeIntervalSince1970),
         includesUsage: request.includesUsage || !request.isStreaming))
   }
 
-  /// Whether tools of the server have been called, which may have done something.
+  /// Whether server-side tools have been called, which may have had side effects.
   var hasUsedTools: Bool { model.deadline != nil }
 
-  mutating func run(to audience: inout some AgentAudience) async throws {
+  mutating func run(to output: inout some AgentAudience) async throws {
     var round = 1
     while true {
       let canCall =
         round < agent.limits.rounds && .now < deadline
         && spent.reading.usage.total < agent.limits.tokens
-      let answer = try await ask(isFirst: round == 1, canCall: canCall, &audience)
-      let calls = canCall ? answer.toolCalls : []
-      if calls.isEmpty { return try await end(answer.finishReason, &audience) }
-      if try await !go(on: answer, calls, &audience) { return }
+      let response = try await requestRound(isFirst: round == 1, canCall: canCall, &output)
+      let calls = canCall ? response.toolCalls : []
+      if calls.isEmpty { return try await end(response.finishReason, &output) }
+      if try await !handleToolCalls(on: response, calls, &output) { return }
       round += 1
     }
   }
 
   private mutating func end(
-    _ reason: String?, _ audience: inout some AgentAudience
+    _ reason: String?, _ output: inout some AgentAudience
   ) async throws {
     let reason = reason == "tool_calls" ? "stop" : reason ?? "stop"
-    for data in writer.end(reason, usage: spent.reading.usage) { try await audience.send(data) }
+    for data in writer.end(reason, usage: spent.reading.usage) { try await output.send(data) }
   }
 
   // MARK: Tools
 
-  /// - Returns: false if the rest is the client's: it has its calls.
-  private mutating func go(
-    on answer: AccumulatedChoice, _ calls: [AccumulatedChoice.ToolCall],
-    _ audience: inout some AgentAudience
+  /// Runs the server's tools. Returns false if the turn ended with calls for the client to run.
+  private mutating func handleToolCalls(
+    on response: AccumulatedChoice, _ calls: [AccumulatedChoice.ToolCall],
+    _ output: inout some AgentAudience
   ) async throws -> Bool {
-    let secret = HiddenTurn.newSecret()
-    // What the client does not see has to be found again when it comes back.
-    let hides =
+    let secret = SuspendedTurn.newSecret()
+    // Messages that the client does not see must be stored until it returns.
+    let hasServerHistory =
       !conversation.turn.isEmpty || calls.contains { !clientTools.contains($0.name) }
     let named = calls.enumerated().map { index, call in
-      // Some providers leave the ids out.
-      let isOurs = call.id.isEmpty || (hides && clientTools.contains(call.name))
+      // Some providers omit the IDs.
+      let needsGeneratedID =
+        call.id.isEmpty || (hasServerHistory && clientTools.contains(call.name))
       return AccumulatedChoice.ToolCall(
-        id: isOurs ? HiddenTurn.id(secret, call: index) : call.id,
+        id: needsGeneratedID ? SuspendedTurn.id(secret, call: index) : call.id,
         name: call.name, arguments: call.arguments)
     }
-    conversation.append(try AgentMessage(answer, ids: named.map(\.id)))
+    conversation.append(try AgentMessage(response, ids: named.map(\.id)))
     let clients = named.filter { clientTools.contains($0.name) }
-    try await run(named.filter { !clientTools.contains($0.name) }, &audience)
+    try await run(named.filter { !clientTools.contains($0.name) }, &output)
     if clients.isEmpty { return true }
-    if hides, let store = agent.store {
-      var hidden = HiddenTurn(messages: Array(conversation.turn), marks: conversation.marks)
-      hidden.forgetPictures(toFit: store.largest)
+    if hasServerHistory, let store = agent.store {
+      var hidden = SuspendedTurn(
+        messages: Array(conversation.turn), delimiters: conversation.delimiters)
+      hidden.dropImages(toFit: store.largest)
       await store.write(
-        hidden.encoded, under: HiddenTurn.place(secret, of: owner), for: agent.limits.turnTime)
+        hidden.encoded, under: SuspendedTurn.key(secret, of: owner),
+        for: agent.limits.suspendedTurnTTL)
     }
-    try await audience.send(writer.calls(clients))
-    // What was cut off is no whole call: the client has to know.
-    let reason = answer.finishReason == "length" ? "length" : "tool_calls"
+    try await output.send(writer.calls(clients))
+    // Tell the client if the calls were truncated.
+    let reason = response.finishReason == "length" ? "length" : "tool_calls"
     for data in writer.end(reason, usage: spent.reading.usage) {
-      try await audience.send(data)
+      try await output.send(data)
     }
     return false
   }
 
   private mutating func run(
-    _ calls: [AccumulatedChoice.ToolCall], _ audience: inout some AgentAudience
+    _ calls: [AccumulatedChoice.ToolCall], _ output: inout some AgentAudience
   ) async throws {
     guard !calls.isEmpty else { return }
-    // An answer that fails from now on is lost with all that they have done.
+    // A failure would now waste the tools' work, so allow retries.
     model.deadline = deadline
     let runner = ToolRunner(
       tools: tools, limits: agent.limits, store: agent.store, logger: agent.logger,
       report: agent.report)
-    let results = try await runner.run(calls, before: deadline, to: &audience)
+    let results = try await runner.run(calls, before: deadline, to: &output)
     for (call, result) in zip(calls, results) {
       conversation.append(
-        ResultMessages.answer(to: call, result, mark: mark, limits: agent.limits))
+        ResultMessages.message(for: call, result, delimiter: delimiter, limits: agent.limits))
     }
-    guard let pictures = ResultMessages.pictures(results, limits: agent.limits) else { return }
-    conversation.append(pictures)
-    conversation.forgetPictures(but: 2)
+    guard let images = ResultMessages.images(results, limits: agent.limits) else { return }
+    conversation.append(images)
+    conversation.dropImages(keepingLast: 2)
+  }
+
+  // MARK: Model requests
+
+  /// Runs one round and streams the model's text. If the client requested JSON, the text is
+  /// buffered instead, and discarded if the round ends in tool calls.
+  private mutating func requestRound(
+    isFirst: Bool, canCall: Bool, _ output: inout some AgentAudience
+  ) async throws -> AccumulatedChoice {
+    try await compact(agent.limits.contextTokens, &output)
+    var response: Model.Response
+    do {
+      response = try await begin(isFirst: isFirst, canCall: canCall)
+    } catch let error as APIError {
+      try await recover(from: error, &output)
+      response = try await begin(isFirst: isFirst, canCall: canCall)
+    }
+    var meter = UsageMeter()
+    let promptTokens = conversation.tokens
+    defer { spent.add(meter.reading(promptTokens: promptTokens)) }
+    var accumulator = CompletionAccumulator()
+    let buffersOutput = canCall && wantsJSON
+    let writerBefore = writer
+    var buffered: [[UInt8]] = []
+    writer.nextRound()
+    while let chunk = try await response.next() {
+      meter.observe(chunk)
+      do { try accumulator.add(chunk) } catch {
+        throw APIError.badGateway("Invalid provider response: \(error).")
+      }
+      guard let data = writer.forward(chunk) else { continue }
+      if buffersOutput { buffered.append(data) } else { try await output.send(data) }
+    }
+    guard let choice = accumulator.choices.first(where: { $0.index == 0 }) else {
+      throw APIError.badGateway("The provider's response is empty.")
+    }
+    if !buffered.isEmpty, !choice.toolCalls.isEmpty {
+      writer = writerBefore
+    } else {
+      for data in buffered { try await output.send(data) }
+    }
+    return choice
+  }
+
+  private func begin(isFirst: Bool, canCall: Bool) async throws -> Model.Response {
+    let body = try body(isFirst: isFirst, canCall: canCall)
+    return try await spent.begin(promptTokens: conversation.tokens) { try await model.ask(body) }
+  }
+
+  /// Adapts the conversation so that a rejected request can be retried. Rethrows other errors.
+  private mutating func recover(
+    from error: APIError, _ output: inout some AgentAudience
+  ) async throws {
+    if error.error.code == "context_length_exceeded" {
+      // The estimate was too low, or the context window is smaller than configured.
+      return try await compact(conversation.tokens / 2, &output)
+    }
+    // The model may not support images, or an image may be invalid.
+    guard [400, 404, 422].contains(error.status), conversation.dropRejectedImages() else {
+      throw error
+    }
+  }
+
+  private func body(isFirst: Bool, canCall: Bool) throws(APIError) -> [UInt8] {
+    var instructions = SystemPrompt(custom: agent.instructions)
+    instructions.hasTools = canCall
+    let date = Date().formatted(.iso8601.year().month().day())
+    let first = instructions.message(delimiters: conversation.delimiters, date: date)
+    return try rounds.body([first] + conversation.messages, isFirst: isFirst, canCall: canCall)
+  }
+
+  private mutating func compact(
+    _ tokens: Int, _ output: inout some AgentAudience
+  ) async throws {
+    guard conversation.tokens > tokens else { return }
+    try await output.tell(progress: "summarizing the conversation")
+    try await ConversationCompactor(
+      model: model, modelName: request.model, spent: spent, delimiter: delimiter
+    )
+    .compact(&conversation, to: tokens)
+  }
+
+  private var wantsJSON: Bool {
+    let type = request.root.present("response_format")?.member("type")?.string
+    return type != nil && type != "text"
   }
 }

@@ -2,9 +2,9 @@ import Core
 import JSON
 import LLMProtocols
 import Logging
+import Synchronization
 
-/// Runs what a model has called in one round: side by side, each with an end, and every failure as words
-/// for the model.
+/// Runs the tool calls of one round concurrently, each with a timeout. Failures become results.
 struct ToolRunner: Sendable {
   let tools: ToolBox
   let limits: AgentLimits
@@ -12,33 +12,32 @@ struct ToolRunner: Sendable {
   let logger: Logger
   let report: @Sendable (ToolReport) -> Void
 
-  private typealias PlacedCall = (offset: Int, element: AccumulatedChoice.ToolCall)
+  private typealias IndexedCall = (offset: Int, element: AccumulatedChoice.ToolCall)
 
-  enum News: Sendable {
+  enum Event: Sendable {
     case progress(String)
     case result(Int, ToolResult)
   }
 
-  /// - Parameter audience: is told what the tools say while they run.
-  /// - Returns: the results in the order of the calls.
+  /// Returns the results in call order. `output` receives the tools' progress messages.
   func run(
     _ calls: [AccumulatedChoice.ToolCall], before deadline: ContinuousClock.Instant,
-    to audience: inout some AgentAudience
+    to output: inout some AgentAudience
   ) async throws -> [ToolResult] {
     var results = [ToolResult](
       repeating: ToolResult("This call was not made: too many at once. Call again."),
       count: calls.count)
-    let (news, send) = AsyncStream<News>.makeStream(bufferingPolicy: .unbounded)
-    let made = calls.prefix(limits.callsPerRound).enumerated()
+    let (events, send) = AsyncStream<Event>.makeStream(bufferingPolicy: .unbounded)
+    let accepted = calls.prefix(limits.maximumCallsPerRound).enumerated()
     return try await withThrowingTaskGroup(of: Void.self) { group in
-      // Who asks may be on the event loop of a connection, and reading a long page takes a while.
+      // Leave the caller's event loop, because extracting a long page is CPU-intensive.
       group.addTask(executorPreference: globalConcurrentExecutor) {
-        await runAll(Array(made), before: deadline, send)
+        await runAll(Array(accepted), before: deadline, send)
         send.finish()
       }
-      for await next in news {
+      for await next in events {
         switch next {
-        case .progress(let text): try await audience.tell(progress: text)
+        case .progress(let text): try await output.tell(progress: text)
         case .result(let index, let result): results[index] = result
         }
       }
@@ -49,40 +48,40 @@ struct ToolRunner: Sendable {
   }
 
   private func runAll(
-    _ calls: [PlacedCall], before deadline: ContinuousClock.Instant,
-    _ send: AsyncStream<News>.Continuation
+    _ calls: [IndexedCall], before deadline: ContinuousClock.Instant,
+    _ send: AsyncStream<Event>.Continuation
   ) async {
-    var waiting = lines(calls).makeIterator()
+    var waiting = sequences(calls).makeIterator()
     await withTaskGroup(of: Void.self) { group in
       func begin() {
-        guard let line = waiting.next() else { return }
+        guard let sequence = waiting.next() else { return }
         group.addTask {
-          for (index, call) in line {
+          for (index, call) in sequence {
             let progress = BoundedProgress { send.yield(.progress($0)) }
-            let result = await run(call, before: deadline) { progress.say($0) }
+            let result = await run(call, before: deadline) { progress.report($0) }
             send.yield(.result(index, result))
           }
         }
       }
-      for _ in 0..<limits.parallelCalls { begin() }
+      for _ in 0..<limits.maximumParallelCalls { begin() }
       for await _ in group { begin() }
     }
   }
 
-  /// Calls that have to wait for each other are in one line.
-  private func lines(_ calls: [PlacedCall]) -> [[PlacedCall]] {
-    var lines: [[PlacedCall]] = []
-    var places: [String: Int] = [:]
+  /// Groups the calls of each sequential tool. Every other call forms its own group.
+  private func sequences(_ calls: [IndexedCall]) -> [[IndexedCall]] {
+    var sequences: [[IndexedCall]] = []
+    var indices: [String: Int] = [:]
     for call in calls {
       let name = call.element.name
-      if let place = places[name] {
-        lines[place].append(call)
+      if let key = indices[name] {
+        sequences[key].append(call)
         continue
       }
-      if tools[name]?.definition.keepsOrder == true { places[name] = lines.count }
-      lines.append([call])
+      if tools[name]?.definition.isSequential == true { indices[name] = sequences.count }
+      sequences.append([call])
     }
-    return lines
+    return sequences
   }
 
   private func run(
@@ -91,7 +90,7 @@ struct ToolRunner: Sendable {
   ) async -> ToolResult {
     let start = ContinuousClock.now
     let (result, outcome) = await outcome(of: call, before: deadline, progress: progress)
-    // What a model makes up is no label.
+    // Keep names that the model invented out of metric labels.
     let name = tools[call.name] == nil ? "unknown" : call.name
     report(ToolReport(tool: name, outcome: outcome, duration: .now - start))
     return result
@@ -111,24 +110,24 @@ struct ToolRunner: Sendable {
     let text = call.arguments.isEmpty ? "{}" : call.arguments
     guard let arguments = try? JSONValue(parsing: text), arguments.object != nil else {
       return (
-        ToolResult("The arguments are no JSON object. Send one that fits the schema."), .refused
+        ToolResult("The arguments are not a JSON object. Send one that fits the schema."), .refused
       )
     }
     let isCacheable = tool.definition.isCacheable && limits.cacheTime > .zero
-    let key = isCacheable ? CachedResult.secret(call.name, arguments) : nil
-    if let key, let bytes = await store?.read(key), let known = CachedResult.decode(bytes) {
+    let key = isCacheable ? ToolResultCache.secret(call.name, arguments) : nil
+    if let key, let bytes = await store?.read(key), let known = ToolResultCache.decode(bytes) {
       return (known, .cached)
     }
     do {
-      let end = min(deadline, .now + limits.toolTime)
+      let end = min(deadline, .now + limits.toolTimeout)
       let result = try await withDeadline(end) {
         try await tool.call(arguments, progress: progress)
       }
-      if let key, result.isLasting, result.pictures.isEmpty {
-        await store?.write(CachedResult.encode(result), under: key, for: limits.cacheTime)
+      if let key, result.isCacheable, result.images.isEmpty {
+        await store?.write(ToolResultCache.encode(result), under: key, for: limits.cacheTime)
       }
       return (result, .done)
-    } catch let failure as ToolFailure {
+    } catch let failure as ToolError {
       return (ToolResult("Failed: \(failure.description)", source: failure.source), .failed)
     } catch is DeadlinePassed {
       return (
@@ -140,5 +139,21 @@ struct ToolRunner: Sendable {
       }
       return (ToolResult("Failed: the tool does not work at the moment."), .failed)
     }
+  }
+}
+
+/// Limits the number and length of progress messages, which may come from untrusted servers.
+private final class BoundedProgress: Sendable {
+  private static let maximumMessages = 100
+  private static let maximumBytes = 200
+
+  private let count = Atomic(0)
+  private let send: @Sendable (String) -> Void
+
+  init(_ send: @escaping @Sendable (String) -> Void) { self.send = send }
+
+  func report(_ text: String) {
+    guard count.add(1, ordering: .relaxed).newValue <= Self.maximumMessages else { return }
+    send(text.oneLine(to: Self.maximumBytes))
   }
 }

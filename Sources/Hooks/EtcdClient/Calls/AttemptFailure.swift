@@ -1,22 +1,21 @@
 import GRPCCore
 
-/// Why one member gave no answer to a call.
+/// The failure of one attempt of a call on one member.
 struct AttemptFailure: Error {
   enum Kind {
-    /// It may be another's turn: the member is away, silent, or has no leader.
-    case passing
-    /// The time of the attempt was up.
+    /// The member is unreachable or has no leader. Another member may succeed.
+    case transient
     case timedOut
     case cancelled
-    /// The token that was sent is unknown or too old there.
-    case tokenRefused
-    /// An answer that any other member would give too.
-    case final(EtcdError.Kind)
+    /// The member does not know the auth token, or it has expired.
+    case tokenRejected
+    /// An error that every member would return.
+    case permanent(EtcdError.Kind)
   }
 
   let kind: Kind
   let reason: String
-  /// The request was on its way.
+  /// Whether the request was sent and may have been applied.
   let mayHaveRun: Bool
 
   init(_ kind: Kind, _ reason: String, mayHaveRun: Bool) {
@@ -25,11 +24,21 @@ struct AttemptFailure: Error {
     self.mayHaveRun = mayHaveRun
   }
 
-  /// What a member, or the connection to it, said instead of an answer.
+  /// Classifies an error that the gRPC transport threw.
+  init(_ error: any Error, wasSent: Bool) {
+    if let error = error as? RPCError {
+      self.init(
+        code: Status.Code(error.code), message: error.message, cause: error.cause, wasSent: wasSent)
+    } else {
+      self.init(.transient, "\(error)", mayHaveRun: wasSent)
+    }
+  }
+
+  /// Classifies a gRPC status from a member or from the transport.
   ///
-  /// - Parameter wasSent: whether the request was on its way by then.
+  /// - Parameter wasSent: Whether the request had been sent.
   init(code: Status.Code, message: String, cause: (any Error)? = nil, wasSent: Bool) {
-    // The library's own words for "not connected" only stand in front of the reason.
+    // Remove the gRPC library's boilerplate before the actual reason.
     let message = message.replacing(
       "Channel is in a transient failure state and 'wait for ready' isn't enabled. ", with: "")
     let reason = cause.map { "\(message): \($0)" } ?? message
@@ -38,27 +47,60 @@ struct AttemptFailure: Error {
       switch code {
       case .unavailable, .deadlineExceeded, .cancelled, .internalError, .unknown, .aborted,
         .dataLoss:
-        .passing
+        .transient
       case .resourceExhausted:
         message.contains("database space exceeded")
-          ? .final(.noSpace)
-          : message.contains("too many requests") ? .passing : .final(.refused)
-      case .unauthenticated: .tokenRefused
+          ? .permanent(.noSpace)
+          : message.contains("too many requests") ? .transient : .permanent(.refused)
+      case .unauthenticated: .tokenRejected
       case .invalidArgument
       where message.contains("user name is empty")
         || message.contains("revision of auth store is old"):
-        .tokenRefused
-      case .invalidArgument where message.contains("authentication failed"): .final(.denied)
-      case .permissionDenied: .final(.denied)
-      case .notFound where message.contains("lease not found"): .final(.leaseNotFound)
+        .tokenRejected
+      case .invalidArgument where message.contains("authentication failed"): .permanent(.denied)
+      case .permissionDenied: .permanent(.denied)
+      case .notFound where message.contains("lease not found"): .permanent(.leaseNotFound)
       case .failedPrecondition where message.contains("lease already exists"):
-        .final(.leaseExists)
-      case .outOfRange where message.contains("compacted"): .final(.compacted(oldest: 0))
-      default: .final(.refused)
+        .permanent(.leaseExists)
+      case .outOfRange where message.contains("compacted"): .permanent(.compacted(oldest: 0))
+      default: .permanent(.refused)
       }
-    let isRefusal = if case .final = kind { true } else { false }
-    let isTokenRefused = if case .tokenRefused = kind { true } else { false }
+    let isRefusal = if case .permanent = kind { true } else { false }
+    let isTokenRejected = if case .tokenRejected = kind { true } else { false }
     self.init(
-      kind, String(reason.prefix(500)), mayHaveRun: wasSent && !isRefusal && !isTokenRefused)
+      kind, String(reason.prefix(500)), mayHaveRun: wasSent && !isRefusal && !isTokenRejected)
+  }
+}
+
+/// The failures of a call's attempts so far, by member.
+struct AttemptLog {
+  private var reasons: [String?]
+  private(set) var mayHaveRun = false
+  private(set) var isEmpty = true
+
+  init(count: Int) { reasons = Array(repeating: nil, count: count) }
+
+  mutating func record(_ failure: AttemptFailure, at index: Int) {
+    isEmpty = false
+    mayHaveRun = mayHaveRun || failure.mayHaveRun
+    // A timeout while connecting is less informative than the member's earlier failure.
+    if case .timedOut = failure.kind, !failure.mayHaveRun, reasons[index] != nil { return }
+    reasons[index] = failure.reason
+  }
+
+  func unavailable(_ endpoints: [EtcdEndpoint]) -> EtcdError {
+    error(.unavailable, isEmpty ? "the deadline passed before a request was sent" : "", endpoints)
+  }
+
+  func error(
+    _ kind: EtcdError.Kind, _ message: String, _ endpoints: [EtcdEndpoint],
+    failures: [EtcdError.MemberFailure] = []
+  ) -> EtcdError {
+    EtcdError(
+      kind, message,
+      failures: failures
+        + zip(endpoints, reasons).compactMap { endpoint, reason in
+          reason.map { EtcdError.MemberFailure(member: endpoint.name, reason: $0) }
+        }, mayHaveRun: mayHaveRun)
   }
 }

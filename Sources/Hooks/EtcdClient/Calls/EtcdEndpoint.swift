@@ -1,31 +1,33 @@
 import Core
+import GRPCCore
 import GRPCNIOTransportHTTP2Posix
+import GRPCProtobuf
 import Logging
 import NIOCore
+import SwiftProtobuf
 import Synchronization
 
-/// One member of the cluster: its connection, and whether it is well.
+/// The gRPC connection to one member of the cluster, and that member's health.
 final class EtcdEndpoint: Sendable {
   typealias Transport = HTTP2ClientTransport.Posix
 
   private struct State {
-    var material: TransportMaterial?
+    var settings: TransportSettings?
     var transport: Result<Transport, EtcdError>
-    /// When the member failed last; nil while it is well.
+    /// When the member last failed, or nil while it is healthy.
     var failedAt: NIODeadline?
-    var isEnded = false
   }
 
   let address: EtcdAddress
   let name: String
-  let configuration: EtcdConfiguration
+  private let configuration: EtcdConfiguration
   private let eventLoop: any EventLoop
-  /// Where all work for this connection is done, without a change of thread.
-  let executor: EventLoopTaskExecutor
-  let deadlines: CallDeadlines
+  /// Runs this connection's tasks on its event loop, which avoids thread hops.
+  private let executor: EventLoopTaskExecutor
+  private let deadlines: CallDeadlines
   private let logger: Logger
   private let state: Mutex<State>
-  /// Wakes the probing; one failure is as good as many.
+  /// Signals the health probe to start. Signals coalesce.
   private let failures: (stream: AsyncStream<Void>, continuation: AsyncStream<Void>.Continuation)
 
   init(
@@ -42,38 +44,38 @@ final class EtcdEndpoint: Sendable {
     logger[metadataKey: "etcd.member"] = "\(address)"
     self.logger = logger
     failures = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
-    var state = State(material: nil, transport: .failure(EtcdError(.configuration, "")))
+    var state = State(settings: nil, transport: .failure(EtcdError(.configuration, "")))
     Self.renew(&state, configuration, address, eventLoop)
     self.state = Mutex(state)
   }
 
-  /// When the member failed last; nil while it is well.
+  /// When the member last failed, or nil while it is healthy.
   var failedAt: NIODeadline? { state.withLock { $0.failedAt } }
 
-  /// The connection, or why there is none.
-  var transport: Result<Transport, EtcdError> { state.withLock { $0.transport } }
+  /// The transport, or the reason that none could be created.
+  private var transport: Result<Transport, EtcdError> { state.withLock { $0.transport } }
 
-  func noteSuccess() {
+  func recordSuccess() {
     let wasFailing = state.withLock { state in
       defer { state.failedAt = nil }
       return state.failedAt != nil
     }
-    if wasFailing { logger.info("Member of etcd is well again") }
+    if wasFailing { logger.info("etcd member recovered") }
   }
 
-  func noteFailure(_ reason: String) {
+  func recordFailure(_ reason: String) {
     let now = NIODeadline.now()
     let isNew = state.withLock { state in
       defer { state.failedAt = now }
       return state.failedAt == nil
     }
-    if isNew { logger.warning("Member of etcd failed", metadata: ["reason": "\(reason)"]) }
+    if isNew { logger.warning("etcd member failed", metadata: ["reason": "\(reason)"]) }
     failures.continuation.yield()
   }
 
-  // MARK: The connection's life
+  // MARK: Connection lifecycle
 
-  /// Keeps the connection, and probes the member while it fails, until the task is cancelled.
+  /// Maintains the connection and probes a failing member, until the task is cancelled.
   func run() async {
     await withDiscardingTaskGroup { group in
       if let transport = try? transport.get() {
@@ -83,7 +85,7 @@ final class EtcdEndpoint: Sendable {
       }
       for await _ in failures.stream {
         repeat {
-          // Ends early only by cancellation, after which the stream ends too.
+          // Only cancellation interrupts the sleep, and it also ends the stream.
           try? await Task.sleep(for: configuration.probeInterval)
           if Task.isCancelled { break }
           if let transport = renewTransport() {
@@ -95,12 +97,11 @@ final class EtcdEndpoint: Sendable {
       group.cancelAll()
     }
     state.withLock { state in
-      state.isEnded = true
-      state.transport = .failure(EtcdError(.unavailable, "the client has ended"))
+      state.transport = .failure(EtcdError(.unavailable, "the client has stopped"))
     }
   }
 
-  /// Makes a new transport if the files have changed, or if there is none yet.
+  /// Returns a new transport if the TLS files have changed or there is no transport yet.
   private func renewTransport() -> Transport? {
     let (old, new) = state.withLock { state in
       let old = try? state.transport.get()
@@ -108,25 +109,25 @@ final class EtcdEndpoint: Sendable {
         ? (old, try? state.transport.get()) : (nil, nil)
     }
     old?.beginGracefulShutdown()
-    if old != nil { logger.info("TLS files have changed: connecting anew") }
+    if old != nil { logger.info("TLS files changed; reconnecting") }
     return new
   }
 
-  /// - Returns: whether there is something new.
+  /// - Returns: Whether a new transport was created.
   @discardableResult
   private static func renew(
     _ state: inout State, _ configuration: EtcdConfiguration, _ address: EtcdAddress,
     _ eventLoop: any EventLoop
   ) -> Bool {
     do throws(EtcdError) {
-      let material = try TransportMaterial(configuration, for: address)
-      if material == state.material, case .success = state.transport { return false }
-      let transport = try material.transport(configuration, to: address, on: eventLoop)
-      state.material = material
+      let settings = try TransportSettings(configuration, for: address)
+      if settings == state.settings, case .success = state.transport { return false }
+      let transport = try settings.transport(configuration, to: address, on: eventLoop)
+      state.settings = settings
       state.transport = .success(transport)
       return true
     } catch {
-      // Files that are just being replaced do not end a connection that there is.
+      // Keep an existing connection if the files are unreadable, as during a rotation.
       if case .failure = state.transport {
         state.transport = .failure(error)
         state.failedAt = .now()
@@ -135,17 +136,162 @@ final class EtcdEndpoint: Sendable {
     }
   }
 
-  /// Asks the member whether it serves and has a leader.
+  /// Marks the member healthy if it responds and has a leader.
   private func probe() async {
-    let answer: Result<Etcdserverpb_StatusResponse, AttemptFailure> = await exchange(
-      Etcdserverpb_Maintenance.Method.Status.descriptor, Etcdserverpb_StatusRequest(),
-      metadata: EtcdClient.metadata(token: nil),
-      deadline: .now() + TimeAmount(configuration.attemptTimeout))
-    switch answer {
-    case .success(let status): if status.leader != 0 { noteSuccess() }
+    switch await status(deadline: .now() + TimeAmount(configuration.attemptTimeout)) {
+    case .success(let status): if status.leader != 0 { recordSuccess() }
     case .failure(let failure):
-      // It does answer, only not this question.
-      if case .final = failure.kind { noteSuccess() }
+      // A member that rejects the request is still responding.
+      if case .permanent = failure.kind { recordSuccess() }
     }
+  }
+
+  // MARK: Calls
+
+  private var callOptions: CallOptions {
+    var options = CallOptions.defaults
+    options.waitForReady = false
+    options.maxRequestMessageBytes = configuration.maximumMessageBytes
+    options.maxResponseMessageBytes = configuration.maximumMessageBytes
+    return options
+  }
+
+  /// Requests the member's status. The call needs no authentication.
+  func status(deadline: NIODeadline) async -> Result<Etcdserverpb_StatusResponse, AttemptFailure> {
+    await unaryCall(
+      Etcdserverpb_Maintenance.Method.Status.descriptor, Etcdserverpb_StatusRequest(),
+      metadata: .etcd(token: nil), deadline: deadline)
+  }
+
+  /// Sends one request and waits for its response, until the deadline or cancellation.
+  func unaryCall<Request: Message, Response: Message>(
+    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, deadline: NIODeadline
+  ) async -> Result<Response, AttemptFailure> {
+    let current: Transport
+    switch transport {
+    case .success(let transport): current = transport
+    case .failure(let error):
+      return .failure(AttemptFailure(.transient, error.message, mayHaveRun: false))
+    }
+    let options = callOptions
+    // An unstructured task gives the deadline timer something to cancel. This function awaits it.
+    let task = Task<Result<Response, AttemptFailure>, Never>(executorPreference: executor) {
+      await Self.unaryCall(
+        method, request, metadata: metadata, over: current, options: options)
+    }
+    let entry = deadlines.add(deadline) { task.cancel() }
+    let result = await withTaskCancellationHandler {
+      await task.value
+    } onCancel: {
+      task.cancel()
+    }
+    deadlines.remove(entry)
+    guard case .failure(let failure) = result, task.isCancelled else { return result }
+    return .failure(
+      Task.isCancelled
+        ? AttemptFailure(.cancelled, "cancelled", mayHaveRun: failure.mayHaveRun)
+        : AttemptFailure(
+          .timedOut, failure.mayHaveRun ? "the request timed out" : "the connection timed out",
+          mayHaveRun: failure.mayHaveRun))
+  }
+
+  private static func unaryCall<Request: Message, Response: Message>(
+    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, over transport: Transport,
+    options: CallOptions
+  ) async -> Result<Response, AttemptFailure> {
+    func malformed(_ reason: String) -> Result<Response, AttemptFailure> {
+      .failure(
+        AttemptFailure(
+          .permanent(.malformedResponse), "\(method.method): \(reason)", mayHaveRun: true))
+    }
+    var wasSent = false
+    do {
+      let bytes: Transport.Bytes = try ProtobufSerializer<Request>().serialize(request)
+      return try await transport.withStream(descriptor: method, options: options) {
+        stream, _ -> Result<Response, AttemptFailure> in
+        wasSent = true
+        try await stream.outbound.write(contentsOf: [.metadata(metadata), .message(bytes)])
+        await stream.outbound.finish()
+        var response: Response?
+        for try await part in stream.inbound {
+          switch part {
+          case .metadata: break
+          case .message(let bytes):
+            do {
+              response = try ProtobufDeserializer<Response>().deserialize(bytes)
+            } catch {
+              return malformed("the response cannot be decoded")
+            }
+          case .status(let status, _):
+            guard status.code == .ok else {
+              return .failure(
+                AttemptFailure(code: status.code, message: status.message, wasSent: true))
+            }
+            return response.map(Result.success)
+              ?? malformed("the status is OK but there is no response")
+          }
+        }
+        return .failure(
+          AttemptFailure(.transient, "the response ended without a status", mayHaveRun: true))
+      }
+    } catch {
+      return .failure(AttemptFailure(error, wasSent: wasSent))
+    }
+  }
+
+  /// Sends one request and passes each response to `handle`, until that returns false.
+  ///
+  /// There is no deadline. Keepalive pings detect a member that has become unreachable.
+  ///
+  /// - Returns: The failure that ended the stream, or nil if `handle` stopped it.
+  func stream<Request: Message, Response: Message>(
+    _ method: MethodDescriptor, _ request: Request, metadata: Metadata, as response: Response.Type,
+    handle: @escaping @Sendable (Response) async throws -> Bool
+  ) async throws -> AttemptFailure? {
+    let current: Transport
+    switch transport {
+    case .success(let transport): current = transport
+    case .failure(let error): return AttemptFailure(.transient, error.message, mayHaveRun: false)
+    }
+    let bytes: Transport.Bytes = try ProtobufSerializer<Request>().serialize(request)
+    let handlerError = Mutex<(any Error)?>(nil)
+    do {
+      return try await current.withStream(descriptor: method, options: callOptions) {
+        stream, _ -> AttemptFailure? in
+        try await stream.outbound.write(contentsOf: [.metadata(metadata), .message(bytes)])
+        for try await part in stream.inbound {
+          switch part {
+          case .metadata: break
+          case .message(let bytes):
+            let response = try ProtobufDeserializer<Response>().deserialize(bytes)
+            do {
+              guard try await handle(response) else { return nil }
+            } catch {
+              handlerError.withLock { $0 = error }
+              throw error
+            }
+          case .status(let status, _):
+            return AttemptFailure(
+              code: status.code == .ok ? .unavailable : status.code,
+              message: status.message.isEmpty ? "the stream ended" : status.message, wasSent: true)
+          }
+        }
+        return AttemptFailure(.transient, "the stream ended without a status", mayHaveRun: true)
+      }
+    } catch {
+      if let error = handlerError.withLock({ $0 }) { throw error }
+      if Task.isCancelled { throw CancellationError() }
+      return AttemptFailure(error, wasSent: true)
+    }
+  }
+}
+
+extension Metadata {
+  /// The metadata of a request. `hasleader` makes a member without a leader fail at once instead of
+  /// waiting for an election.
+  static func etcd(token: String?) -> Metadata {
+    var metadata: Metadata = ["hasleader": "true"]
+    if let token { metadata.addString(token, forKey: "token") }
+    return metadata
   }
 }

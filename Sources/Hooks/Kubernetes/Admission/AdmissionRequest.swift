@@ -11,7 +11,7 @@ package struct AdmissionRequest: Sendable {
     package let kind: String
   }
 
-  /// The uid of this call, to be sent back. The API server makes a new one for every call.
+  /// The ID of this call, which the response must repeat.
   package let uid: String
   package let kind: Kind
   /// Empty when the API server will generate it after admission (`generateName`).
@@ -19,28 +19,26 @@ package struct AdmissionRequest: Sendable {
   package let namespace: String
   /// `CREATE`, `UPDATE`, `DELETE` or `CONNECT`.
   package let operation: String
-  /// Whether nothing may be changed anywhere by this call.
+  /// Whether the call must have no side effects.
   package let isDryRun: Bool
   /// The object as it was sent, unknown fields included; nil for a deletion.
   package let object: JSONNode?
 
-  /// Reads a review.
-  ///
-  /// - Parameter limits: what the text may cost; texts beyond them are refused before they are read.
+  /// Parses an AdmissionReview. A body that exceeds `limits` is rejected.
   package init(
     parsing bytes: [UInt8], limits: JSONDocument.Limits = .init()
   ) throws(AdmissionReviewError) {
     do {
       let review = try JSONDocument(parsing: bytes, limits: limits).root
-      guard review.isObject else { throw AdmissionReviewError.wrong("the body", "an object") }
+      guard review.isObject else { throw AdmissionReviewError.invalid("the body", "an object") }
       guard try review.field("kind")?.string == "AdmissionReview" else {
-        throw AdmissionReviewError.wrong("kind", "AdmissionReview")
+        throw AdmissionReviewError.invalid("kind", "AdmissionReview")
       }
       guard try review.field("apiVersion")?.string == "admission.k8s.io/v1" else {
-        throw AdmissionReviewError.wrong("apiVersion", "admission.k8s.io/v1")
+        throw AdmissionReviewError.invalid("apiVersion", "admission.k8s.io/v1")
       }
       guard let request = try review.field("request"), request.isObject else {
-        throw AdmissionReviewError.wrong("request", "an object")
+        throw AdmissionReviewError.invalid("request", "an object")
       }
       try self.init(request: request)
     } catch {
@@ -51,13 +49,13 @@ package struct AdmissionRequest: Sendable {
 
   private init(request: JSONNode) throws {
     guard let uid = try request.field("uid")?.string, !uid.isEmpty, uid.utf8.count <= 128 else {
-      throw AdmissionReviewError.wrong("request.uid", "a string of 1 to 128 bytes")
+      throw AdmissionReviewError.invalid("request.uid", "a string of 1 to 128 bytes")
     }
     guard let kind = try request.field("kind"), let kindName = try kind.field("kind")?.string else {
-      throw AdmissionReviewError.wrong("request.kind.kind", "a string")
+      throw AdmissionReviewError.invalid("request.kind.kind", "a string")
     }
     guard let operation = try request.field("operation")?.string else {
-      throw AdmissionReviewError.wrong("request.operation", "a string")
+      throw AdmissionReviewError.invalid("request.operation", "a string")
     }
     self.uid = uid
     self.kind = Kind(
@@ -73,8 +71,11 @@ package struct AdmissionRequest: Sendable {
   }
 }
 
-extension AdmissionReviewError {
-  fileprivate static func wrong(_ field: String, _ allowed: String) -> Self {
+/// An invalid AdmissionReview request. The one-line description names the field.
+package struct AdmissionReviewError: Error, Hashable, CustomStringConvertible {
+  package let description: String
+
+  fileprivate static func invalid(_ field: String, _ allowed: String) -> Self {
     Self(description: "not an AdmissionReview: \(field) must be \(allowed)")
   }
 }

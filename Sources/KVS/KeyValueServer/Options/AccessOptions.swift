@@ -2,19 +2,19 @@ package import ArgumentParser
 import NIOHTTP1
 import ServiceKit
 
-/// Who may do what.
+/// The command-line options for authentication and CORS.
 package struct AccessOptions: ParsableArguments {
   @Option(
-    help: "JSON file with tokens, their prefixes and rights; read again on change.",
+    help: "JSON file with tokens, their key prefixes and permissions. Reloaded on change.",
     completion: .file())
   package var tokensFile: String?
 
-  @Option(help: "A header that a proxy in front sets on requests that it authenticated.")
+  @Option(help: "A header that a reverse proxy sets on requests that it has authenticated.")
   package var trustHeader: String?
 
   @Flag(
     inversion: .prefixedNo,
-    help: "Let everybody do everything, also from other machines (default: no).")
+    help: "Allow full access without authentication, even from other machines (default: no).")
   package var allowAnonymous: Bool?
 
   @Flag(inversion: .prefixedNo, help: "Allow reading values without a token (default: no).")
@@ -23,14 +23,14 @@ package struct AccessOptions: ParsableArguments {
   @Option(help: "Limit anonymous reads to keys with this prefix (default: all keys).")
   package var anonymousReadPrefix: String?
 
-  @Option(help: "Origins whose pages may call from browsers, by commas, or * (default: none).")
+  @Option(help: "Comma-separated origins that CORS allows, or * (default: none).")
   package var corsOrigins: String?
 
   package init() {}
 
   func resolve(_ reader: inout OptionReader, _ configuration: inout KeyValueConfiguration) {
     configuration.tokensFile = reader.string("tokens-file", flag: tokensFile)
-    configuration.trustedField = reader.value(
+    configuration.trustedHeader = reader.value(
       "trust-header", flag: trustHeader, allowed: "the name of a header"
     ) { text in
       let isName = text.utf8.allSatisfy {
@@ -44,27 +44,28 @@ package struct AccessOptions: ParsableArguments {
       "cors-origins", flag: corsOrigins, default: [],
       of: "origins such as https://example.com, or *"
     ) { $0 == "*" || $0.contains("://") ? $0 : nil }
-    configuration.crossOrigin = CrossOrigin(
+    configuration.cors = CORSPolicy(
       origins: Set(origins.filter { $0 != "*" }), allowsAll: origins.contains("*"))
-    let isGuarded = configuration.tokensFile != nil || configuration.trustedField != nil
+    let requiresAuthentication =
+      configuration.tokensFile != nil || configuration.trustedHeader != nil
     let prefix = reader.string("anonymous-read-prefix", flag: anonymousReadPrefix)
     if reader.bool("allow-anonymous-reads", flag: allowAnonymousReads, default: false) {
       configuration.anonymousReadPrefix = prefix ?? ""
-      if !isGuarded {
+      if !requiresAuthentication {
         reader.reject(
           "allow-anonymous-reads", value: "true",
-          allowed: "only together with --tokens-file or --trust-header, which say who may write")
+          allowed: "only together with --tokens-file or --trust-header, which authenticate writes")
       }
     } else if let prefix {
       reader.reject(
         "anonymous-read-prefix", value: prefix,
         allowed: "only together with --allow-anonymous-reads")
     }
-    if !isGuarded, !isOpen, !configuration.address.isLoopback {
+    if !requiresAuthentication, !isOpen, !configuration.address.isLoopback {
       reader.reject(
         "address", value: "\(configuration.address)",
-        allowed: "a loopback address, as nothing says who may do what: set --tokens-file or "
-          + "--trust-header, or --allow-anonymous if everybody who can connect may do everything")
+        allowed: "a loopback address, because authentication is off: set --tokens-file or "
+          + "--trust-header, or --allow-anonymous to give every client full access")
     }
   }
 }

@@ -1,20 +1,19 @@
 package import ArgumentParser
-package import Logging
 import ObjectStore
 package import ServiceKit
 
-/// How http-kvs serves, apart from store and access.
+/// The command-line options for listeners, limits and logging.
 package struct ServingOptions: ParsableArguments {
-  @Option(help: "The address to serve on (default: 127.0.0.1:8080).")
+  @Option(help: "The address to listen on (default: 127.0.0.1:8080).")
   package var address: String?
 
-  @Option(help: "Where /metrics, /healthz and /readyz are served too (default: 127.0.0.1:8081).")
+  @Option(help: "The address for /metrics, /healthz and /readyz (default: 127.0.0.1:8081).")
   package var monitorAddress: String?
 
-  @Option(help: "How long requests in flight may take after SIGTERM (default: 10s).")
+  @Option(help: "How long in-flight requests may take during shutdown (default: 10s).")
   package var terminationGracePeriod: String?
 
-  @Option(help: "How long to serve on after SIGTERM, before that begins (default: 1s).")
+  @Option(help: "How long to keep serving after SIGTERM before shutdown starts (default: 1s).")
   package var lameduck: String?
 
   @Flag(
@@ -22,13 +21,13 @@ package struct ServingOptions: ParsableArguments {
     help: "Serve several requests on one connection (default: yes).")
   package var httpKeepalive: Bool?
 
-  @Option(help: "How long a connection may be idle, or a body stand still (default: 2m).")
+  @Option(help: "How long a connection may be idle, or a body may stall (default: 2m).")
   package var idleTimeout: String?
 
-  @Option(help: "The most connections at one time (default: 16384).")
+  @Option(help: "The maximum number of concurrent connections (default: 16384).")
   package var maxConnections: String?
 
-  @Option(help: "The largest value, such as 512MiB (default: 5GiB).")
+  @Option(help: "The maximum size of a value, such as 512MiB (default: 5GiB).")
   package var maxValueBytes: String?
 
   @Flag(inversion: .prefixedNo, help: "Log every request, with its key (default: no).")
@@ -42,7 +41,7 @@ package struct ServingOptions: ParsableArguments {
 
   package init() {}
 
-  /// Notes every fault in `reader`; the result counts only if there was none.
+  /// Validates the options. Errors are recorded in `reader`, and invalidate the result.
   package func resolve(
     _ reader: inout OptionReader, store: StoreConfiguration
   ) -> KeyValueConfiguration {
@@ -73,39 +72,28 @@ package struct ServingOptions: ParsableArguments {
     }
     configuration.servesDirectoryIndex = reader.bool(
       "directory-index", flag: directoryIndex, default: false)
-    configuration.isEveryRequestLogged = reader.bool("access-log", flag: accessLog, default: false)
+    configuration.logsEveryRequest = reader.bool("access-log", flag: accessLog, default: false)
     access.resolve(&reader, &configuration)
     return configuration
   }
 }
 
-/// How http-kvs serves.
-package struct KeyValueConfiguration: Sendable {
-  package var store: StoreConfiguration
-  var address = ListenAddress.tcp(host: "127.0.0.1", port: 8080)
-  var monitorAddress = ListenAddress.tcp(host: "127.0.0.1", port: 8081)
-  var gracePeriod = Duration.seconds(10)
-  var lameDuck = Duration.seconds(1)
-  var keepsAlive = true
-  var idleTimeout = Duration.seconds(120)
-  var maximumConnections = 16_384
-  var maximumValueBytes = 5 << 30
-  var isEveryRequestLogged = false
-  var servesDirectoryIndex = false
-  var anonymousReadPrefix: String?
-  var tokensFile: String?
-  var trustedField: String?
-  var crossOrigin = CrossOrigin()
-
-  init(store: StoreConfiguration) { self.store = store }
-
-  /// Says at start what people should know.
-  package func warn(_ logger: Logger) {
-    store.warn(logger)
-    let isGuarded = tokensFile != nil || trustedField != nil
-    if !isGuarded, !address.isLoopback {
-      logger.warning(
-        "everybody who can connect may do everything", metadata: ["address": "\(address)"])
+/// Parses sizes with binary units.
+enum ByteCount {
+  /// Returns the bytes in a size such as `1024`, `64KiB`, `64Ki` or `64K`, or nil if it is invalid.
+  static func parse(_ text: String) -> Int? {
+    let digits = text.prefix { ("0"..."9").contains($0) }
+    guard let number = Int(digits) else { return nil }
+    let unit: Int
+    switch text.dropFirst(digits.count) {
+    case "", "B": unit = 1
+    case "KiB", "Ki", "K": unit = 1 << 10
+    case "MiB", "Mi", "M": unit = 1 << 20
+    case "GiB", "Gi", "G": unit = 1 << 30
+    case "TiB", "Ti", "T": unit = 1 << 40
+    default: return nil
     }
+    let (bytes, overflow) = number.multipliedReportingOverflow(by: unit)
+    return overflow ? nil : bytes
   }
 }

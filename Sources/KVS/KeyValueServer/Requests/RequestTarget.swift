@@ -1,10 +1,10 @@
 import Core
 import ObjectStore
 
-/// What a request is about.
+/// The resource that a request addresses.
 enum RequestTarget: Hashable {
   case key(ObjectKey)
-  /// `/` and its query, if it has one.
+  /// `/`, with its query string if there is one.
   case root(query: String?)
   /// `/healthz`
   case health
@@ -13,9 +13,8 @@ enum RequestTarget: Hashable {
   /// `*`: the server itself, for OPTIONS.
   case server
 
-  /// - Parameter text: as it stands in the request line, in origin or absolute form (RFC 9112,
-  ///   section 3.2).
-  init(parsing text: String) throws(Refusal) {
+  /// Parses the target of a request line, in origin or absolute form (RFC 9112, section 3.2).
+  init(parsing text: String) throws(ErrorResponse) {
     if text == "*" {
       self = .server
       return
@@ -46,7 +45,7 @@ enum RequestTarget: Hashable {
 
   /// Returns the `ID` parameter of a request target: the lock that the client holds. Other
   /// parameters of a key are ignored.
-  static func lockID(in target: String) throws(Refusal) -> String? {
+  static func lockID(in target: String) throws(ErrorResponse) -> String? {
     let query = target.utf8.drop { $0 != UInt8(ascii: "?") }.dropFirst()
     let pairs = query.split(separator: UInt8(ascii: "&")).filter { $0.starts(with: "ID=".utf8) }
     guard let pair = pairs.first else { return nil }
@@ -56,15 +55,15 @@ enum RequestTarget: Hashable {
     return id.isEmpty ? nil : id
   }
 
-  /// What follows the first slash of the path.
-  private static func path(of text: String) throws(Refusal) -> Substring {
-    // Byte by byte: a combining letter behind a slash would be one character with it.
+  /// Returns the path and query, without the leading slash.
+  private static func path(of text: String) throws(ErrorResponse) -> Substring {
+    // Work on bytes, because a slash and a combining mark would form a single `Character`.
     let bytes = text.utf8
     let slash = UInt8(ascii: "/")
     if bytes.first == slash { return Substring(bytes.dropFirst()) }
-    // As proxies are asked; the authority is whatever the connection led to.
+    // In the absolute form, which clients send to proxies, the authority is ignored.
     for scheme in ["http://", "https://"]
-    where scheme.isSameIgnoringCase(Substring(bytes.prefix(scheme.utf8.count))) {
+    where scheme.equalsIgnoringCase(Substring(bytes.prefix(scheme.utf8.count))) {
       let rest = bytes.dropFirst(scheme.utf8.count)
       guard let end = rest.firstIndex(where: { $0 == slash || $0 == UInt8(ascii: "?") }) else {
         return ""
@@ -74,14 +73,14 @@ enum RequestTarget: Hashable {
     throw .badRequest("the target of the request is not a path")
   }
 
-  private static func key(_ path: Substring) throws(Refusal) -> ObjectKey {
+  private static func key(_ path: Substring) throws(ErrorResponse) -> ObjectKey {
     var bytes = Array(path.utf8)
     if bytes.contains(UInt8(ascii: "#")) {
-      throw .badRequest("as part of a key, # is written %23")
+      throw .badRequest("# in a key must be encoded as %23")
     }
-    // What is no UTF-8 has become U+FFFD on the way here: a key that holds one has to escape it.
+    // The HTTP parser replaces invalid UTF-8 with U+FFFD, so a real one must be percent-encoded.
     if bytes.contains(0xef), path.unicodeScalars.contains("\u{FFFD}") {
-      throw .badRequest("the key is not UTF-8, or holds U+FFFD without an escape")
+      throw .badRequest("the key is not UTF-8, or contains an unencoded U+FFFD")
     }
     if bytes.contains(UInt8(ascii: "%")) {
       guard let decoded = PercentEncoding.decode(bytes) else {

@@ -5,7 +5,7 @@ import Testing
 
 @testable import Coordination
 
-/// A token that is left on a minority does not weaken the lock of the one who has the quorum.
+/// A token that is left on a minority does not weaken the current holder's quorum.
 @Suite(.serialized) struct StaleTokenTests {
   private let key = NamespacedKey(namespace: "team", key: "stale")
   private let clock = ShiftedTime()
@@ -25,13 +25,13 @@ import Testing
     return try #require(acquisition.lease)
   }
 
-  private func passAttempts() {
-    clock.advance(by: RedlockStore.Configuration.patient.attemptTime)
+  private func advancePastAttempts() {
+    clock.advance(by: RedlockStore.Configuration.withoutTimeout.maximumAttemptDuration)
   }
 
-  @Test func aLockFromBeforeARestartDoesNotCostTheNextHolderItsQuorum() async throws {
+  @Test func aStaleLockFromBeforeARestartIsReplaced() async throws {
     try await withRedisServers(count: 3, settings: .init(appendOnly: true)) { servers in
-      // Its store ends with the holder, so that nobody tells the third server.
+      // The store stops with the holder, so the release never reaches the third server.
       let first = try await withStores(on: servers) { cluster in
         let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
         try await cluster.spread(lease, key)
@@ -48,7 +48,7 @@ import Testing
         // It might be the vote of an attempt that is still being counted.
         #expect(try await extend(cluster, lease) != nil)
         #expect(try await cluster.values(of: key)[2]?.hasPrefix(first.token.text) == true)
-        passAttempts()
+        advancePastAttempts()
         #expect(try await extend(cluster, lease, isOpened: true) != nil)
         let text = LockRecord(token: lease.token, holder: .pod("b", uid: "u2")).text
         #expect(try await cluster.values(of: key) == [text, text, text])
@@ -63,23 +63,23 @@ import Testing
     }
   }
 
-  @Test func aTokenThatCameSinceIsNotReplaced() async throws {
+  @Test func aRecentlySeenTokenIsNotReplaced() async throws {
     try await withRedisServers(count: 3) { servers in
       try await withStores(on: servers, clock: clock) { cluster in
         let redis = cluster.direct[2]
-        try await redis.ask("SET", key.description, "old")
+        try await redis.command("SET", key.description, "old")
         let lease = try await take(cluster)
         #expect(try await extend(cluster, lease) != nil)
-        passAttempts()
+        advancePastAttempts()
         for fresh in ["fresh", "fresher"] {
-          try await redis.ask("SET", key.description, fresh)
+          try await redis.command("SET", key.description, fresh)
           #expect(try await extend(cluster, lease) != nil)
-          #expect(try await redis.ask("GET", key.description).string == fresh)
+          #expect(try await redis.command("GET", key.description).string == fresh)
         }
-        // What was old once and comes again is not older for it.
-        try await redis.ask("SET", key.description, "old")
+        // A token that disappears and returns starts with a new age.
+        try await redis.command("SET", key.description, "old")
         #expect(try await extend(cluster, lease) != nil)
-        #expect(try await redis.ask("GET", key.description).string == "old")
+        #expect(try await redis.command("GET", key.description).string == "old")
       }
     }
   }
@@ -87,13 +87,13 @@ import Testing
   @Test func aTokenIsStaleOnceItIsKnownForLongEnough() {
     var strays = StrayTokens()
     func see(_ tokens: String..., at now: Duration) -> Set<String> {
-      let settled = strays.see(
+      let settled = strays.observe(
         Set(tokens.map(Token.init)), of: key, start: now, now: now + .seconds(1),
-        settling: .seconds(5))
+        minimumAge: .seconds(5))
       return Set(settled.map(\.text))
     }
     #expect(see("a", at: .seconds(0)) == [])
-    // Known since 1 s, when the answers were there.
+    // The age counts from 1 s, when the responses arrived.
     #expect(see("a", "b", at: .seconds(5)) == [])
     #expect(see("a", "b", at: .seconds(6)) == ["a"])
     #expect(see("b", at: .seconds(11)) == ["b"])
@@ -102,7 +102,7 @@ import Testing
     #expect(see("a", at: .seconds(300)) == [])
   }
 
-  @Test func everyServerWithTheLockGetsTheRecordOfHavingOpened() async throws {
+  @Test func extendingCopiesTheStartRecordToEveryServer() async throws {
     try await withRedisServers(count: 3) { servers in
       try await withStores(on: servers, clock: clock) { cluster in
         let lease = try await take(cluster)
@@ -113,16 +113,16 @@ import Testing
         func records() async throws -> [String?] {
           var records: [String?] = []
           for redis in cluster.direct {
-            records.append(try await redis.ask("GET", "_opened/\(key)/u2").string)
+            records.append(try await redis.command("GET", "_opened/\(key)/u2").string)
           }
           return records
         }
         #expect(try await records() == [nil, nil, nil])
-        try await cluster.direct[0].ask("SET", "_opened/\(key)/u2", lease.token.text)
+        try await cluster.direct[0].command("SET", "_opened/\(key)/u2", lease.token.text)
         #expect(try await extend(cluster, lease, isOpened: true) != nil)
         #expect(try await records().allSatisfy { $0 == lease.token.text })
         for redis in cluster.direct {
-          let life = try await redis.ask("PTTL", "_opened/\(key)/u2").integer
+          let life = try await redis.command("PTTL", "_opened/\(key)/u2").integer
           #expect(try #require(life) > 29 * 24 * 3_600_000)
         }
       }

@@ -16,11 +16,11 @@ private let staleSeconds = 80
   })
 struct QueueOutageTests {
   /// No heartbeat could arrive, so the first admission afterwards must not reclaim any permit.
-  @Test func whoHasNotComeBackAfterAnOutageIsNotTakenForDead() async throws {
+  @Test func holdersAreNotReclaimedRightAfterAnOutage() async throws {
     let cluster = try cluster()
     let pod = try await cluster.kubelet.run(permitPod("holder", key: "outage", length: 1))
     let token = try #require(pod.object.sidecarToken)
-    // Its sidecar does not notice when the outage is over.
+    // The frozen sidecar sends no heartbeat after the outage.
     try await cluster.freeze(pod, key: "outage", lastHeartbeatSecondsAgo: Double(staleSeconds))
     let stale = try #require(try await cluster.permits("outage")[token])
     try await cluster.queue.kill()

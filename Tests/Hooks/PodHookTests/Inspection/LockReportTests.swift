@@ -1,8 +1,9 @@
 import Coordination
 import JSON
-import PodHook
 import ServiceKit
 import Testing
+
+@testable import PodHook
 
 @Suite struct LockReportTests {
   private static let now = 1_795_251_600
@@ -49,7 +50,7 @@ import Testing
         == "KEY   POD   NODE   AGE   TIME LEFT   FENCING TOKEN\n")
   }
 
-  @Test func aWideTableAlsoSaysWhosePodItIsAndWhich() {
+  @Test func wideTableAddsOwnerAndUID() {
     #expect(
       LockReport.table([Self.reports[0], Self.reports[3]], now: Self.now, .init(isWide: true))
         == """
@@ -86,7 +87,7 @@ import Testing
     #expect(LockReport.json([], now: 0) == "[]\n")
   }
 
-  /// Whoever knows a token can release the lock.
+  /// The token is a secret, because it allows releasing the lock.
   @Test func theTokenIsNotShown() {
     #expect(!LockReport.table(Self.reports, now: 0).contains("secret-token"))
     #expect(!LockReport.json(Self.reports, now: 0).contains("secret-token"))

@@ -35,14 +35,15 @@ enum WatchedPods {
   }
 
   /// - Parameters:
-  ///   - claim: the token that its sidecar was given.
-  ///   - readiness: the reason in the condition `ContainersReady`.
-  ///   - isGated: whether the sidecar goes before the application.
+  ///   - claim: The token that its sidecar was given.
+  ///   - readiness: The reason of the `ContainersReady` condition.
+  ///   - usesNativeSidecar: Whether the sidecar starts before the application.
   static func pod(
     _ name: String = "app-0", claim: Token = Token("t"), node: String? = "node-1",
     phase: String = "Running", reason: String? = nil, readiness: String? = nil,
     sidecar: Report? = .running(started: true),
-    application: Report? = .running(started: true), restarts: Int = 0, isGated: Bool = true
+    application: Report? = .running(started: true), restarts: Int = 0,
+    usesNativeSidecar: Bool = true
   ) throws -> KubernetesPod {
     var metadata: JSONValue = ["namespace": "demo"]
     metadata["name"] = .string(name)
@@ -67,30 +68,32 @@ enum WatchedPods {
     if let application { status["containerStatuses"] = [application.status("app")] }
     var pod: JSONValue = ["metadata": metadata, "status": status]
     pod["spec"] = node.map { ["nodeName": .string($0)] } ?? [:]
-    pod["spec"]?[isGated ? "initContainers" : "containers"] = [
+    pod["spec"]?[usesNativeSidecar ? "initContainers" : "containers"] = [
       ["name": .string(identity.containerName)]
     ]
     return try KubernetesPod(JSONDocument(parsing: pod.encoded).root)
   }
 
-  /// After a kubelet has ended it.
+  /// A Pod that the kubelet has terminated.
   static func stopped(_ name: String = "app-0", claim: Token = Token("t")) throws -> KubernetesPod {
     try pod(
       name, claim: claim, phase: "Succeeded", readiness: "PodCompleted", sidecar: .terminated(0),
       application: .terminated(0))
   }
 
-  /// As a kubelet reports one that it does not take.
+  /// A Pod that the kubelet has rejected.
   static func refused(
-    _ name: String = "app-0", claim: Token = Token("t"), isGated: Bool = true
+    _ name: String = "app-0", claim: Token = Token("t"), usesNativeSidecar: Bool = true
   ) throws -> KubernetesPod {
     try pod(
       name, claim: claim, phase: "Failed", reason: "OutOfcpu", sidecar: nil, application: nil,
-      isGated: isGated)
+      usesNativeSidecar: usesNativeSidecar)
   }
 
-  /// Gone before a node had it.
-  static func unbound(_ name: String = "app-0", claim: Token = Token("t")) throws -> KubernetesPod {
+  /// A Pod that was never scheduled.
+  static func unscheduled(_ name: String = "app-0", claim: Token = Token("t")) throws
+    -> KubernetesPod
+  {
     try pod(name, claim: claim, node: nil, phase: "Pending", sidecar: nil, application: nil)
   }
 

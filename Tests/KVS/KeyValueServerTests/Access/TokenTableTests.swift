@@ -7,7 +7,7 @@ import Testing
     try TokenTable(parsing: Array(text.utf8))
   }
 
-  @Test func aTokenHasThePrefixAndTheRightsOfItsEntries() throws {
+  @Test func aTokenHasTheGrantsOfItsEntries() throws {
     let table = try table(
       """
       {"tokens": [
@@ -18,15 +18,16 @@ import Testing
       """)
     #expect(
       table.grants(of: "reader") == [
-        .init(prefix: "a/", rights: [.read, .list]), .init(prefix: "b/", rights: [.write]),
+        .init(prefix: "a/", permissions: [.read, .list]),
+        .init(prefix: "b/", permissions: [.write]),
       ])
-    #expect(table.grants(of: "writer") == [.init(prefix: "", rights: [.write])])
+    #expect(table.grants(of: "writer") == [.init(prefix: "", permissions: [.write])])
     for unknown in ["", "reade", "readers", "READER"] {
       #expect(table.grants(of: unknown).isEmpty)
     }
   }
 
-  @Test func aFileNeedsNoSecret() throws {
+  @Test func aDigestCanReplaceTheToken() throws {
     // printf %s reader | sha256sum
     let digest = "3d0941964aa3ebdcb00ccef58b1bb399f9f898465e9886d5aec7f31090a0fb30"
     let table = try table(
@@ -36,7 +37,7 @@ import Testing
   }
 
   @Test func aGrantIsForItsPrefixOnly() {
-    let grant = TokenTable.Grant(prefix: "a/", rights: [.read])
+    let grant = TokenTable.Grant(prefix: "a/", permissions: [.read])
     #expect(grant.allows(.read, "a/b"))
     #expect(grant.allows(.read, "a/"))
     #expect(!grant.allows(.read, "a"))
@@ -56,13 +57,13 @@ import Testing
     #"{"tokens": [{"token": "a", "right": ["read"]}]}"#,
     #"{"tokens": [{"token": "a", "rights": ["read"], "rights": ["write"]}]}"#,
   ])
-  func aFileWithAFaultIsRefused(_ text: String) {
-    #expect(throws: TokenTable.Fault.self) { try table(text) }
+  func anInvalidFileIsRejected(_ text: String) {
+    #expect(throws: TokenTable.ParseError.self) { try table(text) }
   }
 
-  @Test func aFaultNamesItsEntryAndNoToken() {
+  @Test func anErrorNamesTheEntryButNotTheToken() {
     #expect { try table(#"{"tokens": [{"token": "geheim", "rights": ["fly"]}]}"#) } throws: {
-      "\($0)" == "entry 1: \"rights\" can be read, write and list"
+      "\($0)" == "entry 1: \"rights\" may contain only read, write and list"
     }
   }
 }

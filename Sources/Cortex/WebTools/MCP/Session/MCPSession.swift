@@ -1,47 +1,47 @@
 import Core
 import JSON
 
-/// What a server and this client have agreed on.
+/// The result of the handshake with a server.
 struct MCPSession: Sendable {
-  /// Revisions of the protocol that begin with a handshake, the one that is proposed first.
+  /// The supported protocol revisions. The client proposes the first.
   static let revisions = ["2025-11-25", "2025-06-18", "2025-03-26", "2024-11-05"]
 
-  /// Of this client, from 1: which one it is.
+  /// Distinguishes this session from the one it replaces.
   let number: Int
   let revision: String
-  /// Given by servers that remember something between requests.
+  /// The `Mcp-Session-Id`, which only stateful servers assign.
   let id: String?
-  /// Where the server was found, after redirects.
+  /// The endpoint after redirects.
   let address: WebAddress
   let offersTools: Bool
 
-  /// Reads the answer to `initialize`.
-  ///
-  /// - Returns: in words what is wrong with it, if something is.
-  static func read(
-    _ answer: MCPAnswer, number: Int, address: WebAddress
-  ) throws(JSONError) -> Result<MCPSession, Fault> {
-    guard let revision = try answer.result.field("protocolVersion")?.string else {
-      return .failure(Fault("does not say which revision of the protocol it speaks"))
+  /// Reads the response to `initialize`.
+  init(
+    _ response: MCPResponse, from server: MCPServer, number: Int, address: WebAddress
+  ) throws(MCPError) {
+    let revision: String?
+    do throws(JSONError) {
+      revision = try response.result.field("protocolVersion")?.string
+      offersTools = try response.result.field("capabilities", "tools")?.isObject ?? false
+    } catch {
+      throw MCPError(.malformed, server, "sent invalid JSON", cause: error)
     }
-    guard revisions.contains(revision) else {
-      return .failure(
-        Fault(
-          "speaks revision \(revision.oneLine(to: 20)) of the protocol; this client knows "
-            + revisions.joined(separator: ", ")))
+    guard let revision else {
+      throw MCPError(.malformed, server, "did not report its protocol revision")
     }
-    if let id = answer.sessionID, !isAllowed(id) {
-      return .failure(Fault("gives its session an id that is no visible ASCII"))
+    guard Self.revisions.contains(revision) else {
+      throw MCPError(
+        .malformed, server,
+        "uses protocol revision \(revision.oneLine(to: 20)); this client supports "
+          + Self.revisions.joined(separator: ", "))
     }
-    return .success(
-      MCPSession(
-        number: number, revision: revision, id: answer.sessionID, address: address,
-        offersTools: try answer.result.field("capabilities", "tools")?.isObject ?? false))
-  }
-
-  struct Fault: Error {
-    let message: String
-    init(_ message: String) { self.message = message }
+    if let id = response.sessionID, !Self.isAllowed(id) {
+      throw MCPError(.malformed, server, "sent a session ID that is not visible ASCII")
+    }
+    self.number = number
+    self.revision = revision
+    self.address = address
+    id = response.sessionID
   }
 
   private static func isAllowed(_ id: String) -> Bool {
@@ -50,8 +50,8 @@ struct MCPSession: Sendable {
 }
 
 /// The result of a request.
-struct MCPAnswer: Sendable {
+struct MCPResponse: Sendable {
   let result: JSONNode
-  /// From the head of the answer.
+  /// The `Mcp-Session-Id` response header.
   let sessionID: String?
 }

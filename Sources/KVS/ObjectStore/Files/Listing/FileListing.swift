@@ -1,32 +1,32 @@
-/// Walks the directories of values in the order of keys, as far as a page needs. Blocks.
+/// Builds one page of a listing by walking the directory tree in key order. Blocks.
 struct FileListing {
-  private let files: StoreFiles
-  private let givingUp: GivingUp
+  private let files: BlockingFileStore
+  private let cancellation: CancellationFlag
   private let prefix: [UInt8]
-  private var builder: PageBuilder
+  private var builder: ListPageBuilder
   private let levelSize: Int
-  /// The directories from the topmost that is looked at down to where the walk is.
+  /// The stack of directories that the walk is in.
   private var levels: [DirectoryPage] = []
-  /// Keys whose files are no values.
+  /// The keys that were skipped because their files are corrupt.
   private(set) var damaged: [ObjectKey] = []
 
-  init(_ files: StoreFiles, _ request: ListRequest, _ givingUp: GivingUp) {
+  init(_ files: BlockingFileStore, _ request: ListRequest, _ cancellation: CancellationFlag) {
     self.files = files
-    self.givingUp = givingUp
+    self.cancellation = cancellation
     prefix = Array(request.prefix.utf8)
-    builder = PageBuilder(request)
-    // Enough for a page and one more, without reading the directory again.
+    builder = ListPageBuilder(request)
+    // One more than a page, so that a directory is usually scanned only once.
     levelSize = min(max(request.limit, 64), ListRequest.maximumLimit) + 1
   }
 
   mutating func page() throws(ObjectStoreError) -> ListPage {
-    // What all keys with the prefix have in common needs no search.
+    // Start in the deepest directory that contains all keys with the prefix.
     let common = prefix.lastIndex(of: UInt8(ascii: "/")).map { prefix[...$0] } ?? []
     try enter(ValuePath.directory(ofKeysWith: common), below: Array(common))
     while let child = try nextChild() {
       if child.kind != .value {
         let path = levels.last.map(\.path) ?? ""
-        try enter(path.isEmpty ? child.name : "\(path)/\(child.name)", below: child.beginning)
+        try enter(path.isEmpty ? child.name : "\(path)/\(child.name)", below: child.keyPrefix)
       } else if let object = try object(child) {
         guard builder.add(object) else { break }
       }
@@ -40,14 +40,14 @@ struct FileListing {
     levels.append(level)
   }
 
-  /// The next child that may have something for the page.
+  /// Returns the next entry that may contribute to the page.
   private mutating func nextChild() throws(ObjectStoreError) -> DirectoryChild? {
     while var level = levels.popLast() {
-      try givingUp.check()
+      try cancellation.check()
       if let child = level.next() {
         levels.append(level)
-        // Since it was read, a fold may have jumped over it.
-        if isWanted(child.kind, child.beginning) { return child }
+        // A common prefix may have advanced the position since the batch was read.
+        if isWanted(child.kind, child.keyPrefix) { return child }
       } else if level.hasMore {
         try read(&level)
         levels.append(level)
@@ -57,22 +57,22 @@ struct FileListing {
   }
 
   private func read(_ level: inout DirectoryPage) throws(ObjectStoreError) {
-    try level.read(from: files.directory.values, givingUp) { isWanted($0, $1) }
+    try level.read(from: files.directory.values, cancellation) { isWanted($0, $1) }
   }
 
-  private func isWanted(_ kind: FileName.Kind, _ beginning: [UInt8]) -> Bool {
+  private func isWanted(_ kind: FileName.Kind, _ keyPrefix: [UInt8]) -> Bool {
     switch kind {
-    case .value: beginning.starts(with: prefix) && builder.position.isBefore(beginning)
+    case .value: keyPrefix.starts(with: prefix) && builder.position.isBefore(keyPrefix)
     case .directory, .continuation:
-      (beginning.starts(with: prefix) || prefix.starts(with: beginning))
-        && builder.position.mayBeBefore(keysWith: beginning)
+      (keyPrefix.starts(with: prefix) || prefix.starts(with: keyPrefix))
+        && builder.position.mayBeBefore(keysWith: keyPrefix)
     }
   }
 
-  /// Nil for what is no value any more, or has expired.
+  /// Returns nil if the value was deleted, has expired or is corrupt.
   private mutating func object(_ child: DirectoryChild) throws(ObjectStoreError) -> ListedObject? {
     let key: ObjectKey
-    do { key = try ObjectKey(child.beginning) } catch { return nil }
+    do { key = try ObjectKey(child.keyPrefix) } catch { return nil }
     do throws(ObjectStoreError) {
       return try files.info(key).map { ListedObject(key, $0) }
     } catch {

@@ -1,73 +1,100 @@
 import Glibc
 import NIOCore
 
-/// A value that is open: what is there stays readable, whatever happens to the key.
+/// The open file of a value. It stays readable even if the key is overwritten or deleted.
 struct ValueFile: Sendable {
   let header: ValueHeader
-  /// Where the content begins in the file.
+  /// The file offset of the content.
   let contentStart: Int
-  /// The first bytes of the content, as many as came with the header.
+  /// The leading bytes of the content, which were read together with the header.
   let first: ByteBuffer
   let reader: FileReader
 
-  enum Opening: Sendable {
+  enum OpenResult: Sendable {
     case missing
     case value(ValueFile)
-    /// The disk would have to be waited for.
-    case wouldWait
+    /// The data is not in the page cache.
+    case wouldBlock
   }
 
-  /// Opens what a key has, and reads as much as is needed to know of it.
+  /// Opens a key's file and reads its header.
   ///
-  /// - Parameter waiting: whether it may wait for the disk. Finding the file may in any case.
-  /// - Throws: `corrupt` for a file that is not a whole value of this key.
+  /// - Parameter blocking: Whether the read may block. Opening the file can block regardless.
+  /// - Throws: `corrupt` if the file is not a complete value of this key.
   static func open(
-    _ key: ObjectKey, at path: ValuePath, in root: Descriptor, waiting: Bool
-  ) throws(ObjectStoreError) -> Opening {
-    do throws(FileFault) {
+    _ key: ObjectKey, at path: ValuePath, in root: Descriptor, blocking: Bool
+  ) throws(ObjectStoreError) -> OpenResult {
+    do throws(FileError) {
       let descriptor = try Descriptor(in: root.number, path.text, O_RDONLY)
-      return try open(key, FileReader(descriptor), waiting: waiting)
+      return try open(key, FileReader(descriptor), blocking: blocking)
     } catch {
       if error.isMissing { return .missing }
-      throw error.readingError(of: key)
+      throw error.readError(of: key)
     }
   }
 
   private static func open(
-    _ key: ObjectKey, _ reader: FileReader, waiting: Bool
-  ) throws(FileFault) -> Opening {
-    guard var buffer = try reader.read(at: 0, count: firstSize, waiting: waiting) else {
-      return .wouldWait
+    _ key: ObjectKey, _ reader: FileReader, blocking: Bool
+  ) throws(FileError) -> OpenResult {
+    guard var buffer = try reader.read(at: 0, count: initialReadSize, blocking: blocking) else {
+      return .wouldBlock
     }
     let count = buffer.readableBytes
     let header: ValueHeader
     switch ValueHeader.read(from: &buffer) {
     case .damaged: throw .damaged
-    // Less than a header is in memory; or in the file.
-    case .incomplete: if waiting { throw .damaged } else { return .wouldWait }
+    // A nonblocking read may be short because only part of the header is cached.
+    case .incomplete: if blocking { throw .damaged } else { return .wouldBlock }
     case .header(let whole): header = whole
     }
     let start = count - buffer.readableBytes
     let (fileSize, overflow) = start.addingReportingOverflow(header.size)
-    // Who has all of a small value needs not ask for its length.
-    let isWhole = fileSize == count && count < firstSize ? true : try reader.size() == fileSize
-    guard isWhole, !overflow, header.key == key else { throw .damaged }
+    // If the read returned all of a small file, `fstat` is not needed.
+    let isComplete =
+      fileSize == count && count < initialReadSize ? true : try reader.size() == fileSize
+    guard isComplete, !overflow, header.key == key else { throw .damaged }
     return .value(ValueFile(header: header, contentStart: start, first: buffer, reader: reader))
   }
 
-  /// The first read: any header, and small values whole.
-  private static let firstSize = 8 << 10
-}
+  /// Large enough for any header, and for small values in full.
+  private static let initialReadSize = 8 << 10
 
-extension FileFault {
-  /// Not of the operating system: what is in the file is not what was written.
-  static let damaged = FileFault(code: EBADMSG)
+  /// Ranges up to this size are read at once, and the file is closed before the result is returned.
+  static let smallSize = 64 << 10
 
-  func readingError(of key: ObjectKey) -> ObjectStoreError {
-    if self != .damaged { return error("cannot read a value") }
-    // One line, whatever the key has.
-    let name = key.text.debugDescription
-    return ObjectStoreError(
-      .corrupt, "the file of key \(name) is damaged: write it again or delete it")
+  /// Reads a small range in full. Returns nil if `blocking` is false and the read would block.
+  func read(_ part: Range<Int>, blocking: Bool) throws(ObjectStoreError) -> ByteBuffer? {
+    if let slice = prefix(of: part), slice.readableBytes == part.count { return slice }
+    var bytes = ByteBuffer()
+    do throws(FileError) {
+      while bytes.readableBytes < part.count {
+        let offset = contentStart + part.lowerBound + bytes.readableBytes
+        guard
+          var next = try reader.read(
+            at: offset, count: part.count - bytes.readableBytes, blocking: blocking)
+        else { return nil }
+        if next.readableBytes == 0 { throw .damaged }
+        bytes.writeBuffer(&next)
+      }
+    } catch {
+      throw error.readError(of: header.key)
+    }
+    return bytes
+  }
+
+  /// Returns a stream of a large range.
+  func content(_ part: Range<Int>) -> FileContent {
+    reader.adviseSequentialAccess()
+    let first = prefix(of: part) ?? ByteBuffer()
+    let start = contentStart + part.lowerBound + first.readableBytes
+    return FileContent(
+      header.key, first: first, rest: start..<(contentStart + part.upperBound), reader: reader)
+  }
+
+  /// Returns the leading bytes of a range that have already been read.
+  private func prefix(of part: Range<Int>) -> ByteBuffer? {
+    let known = part.clamped(to: 0..<first.readableBytes)
+    guard known.lowerBound == part.lowerBound else { return nil }
+    return first.getSlice(at: first.readerIndex + known.lowerBound, length: known.count)
   }
 }

@@ -1,16 +1,17 @@
+import Core
 import HTTPClient
 import NIOCore
 import NIOHTTP1
 
-/// What the platform of a container hands out: ECS, and EKS Pod Identity.
+/// Credentials from the container endpoint of ECS or EKS Pod Identity.
 ///
-/// https://docs.aws.amazon.com/sdkref/latest/guide/feature-container-credentials.html
+/// See https://docs.aws.amazon.com/sdkref/latest/guide/feature-container-credentials.html.
 struct ContainerCredentials: AWSCredentialSource {
   let name = "container"
   let environment: AWSEnvironment
-  let service: CredentialService
+  let service: CredentialHTTPClient
 
-  /// Of ECS, and of EKS for both families: other hosts get no token in plain text.
+  /// The endpoints of ECS and EKS. Only these and loopback may receive the token without TLS.
   private static let trustedHosts = [
     "169.254.170.2", "169.254.170.23", "fd00:ec2::23", "localhost",
   ]
@@ -20,36 +21,35 @@ struct ContainerCredentials: AWSCredentialSource {
     var headers = HTTPHeaders()
     headers.add(name: "Accept", value: "application/json")
     if let token = try token() { headers.add(name: "Authorization", value: token) }
-    let place = "the credentials service of the container at \(origin)"
-    let answer = try await service.ask(
-      origin, HTTPUpstreamRequest(.GET, target, headers: headers), place: place)
-    guard answer.status == 200 else {
-      throw AWSCredentialError("\(place) refused: status \(answer.status)")
+    let source = "the container credentials endpoint at \(origin)"
+    let response = try await service.send(
+      origin, HTTPUpstreamRequest(.GET, target, headers: headers), source: source)
+    guard response.status == 200 else {
+      throw AWSCredentialError("\(source) responded with status \(response.status)")
     }
-    return try CredentialService.parse(answer.body, place: place)
+    return try CredentialHTTPClient.parse(response.body, source: source)
   }
 
   private func address() throws(AWSCredentialError) -> (HTTPOrigin, String)? {
     if let path = environment["AWS_CONTAINER_CREDENTIALS_RELATIVE_URI"] {
       guard path.hasPrefix("/"), path.utf8.allSatisfy({ $0 > 0x20 && $0 < 0x7f }) else {
-        throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is no path")
+        throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_RELATIVE_URI is not a path")
       }
       return (HTTPOrigin(usesTLS: false, host: "169.254.170.2"), path)
     }
     guard let address = environment["AWS_CONTAINER_CREDENTIALS_FULL_URI"] else { return nil }
-    let parts = address.split(separator: "?", maxSplits: 1)
-    guard let first = parts.first, let (origin, path) = HTTPOrigin.parse(String(first)) else {
-      throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_FULL_URI is no http(s):// address")
+    guard let url = try? ServerURL(address), url.scheme == "http" || url.scheme == "https",
+      url.user == nil, url.fragment == nil
+    else {
+      throw AWSCredentialError("AWS_CONTAINER_CREDENTIALS_FULL_URI is not an HTTP or HTTPS URL")
     }
+    let origin = HTTPOrigin(usesTLS: url.scheme == "https", host: url.host, port: url.port)
     guard origin.usesTLS || Self.isTrusted(origin.host) else {
       throw AWSCredentialError(
         "AWS_CONTAINER_CREDENTIALS_FULL_URI names the host \(origin.host): without TLS only "
-          + "loopback and the services of ECS and EKS are asked")
+          + "loopback and the endpoints of ECS and EKS are allowed")
     }
-    let query = parts.count == 2 ? "?\(parts[1])" : ""
-    // A slash at the end of the path counts.
-    let slash = first.hasSuffix("/") || path.isEmpty ? "/" : ""
-    return (origin, path + slash + query)
+    return (origin, url.target)
   }
 
   private static func isTrusted(_ host: String) -> Bool {
@@ -61,15 +61,12 @@ struct ContainerCredentials: AWSCredentialSource {
   private func token() throws(AWSCredentialError) -> String? {
     var token = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN"]
     if let file = environment["AWS_CONTAINER_AUTHORIZATION_TOKEN_FILE"] {
-      do throws(SmallTextFile.Failure) {
-        token = try SmallTextFile.read(file)?.trimmingSpace()
-      } catch {
-        throw AWSCredentialError("the container's token cannot be read", cause: error)
-      }
-      if token == nil { throw AWSCredentialError("the container's token \(file) is not there") }
+      token = try SmallTextFile.read(file)?.trimmingWhitespace()
+      if token == nil { throw AWSCredentialError("the container's token \(file) does not exist") }
     }
     if let token, token.utf8.contains(where: { $0 < 0x20 || $0 == 0x7f }) {
-      throw AWSCredentialError("the container's token is no header field: it has a line break")
+      throw AWSCredentialError(
+        "the container's token contains a line break or another control character")
     }
     return token
   }

@@ -1,29 +1,29 @@
 import Synchronization
 
-/// Keeps credentials, and fetches new ones before they expire.
+/// Caches credentials, and refreshes them before they expire.
 ///
-/// Whoever finds that they end soon starts the fetch; it runs once, whoever else needs it. While the
-/// old ones are good nobody waits for it, and if it fails they serve on.
+/// Concurrent callers share one fetch. While the cached credentials are valid, no caller waits for
+/// the refresh, and a failed refresh does not affect them.
 final class CredentialCache: Sendable {
   private typealias Outcome = Result<AWSCredentials, AWSCredentialError>
 
   private struct State {
     var credentials: AWSCredentials?
     var fetching: Task<Outcome, Never>?
-    /// After a failure: not before this second.
+    /// The earliest time for the next fetch, in seconds since 1970.
     var nextFetch: Int64 = .min
     var failure: AWSCredentialError?
-    /// Why a server did not take the last ones; nil since it had new ones.
-    var refusal: AWSCredentialError?
-    /// After a refusal that led to a fetch at once: no other one does before this second.
+    /// Why the server rejected the last credentials. A successful fetch clears it.
+    var rejection: AWSCredentialError?
+    /// The earliest time at which a rejection may trigger another immediate fetch.
     var nextUrgentFetch: Int64 = .min
   }
 
-  /// How many seconds before their end new ones are fetched.
+  /// The refresh starts this many seconds before the expiry.
   static let refreshAhead: Int64 = 300
-  /// How many seconds before their end they are not used any more: a request takes time.
+  /// Credentials are not used in their last seconds, because a request takes time.
   private static let margin: Int64 = 15
-  private static let pauseAfterFailure: Int64 = 5
+  private static let refetchDelay: Int64 = 5
 
   private let source: any AWSCredentialSource
   private let clock: WallClock
@@ -34,54 +34,57 @@ final class CredentialCache: Sendable {
     self.clock = clock
   }
 
-  private enum Step {
+  private enum Action {
     case use(AWSCredentials)
     case wait(Task<Outcome, Never>)
     case fail(AWSCredentialError)
   }
 
-  /// Credentials that are good for now.
+  /// Returns valid credentials, and waits for a fetch only if none are cached.
   func current() async throws(AWSCredentialError) -> AWSCredentials {
-    switch step() {
+    switch nextAction() {
     case .use(let credentials): return credentials
     case .fail(let error): throw error
     case .wait(let task): return try await task.value.get()
     }
   }
 
-  /// What a server calls expired or unknown is fetched anew, unless that has happened meanwhile: at
-  /// once, but not with every request where the new ones are no better.
+  /// Drops credentials that the server has rejected, unless they have already been replaced.
   ///
-  /// - Parameter refusal: what to say while there are no others.
-  func discard(_ credentials: AWSCredentials, since refusal: AWSCredentialError) {
+  /// The next request fetches new ones immediately. That is rate-limited, in case they fail too.
+  ///
+  /// - Parameter rejection: The error to report until there are new credentials.
+  func discard(_ credentials: AWSCredentials, reason rejection: AWSCredentialError) {
     let now = clock.now
     state.withLock { state in
       guard state.credentials == credentials else { return }
       state.credentials = nil
-      state.refusal = refusal
+      state.rejection = rejection
       if now >= state.nextUrgentFetch {
         state.nextFetch = .min
-        state.nextUrgentFetch = now + Self.pauseAfterFailure
+        state.nextUrgentFetch = now + Self.refetchDelay
       }
     }
   }
 
-  private func step() -> Step {
+  private func nextAction() -> Action {
     let now = clock.now
     return state.withLock { state in
-      let rest = state.credentials.map { ($0.expires ?? .max) - now } ?? .min
-      if let credentials = state.credentials, rest > Self.refreshAhead { return .use(credentials) }
-      let isUsable = rest > Self.margin
+      let remaining = state.credentials.map { ($0.expires ?? .max) - now } ?? .min
+      if let credentials = state.credentials, remaining > Self.refreshAhead {
+        return .use(credentials)
+      }
+      let isUsable = remaining > Self.margin
       if state.fetching == nil, now >= state.nextFetch { state.fetching = fetch() }
       if isUsable, let credentials = state.credentials { return .use(credentials) }
       if let task = state.fetching { return .wait(task) }
       return .fail(
-        state.refusal ?? state.failure ?? AWSCredentialError("the credentials have expired"))
+        state.rejection ?? state.failure ?? AWSCredentialError("the credentials have expired"))
     }
   }
 
-  /// A task of its own: it serves all who wait, whichever of them is cancelled. It ends by itself,
-  /// since a source has deadlines.
+  /// Starts a fetch in an unstructured task, so that cancelling one waiter does not affect the
+  /// others. The source's timeouts bound it.
   private func fetch() -> Task<Outcome, Never> {
     Task { [self] in
       let outcome: Outcome
@@ -91,9 +94,12 @@ final class CredentialCache: Sendable {
         }
         outcome = .success(credentials)
       } catch {
-        let refusal = state.withLock { $0.refusal }
+        let rejection = state.withLock { $0.rejection }
         outcome = .failure(
-          refusal.map { AWSCredentialError("\($0); there are no new ones", cause: error) } ?? error)
+          rejection.map {
+            AWSCredentialError("\($0); fetching new credentials failed", cause: error)
+          }
+            ?? error)
       }
       let now = clock.now
       state.withLock { state in
@@ -102,12 +108,12 @@ final class CredentialCache: Sendable {
         case .success(let credentials):
           state.credentials = credentials
           state.failure = nil
-          state.refusal = nil
-          // Credentials that end soon as they come are not fetched with every request.
-          state.nextFetch = now + Self.pauseAfterFailure
+          state.rejection = nil
+          // Rate-limit fetches even if the new credentials are about to expire.
+          state.nextFetch = now + Self.refetchDelay
         case .failure(let error):
           state.failure = error
-          state.nextFetch = now + Self.pauseAfterFailure
+          state.nextFetch = now + Self.refetchDelay
         }
       }
       return outcome

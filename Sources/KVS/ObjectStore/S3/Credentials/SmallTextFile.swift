@@ -1,44 +1,35 @@
 import Glibc
 
-/// A file of settings or with a token, read whole.
+/// Reads AWS configuration and token files of up to 1 MiB.
 enum SmallTextFile {
   private static let limit = 1 << 20
 
-  struct Failure: Error, CustomStringConvertible {
-    let description: String
-  }
-
-  /// - Returns: nil if there is no such file.
-  static func read(_ path: String) throws(Failure) -> String? {
-    let descriptor = open(path, O_RDONLY | O_CLOEXEC)
-    guard descriptor >= 0 else {
-      if errno == ENOENT || errno == ENOTDIR { return nil }
-      throw failure(path)
-    }
-    defer { close(descriptor) }
+  /// Returns the content of a UTF-8 file, or nil if the file does not exist. Blocks.
+  static func read(_ path: String) throws(AWSCredentialError) -> String? {
     var bytes: [UInt8] = []
-    var buffer = [UInt8](repeating: 0, count: 16 << 10)
-    while true {
-      let count = Glibc.read(descriptor, &buffer, buffer.count)
-      if count < 0, errno == EINTR { continue }
-      if count < 0 { throw failure(path) }
-      if count == 0 { break }
-      bytes.append(contentsOf: buffer[..<count])
-      if bytes.count > limit { throw Failure(description: "\(path) is larger than \(limit) bytes") }
+    do throws(FileError) {
+      let file = try Descriptor(path, O_RDONLY)
+      var buffer = [UInt8](repeating: 0, count: 16 << 10)
+      while true {
+        let count = try retryingInterrupts { Glibc.read(file.number, &buffer, buffer.count) }
+        if count == 0 { break }
+        bytes += buffer[..<count]
+        if bytes.count > limit { throw FileError(code: EFBIG) }
+      }
+      withExtendedLifetime(file) {}
+    } catch {
+      if error.code == ENOENT || error.code == ENOTDIR { return nil }
+      throw AWSCredentialError("cannot read \(path): \(String(cString: strerror(error.code)))")
     }
     guard let text = String(validating: bytes, as: UTF8.self) else {
-      throw Failure(description: "\(path) is not UTF-8")
+      throw AWSCredentialError("\(path) is not UTF-8")
     }
     return text
-  }
-
-  private static func failure(_ path: String) -> Failure {
-    Failure(description: "cannot read \(path): \(String(cString: strerror(errno)))")
   }
 }
 
 extension String {
-  func trimmingSpace() -> String {
+  func trimmingWhitespace() -> String {
     var rest = self[...]
     while rest.first?.isWhitespace == true { rest.removeFirst() }
     while rest.last?.isWhitespace == true { rest.removeLast() }

@@ -2,13 +2,12 @@ import Logging
 import NIOCore
 import NIOHTTP1
 
-/// A value that goes up in parts, some at the same time, and becomes visible with the last request.
+/// Uploads a value in concurrent parts. The key keeps its old value until the upload completes.
 ///
-/// Until then the key keeps its old value. What fails or is cancelled is aborted, so that S3 does
-/// not keep (and charge for) its parts; where that fails too, a lifecycle rule of the bucket has to
-/// (`AbortIncompleteMultipartUpload`).
+/// A failed or cancelled upload is aborted, so that S3 does not keep and bill its parts. If the
+/// abort fails too, only an `AbortIncompleteMultipartUpload` lifecycle rule removes them.
 struct S3MultipartUpload {
-  /// As S3 has it.
+  /// S3's limit.
   private static let maximumParts = 10_000
 
   struct Part: Sendable {
@@ -17,24 +16,26 @@ struct S3MultipartUpload {
   }
 
   private let write: S3Write
-  private let store: S3ObjectStore
+  private let uploader: S3Uploader
   let partBytes: Int
 
-  /// - Throws: `tooLarge` if the value cannot go up in parts that the memory has room for.
-  init(_ write: S3Write, store: S3ObjectStore) throws(ObjectStoreError) {
+  private var bucket: S3Bucket { uploader.bucket }
+
+  /// Throws `tooLarge` if the value needs parts that are larger than the part memory.
+  init(_ write: S3Write, uploader: S3Uploader) throws(ObjectStoreError) {
     self.write = write
-    self.store = store
+    self.uploader = uploader
     let needed = ((write.request.length ?? 0) + Self.maximumParts - 1) / Self.maximumParts
-    partBytes = max(store.configuration.partBytes, needed)
-    guard partBytes <= store.configuration.partMemory else {
+    partBytes = max(uploader.bucket.configuration.partBytes, needed)
+    guard partBytes <= bucket.configuration.partMemory else {
       throw ObjectStoreError(
-        .tooLarge, "the value needs parts of \(partBytes) bytes: raise the memory for parts")
+        .tooLarge, "the value needs parts of \(partBytes) bytes: increase --part-memory")
     }
   }
 
-  /// - Parameter first: the first part, which this closes.
+  /// Uploads the already buffered `first` part, which this method closes, and the rest of `source`.
   func run(
-    _ first: PartRoom, _ source: inout MeasuredSource
+    _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ObjectInfo {
     let upload = try await begin()
     do throws(ObjectStoreError) {
@@ -46,7 +47,7 @@ struct S3MultipartUpload {
     }
   }
 
-  /// A value that is there already, as one part.
+  /// Uploads a fully buffered value as a single part.
   func run(_ value: ByteBuffer) async throws(ObjectStoreError) -> ObjectInfo {
     let upload = try await begin()
     do throws(ObjectStoreError) {
@@ -59,15 +60,15 @@ struct S3MultipartUpload {
 
   // MARK: Requests
 
-  /// Whoever is cancelled meanwhile still waits for the id, though not for long: without it nobody
-  /// could abort what S3 has begun.
+  /// Starts the upload and returns its ID. After a cancellation, it still waits briefly for the ID,
+  /// without which the upload could not be aborted.
   private func begin() async throws(ObjectStoreError) -> String {
-    if Task.isCancelled { throw .givenUp }
-    try await store.writeCapabilities().check(write, isMultipart: true)
-    // Tasks of their own, since this one may be cancelled; both end by themselves.
+    if Task.isCancelled { throw .cancelled }
+    try await bucket.writeCapabilities().check(write, isMultipart: true)
+    // Unstructured tasks do not inherit the cancellation. Both end within a bounded time.
     let beginning = Task { () async -> Result<String, ObjectStoreError> in
       do throws(ObjectStoreError) {
-        return .success(try await newUpload())
+        return .success(try await createUpload())
       } catch {
         return .failure(error)
       }
@@ -82,15 +83,14 @@ struct S3MultipartUpload {
     }.get()
   }
 
-  /// - Returns: its id.
-  private func newUpload() async throws(ObjectStoreError) -> String {
+  private func createUpload() async throws(ObjectStoreError) -> String {
     var call = S3Call(.POST, write.key)
     call.query = [("uploads", "")]
     call.headers = write.headers
-    let answer = try await store.client.perform(call)
-    guard answer.isSuccess else { throw store.refusal(call, answer) }
-    guard let upload = (try? XMLFields(answer.body))?["UploadId"], !upload.isEmpty else {
-      throw ObjectStoreError(.corrupt, "S3 began an upload without saying its id")
+    let response = try await bucket.client.perform(call)
+    guard response.isSuccess else { throw bucket.storeError(for: call, response) }
+    guard let upload = (try? XMLFields(response.body))?["UploadId"], !upload.isEmpty else {
+      throw ObjectStoreError(.corrupt, "S3 started an upload without returning its ID")
     }
     return upload
   }
@@ -101,10 +101,10 @@ struct S3MultipartUpload {
     var call = S3Call(.PUT, write.key)
     call.query = [("partNumber", String(number)), ("uploadId", upload)]
     call.body = body
-    let answer = try await store.client.perform(call)
-    guard answer.isSuccess else { throw store.refusal(call, answer) }
-    guard let etag = answer.header("etag") else {
-      throw ObjectStoreError(.corrupt, "S3 took a part without saying its ETag")
+    let response = try await bucket.client.perform(call)
+    guard response.isSuccess else { throw bucket.storeError(for: call, response) }
+    guard let etag = response.header("etag") else {
+      throw ObjectStoreError(.corrupt, "S3 accepted a part without returning its ETag")
     }
     return Part(number: number, etag: etag)
   }
@@ -121,7 +121,7 @@ struct S3MultipartUpload {
     call.query = [("uploadId", upload)]
     call.headers = [("content-type", "application/xml")]
     call.body = ByteBuffer(string: xml)
-    call.mayFailLate = true
+    call.mayFailInBody = true
     return call
   }
 
@@ -129,46 +129,48 @@ struct S3MultipartUpload {
     _ upload: String, _ parts: [Part], _ size: Int
   ) async throws(ObjectStoreError) -> ObjectInfo {
     var call = Self.completion(of: write.key, upload, parts)
-    call.answerTimeout = store.configuration.completionTimeout
-    let stored = try await store.store(write, by: call)
+    call.responseTimeout = bucket.configuration.completionTimeout
+    let stored = try await uploader.committer.commit(write, by: call)
     var etag: ETag?
-    if case .answer(let answer) = stored {
-      etag = (try? XMLFields(answer.body))?["ETag"].flatMap { ETag(header: $0) }
-      // Ceph's gateway leaves it empty.
-      if etag == nil, let found = try await store.record(write.key), found.writeID == write.id {
+    if case .response(let response) = stored {
+      etag = (try? XMLFields(response.body))?["ETag"].flatMap { ETag(header: $0) }
+      // Ceph's gateway returns an empty ETag.
+      if etag == nil, let found = try await uploader.metadata.find(write.key),
+        found.writeID == write.id
+      {
         return found.info
       }
     }
-    return try write.info(of: stored, size: size, etag: etag, at: store.clock.now)
+    return try write.info(of: stored, size: size, etag: etag, at: bucket.clock.now)
   }
 
-  /// Best effort, within seconds.
+  /// Aborts the upload with short timeouts, and only logs a failure.
   private func abort(_ upload: String) async {
     var call = S3Call(.DELETE, write.key)
     call.query = [("uploadId", upload)]
     call.attempts = 3
-    call.answerTimeout = .seconds(5)
-    let (client, logger) = (store.client, store.logger)
-    // A task of its own, since this one may be cancelled; it is awaited, and ends by itself.
+    call.responseTimeout = .seconds(5)
+    let (client, logger) = (bucket.client, bucket.logger)
+    // An unstructured task runs even if this one is cancelled.
     await Task { [call] in
       do throws(ObjectStoreError) {
-        let answer = try await client.perform(call)
-        if answer.isSuccess || answer.status == 404 { return }
+        let response = try await client.perform(call)
+        if response.isSuccess || response.status == 404 { return }
         logger.warning(
-          "an upload to S3 was not aborted: its parts stay",
-          metadata: ["status": "\(answer.status)"])
+          "cannot abort an upload to S3; its parts remain",
+          metadata: ["status": "\(response.status)"])
       } catch {
         logger.warning(
-          "an upload to S3 was not aborted: its parts stay", metadata: ["error": "\(error)"])
+          "cannot abort an upload to S3; its parts remain", metadata: ["error": "\(error)"])
       }
     }.value
   }
 
   // MARK: Parts
 
-  /// Sends all parts, as many at a time as are allowed and as memory is there for.
+  /// Uploads all parts, within the limits on concurrency and memory.
   private func send(
-    _ upload: String, _ first: PartRoom, _ source: inout MeasuredSource
+    _ upload: String, _ first: PartBuffer, _ source: inout LengthCheckedSource
   ) async throws(ObjectStoreError) -> ([Part], size: Int) {
     var parts: [Part] = []
     var size = 0
@@ -193,12 +195,12 @@ struct S3MultipartUpload {
               return .failure(error)
             }
           }
-          while number - parts.count >= store.configuration.partsAtOnce {
+          while number - parts.count >= bucket.configuration.maximumConcurrentParts {
             guard let part = try await group.next()?.get() else { break }
             parts.append(part)
           }
           if !hasMore { break }
-          next = store.memory.room()
+          next = uploader.memory.makeBuffer()
           hasMore = try await next.fill(upTo: partBytes, from: &source)
         }
         while let part = try await group.next()?.get() { parts.append(part) }

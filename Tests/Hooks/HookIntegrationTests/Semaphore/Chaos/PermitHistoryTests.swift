@@ -1,9 +1,9 @@
 import Testing
 
-/// The judge of the chaos sees what it has to judge.
+/// Tests the checker that the chaos tests rely on.
 @Suite struct PermitHistoryTests {
-  /// Permits a and b are taken at 100 and 101, a gives a sign of life at 102.5; who is in `dead` is
-  /// reclaimed at 105.
+  /// Permits a and b are acquired at 100 and 101, and a sends a heartbeat at 102.5. The permits in
+  /// `dead` are reclaimed at 105.
   private func history(reclaiming dead: String...) -> PermitHistory {
     var commands = [
       ["RPUSH", "p:queue/ns/key", "1", "2"],
@@ -19,7 +19,7 @@ import Testing
     return PermitHistory(of: "ns/key", prefix: "p:", in: commands + [["EXEC"]])
   }
 
-  @Test func whoIsReclaimedTooSoonAfterItsLastHeartbeatIsSeen() {
+  @Test func prematureReclaimIsDetected() {
     let both = history(reclaiming: "a", "b")
     #expect(both.reclaimed.count == 2)
     #expect(both.reclaimedAlive(threshold: 2).isEmpty)
@@ -29,10 +29,10 @@ import Testing
     #expect(both.reclaimedAlive(threshold: 5).count == 2)
   }
 
-  @Test func whoIsNotReclaimedIsNotJudged() {
+  @Test func unreclaimedHolderIsNotFlagged() {
     let one = history(reclaiming: "b")
     #expect(one.reclaimed.count == 1 && one.holders == ["uid-a"])
     #expect(one.reclaimedAlive(threshold: 3).isEmpty)
-    #expect(one.standing(of: "uid-a", at: 106) == .holds)
+    #expect(one.podState(of: "uid-a", at: 106) == .holds)
   }
 }

@@ -7,30 +7,30 @@ import Testing
 
 @testable import PodHook
 
-/// What the webhook writes, the sidecar reads: both ends of one contract.
+/// The sidecar parses the arguments that the webhook writes.
 @Suite struct PermitRoundTripTests {
   @Test(arguments: [
     ("team a/b~c", true, Fence.restartAll, false), ("k$(POD_NAME)", true, .liveness, true),
     ("k", false, .none, false), ("-x", true, .none, true),
   ])
   func readsWhatTheWebhookWrites(
-    key: String, isGated: Bool, fence: Fence, isHostNetwork: Bool
+    key: String, usesNativeSidecar: Bool, fence: Fence, isHostNetwork: Bool
   ) async throws {
     let webhook = try PermitWebhookCommand.read([
       "--redis-addresses", "a:1,b:2,c:3", "--queue-redis-address", "q:4", "--variant", "blue",
       "--heartbeat-interval-seconds", "7", "--stale-threshold-seconds", "50",
       "--fence", fence.rawValue,
-      isGated ? "--enable-sidecar-containers" : "--no-enable-sidecar-containers",
+      usesNativeSidecar ? "--enable-sidecar-containers" : "--no-enable-sidecar-containers",
     ])
     #expect(webhook.faults == [])
-    let admitting = PermitAdmitting(
+    let webhookFixture = PermitAdmissionFixture(
       webhook.template, variant: "blue", heartbeatInterval: webhook.heartbeatInterval,
       staleAfter: webhook.queue.staleAfter)
     let pod = Pods.permitPod(
       key: key, length: "12", expiration: "90",
       spec: ["hostNetwork": .bool(isHostNetwork), "terminationGracePeriodSeconds": 77],
       variant: "blue")
-    let admitted = try await admitting.admit(pod)
+    let admitted = try await webhookFixture.admit(pod)
     let arguments = (admitted.sidecar["args"]?.array ?? []).compactMap {
       $0.string?.replacing("$$", with: "$")
     }
@@ -39,11 +39,12 @@ import Testing
     #expect(read.faults == [])
     let configuration = read.configuration
     #expect(configuration.key == NamespacedKey(namespace: "demo", key: key))
-    #expect(configuration.token == admitted.token && configuration.isGated == isGated)
+    #expect(
+      configuration.token == admitted.token && configuration.usesNativeSidecar == usesNativeSidecar)
     #expect(configuration.fence == fence && configuration.gracePeriod == .seconds(77))
     #expect(
       read.terms
-        == PermitTerms(
+        == PermitSettings(
           length: 12, lockTime: .seconds(90), heartbeatInterval: .seconds(7)))
     #expect(read.queue.staleAfter == .seconds(50) && read.queue.address.port == 4)
     #expect(read.store.redis.addresses.map(\.port) == [1, 2, 3])
@@ -55,9 +56,9 @@ import Testing
           : .tcp(host: "", port: 65530)))
   }
 
-  @Test func withASecretTheSidecarLooksForItsCredentialsThere() async throws {
+  @Test func sidecarReadsCredentialsFromTheSecret() async throws {
     let webhook = try PermitWebhookCommand.read(["--sidecar-secret", "store"])
-    let admitted = try await PermitAdmitting(webhook.template).admit(Pods.permitPod())
+    let admitted = try await PermitAdmissionFixture(webhook.template).admit(Pods.permitPod())
     let directory = "/var/run/secrets/hippocampus"
     #expect(admitted.sidecar.argument("--redis-credentials-directory") == directory)
     #expect(admitted.sidecar["volumeMounts"]?[0]?["mountPath"] == .string(directory))

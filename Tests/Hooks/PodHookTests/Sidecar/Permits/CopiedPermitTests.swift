@@ -4,24 +4,25 @@ import Testing
 
 @testable import PodHook
 
-/// A copied Pod brings a token that is bound to somebody else.
+/// A copied Pod has a token that is bound to another Pod.
 @Suite(.timeLimit(.minutes(2))) struct CopiedPermitTests {
-  private func expectUntouched(_ original: PermitKeeping) async throws {
+  private func expectUntouched(_ original: PermitSidecarFixture) async throws {
     #expect(original.isReady)
     let own = try await original.own()
     #expect(own.map(\.token) == [original.configuration.token])
-    #expect(own.first?.holder?.pod == "app-0" && own.first?.holder?.since == Keeping.today - 5)
+    #expect(
+      own.first?.holder?.pod == "app-0" && own.first?.holder?.since == LockSidecarFixture.today - 5)
   }
 
   @Test func withoutAFreePermitItWaitsAndTouchesNothing() async throws {
-    let original = try await PermitKeeping.claimed(length: 1)
-    let copy = PermitKeeping(
+    let original = try await PermitSidecarFixture.claimed(length: 1)
+    let copy = PermitSidecarFixture(
       token: original.configuration.token, length: 1, uid: "uid-copy", beside: original)
     _ = try await original.run { group async throws in
       await original.time.settle()
       let ending = try await copy.run { copyGroup async throws in
         await original.time.settle(2)
-        #expect(!copy.isHeld && !copy.sidecar.view.isOpen)
+        #expect(!copy.isHeld && !copy.sidecar.status.isGateOpen)
         await copyGroup.triggerGracefulShutdown()
       }
       #expect(ending == .returned && copy.exits.codes == [])
@@ -32,8 +33,8 @@ import Testing
   }
 
   @Test func withAFreePermitItHasOneOfItsOwn() async throws {
-    let original = try await PermitKeeping.claimed(length: 2)
-    let copy = PermitKeeping(
+    let original = try await PermitSidecarFixture.claimed(length: 2)
+    let copy = PermitSidecarFixture(
       token: original.configuration.token, length: 2, uid: "uid-copy", beside: original)
     _ = try await original.run { group async throws in
       await original.time.settle()
@@ -52,10 +53,10 @@ import Testing
     #expect(numbers.inFlight == 0 && numbers.queue == 2)
   }
 
-  /// The original's sidecar has not come yet: the copy may be first, once.
+  /// If the original's sidecar has not started yet, the copy can take over the claim.
   @Test func theFirstSidecarBindsTheClaimAndTheSecondGetsAnother() async throws {
-    let first = try await PermitKeeping.claimed(length: 2)
-    let second = PermitKeeping(
+    let first = try await PermitSidecarFixture.claimed(length: 2)
+    let second = PermitSidecarFixture(
       token: first.configuration.token, length: 2, uid: "uid-copy", beside: first)
     _ = try await second.run { group async throws in
       await first.time.settle()

@@ -1,0 +1,41 @@
+import JSON
+
+/// Determines which tool call a delta belongs to.
+///
+/// OpenAI numbers calls with `index`, and sends the ID and name only in the first delta. Compatible
+/// servers may omit the index, use one index for all calls, or send a new ID in every delta.
+struct ToolCallIndexer: Sendable {
+  private struct Call: Sendable {
+    let index: Int?
+    var id: String
+  }
+
+  private var calls: [Call] = []
+  private var last: Int?
+
+  /// Returns the call's number, counting from 0 in order of appearance.
+  mutating func number(of delta: JSONNode) -> Int {
+    let id = delta.member("id")?.string ?? ""
+    let position = position(of: delta, id: id)
+    if let position {
+      if calls[position].id.isEmpty { calls[position].id = id }
+    } else {
+      calls.append(Call(index: delta.present("index")?.integer, id: id))
+    }
+    let number = position ?? calls.count - 1
+    last = number
+    return number
+  }
+
+  /// Returns nil if the delta starts a new call.
+  private func position(of delta: JSONNode, id: String) -> Int? {
+    guard let index = delta.present("index")?.integer else {
+      return id.isEmpty ? last : calls.firstIndex { $0.id == id }
+    }
+    guard let position = calls.lastIndex(where: { $0.index == index }) else { return nil }
+    let known = calls[position].id
+    let hasName = delta.member("function")?.member("name")?.rawContents.isEmpty == false
+    let isAnother = hasName && !id.isEmpty && !known.isEmpty && known != id
+    return isAnother ? nil : position
+  }
+}

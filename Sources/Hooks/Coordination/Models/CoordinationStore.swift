@@ -1,0 +1,52 @@
+/// The lifecycle and health checks that lock stores and semaphore stores share.
+package protocol CoordinationStore: Sendable {
+  /// Succeeds if enough servers accept writes for the store to grant a lock or a permit.
+  ///
+  /// Changes no data. The error names each failing server and, if it responded, what to change.
+  func check(deadline: Duration) async throws(StoreError)
+
+  /// Returns the problems of every server, such as settings that lose data. Changes no data.
+  func findings(deadline: Duration) async -> [StoreFinding]
+
+  /// Returns the health of each server, in configuration order. Empty for an in-memory store.
+  func members(deadline: Duration) async -> [StoreMember]
+
+  /// Runs the store's connections and background work until cancellation or graceful shutdown.
+  func run() async throws
+}
+
+extension CoordinationStore {
+  package func findings(deadline: Duration) async -> [StoreFinding] { [] }
+  package func members(deadline: Duration) async -> [StoreMember] { [] }
+
+  /// Runs a read of one key, and distinguishes a corrupt key from an unavailable store.
+  ///
+  /// A client with write access to some keys can store values that the scripts reject. That must
+  /// not hide the other keys from a listing.
+  ///
+  /// - Returns: A failure if only this key cannot be read.
+  /// - Throws: ``StoreError`` if the whole store is unavailable or the task was cancelled.
+  package func reading<Value: Sendable>(
+    deadline: Duration, _ body: () async throws(StoreError) -> Value
+  ) async throws(StoreError) -> Result<Value, StoreError> {
+    do throws(StoreError) {
+      return .success(try await body())
+    } catch {
+      if error.kind == .cancelled { throw error }
+      try await check(deadline: deadline)
+      return .failure(error)
+    }
+  }
+}
+
+/// The health of one server of a store, for diagnostics.
+package struct StoreMember: Sendable, Hashable {
+  package let name: String
+  /// Nil if the server is healthy.
+  package let fault: String?
+
+  package init(name: String, fault: String?) {
+    self.name = name
+    self.fault = fault
+  }
+}

@@ -1,0 +1,65 @@
+import JSON
+
+/// The Pod that holds or waits for a lock or a permit. It is descriptive and proves no ownership.
+package struct Holder: Sendable, Hashable {
+  /// The Pod's name, or its `generateName` if it has no name yet.
+  package var pod: String
+  /// Whether `pod` is a `generateName` prefix.
+  package var isGeneratedName: Bool
+  /// The UID of the Pod that the token is bound to. Nil for a claim, which is a lock or permit that
+  /// the webhook took at admission and that no sidecar has bound yet.
+  package var podUID: String?
+  package var node: String?
+  /// The controller, as `Kind/name`.
+  package var owner: String?
+  /// The public ID of the sidecar's claim. It distinguishes sidecars of one Pod that share a key.
+  package var claimID: String?
+  /// When the lock or permit was taken, in Unix seconds by the holder's clock.
+  package var since: Int
+
+  package init(
+    pod: String, isGeneratedName: Bool = false, podUID: String? = nil, node: String? = nil,
+    owner: String? = nil, since: Int
+  ) {
+    self.pod = pod
+    self.isGeneratedName = isGeneratedName
+    self.podUID = podUID
+    self.node = node
+    self.owner = owner
+    self.since = since
+  }
+
+  /// The Pod's name for messages.
+  package var displayName: String { isGeneratedName ? pod + "…" : pod }
+
+  /// Whether the lock or permit is an unbound claim or is bound to this Pod.
+  func isAvailable(to podUID: String?) -> Bool { self.podUID == nil || self.podUID == podUID }
+
+  /// Parses ``text``. Returns nil for anything else, such as another implementation's value.
+  package init?(parsing text: String) {
+    let parts = text.split(separator: " ", maxSplits: 1, omittingEmptySubsequences: false)
+    guard parts.count == 2, let json = try? JSONValue(parsing: String(parts[1])) else { return nil }
+    self.init(
+      pod: json["pod"]?.string ?? json["generateName"]?.string ?? "",
+      isGeneratedName: json["pod"] == nil,
+      podUID: parts[0] == "-" || parts[0].isEmpty ? nil : String(parts[0]),
+      node: json["node"]?.string,
+      owner: json["owner"]?.string,
+      // Clamp to the year 9999, so that values written by other clients cannot cause an overflow.
+      since: min(max(json["since"]?.integer ?? 0, 0), 253_402_300_799))
+    claimID = json["claim"]?.string
+  }
+
+  /// The stored form, `<pod uid or -> <JSON>`. Lua scripts read the UID without parsing JSON.
+  package var text: String {
+    var writer = JSONWriter(reserving: 128)
+    writer.object { object in
+      object.field(isGeneratedName ? "generateName" : "pod", pod)
+      if let node { object.field("node", node) }
+      if let owner { object.field("owner", owner) }
+      if let claimID { object.field("claim", claimID) }
+      object.field("since", since)
+    }
+    return "\(podUID ?? "-") \(writer.string)"
+  }
+}

@@ -1,0 +1,49 @@
+import Logging
+import ObjectStore
+import ServiceKit
+import Synchronization
+
+/// The readiness check of the store.
+///
+/// The readiness endpoint is unauthenticated, so it reports only the kind of error. The full
+/// message is logged once per change, because an unready Pod gets no requests that would log it.
+final class StoreHealthCheck: Sendable {
+  private let logger: Logger
+  private let check: @Sendable () async throws(ObjectStoreError) -> Void
+  private let lastFailure = Mutex<String?>(nil)
+
+  init(logger: Logger, check: @escaping @Sendable () async throws(ObjectStoreError) -> Void) {
+    self.logger = logger
+    self.check = check
+  }
+
+  func health() async -> Health {
+    do throws(ObjectStoreError) {
+      try await check()
+      logIfChanged(nil, "the store is available again")
+      return .healthy
+    } catch {
+      // A full store stays ready: clients can still read, and free space by deleting.
+      let isFull = error.kind == .full
+      if error.kind != .cancelled {
+        logIfChanged(
+          error.message, isFull ? "the store is full" : "the store is unavailable")
+      }
+      return isFull ? .healthy : .unhealthy("\(error.kind)")
+    }
+  }
+
+  /// Logs a change of state. A nil `failure` means that the store is healthy.
+  private func logIfChanged(_ failure: String?, _ message: Logger.Message) {
+    let previous = lastFailure.withLock { lastFailure in
+      defer { lastFailure = failure }
+      return lastFailure
+    }
+    if failure == previous { return }
+    if let failure {
+      logger.error(message, metadata: ["reason": "\(failure)"])
+    } else {
+      logger.notice(message)
+    }
+  }
+}

@@ -1,0 +1,67 @@
+import Glibc
+
+/// Iterates over the names in a directory with `readdir(3)`, in no particular order.
+final class DirectoryStream {
+  private let stream: OpaquePointer
+
+  init(_ parent: Descriptor, _ path: String) throws(FileError) {
+    let number = try retryingInterrupts {
+      openat(parent.number, path, O_RDONLY | O_DIRECTORY | O_CLOEXEC)
+    }
+    guard let stream = fdopendir(number) else {
+      let error = FileError(code: errno)
+      close(number)
+      throw error
+    }
+    self.stream = stream
+  }
+
+  deinit { closedir(stream) }
+
+  /// Returns the next name other than `.` and `..`, or nil at the end. The bytes are valid only
+  /// until the next call.
+  func next() throws(FileError) -> UnsafeRawBufferPointer? {
+    while true {
+      errno = 0
+      guard let entry = readdir(stream) else {
+        if errno != 0 { throw FileError(code: errno) }
+        return nil
+      }
+      // Do not copy `d_name`: the entry may be shorter than its declared type.
+      let start = UnsafeRawPointer(entry) + nameOffset
+      let name = UnsafeRawBufferPointer(
+        start: start, count: strlen(start.assumingMemoryBound(to: CChar.self)))
+      if !name.elementsEqual([dot]) && !name.elementsEqual([dot, dot]) { return name }
+    }
+  }
+
+  func all() throws(FileError) -> [String] {
+    var names: [String] = []
+    while let name = try next() { names.append(String(decoding: name, as: UTF8.self)) }
+    return names
+  }
+
+  /// Calls `body` with each name. A missing directory counts as empty.
+  static func forEach(
+    in parent: Descriptor, _ path: String,
+    _ body: (UnsafeRawBufferPointer) throws(ObjectStoreError) -> Void
+  ) throws(ObjectStoreError) {
+    let names: DirectoryStream
+    do throws(FileError) {
+      names = try DirectoryStream(parent, path.isEmpty ? "." : path)
+    } catch {
+      if error.isMissing { return }
+      throw error.storeError("cannot list a directory")
+    }
+    while true {
+      let name = try withStoreError("cannot list a directory") { () throws(FileError) in
+        try names.next()
+      }
+      guard let name else { return }
+      try body(name)
+    }
+  }
+}
+
+private let nameOffset = MemoryLayout<dirent>.offset(of: \.d_name) ?? 19
+private let dot = UInt8(ascii: ".")

@@ -1,0 +1,64 @@
+/// A strong entity tag, which identifies one version of a value (RFC 9110, section 8.8.3).
+///
+/// `text` is the tag without quotes, and `description` is the tag with them.
+package struct ETag: Sendable, Hashable, CustomStringConvertible {
+  package let text: String
+
+  /// Returns nil if the text has a character that is not allowed in an entity tag.
+  package init?(_ text: String) {
+    guard text.utf8.allSatisfy({ $0 == 0x21 || (0x23...0x7e).contains($0) || $0 >= 0x80 }) else {
+      return nil
+    }
+    self.text = text
+  }
+
+  /// Skips validation, for text that has only letters and digits.
+  init(digits: String) { text = digits }
+
+  package var description: String { "\"\(text)\"" }
+
+  /// Returns a tag of 128 random bits. Unlike a content hash, it is never reused, so
+  /// compare-and-swap also detects a value that was changed and then changed back.
+  static func random() -> ETag {
+    var generator = SystemRandomNumberGenerator()
+    return ETag(high: generator.next(), low: generator.next())
+  }
+
+  init(high: UInt64, low: UInt64) { self.init(digits: Self.hex(high) + Self.hex(low)) }
+
+  private static func hex(_ word: UInt64) -> String {
+    String(unsafeUninitializedCapacity: 16) { digits in
+      for index in 0..<16 {
+        let digit = UInt8(truncatingIfNeeded: word >> UInt64(60 - 4 * index)) & 0xf
+        digits[index] = digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "a") - 10 + digit
+      }
+      return 16
+    }
+  }
+
+  /// Parses an `ETag` header, which some servers send without quotes. Returns nil for a weak tag.
+  init?(header text: String) {
+    if text.hasPrefix("\""), text.hasSuffix("\""), text.utf8.count >= 2 {
+      self.init(String(text.dropFirst().dropLast()))
+    } else if text.isEmpty || text.hasPrefix("W/") {
+      return nil
+    } else {
+      self.init(text)
+    }
+  }
+}
+
+/// The value of an `If-Match` or `If-None-Match` header.
+package enum ETagCondition: Sendable, Hashable {
+  /// `*`, which matches any existing value.
+  case any
+  /// Matches any of these tags. For a strong comparison, the client's weak tags are left out.
+  case oneOf([ETag])
+
+  package func matches(_ tag: ETag) -> Bool {
+    switch self {
+    case .any: true
+    case .oneOf(let tags): tags.contains(tag)
+    }
+  }
+}

@@ -1,0 +1,64 @@
+/// An error of a store operation.
+package struct ObjectStoreError: Error, Sendable, CustomStringConvertible {
+  package enum Kind: Sendable, Hashable {
+    /// The condition of a write does not hold. Nothing was changed.
+    case conditionFailed
+    /// The source of a write threw, or did not have the declared length. Nothing was changed.
+    case sourceFailed
+    /// The value exceeds a size limit. Nothing was changed.
+    case tooLarge
+    /// The store cannot hold this key. Nothing was changed. The message is meant for the client.
+    case invalidKey
+    /// The store cannot hold this key together with an existing one. Nothing was changed. The message
+    /// is meant for the client.
+    case conflict
+    /// The store cannot perform the operation safely. Nothing was changed. The message is meant for
+    /// the client.
+    case unsupported
+    /// The store has no space left. Nothing was changed.
+    case full
+    /// The backend rejected this process's credentials or permissions.
+    case denied
+    /// The backend did not respond, or responded with an error. A retry may succeed.
+    case unavailable
+    /// The store is overloaded, or the key is contended. Retry later.
+    case busy
+    /// Stored data or a backend's response is malformed.
+    case corrupt
+    /// The task was cancelled.
+    case cancelled
+  }
+
+  package let kind: Kind
+  /// One line without secrets that says what failed, where, and what to do.
+  package let message: String
+  /// Whether the change may have been applied, or may still be.
+  package let mayHaveRun: Bool
+  package let cause: (any Error)?
+
+  package init(
+    _ kind: Kind, _ message: String, mayHaveRun: Bool = false, cause: (any Error)? = nil
+  ) {
+    self.kind = kind
+    self.message = message
+    self.mayHaveRun = mayHaveRun
+    self.cause = cause
+  }
+
+  package var description: String { message }
+
+  /// The task was cancelled before anything was changed.
+  package static var cancelled: ObjectStoreError {
+    ObjectStoreError(.cancelled, "the operation was cancelled")
+  }
+
+  static func conditionFailed(_ condition: WriteCondition) -> ObjectStoreError {
+    let message =
+      switch condition {
+      case .isMissing: "the key already has a value"
+      case .matches: "the key has no value with that ETag"
+      case .none: "the condition does not hold"
+      }
+    return ObjectStoreError(.conditionFailed, message)
+  }
+}

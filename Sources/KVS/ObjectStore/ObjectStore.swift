@@ -1,0 +1,57 @@
+package import NIOCore
+package import ServiceLifecycle
+
+/// A key-value store with atomic writes and consistent reads.
+///
+/// Values are streamed in both directions, with only a few buffers in memory. Every wait for the
+/// disk or the network has a timeout, but a transfer may take any time while it makes progress. If
+/// the task is cancelled, methods throw `cancelled`, or the error of the caller's closure.
+///
+/// An expired value counts as missing for reads, listings and preconditions.
+///
+/// The store must run as a service while it is in use, for background work such as removing expired
+/// values. On graceful shutdown, stop it after the requests in flight have finished.
+package protocol ObjectStore: Service {
+  /// Reads a value, or a range of it.
+  ///
+  /// - Parameters:
+  ///   - key: The key to read.
+  ///   - request: The range and the preconditions.
+  ///   - use: Receives the result. The content is valid only inside the closure, and need not be
+  ///     read.
+  /// - Throws: ``ObjectStoreError`` before `use` is called, or the error of `use`.
+  func read<Result: Sendable>(
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
+  ) async throws -> Result
+
+  /// Returns the result of ``read(_:_:_:)`` without the content.
+  func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult
+
+  /// Stores a value atomically. Returns once the value is durable and visible to all readers.
+  func write(
+    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
+  ) async throws(ObjectStoreError) -> ObjectInfo
+
+  /// Deletes a value. A missing key is not an error unless `condition` requires a value.
+  func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError)
+
+  /// Returns one page of keys, in byte order.
+  func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage
+
+  /// Checks the store's health, and throws if it is not usable.
+  func check() async throws(ObjectStoreError)
+}
+
+/// The streamed content of a value.
+package protocol ObjectContent: AnyObject {
+  /// Returns the next non-empty chunk, or nil after the whole requested range.
+  ///
+  /// - Throws: If the remaining bytes of this version cannot be read.
+  func next() async throws(ObjectStoreError) -> ByteBuffer?
+}
+
+/// The streamed body of a write.
+package protocol ObjectSource: AnyObject {
+  /// Returns the next chunk, or nil at the end. Throwing aborts the write.
+  func next() async throws -> ByteBuffer?
+}

@@ -1,0 +1,82 @@
+import HTTPClient
+import NIOHTTP1
+
+/// The metadata of an S3 object, including the headers that this store adds.
+///
+/// - `x-amz-meta-kvs-expires`: the expiry, in seconds since 1970.
+/// - `x-amz-meta-kvs-write-id`: identifies the write, in case its response is lost.
+/// - `x-amz-meta-kvs-removal-deadline`: marks an expired object that a process is about to delete.
+struct S3ObjectRecord: Sendable {
+  static let expiresHeader = "x-amz-meta-kvs-expires"
+  static let writeIDHeader = "x-amz-meta-kvs-write-id"
+  static let removalDeadlineHeader = "x-amz-meta-kvs-removal-deadline"
+  /// The content type that S3 reports for an object that was stored without one.
+  static let defaultContentType = "binary/octet-stream"
+
+  var info: ObjectInfo
+  var writeID: String?
+  /// Until this second since 1970, an unconditional delete of the key may arrive at the server.
+  var removalDeadline: Int64?
+
+  /// False for the empty objects with which servers and other tools represent directories.
+  var isCertainlyValue: Bool { info.size > 0 || writeID != nil }
+
+  /// Parses the response headers. Throws `corrupt` if the size, ETag or modification time is
+  /// missing.
+  init(_ response: S3Response, size: Int? = nil) throws(ObjectStoreError) {
+    guard let size = size ?? response.header("content-length").flatMap({ Int($0) }), size >= 0,
+      let etag = response.header("etag").flatMap({ ETag(header: $0) }),
+      let modified = response.header("last-modified").flatMap(AWSTime.seconds(httpDate:))
+    else {
+      throw ObjectStoreError(
+        .corrupt,
+        "the S3 response lacks the size, ETag or modification time (status \(response.status))")
+    }
+    let type = response.header("content-type")
+    info = ObjectInfo(
+      size: size, etag: etag, modified: modified,
+      contentType: type == Self.defaultContentType ? nil : type,
+      expires: response.header(Self.expiresHeader).flatMap { Int64($0) })
+    writeID = response.header(Self.writeIDHeader)
+    removalDeadline = response.header(Self.removalDeadlineHeader).flatMap { Int64($0) }
+  }
+}
+
+/// The result of looking up a key's metadata.
+enum S3Lookup: Sendable {
+  case found(S3ObjectRecord)
+  case missing
+  /// The server has a directory of this name, which may hold the key's value.
+  case directory(S3ObjectRecord?)
+  /// The server responded with 403, which does not reveal whether the object exists.
+  case hidden
+
+  var record: S3ObjectRecord? {
+    switch self {
+    case .found(let record): record
+    case .directory(let record): record
+    case .missing, .hidden: nil
+    }
+  }
+
+  var isDirectory: Bool { if case .directory = self { true } else { false } }
+}
+
+/// The `Content-Range` header of a 206 response (RFC 9110, section 14.4).
+struct ContentRange: Sendable, Hashable {
+  let range: Range<Int>
+  /// The size of the whole value, in bytes.
+  let size: Int
+
+  /// Returns nil if the header is invalid or the size is unknown.
+  init?(_ text: String) {
+    guard text.lowercased().hasPrefix("bytes ") else { return nil }
+    let parts = text.dropFirst(6).split(separator: "/", omittingEmptySubsequences: false)
+    let ends = parts.first?.split(separator: "-", omittingEmptySubsequences: false) ?? []
+    guard parts.count == 2, ends.count == 2, let size = Int(parts[1]), let first = Int(ends[0]),
+      let last = Int(ends[1]), first >= 0, first <= last, last < size
+    else { return nil }
+    range = first..<(last + 1)
+    self.size = size
+  }
+}

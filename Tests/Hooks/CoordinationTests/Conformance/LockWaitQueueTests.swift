@@ -1,0 +1,134 @@
+import Coordination
+import Core
+import LocalServers
+import Redis
+import TestSupport
+import Testing
+
+@Suite(.sharedServers) struct LockWaitQueueTests {
+  @Test(arguments: StoreKind.allCases)
+  func waitersAcquireInArrivalOrder(kind: StoreKind) async throws {
+    let store = try store(kind)
+    let key = NamespacedKey(namespace: "team", key: "line")
+    var held = try await store.take(key, as: .pod("holder", uid: "u0"))
+    if kind == .threeServers {
+      // A grant needs only two servers. One without the lock would grant it instead of queuing.
+      let cluster = try #require(SharedServers.three)
+      try await cluster.spread(held, key, of: .pod("holder", uid: "u0"))
+    }
+    var waiters = ["a", "b", "c"].map { Waiter(id: "\($0)1") }
+    for index in waiters.indices {
+      waiters[index] = try await store.enqueue(key, waiters[index], expecting: index)
+      if kind == .threeServers { try await spread(waiters[index], key) }
+    }
+    let line = try await store.inspect(key, podUID: nil, deadline: later).line
+    #expect(line.map(\.pod) == ["a1", "b1", "c1"])
+
+    var holder = Holder.pod("holder", uid: "u0")
+    for index in waiters.indices {
+      #expect(
+        try await store.release(key, token: held.token, podUID: holder.podUID, deadline: later))
+      // The lock is free, but only the first waiter may take it.
+      let newcomer = try await store.acquire(
+        key, as: .pod("new"), ttl: .seconds(300), deadline: later)
+      #expect(newcomer.owner?.isWaiting == true)
+      #expect(newcomer.owner?.record.holder?.pod == waiters[index].id)
+      if index < 2 {
+        let last = try await store.enqueue(key, waiters[2], expecting: 2 - index)
+        #expect(last.arrival == waiters[2].arrival)
+      }
+      holder = .pod(waiters[index].id, uid: waiters[index].id)
+      let result = try await store.acquire(
+        key, as: holder, ttl: .seconds(300), waiter: waiters[index], deadline: later)
+      let lease = try #require(result.lease)
+      #expect(lease.fencingToken > held.fencingToken)
+      held = lease
+      if kind == .threeServers {
+        // The third server may have missed the request and would keep the entry for a few seconds.
+        #expect(try await servers(knowing: waiters[index], key) <= 1)
+        try await store.leaveLine(key, waiters[index], deadline: later)
+      }
+    }
+    try await waitUntil("the wait queue is empty") {
+      try await store.inspect(key, podUID: nil, deadline: later).line.isEmpty
+    }
+  }
+
+  /// Copies a queue entry from a quorum to every server, as the waiter's next requests would.
+  private func spread(_ waiter: Waiter, _ key: NamespacedKey) async throws {
+    let store = try store(.threeServers)
+    try await waitUntil("every server knows \(waiter.id)") {
+      _ = try await store.enqueue(key, waiter)
+      return try await servers(knowing: waiter, key) == 3
+    }
+  }
+
+  private func servers(knowing waiter: Waiter, _ key: NamespacedKey) async throws -> Int {
+    var count = 0
+    for redis in try #require(SharedServers.three).direct {
+      let rank = try await redis.command(
+        "ZRANK", "_line/\(key.namespace)/arrivals/\(key.key)", waiter.id)
+      if rank.integer != nil { count += 1 }
+    }
+    return count
+  }
+
+  @Test(arguments: StoreKind.allCases)
+  func aReleaseWakesTheFirstWaiter(kind: StoreKind) async throws {
+    let store = try store(kind)
+    let key = NamespacedKey(namespace: "team", key: "told")
+    let turns = Observed(0)
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      group.addTask { await store.watchLine(key, Waiter(id: "a1")) { turns.update { $0 += 1 } } }
+      try await withDeadline(.seconds(60), "the first in line is told") {
+        // A release before the watch has started may be missed, so repeat it.
+        while turns.current == 0 {
+          let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
+          let waiter = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
+          _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
+          try? await withDeadline(.seconds(1), "a turn") {
+            try await turns.first { $0 > 0 ? () : nil }
+          }
+          try await store.leaveLine(key, waiter, deadline: later)
+        }
+      }
+    }
+  }
+
+  @Test(arguments: [StoreKind.memory, .oneServer, .etcd])
+  func aQueueEntryExpiresWithoutRenewal(kind: StoreKind) async throws {
+    let store = try store(kind)
+    let key = NamespacedKey(namespace: "team", key: "silent")
+    let lease = try await store.take(key, as: .pod("holder", uid: "u0"))
+    let first = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
+    let lastSeen = time.now
+    let second = try await store.enqueue(key, Waiter(id: "b1"), expecting: 1)
+    try await store.leaveLine(key, first, deadline: later)
+    _ = try await store.enqueue(key, second, expecting: 0)
+    _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
+    // An entry that is not renewed expires after a few seconds, and not earlier.
+    try await waitUntil("a newcomer gets the lock") {
+      try await Task.sleep(for: .milliseconds(250))
+      return try await store.acquire(key, as: .pod("new"), ttl: .seconds(300), deadline: later)
+        .lease
+        != nil
+    }
+    #expect(time.now - lastSeen >= Waiter.lifetime - .seconds(1))
+  }
+}
+
+extension LockStore {
+  /// Tries to acquire as a waiter, and expects the lock to be taken.
+  func enqueue(
+    _ key: NamespacedKey, _ waiter: Waiter, expecting ahead: Int? = nil,
+    sourceLocation: SourceLocation = #_sourceLocation
+  ) async throws -> Waiter {
+    let result = try await acquire(
+      key, as: .pod(waiter.id, uid: waiter.id), ttl: .seconds(300), waiter: waiter,
+      deadline: later)
+    let position = try #require(result.owner?.place, sourceLocation: sourceLocation)
+    if let ahead { #expect(position.ahead == ahead, sourceLocation: sourceLocation) }
+    return Waiter(id: waiter.id, arrival: position.arrival)
+  }
+}

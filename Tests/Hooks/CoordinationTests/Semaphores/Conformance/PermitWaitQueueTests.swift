@@ -1,0 +1,69 @@
+import Coordination
+import Core
+import LocalServers
+import Testing
+
+@Suite(.sharedQueues) struct PermitWaitQueueTests {
+  @Test(arguments: SemaphoreKind.allCases)
+  func freePermitsAreReservedForWaiters(kind: SemaphoreKind) async throws {
+    let store = try store(kind)
+    let key = NamespacedKey(namespace: "team", key: "line")
+    let tokens = [
+      try await store.permit(key, of: 2, as: .pod("x", uid: "x")),
+      try await store.permit(key, of: 2, as: .pod("y", uid: "y")),
+    ]
+    let first = try await store.join(key, "a1", expecting: 0)
+    _ = try await store.join(key, "b1", expecting: 1)
+    #expect(try await store.counts(key).waiting == 2)
+    #expect(try await store.line(key, deadline: later).map(\.pod) == ["a1", "b1"])
+
+    #expect(try await store.release(key, tokens[0], "x"))
+    #expect(try await store.pop(key, 2) == nil)
+    #expect(try await store.pop(key, 2, ahead: 1, as: .pod("b1", uid: "b1")) == nil)
+    #expect(try await store.pop(key, 2, ahead: 0, as: .pod("a1", uid: "a1")) != nil)
+    try await store.leaveLine(key, first, deadline: later)
+    _ = try await store.join(key, "b1", expecting: 0)
+
+    // Free permits beyond the number of waiters are available to other callers.
+    _ = try await store.reconcile(key, 4)
+    #expect(try await store.pop(key, 4) != nil)
+    #expect(try await store.pop(key, 4) == nil)
+    #expect(try await store.pop(key, 4, ahead: 0) != nil)
+  }
+
+  @Test(arguments: SemaphoreKind.allCases)
+  func aFreePermitWakesAWaiter(kind: SemaphoreKind) async throws {
+    let store = try store(kind)
+    let key = NamespacedKey(namespace: "team", key: "told")
+    let turns = Observed(0)
+    try await withThrowingTaskGroup(of: Void.self) { group in
+      defer { group.cancelAll() }
+      group.addTask { await store.watchLine(key, Waiter(id: "a1")) { turns.update { $0 += 1 } } }
+      try await withDeadline(.seconds(60), "who waits is told") {
+        // A release before the watch has started may be missed, so repeat it.
+        while turns.current == 0 {
+          let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))
+          let waiter = try await store.join(key, "a1", expecting: 0)
+          #expect(try await store.release(key, token, "x"))
+          try? await withDeadline(.seconds(1), "a turn") {
+            try await turns.first { $0 > 0 ? () : nil }
+          }
+          try await store.leaveLine(key, waiter, deadline: later)
+        }
+      }
+    }
+  }
+}
+
+extension SemaphoreStore {
+  fileprivate func join(
+    _ key: NamespacedKey, _ id: String, expecting ahead: Int,
+    sourceLocation: SourceLocation = #_sourceLocation
+  ) async throws -> Waiter {
+    let position = try await joinLine(
+      key, Waiter(id: id), as: .pod(id, uid: id), deadline: later
+    ).place
+    #expect(position.ahead == ahead, sourceLocation: sourceLocation)
+    return Waiter(id: id, arrival: position.arrival)
+  }
+}
