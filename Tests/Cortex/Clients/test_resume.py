@@ -361,7 +361,7 @@ class Replicas(ResumeCase):
         self.resume_slowly(self.one, self.two)
 
     def test_generating_replica_stops_after_the_end(self):
-        gateway = Gateway(self.provider, redis=self.redis)
+        gateway = Gateway(self.provider, redis=self.redis, **self.variables)
         self.addCleanup(gateway.stop)
         events = self.whole(gateway)
         # The other replica can only have read these events from Redis.
@@ -370,7 +370,7 @@ class Replicas(ResumeCase):
         self.assert_complete(events[:4] + self.rest(events[3].id, self.two))
 
     def test_generating_replica_dies(self):
-        gateway = Gateway(self.provider, redis=self.redis)
+        gateway = Gateway(self.provider, redis=self.redis, **self.variables)
         self.addCleanup(gateway.stop)
         sent = events_of(*WORDS)
         self.provider.enqueue(shapes.stream(*sent[:3], self.gate(), *sent[3:]))
