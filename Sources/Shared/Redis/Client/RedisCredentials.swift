@@ -1,4 +1,4 @@
-/// What the client says to be let in. Secret: descriptions and mirrors never show it.
+/// A user name and password. Descriptions and mirrors are redacted.
 package struct RedisCredentials: Sendable, Hashable {
   /// The ACL user; nil for the default one.
   package let username: String?
@@ -14,6 +14,12 @@ package struct RedisCredentials: Sendable, Hashable {
     (a.username == nil) == (b.username == nil)
       && (a.username ?? "").utf8.elementsEqual((b.username ?? "").utf8)
       && a.password.utf8.elementsEqual(b.password.utf8)
+  }
+
+  /// The `AUTH` command that logs in with these credentials.
+  package var authCommand: RESPCommand {
+    guard let username else { return RESPCommand("AUTH", .string(password)) }
+    return RESPCommand("AUTH", .string(username), .string(password))
   }
 }
 

@@ -1,0 +1,67 @@
+import NIOCore
+import NIOPosix
+import Redis
+
+/// Refreshes a worker's ``EndpointSet``s from DNS, with at most one lookup per role in flight.
+final class EndpointResolver {
+  /// How long to wait for a lookup before using the previous addresses.
+  static let staleWaitLimit = TimeAmount.seconds(2)
+
+  /// Runs a callback once, after the lookup or its timeout.
+  private final class Waiter {
+    private var action: (() -> Void)?
+    var timer: Scheduled<Void>?
+
+    init(_ action: @escaping () -> Void) { self.action = action }
+
+    func run() {
+      timer?.cancel()
+      let action = action
+      self.action = nil
+      action?()
+    }
+  }
+
+  /// Returns the addresses of each name.
+  typealias Resolver = ([RedisAddress], any EventLoop) -> EventLoopFuture<[[SocketAddress]]>
+
+  /// Runs the system resolver on a thread pool. Tests replace it.
+  var lookUp: Resolver = { names, eventLoop in
+    NIOThreadPool.singleton.runIfActive(eventLoop: eventLoop) {
+      names.map { EndpointSet.resolve($0.host, port: $0.port) }
+    }
+  }
+
+  private unowned let worker: ProxyWorker
+  private var waiting: [UpstreamRole: [Waiter]] = [:]
+
+  init(_ worker: ProxyWorker) { self.worker = worker }
+
+  /// Calls `done` once the addresses are fresh or the wait has timed out.
+  func refresh(_ role: UpstreamRole, until deadline: NIODeadline, _ done: @escaping () -> Void) {
+    guard let servers = worker.endpoints[role], !servers.isFresh(at: worker.now) else {
+      return done()
+    }
+    let waiter = Waiter(done)
+    let limit =
+      servers.addresses.isEmpty ? deadline : min(deadline, worker.now + Self.staleWaitLimit)
+    waiter.timer = worker.eventLoop.assumeIsolated().scheduleTask(deadline: limit) { waiter.run() }
+    let isInFlight = waiting[role] != nil
+    waiting[role, default: []].append(waiter)
+    guard !isInFlight else { return }
+    resolve(servers.names, for: role)
+  }
+
+  private func resolve(_ names: [RedisAddress], for role: UpstreamRole) {
+    lookUp(names, worker.eventLoop).assumeIsolated().whenComplete { [self] result in
+      // The sentinels may have reported other servers in the meantime.
+      if let servers = worker.endpoints[role], servers.names != names {
+        if !servers.isFresh(at: worker.now) { return resolve(servers.names, for: role) }
+      } else {
+        worker.endpoints[role]?.update((try? result.get()) ?? [], at: worker.now)
+      }
+      let waiters = waiting.removeValue(forKey: role) ?? []
+      for waiter in waiters { waiter.run() }
+    }
+  }
+}
