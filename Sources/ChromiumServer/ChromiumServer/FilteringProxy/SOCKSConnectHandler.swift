@@ -26,6 +26,12 @@ final class SOCKSConnectHandler: ChannelInboundHandler, RemovableChannelHandler 
   func handlerAdded(context: ChannelHandlerContext) {
     // Bounds `earlyData`: nothing more is read until the tunnel exists.
     try? context.channel.syncOptions?.setOption(.autoRead, value: false)
+    // Wait until the SOCKS codec has left the pipeline: a refusal can be written immediately, and
+    // the codec does not accept raw bytes.
+    context.eventLoop.assumeIsolated().execute { self.connect(context) }
+  }
+
+  private func connect(_ context: ChannelHandlerContext) {
     let connection = Connector(configuration, on: context.eventLoop).connect(to: destination)
     connection.assumeIsolated().whenComplete { [self] result in
       switch result {
