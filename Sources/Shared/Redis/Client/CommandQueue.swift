@@ -1,48 +1,44 @@
 import NIOCore
 
-/// A command that nobody has sent yet.
+/// A command that has not been sent yet.
 struct QueuedCommand {
   let command: RESPCommand
   let pending: PendingCommand
 }
 
-/// Decides what happens to commands before they are sent, and how many may wait at once.
-///
-/// A value without I/O: ``CommandPipe`` guards it with a lock and does as it says.
+/// A bounded queue of unsent commands. It does no I/O; ``CommandDispatcher`` guards it with a lock.
 struct CommandQueue {
-  /// What becomes of a new command.
+  /// The connection state, which determines whether a new command is queued.
   ///
-  /// - `holding` → `ready`: a connection is usable; → `refusing`: an attempt failed.
-  /// - `ready` → `holding`: the connection ended; → `silent`: replies do not come.
-  /// - `silent` → `ready`: they come again, or over the next connection; → `refusing`: an attempt at
-  ///   that failed.
-  /// - `refusing` → `ready`: a later attempt succeeded.
-  /// - any → `refusing` for good: the client has ended.
+  /// - `connecting` → `ready` after a handshake, or → `refusing` after a failed attempt.
+  /// - `ready` → `connecting` when the connection ends, or → `unresponsive` when replies stop.
+  /// - `unresponsive` → `ready` when replies resume or on a new connection, or → `refusing`.
+  /// - `refusing` → `ready` after a successful attempt, unless the client has stopped.
   enum Phase {
-    /// Commands wait: the first connection is not there yet, or one that worked was lost.
-    case holding
+    /// Commands wait for the first connection, or for the replacement of a lost one.
+    case connecting
     case ready
-    /// Commands fail at once with the reason.
+    /// Commands fail immediately with this cause.
     case refusing(RedisError)
-    /// Likewise, though a connection may be there.
-    case silent(RedisError)
+    /// Commands fail immediately, although a connection may be open.
+    case unresponsive(RedisError)
   }
 
   enum Admission {
-    /// Queued; the event loop knows already that there is work.
+    /// Queued; a wakeup is already pending.
     case queued
     /// Queued; wake the event loop.
     case wake
     case refused(RedisError.Kind, String, cause: RedisError?)
   }
 
-  private(set) var phase = Phase.holding
-  /// Commands admitted and not released, sent ones included.
+  private(set) var phase = Phase.connecting
+  /// The number of commands admitted and not yet released, including sent ones.
   private(set) var count = 0
-  /// Their bytes.
+  /// The total size of those commands in bytes.
   private(set) var length = 0
   private var queued = CircularBuffer<QueuedCommand>(initialCapacity: 64)
-  private(set) var isAwake = false
+  private(set) var isWakeupPending = false
   private var hasEnded = false
   private let maximumCount: Int
   private let maximumLength: Int
@@ -54,11 +50,11 @@ struct CommandQueue {
 
   mutating func admit(_ command: QueuedCommand) -> Admission {
     switch phase {
-    case .holding, .ready: break
+    case .connecting, .ready: break
     case .refusing(let error):
       return .refused(.notConnected, "not sent, there is no connection", cause: error)
-    case .silent(let error):
-      return .refused(.notConnected, "not sent, the server is silent", cause: error)
+    case .unresponsive(let error):
+      return .refused(.notConnected, "not sent, the server is unresponsive", cause: error)
     }
     guard count < maximumCount, length + command.pending.length <= maximumLength else {
       return .refused(
@@ -70,17 +66,17 @@ struct CommandQueue {
     count += 1
     length += command.pending.length
     queued.append(command)
-    if isAwake { return .queued }
-    isAwake = true
+    if isWakeupPending { return .queued }
+    isWakeupPending = true
     return .wake
   }
 
-  /// The event loop is about to look: commands admitted from now on have to wake it again.
-  mutating func awoke() {
-    isAwake = false
+  /// Records that the event loop has woken, so that the next command wakes it again.
+  mutating func clearWakeup() {
+    isWakeupPending = false
   }
 
-  /// Moves commands to be sent, oldest first, until they have that many bytes.
+  /// Moves the oldest commands to `batch` until they total at least `limit` bytes.
   mutating func take(into batch: inout [QueuedCommand], length limit: Int) {
     guard case .ready = phase else { return }
     var taken = 0
@@ -90,7 +86,7 @@ struct CommandQueue {
     }
   }
 
-  /// Gives back the room of commands that were answered or dropped.
+  /// Releases the capacity of commands that have a reply or were dropped.
   mutating func release(count: Int, length: Int) {
     self.count -= count
     self.length -= length
@@ -120,9 +116,9 @@ struct CommandQueue {
     phase = .ready
   }
 
-  mutating func hold() {
+  mutating func markConnecting() {
     guard !hasEnded else { return }
-    phase = .holding
+    phase = .connecting
   }
 
   /// Refuses commands from now on; returns those that were waiting.
@@ -134,9 +130,9 @@ struct CommandQueue {
 
   /// Refuses commands until ``open()``, unless there is no connection anyway; returns those that
   /// were waiting.
-  mutating func beSilent(_ error: RedisError) -> [PendingCommand] {
+  mutating func markUnresponsive(_ error: RedisError) -> [PendingCommand] {
     guard case .ready = phase else { return [] }
-    phase = .silent(error)
+    phase = .unresponsive(error)
     return removeAll()
   }
 
@@ -147,7 +143,7 @@ struct CommandQueue {
     return waiting
   }
 
-  /// Refuses commands for good; returns those that were waiting.
+  /// Refuses commands permanently; returns those that were waiting.
   mutating func end(_ error: RedisError) -> [PendingCommand] {
     defer { hasEnded = true }
     return refuse(error)

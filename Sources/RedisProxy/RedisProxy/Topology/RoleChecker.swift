@@ -1,0 +1,110 @@
+import Logging
+import NIOCore
+import Redis
+
+/// Stops using a server whose error replies or replication status show that its role has changed.
+final class RoleChecker {
+  /// The minimum time between two refreshes.
+  private static let refreshInterval = TimeAmount.seconds(1)
+
+  private unowned let worker: ProxyWorker
+  private var lastRefresh = NIODeadline.distantPast
+
+  init(_ worker: ProxyWorker) { self.worker = worker }
+
+  /// Checks an error reply for signs of a failover.
+  ///
+  /// A script can return any error, so the server is queried before shared connections are retired.
+  func inspect(error: Span<UInt8>, from upstream: UpstreamConnection) {
+    let isAboutWrites = error.starts(with: "-READONLY ")
+    let isUnavailable = error.starts(with: "-LOADING ") || error.starts(with: "-MASTERDOWN ")
+    guard isUnavailable || (isAboutWrites && upstream.key.role == .primary) else { return }
+    guard lastRefresh + Self.refreshInterval <= worker.now else {
+      // Connections opened since the last refresh already reflect it.
+      if upstream.openedAt <= lastRefresh { upstream.retire() }
+      return
+    }
+    guard let peer = peer(of: upstream) else { return refreshRoles(because: upstream) }
+    if isAboutWrites {
+      queryStatus(of: peer) { [self] status in
+        if status.role == .replica { refreshRoles(because: upstream) }
+      }
+    } else {
+      // A server in this state refuses `DBSIZE` like any other data command.
+      peer.query(RESPCommand("DBSIZE")) { [self] reply in
+        if reply.error != nil { refreshRoles(because: upstream) }
+      }
+    }
+  }
+
+  /// Returns a connection to the same server for a query. It prefers the proxy's own user, because
+  /// a client's ACL may forbid the query.
+  private func peer(of upstream: UpstreamConnection) -> UpstreamConnection? {
+    let peers = worker.sharedConnections(upstream.key.role)
+      .filter { $0.address == upstream.address && $0.isSharable }
+    if let peer = peers.first(where: { $0.key.identity == .proxy }) { return peer }
+    return upstream.owner == nil && upstream.isOpen ? upstream : peers.first
+  }
+
+  /// Asks for a server's status with the most informative command that the user may run.
+  private func queryStatus(
+    of upstream: UpstreamConnection, _ then: @escaping (ServerStatus) -> Void
+  ) {
+    let query = upstream.serverInfo.statusQuery
+    upstream.query(query.command) { [self] reply in
+      if let status = ServerStatus(reply) { return then(status) }
+      guard let fallback = query.fallback(after: reply) else { return }
+      worker.monitor.reportRefusal(of: query.command.name)
+      upstream.serverInfo.statusQuery = fallback
+      queryStatus(of: upstream, then)
+    }
+  }
+
+  /// Resolves the names again and stops using the server of `upstream`.
+  private func refreshRoles(because upstream: UpstreamConnection) {
+    let now = worker.now
+    guard lastRefresh + Self.refreshInterval <= now else { return }
+    lastRefresh = now
+    worker.metrics.roleLookups += 1
+    worker.logger.notice(
+      "Refreshing the servers' roles",
+      metadata: ["server": "\(upstream.address)", "role": "\(upstream.key.role.name)"])
+    let role = upstream.key.role
+    worker.endpoints[role]?.expire()
+    avoid(upstream.address, as: role)
+  }
+
+  /// Retires the connections to `address`, which is then tried last.
+  private func avoid(_ address: SocketAddress, as role: UpstreamRole) {
+    worker.endpoints[role]?.failed(address, at: worker.now)
+    for pool in worker.pools(for: role) {
+      pool.retire { $0.address == address }
+    }
+  }
+
+  /// Stops reading from replicas that are out of date or do not respond. Call once a second.
+  func checkReplicas() {
+    for upstream in worker.sharedConnections(.reader) where upstream.isSharable {
+      let address = upstream.address
+      if upstream.hasInternalRequest {
+        guard upstream.recordMissedCheck() else { continue }
+        worker.logger.warning("A replica does not respond", metadata: ["server": "\(address)"])
+        avoid(address, as: .reader)
+        // Closing the connections moves their in-flight reads to another server.
+        for other in worker.sharedConnections(.reader)
+        where other.address == address && other.retriesReads {
+          other.abort()
+        }
+        continue
+      }
+      queryStatus(of: upstream) { [self] status in
+        guard let reason = worker.monitor.rejectionReason(for: status, at: address, as: .reader)
+        else { return }
+        worker.logger.warning(
+          "A server is no longer used for reads",
+          metadata: ["server": "\(address)", "reason": "\(reason)"])
+        avoid(address, as: .reader)
+      }
+    }
+  }
+}
