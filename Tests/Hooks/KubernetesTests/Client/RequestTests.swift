@@ -51,7 +51,7 @@ struct RequestTests {
       #expect(deleted == [true, false, false])
       let error = await #expect(throws: KubernetesError.self) { try await client.delete(pod) }
       #expect(error?.kind == .forbidden)
-      #expect(error?.message.hasSuffix("answered 403: no") == true)
+      #expect(error?.message.hasSuffix("returned 403: no") == true)
       #expect(api.requests[0].line == "DELETE /api/v1/namespaces/shop/pods/a")
       let conditions = try api.requests.prefix(2).map {
         try JSONValue(parsing: $0.body)["preconditions"]
