@@ -56,12 +56,12 @@ struct ProxyTests {
     "A failed tunnel is reported without the password",
     arguments: [
       ("HTTP/1.1 407 Proxy Authentication Required\r\n\r\n", "407"),
-      ("HTTP/1.1 403 Forbidden\r\n\r\n", "status 403"), ("SSH-2.0-x\r\n\r\n", "no HTTP"),
-      ("HTTP/1.1 200", "ended"), ("", "ended"),
+      ("HTTP/1.1 403 Forbidden\r\n\r\n", "status 403"), ("SSH-2.0-x\r\n\r\n", "not valid HTTP"),
+      ("HTTP/1.1 200", "closed the connection"), ("", "closed the connection"),
       // The proxy disconnects where TLS should begin.
       ("HTTP/1.1 200 OK\r\n\r\n", "cannot connect"),
     ])
-  func refusals(_ response: String, _ output: String) async throws {
+  func refusals(_ response: String, _ expected: String) async throws {
     try await ScriptedServer.with { connection in
       _ = try await connection.head()
       try await connection.send(response)
@@ -72,7 +72,7 @@ struct ProxyTests {
         #expect(error?.kind == .notConnected)
         #expect(error?.mayHaveRun == false)
         let text = error?.description ?? ""
-        #expect(text.contains(output), "\(text)")
+        #expect(text.contains(expected), "\(text)")
         #expect(!text.contains("secret") && !text.contains("dXNlcjpzZWNyZXQ"))
       }
     }

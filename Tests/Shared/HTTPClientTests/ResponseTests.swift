@@ -5,7 +5,7 @@ import Synchronization
 import TestSupport
 import Testing
 
-@Suite("Upstream: answers, whole and broken")
+@Suite("Upstream: responses, whole and broken")
 struct ResponseTests {
   @Test("Lengths, chunks, empty bodies and HEAD are read, on one connection")
   func framings() async throws {
@@ -83,7 +83,7 @@ struct ResponseTests {
   }
 
   @Test(
-    "What is no HTTP, or has no end that can be seen, or too large a head, is refused",
+    "Invalid HTTP, an unknown body length and an oversized head are refused",
     arguments: [
       "SSH-2.0-OpenSSH\r\n\r\n", "HTTP/1.1 200 OK\r\n\r\nuntil I close",
       "HTTP/1.1 200 OK\r\nContent-Length: 1\r\nContent-Length: 2\r\n\r\nab",
