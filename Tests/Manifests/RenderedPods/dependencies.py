@@ -15,7 +15,7 @@ for folder in ("scripts", "Tests/Support/python", "Tests/ChromiumServer/Clients"
 from control_plane import ControlPlane, self_signed_certificate  # noqa: E402
 from local_process import Process  # noqa: E402
 from manifest_checks import documents  # noqa: E402
-from namespaces import Names, Network  # noqa: E402
+from namespaces import DNSServer, Network  # noqa: E402
 from s3_server import MinIO, SeaweedFS  # noqa: E402
 
 # The Pod IP. The kubelet probes this address, so it cannot reach a loopback-only listener.
@@ -42,8 +42,8 @@ class PodDependencies:
 
     def __init__(self, objects, stack):
         self.objects, self.stack = objects, stack
-        self.network, self.names = Network(), Names()
-        stack.callback(self.names.stop)
+        self.network, self.dns = Network(), DNSServer()
+        stack.callback(self.dns.stop)
         stack.callback(shutil.rmtree, self.network.directory, ignore_errors=True)
         self.addresses = (f"10.9.0.{number}" for number in range(1, 255))
         for item in objects:
@@ -67,10 +67,10 @@ class PodDependencies:
         domain = f"{item['metadata']['namespace']}.svc.cluster.local"
         for number, address in enumerate(addresses):
             name = f"{item['metadata']['name']}-{number}.{item['spec']['serviceName']}.{domain}"
-            self.names.answers[name] = [address]
+            self.dns.answers[name] = [address]
         for service in self.objects:
             if service["kind"] == "Service" and service["spec"]["selector"].items() <= metadata["labels"].items():
-                self.names.answers[f"{service['metadata']['name']}.{domain}"] = addresses[:1]
+                self.dns.answers[f"{service['metadata']['name']}.{domain}"] = addresses[:1]
 
     def redis(self, spec, port):
         """Starts Redis with the rendered configuration."""

@@ -26,8 +26,8 @@ import Testing
       #expect(refusal.code == 403)
       let oldest = holders.removeFirst()
       let text =
-        "no semaphore available: 2 of 2 permits are in flight; the holder longest without a sign "
-        + "of life is Pod \(oldest.name) on node node-of-\(oldest.name), "
+        "no semaphore available: 2 of 2 permits are in flight; the holder with the oldest "
+        + "heartbeat is Pod \(oldest.name) on node node-of-\(oldest.name), "
       #expect(refusal.message.hasPrefix(text), "\(refusal.message)")
       #expect(refusal.message.hasSuffix(" s ago"), "\(refusal.message)")
       try await oldest.delete()

@@ -30,8 +30,8 @@ import Testing
       #expect(refusal.code == 403)
       #expect(
         refusal.message.hasPrefix(
-          "no semaphore available: 2 of 2 permits are in flight; the holder longest without a sign "
-            + "of life is Pod "))
+          "no semaphore available: 2 of 2 permits are in flight; the holder with the oldest "
+            + "heartbeat is Pod "))
       #expect(
         holders.contains {
           refusal.message.contains("Pod \($0.name) on node node-of-\($0.name)")

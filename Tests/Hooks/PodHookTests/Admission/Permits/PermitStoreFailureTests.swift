@@ -111,7 +111,7 @@ import Testing
     #expect(refusal?.code == 500)
     #expect(
       refusal?.message.contains("at-least holds the lock around the semaphore; try again") == true)
-    #expect(refusal?.message.contains("expires in 51 s") == true)
+    #expect(refusal?.message.contains(" in 51 s") == true)
   }
 
   /// A Pod that turns out to be unreadable after the permit was taken must not keep it.
