@@ -25,7 +25,7 @@ REPLICA_CONNECTIONS = 'tcp_connections{peer="replica"}'
 CONNECTS = "redis_connects_total"
 
 
-class Lost(ConnectionError):
+class ConnectionLost(ConnectionError):
     """The connection ended."""
 
 
@@ -61,7 +61,7 @@ class Redis(Process):
         eventually(lambda: not self("PING").startswith(b"-LOADING"), "redis answers")
 
     def __call__(self, *words):
-        with Raw(self.port, host=self.host) as client:
+        with RawClient(self.port, host=self.host) as client:
             return client(*words)
 
     def wait_for_blocked_clients(self, count):
@@ -70,7 +70,7 @@ class Redis(Process):
 
     def wait_for_replicas(self, count):
         """Returns once `count` replicas have applied all earlier writes."""
-        with Raw(self.port, host=self.host) as client:
+        with RawClient(self.port, host=self.host) as client:
             # WAIT covers only what precedes this connection's last replicated command.
             client("PUBLISH", "replication-barrier", "")
             assert client("WAIT", count, 0) == b":%d\r\n" % count
@@ -108,7 +108,7 @@ def names(*servers):
 
 def once(proxy, *words):
     """Runs one command on a new connection."""
-    with Raw(proxy.port) as raw:
+    with RawClient(proxy.port) as raw:
         return raw(*words)
 
 
@@ -156,9 +156,9 @@ class Proxy(Process):
             return False
         return True
 
-    def has_left_a_silent_server(self):
+    def has_abandoned_a_stalled_server(self):
         """Whether a server was stalled for so long that the proxy rightly stopped using it."""
-        return "does not answer" in pathlib.Path(self.path).read_text()
+        return "A replica does not respond" in pathlib.Path(self.path).read_text()
 
     def memory(self, what="VmRSS"):
         """In KiB."""
@@ -172,7 +172,7 @@ class Proxy(Process):
                 for line in lines if not line.startswith("#")}
 
 
-class Raw:
+class RawClient:
     """A connection that sends bytes and hands each reply back as the bytes that it is."""
 
     def __init__(self, port, host="127.0.0.1"):
@@ -202,7 +202,7 @@ class Raw:
     def receive(self):
         data = self.socket.recv(1 << 20)
         if not data:
-            raise Lost()
+            raise ConnectionLost()
         self.buffer += data
 
     def line(self):
@@ -216,7 +216,7 @@ class Raw:
         while have < count:
             data = self.socket.recv(1 << 20)
             if not data:
-                raise Lost()
+                raise ConnectionLost()
             pieces.append(data)
             have += len(data)
         data = b"".join(pieces)

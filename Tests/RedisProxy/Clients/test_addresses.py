@@ -2,7 +2,7 @@
 
 import unittest
 
-from servers import REPLICA_CONNECTIONS, Proxy, Raw, Redis, Stack, names
+from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, names
 from testbed import eventually
 
 
@@ -30,7 +30,7 @@ class Addresses(unittest.TestCase):
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 2)
         def asked():
             for _ in range(10):
-                with Raw(proxy.port) as raw:
+                with RawClient(proxy.port) as raw:
                     self.assertEqual(raw("STRLEN", "a"), b":0\r\n")
             return all(reads(replica) >= 20 for replica in replicas)
         eventually(asked, "both are asked")
@@ -38,17 +38,17 @@ class Addresses(unittest.TestCase):
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
         before = reads(replicas[1])
         def asked_again():
-            with Raw(proxy.port) as raw:
+            with RawClient(proxy.port) as raw:
                 self.assertEqual(raw("STRLEN", "a"), b":0\r\n")
             return reads(replicas[1]) > before + 20
         eventually(asked_again, "the other answers")
-        if not proxy.has_left_a_silent_server():
+        if not proxy.has_abandoned_a_stalled_server():
             self.assertEqual(reads(primary), 0)
         again = self.stack.start(
             Redis("--replicaof", "127.0.0.1", primary.port, port=replicas[0].port))
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 2)
         def returned():
-            with Raw(proxy.port) as raw:
+            with RawClient(proxy.port) as raw:
                 raw("STRLEN", "a")
             return reads(again) > 0
         eventually(returned, "the one that came back is asked")
@@ -61,7 +61,7 @@ class Addresses(unittest.TestCase):
             "--own-ip", "10.1.2.3", reader=names(*replicas)))
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
         for _ in range(30):
-            with Raw(proxy.port) as raw:
+            with RawClient(proxy.port) as raw:
                 raw("STRLEN", "a")
-        if not proxy.has_left_a_silent_server():
+        if not proxy.has_abandoned_a_stalled_server():
             self.assertEqual([reads(replica) for replica in replicas], [0, 30])

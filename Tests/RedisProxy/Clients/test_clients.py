@@ -1,4 +1,4 @@
-"""Clients that people use, unchanged."""
+"""Unmodified real Redis clients."""
 
 import pathlib
 import socket
@@ -9,7 +9,7 @@ import unittest
 
 import redis
 
-from servers import CONNECTS, REPLICA_CONNECTIONS, VALKEY, Proxy, Raw, Redis, Stack
+from servers import CONNECTS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Stack
 from testbed import TIMEOUT, eventually, size
 
 
@@ -89,7 +89,7 @@ class RedisPyTests:
             waiter = threading.Thread(target=lambda: popped.append(self.connect(2).blpop("q", 0)))
             waiter.start()
             self.primary.wait_for_blocked_clients(1)
-            # Others go on meanwhile.
+            # Other clients are served meanwhile.
             self.assertTrue(client.set("other", 1))
             client.rpush("q", "x")
             waiter.join()
@@ -119,7 +119,7 @@ class RedisPyTests:
 
     def test_invalidation_messages(self):
         client = self.connect(3)
-        raw = Raw(self.proxy.port)
+        raw = RawClient(self.proxy.port)
         raw("HELLO", 3)
         self.assertEqual(raw("CLIENT", "TRACKING", "ON"), b"+OK\r\n")
         raw("GET", "tracked")
@@ -165,7 +165,7 @@ class Clients(RedisPyTests, unittest.TestCase):
         self.assertNotIn("ERR", output.stdout + output.stderr)
         self.assertIn("MSET", output.stdout)
 
-    def test_protocol_errors_are_told(self):
+    def test_protocol_errors_are_reported(self):
         for data, error in [
             (b"*1\r\n+x\r\n", b"-ERR Protocol error: expected '$', got '+'\r\n"),
             (b"*x\r\n", b"-ERR Protocol error: invalid multibulk length\r\n"),
@@ -174,19 +174,19 @@ class Clients(RedisPyTests, unittest.TestCase):
             (b'SET "a\r\n', b"-ERR Protocol error: unbalanced quotes in request\r\n"),
             (b"x" * 70000, b"-ERR Protocol error: too big inline request\r\n"),
         ]:
-            raw = Raw(self.proxy.port)
-            raw.socket.sendall(Raw.encode("SET", "a", 1) + data)
+            raw = RawClient(self.proxy.port)
+            raw.socket.sendall(RawClient.encode("SET", "a", 1) + data)
             self.assertEqual(raw.reply(), b"+OK\r\n")
             self.assertEqual(raw.reply(), error)
             self.assertTrue(raw.is_closed())
 
     def test_quit_and_half_closed_connections(self):
-        raw = Raw(self.proxy.port)
-        raw.socket.sendall(Raw.encode("SET", "a", 1) + Raw.encode("QUIT") + Raw.encode("SET", "a", 2))
+        raw = RawClient(self.proxy.port)
+        raw.socket.sendall(RawClient.encode("SET", "a", 1) + RawClient.encode("QUIT") + RawClient.encode("SET", "a", 2))
         self.assertEqual((raw.reply(), raw.reply()), (b"+OK\r\n", b"+OK\r\n"))
         self.assertTrue(raw.is_closed())
         self.assertEqual(self.primary("GET", "a"), b"$1\r\n1\r\n")
-        raw = Raw(self.proxy.port)
+        raw = RawClient(self.proxy.port)
         raw.socket.sendall(b"MULTI\r\nINCR a\r\nEXEC\r\nPING\r\n")
         raw.socket.shutdown(socket.SHUT_WR)
         self.assertEqual([raw.reply() for _ in range(4)],
@@ -194,9 +194,9 @@ class Clients(RedisPyTests, unittest.TestCase):
         self.assertTrue(raw.is_closed())
 
     def test_a_half_closed_connection_gets_all_its_replies(self):
-        raw = Raw(self.proxy.port)
+        raw = RawClient(self.proxy.port)
         raw.socket.sendall(
-            Raw.encode("INCR", "n") + Raw.encode("SELECT", 0) + Raw.encode("INCR", "n") * 4000)
+            RawClient.encode("INCR", "n") + RawClient.encode("SELECT", 0) + RawClient.encode("INCR", "n") * 4000)
         raw.socket.shutdown(socket.SHUT_WR)
         self.assertEqual([raw.reply() for _ in range(2)], [b":1\r\n", b"+OK\r\n"])
         for number in range(2, 4002):
@@ -207,7 +207,7 @@ class Clients(RedisPyTests, unittest.TestCase):
         self.primary("SET", "large", b"x" * 6_000_000)
         self.primary.wait_for_replicas(1)
         for end in (lambda raw: raw.send("QUIT"), lambda raw: raw.socket.shutdown(socket.SHUT_WR)):
-            raw = Raw(self.proxy.port)
+            raw = RawClient(self.proxy.port)
             raw.send("GET", "large")
             end(raw)
             time.sleep(0.5)  # Makes this client a slow reader.
@@ -216,20 +216,20 @@ class Clients(RedisPyTests, unittest.TestCase):
                 self.assertEqual(raw.reply(), b"+OK\r\n")
             self.assertTrue(raw.is_closed())
 
-    def test_replies_that_come_early_keep_nobody_waiting(self):
+    def test_early_replies_do_not_block_other_clients(self):
         self.primary("SET", "seven", b"x" * 700_000)
         self.primary.wait_for_replicas(1)
         proxy = self.stack.start(Proxy(self.primary, reader=self.replicas[0]))
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
-        raw = Raw(proxy.port)
-        read, slow = Raw.encode("GET", "seven"), Raw.encode("DEBUG", "SLEEP", "0.3")
+        raw = RawClient(proxy.port)
+        read, slow = RawClient.encode("GET", "seven"), RawClient.encode("DEBUG", "SLEEP", "0.3")
         raw.socket.sendall(slow + read + slow + read * 3)
         for length in (5, 700_011, 5, 700_011, 700_011, 700_011):
             self.assertEqual(len(raw.reply()), length)
         raw.socket.close()
 
     def test_reads_go_to_replicas(self):
-        raw = Raw(self.proxy.port)
+        raw = RawClient(self.proxy.port)
         name = 'redis_commands_total{cmd="strlen",upstream="%s"}'
         before = self.proxy.metrics().get(name % "replica", 0)
         # Reads go to the primary until the proxy has a connection to the replica.
@@ -259,15 +259,15 @@ class Isolation(unittest.TestCase):
 
     def test_big_values(self):
         length = size(40, 100) << 20
-        raw = Raw(self.proxy.port)
+        raw = RawClient(self.proxy.port)
         self.assertEqual(raw("SET", "big", bytes(length)), b"+OK\r\n")
         self.assertEqual(raw("STRLEN", "big"), b":%d\r\n" % length)
         self.assertEqual(len(raw("GET", "big")), len(b"$%d\r\n" % length) + length + 2)
         self.assert_little_memory_was_used()
 
     def test_a_long_pipeline_needs_no_memory(self):
-        raw = Raw(self.proxy.port)
-        one = Raw.encode("SET", "k", b"v" * 9000)
+        raw = RawClient(self.proxy.port)
+        one = RawClient.encode("SET", "k", b"v" * 9000)
         sender = threading.Thread(target=lambda: raw.socket.sendall(one * 3000))
         sender.start()
         for _ in range(3000):
@@ -275,15 +275,15 @@ class Isolation(unittest.TestCase):
         sender.join()
         self.assert_little_memory_was_used()
 
-    def test_a_client_that_does_not_read_holds_nobody_up(self):
+    def test_a_client_that_does_not_read_blocks_no_other(self):
         length = size(10, 30) << 20
         self.primary("SET", "large", b"x" * length)
         connects = self.proxy.metrics()[CONNECTS]
-        slow = Raw(self.proxy.port)
-        slow.socket.sendall(Raw.encode("GET", "large") * 5)
+        slow = RawClient(self.proxy.port)
+        slow.socket.sendall(RawClient.encode("GET", "large") * 5)
         self.proxy.wait_for_metrics(
             lambda metrics: metrics[CONNECTS] > connects, "the proxy replaces the stalled connection")
-        self.assertEqual(Raw(self.proxy.port)("PING"), b"+PONG\r\n")
+        self.assertEqual(RawClient(self.proxy.port)("PING"), b"+PONG\r\n")
         for _ in range(5):
             self.assertEqual(len(slow.reply()), length + 13)
         self.assertEqual(slow("PING"), b"+PONG\r\n")
@@ -292,12 +292,12 @@ class Isolation(unittest.TestCase):
     def test_clients_behind_one_that_does_not_read_are_served_and_it_keeps_its_replies(self):
         length = size(4, 30) << 20
         self.primary("SET", "large", b"x" * length)
-        slow = Raw(self.proxy.port)
-        others = [Raw(self.proxy.port) for _ in range(20)]
+        slow = RawClient(self.proxy.port)
+        others = [RawClient(self.proxy.port) for _ in range(20)]
         pending = 'redis_pending_commands{upstream="primary"}'
         self.primary.pause()
         self.addCleanup(self.primary.resume)
-        slow.socket.sendall(Raw.encode("GET", "large") * 5)
+        slow.socket.sendall(RawClient.encode("GET", "large") * 5)
         self.proxy.wait_for_metric(pending, 5)
         for other in others:
             other.send("INCR", "n")
@@ -319,30 +319,30 @@ class Isolation(unittest.TestCase):
     def test_a_client_beyond_the_reply_buffer_limit_is_closed(self):
         proxy = self.enterContext(Stack()).start(
             Proxy(self.primary, "--max-reply-buffer-bytes", 1 << 20))
-        with Raw(proxy.port) as raw, self.assertRaises(ConnectionError):
+        with RawClient(proxy.port) as raw, self.assertRaises(ConnectionError):
             while True:
                 raw.send("ECHO", bytes(10_000))
         eventually(lambda: "--max-reply-buffer-bytes" in pathlib.Path(proxy.path).read_text(),
                    "the log names the limit")
         self.assertEqual(proxy.metrics()["redis_slow_clients_total"], 1)
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertEqual(raw("PING"), b"+PONG\r\n")
 
-    def test_what_a_client_does_to_its_connection_reaches_no_other(self):
-        other = Raw(self.proxy.port)
+    def test_connection_state_does_not_leak_to_other_clients(self):
+        other = RawClient(self.proxy.port)
         other("PING")
         before = self.proxy.metrics()[CONNECTS]
-        with Raw(self.proxy.port) as raw:
+        with RawClient(self.proxy.port) as raw:
             raw.socket.sendall(b"POST / HTTP/1.1\r\nHost: x\r\n\r\n")
             self.assertTrue(raw.is_closed())
         self.assertEqual(self.proxy.metrics()[CONNECTS], before)
-        with Raw(self.proxy.port) as raw:
+        with RawClient(self.proxy.port) as raw:
             raw.send("XREAD", *["COUNT", 1] * 4, "BLOCK", 0, "STREAMS", "s", "$")
             self.assertEqual(other("SET", "b", 1), b"+OK\r\n")
-        with Raw(self.proxy.port) as raw:
+        with RawClient(self.proxy.port) as raw:
             raw("SCRIPT", "DEBUG", "YES")
             self.assertEqual(other("EVAL", "return 1", 0), b":1\r\n")
-        with Raw(self.proxy.port) as raw:
+        with RawClient(self.proxy.port) as raw:
             for words in [("MULTI",), ("WAIT", 0, 0)]:
                 raw(*words)
             self.assertEqual(raw("EXEC")[:4], b"*1\r\n")

@@ -8,7 +8,7 @@ import tempfile
 import threading
 import unittest
 
-from servers import REDIS_8, REPLICA_CONNECTIONS, VALKEY, Proxy, Raw, Redis, Stack
+from servers import REDIS_8, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Stack
 from testbed import size
 
 # Fixed in a normal run and random under soak. A failure names its seed; set SEED to repeat it.
@@ -148,7 +148,7 @@ class Script:
             ("OBJECT", "ENCODING", key), ("DUMP", "n" + key), ("PFADD", "p" + key, number),
             ("PFCOUNT", "p" + key), ("GEOADD", "g" + key, 13, 38, "there"), ("GEOPOS", "g" + key, "there"),
             ("COMMAND", "COUNT"), ("COMMAND", "GETKEYS", "GET", key),
-            # What fails.
+            # Commands that fail.
             ("GET",), ("SET", key), ("NOSUCH", "a", "b"), ("INCR", "l" + key), ("LPUSH", key, 1),
             ("EXEC",), ("DISCARD",), ("UNWATCH",), ("SETEX", key, -1, value), ("XADD", "x" + key, "0-0", "a", "b"),
             ("SELECT", "x"), ("SELECT", 99), ("SELECT", -1), ("SELECT",), ("CLIENT",), ("CLIENT", "NOSUCH"),
@@ -241,7 +241,7 @@ class Run:
     def connect(self, client):
         if client in self.connections:
             self.connections[client].socket.close()
-        self.connections[client] = self.stack.enter_context(Raw(self.port))
+        self.connections[client] = self.stack.enter_context(RawClient(self.port))
 
     def send_alone(self, client, command):
         return [self.connections[client](*command)]
@@ -251,8 +251,8 @@ class Run:
         raw = self.connections[client]
         self.marks += 1
         mark = b"mark%d" % self.marks
-        data = b"".join(c if isinstance(c, bytes) else Raw.encode(*c) for c in commands)
-        raw.socket.sendall(data + Raw.encode("PING", mark))
+        data = b"".join(c if isinstance(c, bytes) else RawClient.encode(*c) for c in commands)
+        raw.socket.sendall(data + RawClient.encode("PING", mark))
         replies = []
         while not replies or not is_mark(replies[-1], mark):
             replies.append(raw.reply())
@@ -282,7 +282,7 @@ def is_mark(reply, mark):
 
 
 def normal(reply):
-    """Without what differs by nature."""
+    """Removes the parts of a reply that legitimately differ."""
     if b"proto" in reply and b"server" in reply:
         head, tail = reply.split(b"$2\r\nid\r\n:", 1)
         return head + tail.split(b"\r\n", 1)[1]
@@ -315,7 +315,7 @@ class Differential(unittest.TestCase):
                     if actual != expected:
                         self.fail(f"seed {seed}, step {number}: {str(step)[:2000]}\nreply {index}"
                                   f"\ndirect: {str(expected)[:200]}\nproxy:  {str(actual)[:200]}")
-            # PFCOUNT leaves what it counted in the value, on the server that it asked.
+            # PFCOUNT caches its result in the value, on the server that ran it.
             for run in direct, through:
                 run.server("EVAL", COUNT_ALL, 0)
             self.assertEqual(
@@ -357,7 +357,7 @@ class Differential(unittest.TestCase):
             for thread in threads:
                 thread.join()
             self.assertEqual(failures, [], f"seed {SEED}")
-            if not proxy.has_left_a_silent_server():
+            if not proxy.has_abandoned_a_stalled_server():
                 for server in replicas:
                     self.assertGreater(calls(server, "get"), size(30, 200))
             self.assertGreater(calls(primary, "incr"), size(30, 200))
@@ -366,7 +366,7 @@ class Differential(unittest.TestCase):
         r = random.Random(seed)
         try:
             count = 0
-            with Raw(port) as raw:
+            with RawClient(port) as raw:
                 for _ in range(size(15, 60)):
                     data, expected = [], []
                     for _ in range(r.choice([1, 2, 10, 40])):
@@ -374,19 +374,19 @@ class Differential(unittest.TestCase):
                         if kind < 0.6:
                             key = r.randrange(50)
                             value = b"%d" % key * (1 + key * 40)
-                            data.append(Raw.encode("GET", f"fixed{key}"))
+                            data.append(RawClient.encode("GET", f"fixed{key}"))
                             expected.append(b"$%d\r\n%s\r\n" % (len(value), value))
                         elif kind < 0.9:
                             count += 1
-                            data.append(Raw.encode("INCR", f"own{number}"))
+                            data.append(RawClient.encode("INCR", f"own{number}"))
                             expected.append(b":%d\r\n" % count)
                         elif kind < 0.95:
-                            data.append(Raw.encode("BLPOP", "empty", "0.001"))
+                            data.append(RawClient.encode("BLPOP", "empty", "0.001"))
                             expected.append(b"*-1\r\n")
                         else:
                             count += 1
-                            data += [Raw.encode("MULTI"), Raw.encode("INCR", f"own{number}"),
-                                     Raw.encode("EXEC")]
+                            data += [RawClient.encode("MULTI"), RawClient.encode("INCR", f"own{number}"),
+                                     RawClient.encode("EXEC")]
                             expected += [b"+OK\r\n", b"+QUEUED\r\n", b"*1\r\n:%d\r\n" % count]
                     raw.socket.sendall(b"".join(data))
                     for reply in expected:

@@ -1,4 +1,6 @@
-"""Servers that stop, die, change roles or are cut off: waits and lost connections, never a wrong effect."""
+"""Paused, killed, demoted and partitioned servers cause delays and disconnects, never a wrong
+effect.
+"""
 
 import ctypes
 import signal
@@ -8,12 +10,12 @@ import threading
 import time
 import unittest
 
-from servers import REPLICA_CONNECTIONS, Proxy, Raw, Redis, Stack, names, once
+from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, names, once
 from testbed import TIMEOUT, eventually, free_port, size
 
 
-class Counting(threading.Thread):
-    """A client that increments a counter, and counts what it was told."""
+class CountingClient(threading.Thread):
+    """A client that increments a counter and counts the acknowledgements."""
 
     def __init__(self, port, key="counter"):
         super().__init__(daemon=True)
@@ -27,7 +29,7 @@ class Counting(threading.Thread):
         raw = None
         while self.going:
             try:
-                raw = raw or Raw(self.port)
+                raw = raw or RawClient(self.port)
                 reply = raw("INCR", self.key)
             except OSError:
                 self.unknown += 1
@@ -58,7 +60,7 @@ class Faults(unittest.TestCase):
         self.addCleanup(self.stack.close)
 
     def start_counting(self, proxy):
-        counters = [Counting(proxy.port) for _ in range(size(4, 8))]
+        counters = [CountingClient(proxy.port) for _ in range(size(4, 8))]
         for counter in counters:
             self.addCleanup(setattr, counter, "going", False)
         return counters
@@ -99,18 +101,18 @@ class Faults(unittest.TestCase):
         self.check(counters, redis)
 
     def test_roles_change(self):
-        # Both servers stand behind the address of the primary, as behind the name of a service.
+        # The primary's address lists both servers, as a Service name would.
         first, others = self.stack.replicated(1)
         second = others[0]
-        gate = Gate(first.port)
-        self.addCleanup(gate.close)
-        proxy = self.stack.start(Proxy(f"127.0.0.1:{gate.port}"))
+        relay = TCPRelay(first.port)
+        self.addCleanup(relay.close)
+        proxy = self.stack.start(Proxy(f"127.0.0.1:{relay.port}"))
         counters = self.start_counting(proxy)
         wait_for_progress(counters)
         first("CLIENT", "PAUSE", 3_600_000, "WRITE")
         eventually(lambda: first("DEBUG", "DIGEST") == second("DEBUG", "DIGEST"), "the replica has all")
         second("REPLICAOF", "NO", "ONE")
-        gate.target = second.port
+        relay.target = second.port
         first("REPLICAOF", "127.0.0.1", second.port)
         first("CLIENT", "UNPAUSE")
         wait_for_progress(counters)
@@ -123,7 +125,7 @@ class Faults(unittest.TestCase):
         primary("SET", "a", 1)
         eventually(lambda: replicas[0]("GET", "a") == b"$1\r\n1\r\n", "the replica has it")
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
-        raw = Raw(proxy.port)
+        raw = RawClient(proxy.port)
         self.assertEqual(raw("GET", "a"), b"$1\r\n1\r\n")
         replicas[0].stop()
         def reads():
@@ -142,7 +144,7 @@ class Faults(unittest.TestCase):
     def test_a_transaction_is_cut_in_half(self):
         redis = self.stack.start(Redis("--appendonly", "yes", "--appendfsync", "always"))
         proxy = self.stack.start(Proxy(redis))
-        raw = Raw(proxy.port)
+        raw = RawClient(proxy.port)
         raw("MULTI")
         raw("SET", "a", "in a transaction")
         redis.stop()
@@ -155,7 +157,7 @@ class Faults(unittest.TestCase):
                 raw.reply()
         self.assertEqual(redis("MGET", "a", "b"), b"*2\r\n$-1\r\n$-1\r\n")
 
-    def test_the_primary_is_away_for_too_long(self):
+    def test_the_primary_is_unavailable_for_too_long(self):
         redis = self.stack.start(Redis())
         proxy = self.stack.start(Proxy(redis, "--connect-timeout", "1s"))
         eventually(lambda: once(proxy, "PING") == b"+PONG\r\n", "the proxy has connected")
@@ -168,7 +170,7 @@ class Faults(unittest.TestCase):
     def test_blocking_and_transactions_follow_a_failover(self):
         first, (second,) = self.stack.replicated(1)
         proxy = self.stack.start(Proxy(names(first, second)))
-        raw, other = Raw(proxy.port), Raw(proxy.port)
+        raw, other = RawClient(proxy.port), RawClient(proxy.port)
         self.assertEqual(raw("BLPOP", "none", "0.01"), b"*-1\r\n")
         other("MULTI")
         second("REPLICAOF", "NO", "ONE")
@@ -182,37 +184,37 @@ class Faults(unittest.TestCase):
             self.assertEqual([raw.reply() for _ in range(3)][2], b"*1\r\n+OK\r\n")
         self.assertEqual(second("GET", "a"), b"$1\r\n1\r\n")
 
-    def test_an_error_that_looks_like_a_failover_disturbs_nobody(self):
+    def test_a_script_error_does_not_trigger_a_failover(self):
         redis = self.stack.start(Redis())
         proxy = self.stack.start(Proxy(redis))
-        raw = Raw(proxy.port)
+        raw = RawClient(proxy.port)
         for code in ("READONLY", "LOADING", "MASTERDOWN"):
             self.assertIn(code.encode(), raw("EVAL", f"return redis.error_reply('{code} x')", 0))
         self.assertEqual(raw("PING"), b"+PONG\r\n")
         self.assertEqual(proxy.metrics()["redis_role_lookups_total"], 0)
 
-    def test_a_replica_that_lost_its_primary_is_left(self):
+    def test_a_replica_that_lost_its_primary_is_avoided(self):
         primary, replicas = self.stack.replicated(1)
         proxy = self.stack.start(Proxy(primary, reader=replicas[0]))
-        raw = Raw(proxy.port)
+        raw = RawClient(proxy.port)
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
-        # It goes on answering with what it has.
+        # It keeps serving stale data.
         replicas[0]("REPLICAOF", "127.0.0.1", free_port())
         primary("SET", "a", "new")
         eventually(lambda: raw("GET", "a") == b"$3\r\nnew\r\n", "reads go to the primary")
 
-    def test_a_server_that_is_gone_without_a_word(self):
+    def test_a_half_open_connection_is_detected(self):
         """A half-open connection: nothing comes back, not even an acknowledgement."""
         redis = self.stack.start(Redis())
-        gate = Gate(redis.port)
-        self.addCleanup(gate.close)
-        proxy = self.stack.start(Proxy(f"127.0.0.1:{gate.port}"))
-        raw, blocked = Raw(proxy.port), Raw(proxy.port)
+        relay = TCPRelay(redis.port)
+        self.addCleanup(relay.close)
+        proxy = self.stack.start(Proxy(f"127.0.0.1:{relay.port}"))
+        raw, blocked = RawClient(proxy.port), RawClient(proxy.port)
         self.assertEqual(raw("SET", "a", 1), b"+OK\r\n")
         blocked.send("BLPOP", "q", 0)
         redis.wait_for_blocked_clients(1)
         begin = time.monotonic()
-        gate.fall_silent()
+        relay.drop_packets()
         self.assertRaises(ConnectionError, raw, "SET", "a", 2)
         # Not at once, as it would be if the connection had been closed.
         self.assertGreater(time.monotonic() - begin, 5)
@@ -222,12 +224,12 @@ class Faults(unittest.TestCase):
 
     def test_cut_connections(self):
         redis = self.stack.start(Redis())
-        gate = Gate(redis.port)
-        self.addCleanup(gate.close)
-        proxy = self.stack.start(Proxy(f"127.0.0.1:{gate.port}"))
+        relay = TCPRelay(redis.port)
+        self.addCleanup(relay.close)
+        proxy = self.stack.start(Proxy(f"127.0.0.1:{relay.port}"))
         counters = self.start_counting(proxy)
         wait_for_progress(counters)
-        gate.cut()
+        relay.cut()
         wait_for_progress(counters)
         self.check(counters, redis)
 
@@ -236,7 +238,7 @@ class Faults(unittest.TestCase):
         proxy = self.stack.start(Proxy(redis))
         counters = self.start_counting(proxy)
         wait_for_progress(counters)
-        idle = Raw(proxy.port)
+        idle = RawClient(proxy.port)
         idle("PING")
         proxy.signal(signal.SIGTERM)
         self.assertEqual(proxy.process.wait(TIMEOUT), 0)
@@ -244,8 +246,8 @@ class Faults(unittest.TestCase):
         self.check(counters, redis)
 
 
-class Gate:
-    """Passes connections on to a server, which can be another from one moment to the next."""
+class TCPRelay:
+    """Forwards TCP connections to a server that can be changed at any time."""
 
     def __init__(self, target):
         self.target = target
@@ -286,8 +288,8 @@ class Gate:
                 except OSError:
                     pass
 
-    def fall_silent(self):
-        """Makes the kernel drop all that clients send on their connections, without a word."""
+    def drop_packets(self):
+        """Makes the kernel silently drop everything that clients send."""
         # A classic BPF program of one instruction: keep no byte of any packet.
         program = ctypes.create_string_buffer(struct.pack("HBBI", 0x06, 0, 0, 0))
         filter = struct.pack("HL", 1, ctypes.addressof(program))

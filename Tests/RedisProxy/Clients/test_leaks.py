@@ -1,10 +1,10 @@
-"""Clients that die leave nothing behind for the next."""
+"""A client that dies leaves no state for the next one."""
 
 import struct
 import socket
 import unittest
 
-from servers import CLIENTS, CONNECTS, PRIMARY_CONNECTIONS, Proxy, Raw, Redis, Stack
+from servers import CLIENTS, CONNECTS, PRIMARY_CONNECTIONS, Proxy, RawClient, Redis, Stack
 from testbed import eventually, size
 
 
@@ -23,15 +23,15 @@ class Leaks(unittest.TestCase):
         self.redis("ACL", "SETUSER", "bob", "on", ">other", "~b*", "+@all")
 
     def connect(self, proxy=None):
-        return self.enterContext(Raw((proxy or self.proxy).port))
+        return self.enterContext(RawClient((proxy or self.proxy).port))
 
     def die(self, raw):
-        """Without a word: the other side gets a reset."""
+        """Closes the connection with a TCP reset."""
         raw.socket.setsockopt(socket.SOL_SOCKET, socket.SO_LINGER, struct.pack("ii", 1, 0))
         raw.socket.close()
 
     def others(self, count=size(5, 20)):
-        """What many new clients find, both on shared connections and on their own."""
+        """Checks what new clients see on shared and on dedicated connections."""
         for _ in range(count):
             raw = self.connect()
             self.assertEqual(raw("SET", "probe", 1), b"+OK\r\n")
@@ -138,7 +138,7 @@ class Leaks(unittest.TestCase):
         self.die(raw)
         self.others()
 
-    def test_with_replies_under_way(self):
+    def test_with_replies_in_flight(self):
         self.redis("SET", "large", b"x" * size(1_000_000, 5_000_000))
         for _ in range(size(2, 5)):
             raw = self.connect()
@@ -159,11 +159,11 @@ class Leaks(unittest.TestCase):
         self.assertEqual(raw("EXEC"), b"-ERR EXEC without MULTI\r\n")
         self.assertIn(b"db=0", raw("CLIENT", "INFO"))
 
-    def test_dying_with_something_that_waits_on_its_way(self):
+    def test_dying_with_a_blocking_command_in_flight(self):
         for command in (("BLPOP", "q", 0), ("SUBSCRIBE", "c")):
             for _ in range(5):
                 raw = self.connect()
-                raw.socket.sendall(Raw.encode("INCR", "n") + Raw.encode(*command))
+                raw.socket.sendall(RawClient.encode("INCR", "n") + RawClient.encode(*command))
                 raw.socket.close()
         self.others()
         self.proxy.wait_for_metric(CLIENTS, 0)
@@ -181,7 +181,7 @@ class Leaks(unittest.TestCase):
         self.assertEqual(self.proxy.metrics()["redis_pinned_clients"], 0)
         self.others()
 
-    def test_a_long_command_without_end_takes_nobodys_replies(self):
+    def test_an_unfinished_large_command_takes_no_other_replies(self):
         self.redis("SET", "secret", "of another")
         for name in ("EXEC", "DISCARD", "UNWATCH", "GET"):
             raw, other = self.connect(), self.connect()
@@ -211,10 +211,10 @@ class Leaks(unittest.TestCase):
         self.assertEqual(self.proxy.metrics()["redis_pinned_clients"], 0)
         self.others()
 
-    def test_upkeep(self):
+    def test_idle_connections_are_closed(self):
         proxy = self.stack.start(
             Proxy(self.redis, "--max-idle-time", "1s", "--min-idle-connections", "1"))
-        clients = [Raw(proxy.port) for _ in range(4)]
+        clients = [RawClient(proxy.port) for _ in range(4)]
         for raw in clients:
             raw.send("BLPOP", "q", 0)
         self.redis.wait_for_blocked_clients(4)
@@ -233,7 +233,7 @@ class Leaks(unittest.TestCase):
 
     def test_lifetimes(self):
         proxy = self.stack.start(Proxy(self.redis, "--max-lifetime", "1s"))
-        raw = Raw(proxy.port)
+        raw = RawClient(proxy.port)
         raw("MULTI")
         def renewed(metrics):
             self.assertEqual(raw("INCR", "n"), b"+QUEUED\r\n")
@@ -249,16 +249,16 @@ class Leaks(unittest.TestCase):
         self.assertLess(self.proxy.metrics()[PRIMARY_CONNECTIONS], 6)
         self.proxy.wait_for_metric(CLIENTS, 0)
 
-    def test_a_locked_server(self):
+    def test_a_server_that_requires_a_login(self):
         proxy = self.stack.start(Proxy(self.stack.start(Redis("--requirepass", "key"))))
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertIn(b"-NOAUTH", raw("GET", "a"))
             for words in [("HELLO", 3), ("SELECT", 0), ("CLIENT", "ID"), ("CLIENT", "LIST")]:
                 self.assertIn(b"-NOAUTH", raw(*words))
             self.assertIn(b"-WRONGPASS", raw("AUTH", "wrong"))
             self.assertEqual(raw("AUTH", "key"), b"+OK\r\n")
             self.assertEqual(raw("GET", "a"), b"$-1\r\n")
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertIn(b"-NOAUTH", raw("GET", "a"))
 
     def test_too_many_clients(self):
@@ -266,7 +266,7 @@ class Leaks(unittest.TestCase):
         self.connect(proxy)
         self.connect(proxy)
         proxy.wait_for_metric(CLIENTS, 2)
-        third = Raw(proxy.port)
+        third = RawClient(proxy.port)
         self.assertEqual(third.reply(), b"-ERR max number of clients reached\r\n")
         self.assertTrue(third.is_closed())
         refused = proxy.metrics()['redis_clients_refused_total{reason="client_limit"}']

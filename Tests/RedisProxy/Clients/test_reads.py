@@ -6,7 +6,7 @@ import redis
 import redis.backoff
 import redis.retry
 
-from servers import REPLICA_CONNECTIONS, Proxy, Raw, Redis, Stack, names, once
+from servers import REPLICA_CONNECTIONS, Proxy, RawClient, Redis, Stack, names, once
 from testbed import TIMEOUT, eventually
 
 OK = b"+OK\r\n"
@@ -35,8 +35,8 @@ class Reads(unittest.TestCase):
             return sum(count for name, count in metrics.items()
                        if name.startswith("redis_commands_total"))
         expected = forwarded(proxy.metrics()) + len(commands)
-        client = self.stack.enter_context(Raw(proxy.port))
-        client.socket.sendall(b"".join(Raw.encode(*command) for command in commands))
+        client = self.stack.enter_context(RawClient(proxy.port))
+        client.socket.sendall(b"".join(RawClient.encode(*command) for command in commands))
         proxy.wait_for_metrics(lambda metrics: forwarded(metrics) == expected, "they are forwarded")
         return client
 
@@ -61,8 +61,8 @@ class Reads(unittest.TestCase):
         proxy = self.stack.start(Proxy(primary, reader=replica))
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 1)
         replica.pause()
-        with Raw(proxy.port) as deleting, Raw(proxy.port) as reading:
-            deleting.socket.sendall(Raw.encode("GET", 1) + Raw.encode("DEL", 1))
+        with RawClient(proxy.port) as deleting, RawClient(proxy.port) as reading:
+            deleting.socket.sendall(RawClient.encode("GET", 1) + RawClient.encode("DEL", 1))
             self.assertEqual(reading("GET", 2), bulk(2))
             self.assertRaises(ConnectionError, deleting.reply)
         self.assertEqual(proxy.metrics()[RETRIED], 1)
@@ -79,7 +79,7 @@ class Reads(unittest.TestCase):
     def start_with_user(self, *arguments):
         primary = self.stack.start(Redis("--user", "app", "on", ">pw", "~*", "+@all", *arguments))
         replica = self.stack.start(Redis(*primary.arguments, "--replicaof", "127.0.0.1", primary.port))
-        with Raw(primary.port) as raw:
+        with RawClient(primary.port) as raw:
             raw("SELECT", 1)
             raw("SET", "a", "one")
         primary.wait_for_replicas(1)
@@ -93,7 +93,7 @@ class Reads(unittest.TestCase):
                     return self.stack.start(
                         Proxy(primary, reader=replica) if splits else Proxy(names(primary, replica)))
                 proxy = start()
-                reader, writer = (self.stack.enter_context(Raw(proxy.port)) for _ in range(2))
+                reader, writer = (self.stack.enter_context(RawClient(proxy.port)) for _ in range(2))
                 self.assertEqual(reader("SELECT", 1), OK)
                 self.assertEqual(reader("GET", "a"), bulk("one"))
                 primary.stop()

@@ -4,7 +4,7 @@ import pathlib
 import tempfile
 import unittest
 
-from servers import REDIS, VALKEY, Proxy, Raw, Redis, Stack, names, once
+from servers import REDIS, VALKEY, Proxy, RawClient, Redis, Stack, names, once
 from testbed import eventually
 
 OK = b"+OK\r\n"
@@ -17,9 +17,9 @@ class Roles(unittest.TestCase):
         self.addCleanup(self.stack.close)
 
     def assert_writes_reach(self, server, proxy, login=()):
-        """Checks shared connections and new ones of a client's own."""
+        """Checks shared connections and new dedicated ones."""
         server("DEL", "count")
-        clients = [self.stack.enter_context(Raw(proxy.port)) for _ in range(5)]
+        clients = [self.stack.enter_context(RawClient(proxy.port)) for _ in range(5)]
         for client in clients:
             if login:
                 self.assertEqual(client("AUTH", *login), OK)
@@ -51,7 +51,7 @@ class Roles(unittest.TestCase):
 
     def test_the_primary_is_followed_when_only_clients_have_a_password(self):
         primary, (replica,) = self.stack.replicated(1)
-        admins = [self.stack.enter_context(Raw(server.port)) for server in (primary, replica)]
+        admins = [self.stack.enter_context(RawClient(server.port)) for server in (primary, replica)]
         for admin in admins:
             admin("CONFIG", "SET", "requirepass", "pw")
         proxy = self.stack.start(Proxy(names(replica, primary)))
@@ -66,7 +66,7 @@ class Roles(unittest.TestCase):
             with self.subTest(executable):
                 old, (new, other) = self.stack.replicated(2, executable)
                 proxy = self.stack.start(Proxy(names(old, new, other)))
-                idle, blocked = (self.stack.enter_context(Raw(proxy.port)) for _ in range(2))
+                idle, blocked = (self.stack.enter_context(RawClient(proxy.port)) for _ in range(2))
                 self.assertEqual(idle("SET", "a", "before"), OK)
                 blocked.send("BLPOP", "q", 0)
                 old.wait_for_blocked_clients(1)
@@ -106,7 +106,7 @@ class Roles(unittest.TestCase):
     def test_a_frozen_primary_is_left_for_its_successor(self):
         old, (new,) = self.stack.replicated(1)
         proxy = self.stack.start(Proxy(names(old, new)))
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertEqual(raw("SET", "a", 1), OK)
             old.pause()
             raw.send("SET", "a", 2)

@@ -1,4 +1,4 @@
-"""TLS on both sides, logins that the proxy brings, and addresses."""
+"""TLS on both sides, the proxy's own credentials, and Unix sockets."""
 
 import os
 import pathlib
@@ -8,7 +8,7 @@ import subprocess
 import tempfile
 import unittest
 
-from servers import Proxy, Raw, Redis, Sentinel, Stack, once
+from servers import Proxy, RawClient, Redis, Sentinel, Stack, once
 from testbed import eventually, free_port
 
 
@@ -27,7 +27,7 @@ def replace(path, text):
     os.replace(f"{path}.new", path)
 
 
-class Secure(Raw):
+class TLSClient(RawClient):
     def __init__(self, port, authority):
         super().__init__(port)
         context = ssl.create_default_context(cafile=authority)
@@ -50,7 +50,7 @@ class Security(unittest.TestCase):
         proxy = self.stack.start(Proxy(
             f"localhost:{port}", "--remote-tls", "--remote-tls-ca-file", certificate,
             "--local-tls-cert-dir", directory))
-        client = Secure(proxy.port, certificate)
+        client = TLSClient(proxy.port, certificate)
         self.assertEqual(client("SET", "a", "x" * 1_000_000), b"+OK\r\n")
         self.assertEqual(len(client("GET", "a")), 1_000_000 + 12)
         self.assertEqual(redis("STRLEN", "a"), b":1000000\r\n")
@@ -59,7 +59,7 @@ class Security(unittest.TestCase):
         client.send("EXEC")
         self.assertEqual([client.reply() for _ in range(3)][2], b"*1\r\n:1000000\r\n")
 
-    def test_a_certificate_of_somebody_else_is_refused(self):
+    def test_an_untrusted_certificate_is_refused(self):
         directory, other = tempfile.mkdtemp(), tempfile.mkdtemp()
         make_certificates(directory)
         make_certificates(other)
@@ -71,7 +71,7 @@ class Security(unittest.TestCase):
         proxy = self.stack.start(Proxy(
             f"127.0.0.1:{port}", "--remote-tls", "--remote-tls-ca-file", f"{other}/tls.crt",
             "--connect-timeout", "1s"))
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertRaises(ConnectionError, raw, "GET", "a")
         proxy.wait_for_log("TLS")
 
@@ -83,7 +83,7 @@ class Security(unittest.TestCase):
         pathlib.Path(path).write_text("top-secret\n")
         proxy = self.stack.start(
             Proxy(redis, "--remote-username", "app", "--remote-password-file", path))
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertEqual(raw("ACL", "WHOAMI"), b"$3\r\napp\r\n")
             raw("MULTI")
             self.assertEqual(raw("RESET"), b"+RESET\r\n")
@@ -91,7 +91,7 @@ class Security(unittest.TestCase):
         pathlib.Path(path).write_text("wrong-secret\n")
         proxy = self.stack.start(
             Proxy(redis, "--remote-username", "app", "--remote-password-file", path))
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertIn(b"WRONGPASS", raw("GET", "a"))
         log = pathlib.Path(proxy.path).read_text()
         self.assertIn("WRONGPASS", log)
@@ -140,7 +140,7 @@ class Security(unittest.TestCase):
     def test_open_clients_move_to_a_changed_user(self):
         redis, proxy, username, _ = self.start_with_account()
         redis("ACL", "SETUSER", "next", "on", ">first-secret", "~*", "+@all")
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertEqual(raw("ACL", "WHOAMI"), b"$3\r\napp\r\n")
             replace(username, "next\n")
             eventually(lambda: raw("ACL", "WHOAMI") == b"$4\r\nnext\r\n", "the user changes", ())

@@ -3,7 +3,7 @@
 import time
 import unittest
 
-from servers import (REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, Raw, Redis, Sentinel, Stack, names,
+from servers import (REDIS, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Sentinel, Stack, names,
                      once)
 from testbed import eventually
 
@@ -32,7 +32,7 @@ class Discovery(unittest.TestCase):
                 sentinel = self.stack.start(Sentinel(old, executable=executable))
                 proxy = self.start_proxy([sentinel], "--threads", "2")
                 idle, blocked, subscriber, transaction = (
-                    self.stack.enter_context(Raw(proxy.port)) for _ in range(4))
+                    self.stack.enter_context(RawClient(proxy.port)) for _ in range(4))
                 self.assertEqual(idle("SET", "a", 0), OK)
                 blocked.send("BLPOP", "q", 0)
                 old.wait_for_blocked_clients(1)
@@ -50,7 +50,7 @@ class Discovery(unittest.TestCase):
         old, (new,) = self.stack.replicated(1)
         sentinel = self.stack.start(Sentinel(old))
         proxy = self.start_proxy([sentinel])
-        with Raw(proxy.port) as raw:
+        with RawClient(proxy.port) as raw:
             self.assertEqual(raw("SET", "a", 0), OK)
             # The sentinel cannot promote the replica, so the test decides when that happens.
             new("ACL", "SETUSER", "default", "-slaveof", "-replicaof")
@@ -59,7 +59,7 @@ class Discovery(unittest.TestCase):
             sentinel.fail_over()
             proxy.wait_for_log("A failover has started")
             raw.send("SET", "a", 1)
-            with Raw(new.port) as admin:
+            with RawClient(new.port) as admin:
                 admin("AUTH", "admin", "any")
                 self.assertEqual(admin("REPLICAOF", "NO", "ONE"), OK)
             self.assertEqual(raw.reply(), OK)
@@ -75,7 +75,7 @@ class Discovery(unittest.TestCase):
         proxy.wait_for_metric(REPLICA_CONNECTIONS, 2)
         old.stop()
         proxy.wait_for_log("The primary is unavailable")
-        with Raw(proxy.port) as writer:
+        with RawClient(proxy.port) as writer:
             writer.send("SET", "b", 1)
             self.assertEqual(once(proxy, "GET", "a"), ONE)
             self.assertTrue(proxy.is_ready())

@@ -2,7 +2,7 @@
 
 import unittest
 
-from servers import REDIS_8, REPLICA_CONNECTIONS, VALKEY, Proxy, Raw, Redis, Stack
+from servers import REDIS_8, REPLICA_CONNECTIONS, VALKEY, Proxy, RawClient, Redis, Stack
 from testbed import eventually, size
 
 OK = b"+OK\r\n"
@@ -38,7 +38,7 @@ class SessionTests:
         self.server = self.stack.start(Redis(*old.arguments, port=old.port, executable=self.executable))
 
     def connect(self, *commands):
-        raw = self.enterContext(Raw(self.proxy.port))
+        raw = self.enterContext(RawClient(self.proxy.port))
         for command in commands:
             self.assertNotEqual(raw(*command.split())[:1], b"-", command)
         return raw
@@ -60,7 +60,7 @@ class SessionTests:
         waiting.send("WAIT", 1, 0)
         self.server.wait_for_blocked_clients(2)
         self.server.pause()
-        pipelined.socket.sendall(Raw.encode("INCR", "n") * 10)
+        pipelined.socket.sendall(RawClient.encode("INCR", "n") * 10)
         self.proxy.wait_for_metric('redis_pending_commands{upstream="primary"}', 10)
         # Killed while paused, so that it cannot reply.
         self.server.process.kill()
@@ -93,14 +93,14 @@ class SessionTests:
         for raw in clients:
             self.assert_closed_without_reply(raw)
 
-    def test_a_loading_server_says_so_itself(self):
+    def test_the_loading_error_is_passed_on(self):
         self.start("--key-load-delay", 1000, "--loading-process-events-interval-bytes", 1024,
                    "--rdbcompression", "no")
         self.server("CONFIG", "SET", "key-load-delay", 0)
         self.server("DEBUG", "POPULATE", 2000, "key", 1024)
         self.server("SAVE")
         self.server("CONFIG", "SET", "key-load-delay", 100_000)
-        self.enterContext(Raw(self.server.port)).send("DEBUG", "RELOAD", "NOSAVE")
+        self.enterContext(RawClient(self.server.port)).send("DEBUG", "RELOAD", "NOSAVE")
         eventually(lambda: self.server("GET", "a").startswith(b"-LOADING"), "the server is loading")
         raw = self.connect("HELLO 3", "SELECT 1")
         for words in [("GET", "a"), ("BLPOP", "q", 0), ("GET", "a")]:
@@ -249,7 +249,7 @@ class SessionTests:
 
     def test_client_list_and_info_describe_the_clients(self):
         self.start(proxy=("--threads", 2))
-        direct = self.enterContext(Raw(self.server.port))
+        direct = self.enterContext(RawClient(self.server.port))
         direct("CLIENT", "SETNAME", "direct")
         (expected,) = records(direct("CLIENT", "INFO"))
         idle = self.connect("CLIENT SETNAME idle", "SELECT 2", "GET a")

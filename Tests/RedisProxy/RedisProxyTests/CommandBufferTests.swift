@@ -5,7 +5,7 @@ import Testing
 @testable import RedisProxy
 
 @Suite struct CommandBufferTests {
-  /// Takes what there is, as a client's handler does.
+  /// Removes all available commands, as the router does.
   private func drain(_ input: inout CommandBuffer, into out: inout ByteBuffer) throws {
     while input.count > 0 {
       if input.isStreaming {
@@ -24,7 +24,7 @@ import Testing
     }
   }
 
-  @Test func commandsPassUnchangedHoweverTheyWereCut() throws {
+  @Test func commandsPassUnchangedHoweverTheyAreSplit() throws {
     var random = Random(state: 7)
     for _ in 0..<Soak.size(8, soaking: 40) {
       var sent = ""
@@ -33,20 +33,20 @@ import Testing
         switch random.below(6) {
         case 0:
           sent += "PING  x\r\n"
-          expected += MemoryClient.encode(["PING", "x"])
+          expected += InMemoryClient.encode(["PING", "x"])
         case 1: sent += ["\r\n", "*0\r\n", "*-1\r\n"][random.below(3)]
         case 2:
-          let large = MemoryClient.encode(
+          let large = InMemoryClient.encode(
             ["SET", "a", String(repeating: "\r\n$*", count: 20_000 + random.below(30_000))])
           sent += large
           expected += large
         case 3:
-          let many = MemoryClient.encode(
+          let many = InMemoryClient.encode(
             ["RPUSH"] + Array(repeating: "INCR x", count: 8_000 + random.below(8_000)))
           sent += many
           expected += many
         default:
-          let small = MemoryClient.encode(["SET", "k\(random.below(9))", ""])
+          let small = InMemoryClient.encode(["SET", "k\(random.below(9))", ""])
           sent += small
           expected += small
         }
@@ -67,8 +67,8 @@ import Testing
   }
 
   @Test(arguments: [40, 9_000, 40_000])
-  func aPipelineWithoutEndNeedsNoMoreMemoryThanWhatIsReadable(size: Int) throws {
-    let command = MemoryClient.encode(["SET", "k", String(repeating: "v", count: size)])
+  func anEndlessPipelineUsesBoundedMemory(size: Int) throws {
+    let command = InMemoryClient.encode(["SET", "k", String(repeating: "v", count: size)])
     let bytes = ByteBuffer(string: String(repeating: command, count: 1 + 2_000_000 / size))
     var input = CommandBuffer()
     var peak = 0
@@ -85,14 +85,14 @@ import Testing
     #expect(peak <= 4 * CommandBuffer.limit)
   }
 
-  @Test func aWordInALineIsNotCutAtItsEnd() throws {
+  @Test func anInlineCommandWaitsForItsLineEnd() throws {
     var input = CommandBuffer()
     input.append(ByteBuffer(string: "SET a 1\nGET a\r\nPING"))
     var out = ByteBuffer()
     try drain(&input, into: &out)
     #expect(
-      String(buffer: out) == MemoryClient.encode(["SET", "a", "1"])
-        + MemoryClient.encode(["GET", "a"]))
+      String(buffer: out) == InMemoryClient.encode(["SET", "a", "1"])
+        + InMemoryClient.encode(["GET", "a"]))
     #expect(input.count == 4)
   }
 }

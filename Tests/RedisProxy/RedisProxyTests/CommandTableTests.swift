@@ -13,13 +13,14 @@ import Testing
   }
 
   @Test(arguments: ["", "nosuch", "ge", "gett", "averyveryverylongnamethatnocommandhas"])
-  func whatIsUnknownGoesToThePrimary(name: String) {
+  func unknownCommandsGoToThePrimary(name: String) {
     #expect(CommandTable.builtIn[name] == CommandTable.unknown)
   }
 
-  /// A server may take them for that, and no other client's connection must be in a transaction then.
+  /// Redis may read these as the command before the zero byte, which must not run on a shared
+  /// connection.
   @Test(arguments: ["multi", "quit", "select", "subscribe", "post"])
-  func aNameIsThatInFrontOfItsZeroByte(name: String) {
+  func aZeroByteEndsTheCommandName(name: String) {
     let table = CommandTable.builtIn
     #expect(table[name] != CommandTable.unknown)
     #expect(table[name + "\0"] == table[name])
@@ -30,11 +31,11 @@ import Testing
     "getex", "getdel", "sort", "georadius", "georadiusbymember", "eval", "evalsha", "fcall",
     "xreadgroup", "bitfield", "set", "evalsha_ro", "scan", "hscan", "touch", "spop", "publish",
   ])
-  func disguisedWritesAndWhatBelongsToOneServerAreNoReads(name: String) {
+  func writesAndServerLocalCommandsAreNotReads(name: String) {
     #expect(!CommandTable.builtIn[name].isRead)
   }
 
-  @Test func aServersAnswerDecides() throws {
+  @Test func theTableIsBuiltFromTheCommandReply() throws {
     func command(_ name: String, _ flags: String...) -> RESPValue {
       .array([
         .bulkString(ByteBuffer(string: name)), 2, .array(flags.map { .simpleString($0) }), 1, 1, 1,
@@ -57,7 +58,7 @@ import Testing
     #expect(CommandTable(reply: .simpleError("NOPERM")) == nil)
   }
 
-  @Test func argumentsCanBeLookedInto() {
+  @Test func argumentsCanBeInspected() {
     let arguments = CommandArguments(
       ByteBuffer(string: "*4\r\n$5\r\nXREAD\r\n$5\r\nblock\r\n$1\r\n0\r\n$0\r\n\r\n"))
     #expect(arguments.count == 4)
@@ -66,8 +67,8 @@ import Testing
     #expect(arguments[4] == nil)
   }
 
-  /// As version 6.2 answers: no flag says what blocks, and one of the commands is no command.
-  @Test func whatBlocksIsKnownOfServersThatDoNotFlagIt() throws {
+  /// Redis 6.2 has no `blocking` flag.
+  @Test func blockingCommandsAreRecognizedWithoutTheFlag() throws {
     func command(_ name: String, category: String) -> RESPValue {
       .array([
         .bulkString(ByteBuffer(string: name)), -3, .array([.simpleString("write")]), 1, -2, 1,

@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test func answersOfTheResolverAgeLiteralAddressesDoNot() throws {
+  @Test func dnsResultsExpireButLiteralAddressesDoNot() throws {
     var servers = EndpointSet([RedisAddress(host: "redis")], near: [])
     #expect(!servers.isFresh(at: start))
     servers.update([[try address(1)]], at: start)

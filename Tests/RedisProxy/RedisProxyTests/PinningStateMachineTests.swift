@@ -12,7 +12,7 @@ import Testing
     return session
   }
 
-  @Test func commandsWithoutStateShare() {
+  @Test func statelessCommandsUseSharedConnections() {
     let session = PinningStateMachine()
     #expect(session.nextAction(.plain, outstanding: 7) == .sendShared)
     #expect(session.nextAction(.transaction(.exec), outstanding: 7) == .sendShared)
@@ -24,7 +24,7 @@ import Testing
     (.transaction(.multi), .transaction), (.transaction(.watch), .transaction),
     (.changesMode, .tunnel),
   ])
-  func commandsWithStateGetAConnectionOnceAllRepliesHaveCome(
+  func statefulCommandsPinAfterAllReplies(
     kind: CommandKind, pin: PinningStateMachine.Pin
   ) {
     let session = PinningStateMachine()
@@ -32,7 +32,7 @@ import Testing
     #expect(session.nextAction(kind, outstanding: 0) == .pin(pin))
   }
 
-  @Test func aLongCommandAndOneThatAsksToWaitGoAlone() {
+  @Test func largeAndBlockingCommandsPinOnce() {
     let session = PinningStateMachine()
     #expect(session.nextAction(.plain, isLarge: true, outstanding: 0) == .pin(.once))
     #expect(session.nextAction(.optionallyBlocking, blocks: true, outstanding: 0) == .pin(.once))
@@ -43,7 +43,7 @@ import Testing
     .transaction(.unwatch), .transaction(.multi), .changesMode, .replication, .session(.hello),
     .httpRequest,
   ])
-  func aCommandThatIsNotAllThereNeverShares(kind: CommandKind) {
+  func anIncompleteCommandNeverUsesASharedConnection(kind: CommandKind) {
     for outstanding in 0...1 {
       #expect(
         PinningStateMachine().nextAction(kind, isLarge: true, outstanding: outstanding)
@@ -51,7 +51,7 @@ import Testing
     }
   }
 
-  @Test func whatIsQueuedDoesNotWait() {
+  @Test func aCommandQueuedInATransactionDoesNotBlock() {
     var session = pinned(.transaction)
     #expect(session.wouldBlock(.blocking, blocks: false))
     session.sent(.transaction(.multi), blocks: false)
@@ -65,7 +65,7 @@ import Testing
     #expect(!session.isBlocked)
   }
 
-  @Test func theCommandThatAskedForAConnectionGoesThere() {
+  @Test func theCommandThatCausedThePinUsesTheConnection() {
     var session = PinningStateMachine()
     session.pinned(.once)
     #expect(session.nextAction(.blocking, outstanding: 0) == .sendDedicated)
@@ -87,7 +87,7 @@ import Testing
     #expect(session.nextAction(.plain, outstanding: 0) == .unpin)
   }
 
-  @Test func whatIsAboutTheConnectionWithinATransactionMakesItTheClientsForGood() {
+  @Test func aSessionCommandInATransactionStartsATunnel() {
     var session = pinned(.transaction)
     session.receive(
       bytes("+OK\r\n").span, isError: false, to: .multi)

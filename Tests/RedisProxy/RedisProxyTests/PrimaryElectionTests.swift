@@ -56,7 +56,7 @@ import Testing
     #expect(election.primary == first)
   }
 
-  @Test func twoAddressesOfOneServerAreNotRivals() {
+  @Test func twoAddressesOfOneServerAreOnePrimary() {
     var election = PrimaryElection()
     election.update([first: original, second: original], at: start)
     #expect(election.isConfirmed)

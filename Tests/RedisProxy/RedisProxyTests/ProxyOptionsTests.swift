@@ -30,7 +30,7 @@ import Testing
     #expect(configuration.credentials == nil)
   }
 
-  @Test func theEnvironmentIsATwinOfTheCommandLine() throws {
+  @Test func optionsAreReadFromTheEnvironment() throws {
     let configuration = try read(
       ["--connect-timeout", "2s"],
       [
@@ -82,7 +82,7 @@ import Testing
     ["--sentinel-address", "s", "--sentinel-master-name", "m", "--remote-address", "r"],
     ["--sentinel-address", "s", "--sentinel-master-name", "m", "--sentinel-username", "u"],
   ])
-  func whatCannotBeIsRefused(arguments: [String]) {
+  func invalidOptionsAreRejected(arguments: [String]) {
     #expect(throws: UsageError.self) { try read(arguments) }
   }
 }

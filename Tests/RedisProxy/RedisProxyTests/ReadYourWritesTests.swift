@@ -20,7 +20,7 @@ import Testing
     #expect(!cacheLifetime.needsPrimary(at: start + .seconds(1)))
   }
 
-  @Test func laterRepliesProlongNothing() {
+  @Test func laterRepliesDoNotExtendTheWindow() {
     var cacheLifetime = ReadYourWrites()
     cacheLifetime.wrote(1)
     cacheLifetime.completed(1, now: start, lasting: .seconds(1))

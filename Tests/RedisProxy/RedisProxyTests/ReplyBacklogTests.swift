@@ -18,7 +18,7 @@ import Testing
     #expect(total.count == 0)
   }
 
-  @Test func bytesLeaveInTheOrderInWhichTheyCame() {
+  @Test func bytesKeepTheirOrder() {
     var random = Random(state: 1)
     let backlog = ReplyBacklog(total: ReplyBacklog.Total())
     var sent = ByteBuffer()

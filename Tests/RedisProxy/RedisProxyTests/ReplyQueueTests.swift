@@ -6,7 +6,7 @@ import Testing
 @Suite struct ReplyQueueTests {
   private func bytes(_ text: String) -> ByteBuffer { ByteBuffer(string: text) }
 
-  /// An order that expects replies from these connections.
+  /// Returns a queue that expects replies from these connections.
   private func expecting(_ sources: Int...) -> ReplyQueue<Int> {
     var order = ReplyQueue<Int>()
     for source in sources { _ = order.append(source) }
@@ -20,7 +20,7 @@ import Testing
     #expect(order.outstanding == 4)
   }
 
-  @Test func whatComesEarlyIsHeldUntilItsTurn() {
+  @Test func earlyRepliesAreBuffered() {
     var order = expecting(1, 2, 1)
     #expect(!order.isNext(2))
     order.buffer(bytes("b"), replies: 1, from: 2)
@@ -35,7 +35,7 @@ import Testing
     #expect(order.isEmpty)
   }
 
-  @Test func theStartOfAReplyGoesOutWhenItsTurnComesAndTheRestFollows() {
+  @Test func aPartlyBufferedReplyIsReleasedInOrder() {
     var order = expecting(1, 2)
     order.buffer(bytes("be"), replies: 0, from: 2)
     let released = order.written(1)
@@ -44,7 +44,7 @@ import Testing
     #expect(order.outstanding == 1)
   }
 
-  @Test func piecesOfOneHeldReplyStayTogether() {
+  @Test func chunksOfOneBufferedReplyStayTogether() {
     var order = expecting(1, 2, 2)
     order.buffer(bytes("b"), replies: 0, from: 2)
     order.buffer(bytes("b"), replies: 1, from: 2)
@@ -54,7 +54,7 @@ import Testing
     #expect(order.isEmpty)
   }
 
-  @Test func theProxysOwnRepliesKeepTheirPlace() {
+  @Test func localRepliesKeepTheirPosition() {
     var order = ReplyQueue<Int>()
     let isKept = order.append(local: bytes("now"))
     #expect(!isKept)

@@ -14,7 +14,7 @@ import Testing
     }.joined(separator: " ")
   }
 
-  @Test func itLogsInSaysItsVersionSelectsAndAsks() {
+  @Test func theHandshakeRunsAllStepsInOrder() {
     var setup = UpstreamHandshake(
       version: .three, database: 2,
       credentials: RedisCredentials(username: "u", password: "p"), wantsTable: true)
@@ -44,7 +44,7 @@ import Testing
     #expect(serverInfo.status?.role == .replica)
   }
 
-  @Test func aLockedServerIsLetThroughForVersion2SoThatItSpeaksForItself() {
+  @Test func aMissingLoginFailsOnlyForRESP3() {
     var setup = UpstreamHandshake(version: .two, database: 0, credentials: nil, wantsTable: false)
     #expect(sent(setup.begin()) == "HELLO 2")
     guard case .ready(let serverInfo) = setup.receive(.simpleError("NOAUTH HELLO must be")) else {
@@ -60,7 +60,7 @@ import Testing
     }
   }
 
-  @Test func aServerThatIsFullIsNoneThatLacksACommand() {
+  @Test func aFullServerFailsTheHandshake() {
     var setup = UpstreamHandshake(version: .two, database: 0, credentials: nil, wantsTable: false)
     _ = setup.begin()
     let error = "ERR max number of clients reached"
@@ -70,7 +70,7 @@ import Testing
     }
   }
 
-  @Test func aWrongPasswordIsTheServersToTell() {
+  @Test func aWrongPasswordReturnsTheServersError() {
     var setup = UpstreamHandshake(
       version: .two, database: 0, credentials: RedisCredentials(password: "p"), wantsTable: false)
     #expect(sent(setup.begin()) == "AUTH p")

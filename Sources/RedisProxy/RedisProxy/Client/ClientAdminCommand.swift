@@ -7,7 +7,7 @@ import Redis
 /// clients. In its reply, the proxy's connections are then replaced by the proxy's clients.
 struct ClientAdminCommand {
   let caller: ClientHandler
-  /// The caller's own connection.
+  /// The caller's dedicated connection.
   let upstream: UpstreamConnection
   let arguments: CommandArguments
   /// Called once with the reply, or with nil if the connection was lost.
@@ -89,7 +89,7 @@ struct ClientAdminCommand {
   }
 
   private func kill() {
-    // Listed first: when the server closes a connection, its clients are gone.
+    // List the clients first, because they are gone once the server closes their connections.
     withEntries { entries in
       var command = self.command
       // The caller's connection has to deliver the reply.
@@ -151,7 +151,7 @@ struct ClientAdminCommand {
         let dedicated = worker.clients.values.first(where: { $0.id == clientID })?.router.dedicated,
         let id = ClientListEntry.fields(of: dedicated, at: address)?["id"]
       else { return [] }
-      // No other client may block on it before the server has got the command.
+      // No other client may block on it before the server has received the command.
       dedicated.retire()
       return [id]
     }

@@ -251,7 +251,7 @@ final class ProxyWorker {
     for client in clients.values where client.router.dedicated == nil {
       let shared = client.router.route.primary
       guard let last = shared ?? client.router.lastDedicated else { continue }
-      // A connection that has gone to another client, or was closed, stands for its whole pool.
+      // A connection that has gone to another client, or was closed, represents its whole pool.
       let followsPool = shared == nil && (last.owner != nil || !last.isOpen)
       if (last === upstream && !wasLeased)
         || (isPoolLost && followsPool && last.key == upstream.key)

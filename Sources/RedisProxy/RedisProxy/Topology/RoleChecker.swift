@@ -46,17 +46,17 @@ final class RoleChecker {
     return upstream.owner == nil && upstream.isOpen ? upstream : peers.first
   }
 
-  /// Asks for a server's status with the most informative command that the user may run.
+  /// Queries a server's status with the most informative command that the user may run.
   private func queryStatus(
-    of upstream: UpstreamConnection, _ then: @escaping (ServerStatus) -> Void
+    of upstream: UpstreamConnection, _ completion: @escaping (ServerStatus) -> Void
   ) {
     let query = upstream.serverInfo.statusQuery
     upstream.query(query.command) { [self] reply in
-      if let status = ServerStatus(reply) { return then(status) }
+      if let status = ServerStatus(reply) { return completion(status) }
       guard let fallback = query.fallback(after: reply) else { return }
       worker.monitor.reportRefusal(of: query.command.name)
       upstream.serverInfo.statusQuery = fallback
-      queryStatus(of: upstream, then)
+      queryStatus(of: upstream, completion)
     }
   }
 

@@ -2,7 +2,7 @@ import Logging
 import NIOCore
 import Redis
 
-/// Keeps a lane's primary and replica addresses in step with Redis Sentinel.
+/// Keeps a worker's primary and replica addresses in step with Redis Sentinel.
 ///
 /// Every sentinel is polled once a second, and at once when it publishes a failover event. While
 /// no sentinel is reachable, the last known addresses stay in use.

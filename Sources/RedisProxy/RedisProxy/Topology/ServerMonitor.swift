@@ -2,7 +2,7 @@ import Logging
 import NIOCore
 import Redis
 
-/// Tracks which server is a lane's primary and whether it is available, and moves connections when
+/// Tracks which server is a worker's primary and whether it is available, and moves connections when
 /// that changes.
 ///
 /// The primary comes from ``SentinelDiscovery``, from ``RoleProbes`` if several servers are

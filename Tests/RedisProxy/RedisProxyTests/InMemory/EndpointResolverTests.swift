@@ -5,26 +5,26 @@ import Testing
 @testable import RedisProxy
 
 @Suite struct EndpointResolverTests {
-  /// A resolver whose answers the test gives.
+  /// A resolver whose lookups the test completes.
   private final class Resolver {
-    var questions: [EventLoopPromise<[[SocketAddress]]>] = []
+    var lookups: [EventLoopPromise<[[SocketAddress]]>] = []
 
     func query(
       _ names: [RedisAddress], _ eventLoop: any EventLoop
     ) -> EventLoopFuture<[[SocketAddress]]> {
       let promise = eventLoop.makePromise(of: [[SocketAddress]].self)
-      questions.append(promise)
+      lookups.append(promise)
       return promise.futureResult
     }
 
-    /// What nobody answers has to be failed before it goes.
+    /// Fails the open promises, which must not be leaked.
     func end() {
-      for question in questions { question.fail(ChannelError.eof) }
+      for lookup in lookups { lookup.fail(ChannelError.eof) }
     }
   }
 
-  private func proxy(_ resolver: Resolver) throws -> MemoryProxy {
-    try MemoryProxy(
+  private func proxy(_ resolver: Resolver) throws -> InMemoryProxy {
+    try InMemoryProxy(
       configure: {
         $0.primary = [RedisAddress(host: "redis", port: 1)]
         $0.connectTimeout = .seconds(5)
@@ -35,33 +35,33 @@ import Testing
     try SocketAddress(ipAddress: "127.0.0.1", port: port)
   }
 
-  @Test func knownAddressesServeWhileTheResolverDoesNotAnswer() throws {
+  @Test func knownAddressesAreUsedWhileDNSHangs() throws {
     let resolver = Resolver()
     defer { resolver.end() }
     let proxy = try proxy(resolver)
     #expect(proxy.connections(to: 1).isEmpty)
-    resolver.questions[0].succeed([[try address(1)]])
+    resolver.lookups[0].succeed([[try address(1)]])
     proxy.run()
     #expect(proxy.connections(to: 1).count == 1)
-    // From here on it does not answer.
+    // Further lookups hang.
     proxy.advance(by: .seconds(20))
-    #expect(resolver.questions.count == 2)
-    proxy.unplug(1)
-    proxy.plug(1)
+    #expect(resolver.lookups.count == 2)
+    proxy.stopServer(1)
+    proxy.startServer(1)
     let client = try proxy.connect()
     try client.send("GET a")
     proxy.advance(by: .seconds(3))
     #expect(try proxy.shared.received == ["GET a"])
-    #expect(resolver.questions.count == 2)
+    #expect(resolver.lookups.count == 2)
   }
 
-  @Test func anAnswerMovesConnectionsToOtherAddresses() throws {
+  @Test func aDNSChangeMovesConnections() throws {
     let resolver = Resolver()
     defer { resolver.end() }
     let proxy = try proxy(resolver)
-    resolver.questions[0].succeed([[try address(1)]])
+    resolver.lookups[0].succeed([[try address(1)]])
     proxy.advance(by: .seconds(7))
-    resolver.questions[1].succeed([[try address(2)]])
+    resolver.lookups[1].succeed([[try address(2)]])
     proxy.advance(by: .seconds(2))
     #expect(proxy.connections(to: 1).isEmpty)
     #expect(proxy.connections(to: 2).count == 1)
@@ -76,6 +76,6 @@ import Testing
     proxy.advance(by: .seconds(7))
     #expect(try client.received() == "")
     #expect(!client.isOpen)
-    #expect(resolver.questions.count == 1)
+    #expect(resolver.lookups.count == 1)
   }
 }

@@ -5,10 +5,10 @@ import Testing
 
 @testable import RedisProxy
 
-/// Many clients do anything in any order, servers answer whenever they like, and everything is cut
-/// anywhere: each client still gets the replies to its own commands, in their order.
+/// With random commands, reply timing and chunk boundaries, each client still gets its own replies
+/// in order.
 @Suite struct RandomClientTests {
-  /// What one client sends, and what it has to get for that.
+  /// One client's commands and the replies that it expects.
   private struct Script {
     var sent = ""
     var expected = ""
@@ -28,7 +28,7 @@ import Testing
     }
 
     private mutating func send(_ words: String..., reply: String) {
-      sent += MemoryClient.encode(words)
+      sent += InMemoryClient.encode(words)
       expected += reply
     }
 
@@ -63,7 +63,7 @@ import Testing
     }
   }
 
-  /// What one connection remembers.
+  /// The transaction state of one server connection.
   private struct ServerScript {
     private var queued: [String]?
 
@@ -92,7 +92,7 @@ import Testing
   @Test(arguments: 0..<Soak.size(4, soaking: 12))
   func everyClientGetsItsOwnReplies(seed: Int) throws {
     var random = Random(state: UInt64(seed))
-    let proxy = try MemoryProxy(splitsReads: seed % 2 == 0) {
+    let proxy = try InMemoryProxy(splitsReads: seed % 2 == 0) {
       $0.reader = [2, 3].map { RedisAddress(host: "127.0.0.1", port: $0) }
       $0.maximumIdleConnections = 2
     }
@@ -111,7 +111,7 @@ import Testing
         let size = random.below(3) == 0 ? 1 + random.below(60_000) : 1 + random.below(60)
         let piece = left[index].readString(length: min(size, left[index].readableBytes)) ?? ""
         if !piece.isEmpty { try clients[index].write(piece) }
-        // Nothing is begun to wait for a client that sends no more.
+        // Only clients without blocking commands half-close, because the proxy would drop those.
         if left[index].readableBytes == 0, index >= 3 { clients[index].closeInput() }
       case 1: clients[index].reads(random.below(3) > 0)
       default:
@@ -137,7 +137,7 @@ import Testing
   }
 }
 
-/// The same numbers for the same state.
+/// A seeded random number generator (SplitMix64).
 struct Random {
   var state: UInt64
 

@@ -4,10 +4,10 @@ import Testing
 
 @testable import RedisProxy
 
-/// Who waits and who is refused shows in the metrics, with the reason.
+/// Waiting and refused clients appear in the metrics, with the reason.
 @Suite struct RefusalCountTests {
   /// The series of a metric that are not 0, by the value of their only label.
-  private func series(_ name: String, _ proxy: MemoryProxy) -> [String: Double] {
+  private func series(_ name: String, _ proxy: InMemoryProxy) -> [String: Double] {
     let samples = MetricsReport([WorkerSnapshot(proxy.worker)]).families
       .filter { $0.name.text == name }.flatMap(\.samples)
     return Dictionary(
@@ -16,8 +16,8 @@ import Testing
   }
 
   @Test func clientsWithoutAServerWaitAndThenTheirCommandIsRefused() throws {
-    let proxy = try MemoryProxy { $0.connectTimeout = .seconds(2) }
-    proxy.unplug(1)
+    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(2) }
+    proxy.stopServer(1)
     let clients = [try proxy.connect(), try proxy.connect()]
     try clients[0].send("GET a")
     try clients[1].send("BLPOP q 0")
@@ -29,8 +29,8 @@ import Testing
     #expect(series("redis_clients_refused_total", proxy) == [:])
   }
 
-  @Test func aClientTooManyWaitsAndIsRefused() throws {
-    let proxy = try MemoryProxy { $0.connectTimeout = .seconds(2) }
+  @Test func aClientOverTheLimitWaitsAndIsRejected() throws {
+    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(2) }
     while proxy.worker.registry.acquireSlot() {}
     let client = try proxy.connect()
     #expect(series("redis_waiting_clients", proxy) == ["admission": 1])
@@ -48,7 +48,7 @@ import Testing
     (.refused("ERR invalid password"), .credentials),
     (.refused("LOADING Redis is loading the dataset in memory"), .server),
   ])
-  func whatAServerSaysHasAReason(failure: UpstreamFailure, reason: RefusalReason) {
+  func failuresMapToRefusalReasons(failure: UpstreamFailure, reason: RefusalReason) {
     #expect(RefusalReason(failure) == reason)
   }
 }

@@ -8,8 +8,8 @@ import Testing
 @Suite struct RoleTests {
   private static let readOnly = "-READONLY You can't write against a read only replica.\r\n"
 
-  private func pair() throws -> MemoryProxy {
-    let proxy = try MemoryProxy {
+  private func pair() throws -> InMemoryProxy {
+    let proxy = try InMemoryProxy {
       $0.primary = [1, 4].map { RedisAddress(host: "127.0.0.1", port: $0) }
     }
     proxy.advance(by: .seconds(2))
@@ -20,8 +20,8 @@ import Testing
     let proxy = try pair()
     let client = try proxy.connect()
     try client.send("SET a 1")
-    proxy.becomesReplica(1, true)
-    proxy.becomesReplica(4, false)
+    proxy.setReplica(1, true)
+    proxy.setReplica(4, false)
     let former = try #require(proxy.connections(to: 1).first { $0.received == ["SET a 1"] })
     try former.answer(Self.readOnly)
     #expect(try client.received() == Self.readOnly)
@@ -33,7 +33,7 @@ import Testing
 
   @Test func aReplicaServesReadsButNoWritesUntilThePrimaryIsBack() throws {
     let proxy = try pair()
-    proxy.unplug(1)
+    proxy.stopServer(1)
     proxy.isLinked(4, false)
     proxy.advance(by: .seconds(3))
     let client = try proxy.connect()
@@ -43,7 +43,7 @@ import Testing
     try replica.answer("$-1\r\n")
     #expect(try client.received() == "$-1\r\n")
     #expect(proxy.worker.health == .healthy)
-    proxy.plug(1)
+    proxy.startServer(1)
     proxy.advance(by: .seconds(4))
     #expect(!replica.isOpen)
     #expect(proxy.connections(to: 1).contains { $0.received == ["SET a 1"] })
@@ -51,12 +51,12 @@ import Testing
 
   @Test func aPromotedReplicaStaysThePrimary() throws {
     let proxy = try pair()
-    proxy.unplug(1)
+    proxy.stopServer(1)
     proxy.advance(by: .seconds(3))
-    proxy.becomesReplica(4, false)
+    proxy.setReplica(4, false)
     proxy.advance(by: .seconds(1))
     // The former primary returns without knowing of the failover.
-    proxy.plug(1)
+    proxy.startServer(1)
     proxy.advance(by: .seconds(8))
     let client = try proxy.connect()
     try client.send("SET a 1")
@@ -64,22 +64,22 @@ import Testing
     #expect(proxy.connections(to: 1).isEmpty)
   }
 
-  /// What comes back first may be a login.
+  /// The first connection after the outage may be one for a login.
   @Test func noReplicaIsAddedBesideThePrimary() throws {
     let proxy = try pair()
     let client = try proxy.connect()
-    proxy.unplug(1)
-    proxy.unplug(4)
+    proxy.stopServer(1)
+    proxy.stopServer(4)
     proxy.advance(by: .seconds(4))
     try client.send("HELLO 2")
-    proxy.plug(1)
-    proxy.plug(4)
+    proxy.startServer(1)
+    proxy.startServer(4)
     proxy.advance(by: .seconds(12))
     #expect(!proxy.connections(to: 1).isEmpty)
     #expect(proxy.connections(to: 4).isEmpty)
   }
 
-  @Test func anErrorThatOnlyLooksLikeAFailoverChangesNothing() throws {
+  @Test func aScriptErrorDoesNotTriggerAFailover() throws {
     let proxy = try pair()
     let client = try proxy.connect()
     for reply in [Self.readOnly, "-LOADING x\r\n", "-MASTERDOWN x\r\n"] {
@@ -92,8 +92,8 @@ import Testing
     #expect(proxy.worker.metrics.roleLookups == 0)
   }
 
-  @Test func aReplicaThatLostItsPrimaryIsLeft() throws {
-    let proxy = try MemoryProxy(splitsReads: true) {
+  @Test func aReplicaThatLostItsPrimaryIsAvoided() throws {
+    let proxy = try InMemoryProxy(splitsReads: true) {
       $0.reader = [2, 3].map { RedisAddress(host: "127.0.0.1", port: $0) }
     }
     proxy.advance(by: .seconds(2))
@@ -111,10 +111,10 @@ import Testing
     #expect(proxy.connections(to: 2).count == 1)
   }
 
-  @Test func aReplicaThatStandsStillIsLeftUntilItGoesOn() throws {
-    let proxy = try MemoryProxy(splitsReads: true)
+  @Test func aFrozenReplicaIsAvoidedUntilItRecovers() throws {
+    let proxy = try InMemoryProxy(splitsReads: true)
     proxy.advance(by: .seconds(1))
-    proxy.standsStill(2, true)
+    proxy.setFrozen(2, true)
     proxy.advance(by: .seconds(5))
     let client = try proxy.connect()
     try client.send("GET a")
@@ -122,24 +122,24 @@ import Testing
     #expect(try proxy.shared.received == ["GET a"])
     try proxy.shared.answer("$-1\r\n")
     #expect(try client.received() == "$-1\r\n")
-    proxy.standsStill(2, false)
+    proxy.setFrozen(2, false)
     proxy.advance(by: .seconds(4))
     try client.send("GET b")
     #expect(try proxy.server(2).received == ["GET b"])
   }
 
-  @Test func aPrimaryThatStandsStillIsLeftOnceAnotherHasTakenItsPlace() throws {
+  @Test func aFrozenPrimaryIsAbandonedAfterAPromotion() throws {
     let proxy = try pair()
     let clients = try (0..<3).map { _ in try proxy.connect() }
     try clients[0].send("SET a 1")
     try clients[1].send("BLPOP q 0")
     let inUse = proxy.connections(to: 1)
-    proxy.standsStill(1, true)
+    proxy.setFrozen(1, true)
     proxy.advance(by: .seconds(10))
     // It may only be busy.
     #expect(inUse.map(\.isOpen) == [true, true])
     #expect(try clients[0].received() == "")
-    proxy.becomesReplica(4, false)
+    proxy.setReplica(4, false)
     proxy.advance(by: .seconds(3))
     #expect(inUse.map(\.isOpen) == [false, false])
     for client in clients[...1] {
@@ -150,9 +150,9 @@ import Testing
     #expect(proxy.connections(to: 4).contains { $0.received == ["SET a 2"] })
   }
 
-  @Test func whoMayNotAskForTheRoleGetsThePrimaryAllTheSame() throws {
+  @Test func aUserWithoutRolePermissionReachesThePrimary() throws {
     let proxy = try pair()
-    proxy.mayNotAsk = true
+    proxy.refusesRoleQueries = true
     for _ in 0..<4 {
       let client = try proxy.connect()
       try client.send("AUTH app secret", "BLPOP q 0")
@@ -162,13 +162,13 @@ import Testing
     #expect(proxy.connections(to: 4).isEmpty)
   }
 
-  @Test func manyLoginsAreMadeAFewAtATime() throws {
-    let proxy = try MemoryProxy()
-    proxy.holdsGreetings = true
+  @Test func concurrentLoginsAreLimited() throws {
+    let proxy = try InMemoryProxy()
+    proxy.delaysHandshakes = true
     let clients = try (0..<100).map { _ in try proxy.connect() }
     for client in clients { try client.send("AUTH secret") }
     #expect(proxy.connections(to: 1).count <= 33)
-    proxy.holdsGreetings = false
+    proxy.delaysHandshakes = false
     proxy.run()
     for client in clients { #expect(try client.received() == "+OK\r\n") }
   }

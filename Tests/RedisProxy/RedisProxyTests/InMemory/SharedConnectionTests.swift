@@ -9,26 +9,26 @@ import Testing
     "SCRIPT DEBUG YES", "SCRIPT DEBUG SYNC", "CLIENT NOSUCH", "BLPOP q 0", "brpoplpush a b 0",
     "SCRIPT KILL", "FUNCTION KILL", "FUNCTION STATS", "SHUTDOWN NOSAVE", "CLIENT UNPAUSE",
   ])
-  func whatStopsOrChangesAConnectionDoesNotGoThere(command: String) throws {
-    let proxy = try MemoryProxy()
+  func blockingAndStatefulCommandsAreNotShared(command: String) throws {
+    let proxy = try InMemoryProxy()
     let (client, other) = (try proxy.connect(), try proxy.connect())
     try client.send(command)
     try other.send("GET a")
     #expect(try proxy.shared.received == ["GET a"])
-    #expect(try proxy.server(MemoryProxy.primary, at: 1).received.count == 1)
+    #expect(try proxy.server(InMemoryProxy.primary, at: 1).received.count == 1)
   }
 
   @Test(arguments: ["SCRIPT LOAD x", "SCRIPT DEBUG NO", "XREAD STREAMS s 0", "FUNCTION LIST"])
-  func whatLeavesNothingBehindGoesThere(command: String) throws {
-    let proxy = try MemoryProxy()
+  func statelessCommandsAreShared(command: String) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send(command)
     #expect(try proxy.shared.received.count == 1)
   }
 
   @Test(arguments: ["GET / HTTP/1.1\r\nHost: x\r\n\r\n", "POST / HTTP/1.1\r\nHost: x\r\n\r\n"])
-  func anotherProtocolEndsThatClientAlone(text: String) throws {
-    let proxy = try MemoryProxy()
+  func anHTTPRequestClosesOnlyItsClient(text: String) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.write(text)
     let shared = try proxy.shared
@@ -39,10 +39,10 @@ import Testing
   }
 
   @Test func scriptsSpreadOverAFewConnectionsAndOtherCommandsAvoidThem() throws {
-    let proxy = try MemoryProxy()
+    let proxy = try InMemoryProxy()
     try proxy.connect().send("EVAL long 0")
     try proxy.connect().send("GET a")
-    let second = try proxy.server(MemoryProxy.primary, at: 1)
+    let second = try proxy.server(InMemoryProxy.primary, at: 1)
     #expect(second.received == ["GET a"])
     try second.answer("$-1\r\n")
     for _ in 0..<20 { try proxy.connect().send("EVAL short 0") }
@@ -52,30 +52,30 @@ import Testing
   }
 
   @Test func aCommandQueuesBehindAScriptIfNoOtherConnectionCanBeOpened() throws {
-    let proxy = try MemoryProxy()
+    let proxy = try InMemoryProxy()
     try proxy.connect().send("EVAL long 0")
     proxy.refuse(1)
     try proxy.connect().send("GET a")
     #expect(try proxy.shared.received == ["EVAL long 0", "GET a"])
   }
 
-  @Test func whoWaitsForAStoppedConnectionGoesOnWhenItDoes() throws {
-    let proxy = try MemoryProxy()
+  @Test func aPausedConnectionDoesNotBlockOtherClients() throws {
+    let proxy = try InMemoryProxy()
     let (slow, other) = (try proxy.connect(), try proxy.connect())
     try slow.send("GET big")
     slow.reads(false)
     let shared = try proxy.shared
     try shared.send("$10\r\nbig")
     proxy.run()
-    proxy.unplug(5)
+    proxy.stopServer(5)
     try other.send("GET a")
-    // Nothing but a new connection, which is there at once.
-    let second = try proxy.server(MemoryProxy.primary, at: 1)
+    // The client only waits for a new connection, which opens immediately.
+    let second = try proxy.server(InMemoryProxy.primary, at: 1)
     #expect(second.received == ["GET a"])
   }
 
-  @Test func whoWaitsGoesOnWhenAConnectionThatWasStoppedGoesOn() throws {
-    let proxy = try MemoryProxy { $0.connectTimeout = .seconds(5) }
+  @Test func waitingClientsContinueWhenAPausedConnectionResumes() throws {
+    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(5) }
     let (slow, other) = (try proxy.connect(), try proxy.connect())
     try slow.send("GET big")
     slow.reads(false)
@@ -88,8 +88,8 @@ import Testing
     #expect(shared.received == ["GET big", "GET a"])
   }
 
-  @Test func whereTheServerLetsNobodyInNoConnectionIsTriedAgain() throws {
-    let proxy = try MemoryProxy()
+  @Test func rejectedSettingsAreNotRetried() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     for database in 16..<30 {
       try client.send("SELECT \(database)")
@@ -104,7 +104,7 @@ import Testing
 
   /// A new one would need the login again, with a password that may have changed.
   @Test func aConnectionThatIsUsedIsNotClosedAsIdle() throws {
-    let proxy = try MemoryProxy { $0.maximumIdleTime = .seconds(5) }
+    let proxy = try InMemoryProxy { $0.maximumIdleTime = .seconds(5) }
     let client = try proxy.connect()
     try client.send("AUTH app secret", "GET a")
     let used = try #require(proxy.connections(to: 1).first { $0.received == ["GET a"] })
@@ -121,9 +121,9 @@ import Testing
 
   @Test(arguments: ["GET a", "SELECT 3"])
   func aClientWithoutAServerIsClosedAfterTheConnectTimeout(command: String) throws {
-    let proxy = try MemoryProxy { $0.connectTimeout = .seconds(5) }
+    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(5) }
     let client = try proxy.connect()
-    proxy.unplug(1)
+    proxy.stopServer(1)
     try client.send(command)
     proxy.advance(by: .seconds(3))
     #expect(client.isOpen)

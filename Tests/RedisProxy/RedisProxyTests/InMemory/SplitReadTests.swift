@@ -6,7 +6,7 @@ import Testing
 
 @Suite struct SplitReadTests {
   @Test func repliesComeInTheOrderOfTheCommands() throws {
-    let proxy = try MemoryProxy(splitsReads: true)
+    let proxy = try InMemoryProxy(splitsReads: true)
     let client = try proxy.connect()
     try client.send("SET a 1", "GET a", "GET b", "INCR n", "GET c")
     let (primary, replica) = (try proxy.shared, try proxy.server(2))
@@ -22,8 +22,8 @@ import Testing
     #expect(try client.received() == ":1\r\n$1\r\n3\r\n")
   }
 
-  @Test func aReplicaThatWasStoppedForHeldRepliesGoesOnWhenTheyAreOut() throws {
-    let proxy = try MemoryProxy(splitsReads: true)
+  @Test func aPausedReplicaResumesAfterBufferedRepliesAreWritten() throws {
+    let proxy = try InMemoryProxy(splitsReads: true)
     let client = try proxy.connect()
     try client.send("INCR n", "GET a", "INCR n", "GET a", "GET a")
     let (primary, replica) = (try proxy.shared, try proxy.server(2))
@@ -40,8 +40,8 @@ import Testing
     #expect(try client.received().utf8.count == 2 * large.utf8.count + 4)
   }
 
-  @Test func readsFollowAWriteFromItsSendingUntilAWhileAfterItsReply() throws {
-    let proxy = try MemoryProxy(splitsReads: true) { $0.readYourWrites = .seconds(2) }
+  @Test func readsGoToThePrimaryAfterAWrite() throws {
+    let proxy = try InMemoryProxy(splitsReads: true) { $0.readYourWrites = .seconds(2) }
     let client = try proxy.connect()
     try client.send("GET a")
     try proxy.server(2).answer("$-1\r\n")

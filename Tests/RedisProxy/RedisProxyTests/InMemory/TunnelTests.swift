@@ -3,21 +3,21 @@ import Testing
 
 @testable import RedisProxy
 
-/// Connections that belong to one client for as long as it lives, or until `RESET`.
+/// Connections that belong to one client until it disconnects or sends `RESET`.
 @Suite struct TunnelTests {
   private static let subscribed = "*3\r\n$9\r\nsubscribe\r\n$1\r\nc\r\n:1\r\n"
 
-  private func subscribe(_ proxy: MemoryProxy) throws -> (MemoryClient, MemoryServer) {
+  private func subscribe(_ proxy: InMemoryProxy) throws -> (InMemoryClient, InMemoryServer) {
     let client = try proxy.connect()
     try client.send("SUBSCRIBE c")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     try dedicated.answer(Self.subscribed)
     #expect(try client.received() == Self.subscribed)
     return (client, dedicated)
   }
 
-  @Test func whatComesPassesHoweverItIsCut() throws {
-    let proxy = try MemoryProxy()
+  @Test func repliesAreRelayedHoweverTheyAreSplit() throws {
+    let proxy = try InMemoryProxy()
     let (client, dedicated) = try subscribe(proxy)
     let message = "*3\r\n$7\r\nmessage\r\n$1\r\nc\r\n$8\r\n+RESET\r\n\r\n"
     for end in 0...message.utf8.count {
@@ -35,8 +35,8 @@ import Testing
   }
 
   @Test(arguments: [1, 4, 8])
-  func resetEndsItAndTheClientSharesAgain(cut: Int) throws {
-    let proxy = try MemoryProxy()
+  func resetEndsTheTunnel(cut: Int) throws {
+    let proxy = try InMemoryProxy()
     let (client, dedicated) = try subscribe(proxy)
     try client.send("PING", "RESET", "GET a")
     #expect(dedicated.received == ["PING", "RESET"])
@@ -53,8 +53,8 @@ import Testing
     #expect(try client.received() == "$-1\r\n")
   }
 
-  @Test func aResetThatIsRefusedEndsNothing() throws {
-    let proxy = try MemoryProxy()
+  @Test func aRefusedResetKeepsTheTunnel() throws {
+    let proxy = try InMemoryProxy()
     let (client, dedicated) = try subscribe(proxy)
     try client.send("RESET")
     try client.send("GET a")
@@ -70,7 +70,7 @@ import Testing
   }
 
   @Test func anErrorBeforeTheReplyToAResetIsNotItsRefusal() throws {
-    let proxy = try MemoryProxy()
+    let proxy = try InMemoryProxy()
     let (client, dedicated) = try subscribe(proxy)
     try client.send("GET x", "RESET", "GET a")
     #expect(dedicated.received == ["GET x", "RESET"])
@@ -83,8 +83,8 @@ import Testing
     #expect(try proxy.shared.received == ["GET a"])
   }
 
-  @Test func aServerThatHangsUpBeforeItsReplyEndsTheClient() throws {
-    let proxy = try MemoryProxy()
+  @Test func aDisconnectBeforeTheReplyClosesTheClient() throws {
+    let proxy = try InMemoryProxy()
     let (client, dedicated) = try subscribe(proxy)
     try client.send("RESET")
     dedicated.channel.close(promise: nil)
@@ -94,21 +94,21 @@ import Testing
   }
 
   @Test(arguments: ["CLIENT REPLY OFF", "CLIENT REPLY SKIP"])
-  func whoWantsNoRepliesGetsNoneOfTheServer(command: String) throws {
-    let proxy = try MemoryProxy()
+  func theReplyModeIsPassedToTheServer(command: String) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send(command, "CLIENT NO-EVICT ON")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     #expect(dedicated.received == [command, "CLIENT NO-EVICT ON"])
   }
 
-  @Test func longCommandsPassInPieces() throws {
-    let proxy = try MemoryProxy()
+  @Test func largeCommandsAreStreamed() throws {
+    let proxy = try InMemoryProxy()
     let (client, dedicated) = try subscribe(proxy)
-    let large = MemoryClient.encode(["PING", String(repeating: "x", count: 300_000)])
+    let large = InMemoryClient.encode(["PING", String(repeating: "x", count: 300_000)])
     try client.write(String(large.prefix(200_000)))
     #expect(dedicated.partial > 100_000)
-    try client.write(String(large.dropFirst(200_000)) + MemoryClient.encode(["PING"]))
+    try client.write(String(large.dropFirst(200_000)) + InMemoryClient.encode(["PING"]))
     #expect(dedicated.received.count == 2)
   }
 }

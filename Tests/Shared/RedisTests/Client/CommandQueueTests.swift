@@ -6,7 +6,7 @@ import Testing
 @Suite struct CommandQueueTests {
   private let failure = RedisError(.notConnected, address: "host:1", "connection refused")
 
-  @Test func wakesTheLoopOncePerTurn() {
+  @Test func wakesTheEventLoopOncePerBatch() {
     var queue = CommandQueue(maximumCount: 10, maximumLength: 1000)
     #expect(name(queue.admit(command("A"))) == "wake")
     #expect(name(queue.admit(command("B"))) == "queued")
@@ -14,7 +14,7 @@ import Testing
     #expect(name(queue.admit(command("C"))) == "wake")
   }
 
-  @Test func givesCommandsOutInOrderAndOnlyWhenReady() {
+  @Test func dequeuesInOrderAndOnlyWhenReady() {
     var queue = CommandQueue(maximumCount: 10, maximumLength: 1000)
     for name in ["A", "B", "C"] { _ = queue.admit(command(name)) }
     var batch: [QueuedCommand] = []
@@ -53,7 +53,7 @@ import Testing
     #expect(name(queue.admit(command("B"))) == "queued")
   }
 
-  @Test func refusesBehindCommandsWithoutReplies() {
+  @Test func refusesWhileTheServerIsUnresponsive() {
     var queue = CommandQueue(maximumCount: 10, maximumLength: 1000)
     #expect(queue.markUnresponsive(failure).isEmpty)
     #expect(
@@ -75,7 +75,7 @@ import Testing
     #expect(name(queue.admit(command("B"))) == "notConnected")
   }
 
-  @Test func forgetsWhatExpiredOrWasCancelled() {
+  @Test func removesExpiredAndCancelledCommands() {
     var queue = CommandQueue(maximumCount: 10, maximumLength: 1000)
     _ = queue.admit(command("A", deadline: 5))
     _ = queue.admit(command("B", deadline: 20))

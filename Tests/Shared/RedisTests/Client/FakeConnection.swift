@@ -4,7 +4,7 @@ import Testing
 
 @testable import Redis
 
-/// A client's connection without a socket, on a clock that stands still until told otherwise.
+/// A client connection without a socket, on a manual clock.
 final class FakeConnection: Sendable {
   let channel = NIOAsyncTestingChannel()
   let dispatcher: CommandDispatcher
@@ -39,8 +39,7 @@ final class FakeConnection: Sendable {
     return connection
   }
 
-  /// Starts a command; returns once the loop has taken it from the pipe, or has seen that it
-  /// cannot.
+  /// Starts a command, and returns once the event loop has tried to send it.
   func start(
     _ command: RESPCommand, timeout: TimeAmount = .seconds(5),
     in group: inout ThrowingTaskGroup<Void, any Error>,
@@ -52,11 +51,11 @@ final class FakeConnection: Sendable {
       completion(await dispatcher.perform(command, deadline: deadline))
     }
     while dispatcher.pendingCount == before { await Task.yield() }
-    // Counted is not yet woken: the loop runs until it has had its turn.
+    // The command is counted before the wakeup is scheduled, so run until that has happened.
     repeat { await settle() } while dispatcher.isWakeupPending
   }
 
-  /// Lets the loop do what it was woken for.
+  /// Runs the event loop's pending tasks.
   func settle() async {
     await channel.testingEventLoop.run()
   }
@@ -79,5 +78,39 @@ final class FakeConnection: Sendable {
 
   func advance(_ time: TimeAmount) async {
     await channel.testingEventLoop.advanceTime(by: time)
+  }
+
+  /// Simulates a change of the socket's writability.
+  func setWritable(_ isWritable: Bool) async throws {
+    try await channel.testingEventLoop.executeInContext { [channel] in
+      channel.isWritable = isWritable
+      channel.pipeline.fireChannelWritabilityChanged()
+    }
+  }
+
+  /// Puts a handler between the client's and the socket.
+  func addFirst(_ makeHandler: @escaping @Sendable () -> any ChannelHandler) async throws {
+    try await channel.testingEventLoop.executeInContext { [channel] in
+      try channel.pipeline.syncOperations.addHandler(makeHandler(), position: .first)
+    }
+  }
+}
+
+/// Fires a writability change during a flush.
+final class WritabilityEcho: ChannelOutboundHandler {
+  typealias OutboundIn = ByteBuffer
+
+  func flush(context: ChannelHandlerContext) {
+    context.flush()
+    context.fireChannelWritabilityChanged()
+  }
+}
+
+/// Closes the channel during a flush.
+final class CloseOnFlush: ChannelOutboundHandler {
+  typealias OutboundIn = ByteBuffer
+
+  func flush(context: ChannelHandlerContext) {
+    context.close(promise: nil)
   }
 }

@@ -18,22 +18,22 @@ import Testing
     return outages
   }
 
-  @Test func withoutOneThereIsNone() {
+  @Test func thereIsNoOutageInitially() {
     var outages = OutageTracker()
     outages.end(at: start)
     #expect(outages.last == nil && !outages.isUnavailable)
   }
 
-  @Test func itLastsFromTheFirstFailureToTheFirstSuccess() {
+  @Test func anOutageLastsUntilTheFirstSuccess() {
     #expect(outages((3, 13)).last == .init(duration: .seconds(10), end: start + .seconds(13)))
   }
 
-  @Test func withAShortBreakInBetweenItGoesOn() {
+  @Test func outagesWithAShortGapAreMerged() {
     #expect(outages((0, 200), (201, 202)).last?.duration == .seconds(201))
     #expect(outages((0, 1), (15, 17), (20, 30)).last?.duration == .seconds(13))
   }
 
-  @Test func whileItLastsItEndsNow() {
+  @Test func anOngoingOutageEndsNow() {
     var outages = outages((0, 2))
     outages.begin(at: start + .seconds(40))
     let latest = outages.latest(at: start + .seconds(70))
@@ -42,7 +42,7 @@ import Testing
     #expect(outages.latest(at: start + .seconds(99))?.duration == .seconds(31))
   }
 
-  @Test func afterALongBreakItIsAnother() {
+  @Test func outagesWithALongGapAreSeparate() {
     #expect(outages((0, 200), (215, 216)).last?.duration == .seconds(1))
   }
 }

@@ -37,7 +37,7 @@ import Testing
     ("user:secret@host", "need a scheme"), ("redis://:%zz@host", "percent-encoding"),
     ("redis://:%ff@host", "percent-encoding"), ("redis://:%4", "no host"),
   ])
-  func namesTheFault(text: String, reason: String) throws {
+  func reportsTheInvalidPart(text: String, reason: String) throws {
     let error = try #require(
       #expect(throws: RedisError.self) { try RedisAddress(parsing: text) })
     #expect(error.kind == .configuration)
@@ -63,7 +63,7 @@ import Testing
     #expect(!dumped.contains("secret"))
   }
 
-  @Test func readsListsAndReportsAllFaultsTogether() throws {
+  @Test func parsesListsAndReportsAllErrorsTogether() throws {
     let addresses = try RedisAddress.list(parsing: "a:1, b:2 ,[::1]:3")
     #expect(addresses.map(\.description) == ["a:1", "b:2", "[::1]:3"])
     let error = try #require(

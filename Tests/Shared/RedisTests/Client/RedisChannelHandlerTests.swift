@@ -22,7 +22,7 @@ import Testing
     }
   }
 
-  @Test func commandsWaitForTheGreetingAndThenGoOutTogether() async throws {
+  @Test func commandsWaitForTheHandshakeAndAreBatched() async throws {
     let connection = try await FakeConnection()
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -57,7 +57,7 @@ import Testing
     }
   }
 
-  @Test func aLateReplyIsDiscardedInItsTurn() async throws {
+  @Test func aLateReplyIsDiscarded() async throws {
     let connection = try await FakeConnection.connected()
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -126,13 +126,13 @@ import Testing
     }
   }
 
-  @Test func aSocketThatHasRoomAgainDuringAWriteIsNoSurprise() async throws {
+  @Test func aWritabilityChangeDuringAWriteIsHandled() async throws {
     let connection = try await FakeConnection.connected()
     try await connection.addFirst { WritabilityEcho() }
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       try await connection.setWritable(false)
-      // More than one write takes.
+      // This is more than one write batch.
       let long = RESPArgument.bytes(ByteBuffer(repeating: 0x61, count: 70_000))
       for name in ["A", "B"] {
         await connection.start(RESPCommand(name, long), in: &group, outcomes.note(name))
@@ -160,7 +160,7 @@ import Testing
       try await connection.setWritable(true)
       await outcomes.wait(for: 1)
       #expect(outcomes.all == ["A: connectionClosed, sent"])
-      // The other one waits for the next connection, in vain here.
+      // The other command waits for the next connection, which never comes.
       await connection.advance(.milliseconds(70))
       await outcomes.wait(for: 2)
       #expect(outcomes.all.last == "B: timedOut")
@@ -186,7 +186,7 @@ import Testing
     }
   }
 
-  @Test func whatComesBehindASilentCommandFailsAtOnce() async throws {
+  @Test func newCommandsFailFastWhileAReplyIsOverdue() async throws {
     let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -202,7 +202,7 @@ import Testing
           await connection.dispatcher.perform(RESPCommand(name), deadline: .distantFuture))
       }
       #expect(outcomes.all == ["A: timedOut, sent", "C: notConnected", "D: notConnected"])
-      // A's late reply says that the server goes on, and B has not waited for long.
+      // A's late reply shows that the server responds, and B is not overdue.
       try await connection.reply("+1\r\n")
       await connection.start(RESPCommand("E"), in: &group, outcomes.note("E"))
       try await connection.reply("+2\r\n+5\r\n")
@@ -213,7 +213,7 @@ import Testing
     }
   }
 
-  @Test func aReplyDoesNotEndTheSilenceOfThoseBehindIt() async throws {
+  @Test func theServerStaysUnresponsiveWhileAnyReplyIsOverdue() async throws {
     let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -234,7 +234,7 @@ import Testing
     }
   }
 
-  @Test func silenceOutlivesTheConnection() async throws {
+  @Test func theUnresponsiveStateOutlivesTheConnection() async throws {
     let connection = try await FakeConnection.connected {
       $0.silenceLimit = .milliseconds(100)
       $0.stallLimit = .seconds(1)
@@ -245,14 +245,14 @@ import Testing
       await connection.advance(.milliseconds(1_050))
       await outcomes.wait(for: 1)
       #expect(!connection.channel.isActive)
-      // Not held for the next connection, as it would be if this one had worked.
+      // The command fails instead of waiting for the next connection.
       outcomes.note("B")(
         await connection.dispatcher.perform(RESPCommand("B"), deadline: .distantFuture))
       #expect(outcomes.all == ["A: connectionClosed, sent", "B: notConnected"])
     }
   }
 
-  @Test func pushMessagesAnswerNoCommand() async throws {
+  @Test func pushMessagesAreNotReplies() async throws {
     let connection = try await FakeConnection.connected()
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -265,7 +265,7 @@ import Testing
   }
 
   @Test(arguments: ["HTTP/1.1 400 Bad Request\r\n", "+1\r\n+nobody asked\r\n"])
-  func whatIsNoReplyEndsTheConnection(reply: String) async throws {
+  func anInvalidReplyClosesTheConnection(reply: String) async throws {
     let connection = try await FakeConnection.connected()
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
@@ -278,7 +278,7 @@ import Testing
     }
   }
 
-  @Test func aSilentServerFailsTheGreeting() async throws {
+  @Test func anUnresponsiveServerFailsTheHandshake() async throws {
     let connection = try await FakeConnection { $0.connectTimeout = .seconds(1) }
     await connection.advance(.milliseconds(1_001))
     let error = await #expect(throws: RedisError.self) { _ = try await connection.ready.get() }
@@ -287,7 +287,7 @@ import Testing
     #expect(!connection.channel.isActive)
   }
 
-  @Test func aServerThatHangsUpFailsTheGreeting() async throws {
+  @Test func aDisconnectFailsTheHandshake() async throws {
     let connection = try await FakeConnection()
     try await connection.channel.close().get()
     let error = await #expect(throws: RedisError.self) { _ = try await connection.ready.get() }

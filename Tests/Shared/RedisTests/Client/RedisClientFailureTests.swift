@@ -7,7 +7,7 @@ import TestSupport
 import Testing
 
 @Suite(.timeLimit(.minutes(5))) struct RedisClientFailureTests {
-  @Test func aKilledServerIsNamedAndFoundAgain() async throws {
+  @Test func aKilledServerIsReportedAndReconnected() async throws {
     try await withServer { server, client in
       _ = try await client.send(RESPCommand("PING"))
       try await server.kill()
@@ -25,7 +25,7 @@ import Testing
     }
   }
 
-  @Test func aCommandUnderWayWhenTheServerDiesMayHaveRun() async throws {
+  @Test func aCommandInFlightWhenTheServerDiesMayHaveRun() async throws {
     try await withServer { server, client in
       async let reply = client.send(RESPCommand("BLPOP", "empty", 0))
       try await withClient(.patient(server)) { observer in
@@ -124,11 +124,11 @@ import Testing
     }
   }
 
-  @Test func nobodyWaitsForASilentServer() async throws {
+  @Test func commandsFailFastForAnUnresponsiveServer() async throws {
     try await withServer(configure: { $0.silenceLimit = .milliseconds(100) }) { server, client in
       #expect(try await client.send(RESPCommand("INCR", "counter")).integer == 1)
       try await server.pause()
-      // Those who ask before it is known wait for their own time.
+      // Commands sent before the server counts as unresponsive wait for their own timeout.
       let waited = try await withDeadline(
         .seconds(120), "it is known that the server is unresponsive"
       ) {
@@ -157,7 +157,7 @@ import Testing
     }
   }
 
-  @Test func aSilentServerIsLeftAloneWhileItsConnectionIsReplaced() async throws {
+  @Test func commandsFailFastWhileAStalledConnectionIsReplaced() async throws {
     try await withServer(configure: {
       $0.silenceLimit = .milliseconds(100)
       $0.stallLimit = .milliseconds(300)
@@ -166,7 +166,7 @@ import Testing
       try await client.waitUntilAnswered()
       try await server.pause()
       _ = try? await client.send(RESPCommand("PING"))
-      // The connection is closed, and attempts at another fail: nobody waits for them.
+      // The connection is closed and reconnecting fails. Commands do not wait for those attempts.
       for _ in 0..<50 {
         let error = await #expect(throws: RedisError.self) {
           try await client.send(RESPCommand("PING"))
@@ -179,7 +179,7 @@ import Testing
     }
   }
 
-  @Test func nobodyListensThere() async throws {
+  @Test func aRefusedConnectionIsReported() async throws {
     let address = RedisAddress(host: "127.0.0.1", port: try FreePort.next())
     var configuration = RedisConfiguration(address: address)
     configuration.connectTimeout = .seconds(120)
@@ -204,7 +204,7 @@ import Testing
     }
   }
 
-  @Test func someoneListensWhoNeverAnswers() async throws {
+  @Test func aListenerThatNeverRepliesTimesOut() async throws {
     let listener = try await ServerBootstrap(group: MultiThreadedEventLoopGroup.singleton)
       .bind(host: "127.0.0.1", port: 0).get()
     let address = RedisAddress(host: "127.0.0.1", port: listener.localAddress?.port ?? 0)

@@ -16,7 +16,7 @@ import Testing
     }
   }
 
-  @Test func aStrangersCertificateIsRefused() async throws {
+  @Test func anUntrustedCertificateIsRefused() async throws {
     try await withTLSServer { server, _ in
       var configuration = RedisConfiguration.patient(server)
       configuration.address.usesTLS = true
@@ -75,7 +75,7 @@ import Testing
     }
   }
 
-  @Test func faultyFilesAreNamed() async throws {
+  @Test func errorsNameTheInvalidFile() async throws {
     try await withTLSServer { server, certificates in
       var configuration = RedisConfiguration.patient(server)
       configuration.tls = RedisTLS(authorityFile: "/no/such/ca.crt")

@@ -53,7 +53,7 @@ import Testing
     }
   }
 
-  @Test func bigBulksGoThroughUnharmed() async throws {
+  @Test func largeBulkStringsRoundTrip() async throws {
     try await withServer { _, client in
       let bytes = ByteBuffer(repeating: 0xA5, count: 12 << 20)
       async let small = client.send(RESPCommand("ECHO", "small"))

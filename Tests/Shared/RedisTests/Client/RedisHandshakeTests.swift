@@ -6,14 +6,14 @@ import Testing
 @Suite struct RedisHandshakeTests {
   private let secret = RedisCredentials(username: "alice", password: "se cret")
 
-  @Test func greetsWithEverythingAtOnce() {
+  @Test func helloCarriesCredentialsAndName() {
     var handshake = handshake("redis://alice:pw@host/2")
     #expect(text(of: handshake.begin()) == "HELLO 3 AUTH alice pw SETNAME hippocampus")
     #expect(text(of: handshake.receive(.map([]))) == "SELECT 2")
     #expect(text(of: handshake.receive(.simpleString("OK"))) == "ready 3")
   }
 
-  @Test func asksForNoMoreThanIsConfigured() {
+  @Test func sendsOnlyConfiguredSettings() {
     var configuration = RedisConfiguration(address: RedisAddress(host: "host"))
     configuration.clientName = "\n"
     var handshake = RedisHandshake(configuration)
@@ -36,7 +36,7 @@ import Testing
     _ = handshake.begin()
     #expect(text(of: handshake.receive(.simpleError(refusal))) == "AUTH alice pw")
     #expect(text(of: handshake.receive(.simpleString("OK"))) == "CLIENT SETNAME hippocampus")
-    // Being nameless is no reason to stay away.
+    // A refused name does not fail the handshake.
     #expect(text(of: handshake.receive(.simpleError("NOPERM"))) == "SELECT 2")
     #expect(text(of: handshake.receive(.simpleString("OK"))) == "ready 2")
   }
@@ -53,7 +53,7 @@ import Testing
     ("LOADING Redis is loading the dataset in memory", "LOADING"),
     ("ERR max number of clients reached", "ERR"),
   ])
-  func saysWhatWasRefused(refusal: String, code: String) throws {
+  func reportsTheRefusedStep(refusal: String, code: String) throws {
     var handshake = handshake("host:1")
     _ = handshake.begin()
     guard case .fail(let error) = handshake.receive(.simpleError(refusal)) else {
@@ -74,7 +74,7 @@ import Testing
     #expect(text(of: action) == "fail Redis host:6379: AUTH was refused: ERR")
   }
 
-  @Test func aDatabaseThatIsNotThere() {
+  @Test func anUnknownDatabaseFails() {
     var handshake = handshake("redis://host/99")
     _ = handshake.begin()
     _ = handshake.receive(.map([]))

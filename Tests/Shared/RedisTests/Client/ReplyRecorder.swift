@@ -2,7 +2,7 @@ import Synchronization
 
 @testable import Redis
 
-/// How commands ended, in that order.
+/// Records the results of commands in order of completion.
 final class ReplyRecorder: Sendable {
   private let lines = Mutex<[String]>([])
 

@@ -20,7 +20,7 @@ import Testing
     #expect(scanner.name == 8..<11)
   }
 
-  @Test func itGoesOnWhereverTheBytesStopped() throws {
+  @Test func scanningResumesAtAnySplit() throws {
     for end in 0..<Self.set.utf8.count {
       var scanner = RESPCommandScanner()
       #expect(
@@ -47,13 +47,13 @@ import Testing
   }
 
   @Test(arguments: ["*0\r\n", "*-1\r\n", "\r\n", "\n"])
-  func emptyCommandsMeanNothing(text: String) throws {
+  func emptyCommandsAreSkipped(text: String) throws {
     var scanner = RESPCommandScanner()
     #expect(try scan(&scanner, text) == .nothing)
     #expect(scanner.length == text.utf8.count)
   }
 
-  @Test func wordsInALineAreACommand() throws {
+  @Test func inlineCommandsAreRecognized() throws {
     var scanner = RESPCommandScanner()
     #expect(try scan(&scanner, "PI") == .incomplete)
     #expect(try scan(&scanner, "PING a\r\nx") == .inline)
@@ -70,7 +70,7 @@ import Testing
     ("*1111111111111111111111\r\n", .multibulkTooLong),
     ("*1\r\n$1111111111111111111111\r\n", .bulkTooLong),
   ])
-  func whatRedisWouldRefuseIsRefused(text: String, error: RESPScanError) {
+  func inputThatRedisRefusesIsRefused(text: String, error: RESPScanError) {
     var scanner = RESPCommandScanner()
     #expect(throws: error) { try scan(&scanner, text) }
   }

@@ -42,7 +42,7 @@ import Testing
     }
   }
 
-  @Test func whatIsEncodedParsesBackInAnyPieces() throws {
+  @Test func encodedValuesRoundTripInAnyChunks() throws {
     var random = SeededRandom(seed: 4)
     for round in 0..<Soak.size(500, soaking: 3_000) {
       let values = (0..<Int.random(in: 1...3, using: &random)).map { _ in
@@ -62,7 +62,7 @@ import Testing
     }
   }
 
-  /// Small limits, so that nothing is ever waited for long.
+  /// Small limits, so that the parser never waits for a long payload.
   private func parseInPieces(_ bytes: [UInt8], using random: inout SeededRandom) {
     var parser = RESPParser()
     var rest = bytes[...]

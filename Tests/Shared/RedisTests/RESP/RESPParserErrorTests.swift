@@ -28,18 +28,18 @@ import Testing
       ("%?\r\n+key\r\n.\r\n", .misplaced), ("*1\r\n>1\r\n+a\r\n", .misplaced),
       ("*?\r\n|0\r\n.\r\n", .misplaced),
     ] as [(String, RESPError.Kind)])
-  func namesTheFault(wire: String, kind: RESPError.Kind) throws {
+  func reportsTheInvalidPart(wire: String, kind: RESPError.Kind) throws {
     let error = #expect(throws: RESPError.self) { try parseAll(wire) }
     #expect(error?.kind == kind)
   }
 
-  @Test func saysWhereTheFaultIs() throws {
+  @Test func reportsTheOffsetOfTheError() throws {
     let error = #expect(throws: RESPError.self) { try parseAll("+OK\r\n*2\r\n:1\r\n:x\r\n") }
     #expect(error?.offset == 13)
     #expect(error?.description == "RESP: ':' needs a 64-bit decimal integer (at byte 13)")
   }
 
-  @Test func staysBrokenOnceBroken() throws {
+  @Test func keepsThrowingAfterAnError() throws {
     var parser = RESPParser()
     parser.append(ByteBuffer(string: "x"))
     let first = #expect(throws: RESPError.self) { try parser.next() }
@@ -58,7 +58,7 @@ import Testing
     "%2\r\n:1\r\n:1\r\n:1\r\n:1\r\n", "*2\r\n*2\r\n:1\r\n:1\r\n*2\r\n:1\r\n:1\r\n",
     "$?\r\n;4\r\nabcd\r\n;4\r\nabcd\r\n;0\r\n", "*?\r\n:1\r\n:1\r\n:1\r\n:1\r\n.\r\n",
   ])
-  func takesWhatIsJustWithinTheLimits(wire: String) throws {
+  func acceptsValuesAtTheLimits(wire: String) throws {
     #expect(try parseAll(wire + wire + wire, limits: Self.small).count == 3)
   }
 
@@ -70,7 +70,7 @@ import Testing
     "*?\r\n:1\r\n:1\r\n:1\r\n:1\r\n:1\r\n", "*4\r\n*?\r\n:1\r\n:1\r\n:1\r\n",
     "$?\r\n;4\r\nabcd\r\n;5\r\nabcde\r\n",
   ])
-  func refusesWhatIsJustBeyond(wire: String) throws {
+  func refusesValuesJustOverTheLimits(wire: String) throws {
     let error = #expect(throws: RESPError.self) { try parseAll(wire, limits: Self.small) }
     #expect(error?.kind == .limitExceeded)
   }

@@ -57,7 +57,7 @@ import Testing
     #expect(String(buffer: encoded) == wire)
   }
 
-  @Test func keepsBytesThatAreNoText() throws {
+  @Test func keepsBinaryPayloads() throws {
     let payload: [UInt8] = [0xFF, 0x00, 0x0D, 0x0A, 0xFE]
     var wire = ByteBuffer()
     wire.writeRESPBulk(ByteBuffer(bytes: payload))

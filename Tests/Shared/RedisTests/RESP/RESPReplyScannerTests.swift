@@ -63,7 +63,7 @@ import Testing
   }
 
   @Test(arguments: ["x\r\n", "$?\r\n", "*?\r\n", "$a\r\n", "\r\n", "*99999999999999\r\n"])
-  func whatIsNoReplyIsRefused(text: String) {
+  func invalidRepliesAreRefused(text: String) {
     var scanner = RESPReplyScanner()
     #expect(throws: RESPScanError.self) { try scanner.scan(Array(text.utf8).span, from: 0) }
   }

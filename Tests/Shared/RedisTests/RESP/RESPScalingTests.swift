@@ -3,7 +3,7 @@ import Redis
 import TestSupport
 import Testing
 
-/// Work that grew with the square of the size would take these tests minutes.
+/// These tests would take minutes if parsing were quadratic.
 @Suite struct RESPScalingTests {
   @Test func aBigBulkInSmallPieces() throws {
     let length = 8 << 20

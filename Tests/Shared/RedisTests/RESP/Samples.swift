@@ -2,11 +2,11 @@ import NIOCore
 import Redis
 import Testing
 
-/// Bytes on the wire, the value that they are, and how the encoder spells that value.
+/// Encoded bytes, their value, and the encoder's output for that value.
 struct Sample: Sendable, CustomTestStringConvertible {
   let wire: String
   let value: RESPValue
-  /// The version 3 bytes; nil where the encoder chooses others than `wire`.
+  /// The RESP3 encoding; nil if the encoder's output differs from `wire`.
   let isCanonical: Bool
 
   init(_ wire: String, _ value: RESPValue, isCanonical: Bool = true) {

@@ -4,7 +4,7 @@ import Redis
 import Testing
 
 /// The handshake: passwords, ACL users and server versions.
-@Suite(.timeLimit(.minutes(5))) struct RedisClientEntryTests {
+@Suite(.timeLimit(.minutes(5))) struct RedisClientLoginTests {
   enum Version: CaseIterable {
     case redis6, installed, redis8
   }
@@ -26,7 +26,7 @@ import Testing
       (["--requirepass", "s3cret-w0rd"], "wr0ng-word", "WRONGPASS"),
       (["--requirepass", "s3cret-w0rd"], nil, "NOAUTH"),
     ] as [([String], String?, String)])
-  func theWrongPasswordIsSaidToBeWrong(
+  func aWrongPasswordIsReported(
     arguments: [String], password: String?, code: String
   ) async throws {
     try await withServer(
@@ -56,7 +56,7 @@ import Testing
   }
 
   @Test(arguments: Version.allCases)
-  func aServerWithoutHelloIsSpokenToInVersion2(version: Version) async throws {
+  func aServerWithoutHelloUsesRESP2(version: Version) async throws {
     try await withRedis(
       version, ["--rename-command", "HELLO", "", "--requirepass", "s3cret-w0rd"],
       configure: { configuration in

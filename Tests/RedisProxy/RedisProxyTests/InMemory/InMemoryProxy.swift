@@ -5,11 +5,11 @@ import Redis
 
 @testable import RedisProxy
 
-/// One event loop of the proxy with clients and servers in memory, and a clock that the test moves.
-final class MemoryProxy {
+/// One proxy worker with in-memory clients and servers, and a manual clock.
+final class InMemoryProxy {
   let loop = EmbeddedEventLoop()
   let worker: ProxyWorker
-  private let network: MemoryNetwork
+  private let network: InMemoryNetwork
   private var clients: [EmbeddedChannel] = []
 
   /// Port 1 is the primary, 2 to 4 are replicas.
@@ -21,7 +21,7 @@ final class MemoryProxy {
   ) throws {
     // Zero is the distant past.
     loop.advanceTime(by: .hours(1))
-    let network = MemoryNetwork(loop)
+    let network = InMemoryNetwork(loop)
     self.network = network
     var configuration = ProxyConfiguration(primary: [RedisAddress(host: "127.0.0.1", port: 1)])
     configuration.splitsReads = splitsReads
@@ -36,12 +36,12 @@ final class MemoryProxy {
     run()
   }
 
-  /// Handles all that can be handled now; servers answer greetings by themselves.
+  /// Runs until idle. The servers reply to handshakes automatically.
   func run() {
     repeat { loop.run() } while network.handle()
   }
 
-  /// In steps, so that servers answer meanwhile.
+  /// Advances the clock in steps, so that servers can reply in between.
   func advance(by time: TimeAmount) {
     let end = loop.now + time
     while loop.now < end {
@@ -50,70 +50,70 @@ final class MemoryProxy {
     }
   }
 
-  /// Nobody answers at a port.
-  func unplug(_ port: Int) {
-    network.unplugged.insert(port)
+  /// Closes a server's connections and refuses new ones.
+  func stopServer(_ port: Int) {
+    network.unreachable.insert(port)
     for server in network.servers where server.port == port { server.channel.close(promise: nil) }
     run()
   }
 
-  func plug(_ port: Int) { network.unplugged.remove(port) }
+  func startServer(_ port: Int) { network.unreachable.remove(port) }
 
-  /// New connections to a port are never made, those that there are stay.
-  func refuse(_ port: Int) { network.unplugged.insert(port) }
+  /// Refuses new connections to a port and keeps the open ones.
+  func refuse(_ port: Int) { network.unreachable.insert(port) }
 
-  /// What a server says about itself from now on.
-  func becomesReplica(_ port: Int, _ isReplica: Bool) {
+  /// Sets the role that a server reports.
+  func setReplica(_ port: Int, _ isReplica: Bool) {
     if isReplica { network.replicas.insert(port) } else { network.replicas.remove(port) }
   }
 
-  /// Whether a replica says that it follows its primary.
+  /// Sets whether a replica reports its link to the primary as up.
   func isLinked(_ port: Int, _ isLinked: Bool) {
     if isLinked { network.unlinked.remove(port) } else { network.unlinked.insert(port) }
   }
 
-  /// Whether a server takes and says nothing, though its connections stay.
-  func standsStill(_ port: Int, _ isStill: Bool) {
-    if isStill { network.still.insert(port) } else { network.still.remove(port) }
+  /// Sets whether a server stops reading and replying while its connections stay open.
+  func setFrozen(_ port: Int, _ isFrozen: Bool) {
+    if isFrozen { network.frozen.insert(port) } else { network.frozen.remove(port) }
   }
 
   /// Whether `ROLE` is refused.
-  var mayNotAsk: Bool {
-    get { network.mayNotAsk }
-    set { network.mayNotAsk = newValue }
+  var refusesRoleQueries: Bool {
+    get { network.refusesRoleQueries }
+    set { network.refusesRoleQueries = newValue }
   }
 
   /// Whether servers keep new connections waiting.
-  var holdsGreetings: Bool {
-    get { network.holdsGreetings }
-    set { network.holdsGreetings = newValue }
+  var delaysHandshakes: Bool {
+    get { network.delaysHandshakes }
+    set { network.delaysHandshakes = newValue }
   }
 
   /// Open connections to a server, except role probes, in the order in which they were made.
-  func connections(to port: Int) -> [MemoryServer] {
+  func connections(to port: Int) -> [InMemoryServer] {
     network.servers.filter { $0.port == port && $0.channel.isActive && !$0.isProbe }
   }
 
-  /// Connections that were ever made or tried.
+  /// The number of connection attempts.
   var attempts: Int { network.attempts }
 
   /// The connection to the primary that clients share.
-  var shared: MemoryServer { get throws { try server(Self.primary) } }
+  var shared: InMemoryServer { get throws { try server(Self.primary) } }
 
-  func server(_ port: Int, at index: Int = 0) throws -> MemoryServer {
+  func server(_ port: Int, at index: Int = 0) throws -> InMemoryServer {
     let all = connections(to: port)
     guard all.indices.contains(index) else { throw MissingConnection(port: port, count: all.count) }
     return all[index]
   }
 
-  func connect() throws -> MemoryClient {
-    let client = try MemoryClient(self)
+  func connect() throws -> InMemoryClient {
+    let client = try InMemoryClient(self)
     clients.append(client.channel)
     run()
     return client
   }
 
-  // A channel has to be closed when it goes.
+  // An `EmbeddedChannel` must be closed before it is deallocated.
   deinit {
     for channel in clients + network.servers.map(\.channel) { channel.close(promise: nil) }
     loop.run()
@@ -125,16 +125,16 @@ struct MissingConnection: Error {
   let count: Int
 }
 
-/// The servers' side.
-private final class MemoryNetwork {
+/// The simulated servers.
+private final class InMemoryNetwork {
   let loop: EmbeddedEventLoop
-  var servers: [MemoryServer] = []
-  var unplugged: Set<Int> = []
+  var servers: [InMemoryServer] = []
+  var unreachable: Set<Int> = []
   var replicas: Set<Int> = [2, 3, 4]
   var unlinked: Set<Int> = []
-  var still: Set<Int> = []
-  var mayNotAsk = false
-  var holdsGreetings = false
+  var frozen: Set<Int> = []
+  var refusesRoleQueries = false
+  var delaysHandshakes = false
   var attempts = 0
 
   init(_ loop: EmbeddedEventLoop) { self.loop = loop }
@@ -142,17 +142,17 @@ private final class MemoryNetwork {
   func connect(to address: SocketAddress) -> EventLoopFuture<any Channel> {
     attempts += 1
     let port = address.port ?? 0
-    guard !unplugged.contains(port) else {
+    guard !unreachable.contains(port) else {
       return loop.makeFailedFuture(IOError(errnoCode: 111, reason: "connect"))
     }
     let channel = EmbeddedChannel(handlers: [], loop: loop)
     channel.connect(to: address, promise: nil)
-    servers.append(MemoryServer(channel, port))
+    servers.append(InMemoryServer(channel, port))
     return loop.makeSucceededFuture(channel)
   }
 
   private func role(of port: Int) -> String {
-    if mayNotAsk { return "-NOPERM no\r\n" }
+    if refusesRoleQueries { return "-NOPERM no\r\n" }
     guard replicas.contains(port) else { return "*3\r\n$6\r\nmaster\r\n:0\r\n*0\r\n" }
     let link = unlinked.contains(port) ? "$7\r\nconnect\r\n" : "$9\r\nconnected\r\n"
     return "*5\r\n$5\r\nslave\r\n$1\r\na\r\n:1\r\n\(link):0\r\n"
@@ -160,22 +160,22 @@ private final class MemoryNetwork {
 
   func handle() -> Bool {
     var hasWorked = false
-    for server in servers where server.channel.isActive && !still.contains(server.port) {
-      if !holdsGreetings, server.receive(role: role(of: server.port)) { hasWorked = true }
+    for server in servers where server.channel.isActive && !frozen.contains(server.port) {
+      if !delaysHandshakes, server.receive(role: role(of: server.port)) { hasWorked = true }
     }
     return hasWorked
   }
 }
 
-/// The far end of one connection that the proxy has made.
-final class MemoryServer {
+/// The server side of one connection from the proxy.
+final class InMemoryServer {
   let channel: EmbeddedChannel
   let port: Int
-  /// Commands that were not answered yet, their words joined by blanks, cut after 40 bytes.
+  /// The commands without a reply, as space-separated words truncated to 40 characters.
   private(set) var received: [String] = []
   /// Whether the connection only polls the server's role. All others begin with `HELLO`.
   private(set) var isProbe = false
-  private var isGreeted = false
+  private var hasSentHello = false
   private var bytes = ByteBuffer()
 
   init(_ channel: EmbeddedChannel, _ port: Int) {
@@ -183,7 +183,7 @@ final class MemoryServer {
     self.port = port
   }
 
-  /// Bytes that are no complete command yet.
+  /// The number of bytes of an incomplete command.
   var partial: Int { bytes.readableBytes }
   var isOpen: Bool { channel.isActive }
 
@@ -192,7 +192,7 @@ final class MemoryServer {
     try send(reply)
   }
 
-  /// Without anybody having asked.
+  /// Sends bytes without consuming a command.
   func send(_ text: String) throws { try channel.writeInbound(ByteBuffer(string: text)) }
 
   fileprivate func receive(role: String) -> Bool {
@@ -209,10 +209,10 @@ final class MemoryServer {
       let words = CommandArguments(command).words.map { String(buffer: $0) }
       switch words.first?.uppercased() {
       case "INFO" where words.last == "replication":
-        isProbe = !isGreeted
+        isProbe = !hasSentHello
         try? send("-NOPERM no\r\n")
       case "HELLO":
-        isGreeted = true
+        hasSentHello = true
         try? send("*4\r\n$6\r\nserver\r\n$5\r\nredis\r\n$2\r\nid\r\n:7\r\n")
       case "ROLE": try? send(role)
       case "DBSIZE": try? send(":0\r\n")
@@ -229,12 +229,12 @@ final class MemoryServer {
 }
 
 /// A client of the proxy.
-final class MemoryClient {
+final class InMemoryClient {
   let channel: EmbeddedChannel
   let handler: ClientHandler
-  private let proxy: MemoryProxy
+  private let proxy: InMemoryProxy
 
-  fileprivate init(_ proxy: MemoryProxy) throws {
+  fileprivate init(_ proxy: InMemoryProxy) throws {
     self.proxy = proxy
     handler = ClientHandler(worker: proxy.worker, id: 1)
     channel = EmbeddedChannel(handlers: [], loop: proxy.loop)
@@ -248,13 +248,13 @@ final class MemoryClient {
     "*\(words.count)\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined()
   }
 
-  /// Sends commands, their words separated by blanks, in one piece.
+  /// Sends commands, given as space-separated words, in one write.
   func send(_ commands: String...) throws {
     try write(
       commands.map { Self.encode($0.split(separator: " ").map(String.init)) }.joined())
   }
 
-  /// Sends bytes, in pieces as a socket would bring them.
+  /// Sends bytes in chunks of the size of a socket read.
   func write(_ text: String) throws {
     var rest = ByteBuffer(string: text)
     while let piece = rest.readSlice(length: min(64 << 10, rest.readableBytes)),
@@ -266,20 +266,20 @@ final class MemoryClient {
     }
   }
 
-  /// Sends no more.
+  /// Half-closes the connection.
   func closeInput() {
     channel.pipeline.fireUserInboundEventTriggered(ChannelEvent.inputClosed)
     proxy.run()
   }
 
-  /// Stops or begins to read.
+  /// Stops or resumes reading replies.
   func reads(_ reads: Bool) {
     channel.isWritable = reads
     channel.pipeline.fireChannelWritabilityChanged()
     proxy.run()
   }
 
-  /// What it has received since it last looked.
+  /// Returns the bytes received since the last call.
   func received() throws -> String {
     proxy.run()
     var text = ""

@@ -3,11 +3,10 @@ import Testing
 
 @testable import RedisProxy
 
-/// Clients that send no more, and a proxy that stops: what was received is done, and nothing is left
-/// behind.
-@Suite struct EndingTests {
-  @Test func allThatWasReceivedIsDone() throws {
-    let proxy = try MemoryProxy()
+/// After a half-close or during a shutdown, received commands still run and nothing leaks.
+@Suite struct ShutdownTests {
+  @Test func allReceivedCommandsRun() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send("INCR a", "SELECT 0", "INCR a")
     client.closeInput()
@@ -21,10 +20,10 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func aLongPipelineIsDoneToItsEnd(isDraining: Bool) throws {
-    let proxy = try MemoryProxy()
+  func aLongPipelineRunsToItsEnd(isDraining: Bool) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
-    try client.write(String(repeating: MemoryClient.encode(["INCR", "a"]), count: 4000))
+    try client.write(String(repeating: InMemoryClient.encode(["INCR", "a"]), count: 4000))
     if isDraining { proxy.worker.drain() } else { client.closeInput() }
     let shared = try proxy.shared
     var replies = 0
@@ -37,13 +36,13 @@ import Testing
   }
 
   @Test(arguments: [true, false])
-  func whatBlocksIsNotBegunForNobody(hasCommandBefore: Bool) throws {
-    let proxy = try MemoryProxy()
+  func aBlockingCommandDoesNotStartForAClosingClient(hasCommandBefore: Bool) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
-    if hasCommandBefore { try client.send("INCR n", "BLPOP q 0") } else { proxy.unplug(1) }
+    if hasCommandBefore { try client.send("INCR n", "BLPOP q 0") } else { proxy.stopServer(1) }
     if !hasCommandBefore { try client.send("BLPOP q 0") }
     client.closeInput()
-    if !hasCommandBefore { proxy.plug(1) }
+    if !hasCommandBefore { proxy.startServer(1) }
     proxy.advance(by: .seconds(3))
     if hasCommandBefore {
       try proxy.shared.answer(":1\r\n")
@@ -55,21 +54,21 @@ import Testing
   }
 
   @Test(arguments: ["BLPOP q 0", "SUBSCRIBE c", "WAIT 1 0", "XREAD BLOCK 0 STREAMS s $"])
-  func whatWaitsEndsWithItsClient(command: String) throws {
-    let proxy = try MemoryProxy()
+  func aBlockedCommandEndsWithItsClient(command: String) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send(command)
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     client.closeInput()
     #expect(!client.isOpen)
     #expect(!dedicated.isOpen)
   }
 
-  @Test func whatWaitsWithAWatchEndsWithItsClient() throws {
-    let proxy = try MemoryProxy()
+  @Test func aBlockedCommandAfterWatchEndsWithItsClient() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send("WATCH k")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     try dedicated.answer("+OK\r\n")
     try client.send("BLPOP q 0")
     client.closeInput()
@@ -77,11 +76,11 @@ import Testing
     #expect(!dedicated.isOpen)
   }
 
-  @Test func aTransactionThatWasReceivedIsDone() throws {
-    let proxy = try MemoryProxy()
+  @Test func aReceivedTransactionRuns() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send("MULTI", "BLPOP q 0", "EXEC")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     client.closeInput()
     for reply in ["+OK\r\n", "+QUEUED\r\n", "*1\r\n*-1\r\n"] { try dedicated.answer(reply) }
     #expect(try client.received() == "+OK\r\n+QUEUED\r\n*1\r\n*-1\r\n")
@@ -92,11 +91,11 @@ import Testing
     "*2\r\n$3\r\nGE",
     "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$200000\r\n" + String(repeating: "x", count: 70_000),
   ])
-  func halfACommandKeepsNothing(half: String) throws {
-    let proxy = try MemoryProxy()
+  func aPartialCommandHoldsNoResources(half: String) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send("MULTI")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     try dedicated.answer("+OK\r\n")
     try client.write(half)
     client.closeInput()
@@ -105,13 +104,13 @@ import Testing
     #expect(proxy.worker.registry.clientCount == 0)
   }
 
-  @Test func aLongCommandThatIsCompleteIsAnswered() throws {
-    let proxy = try MemoryProxy()
+  @Test func aCompleteLargeCommandGetsItsReply() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.write(
-      MemoryClient.encode(["SET", "a", String(repeating: "x", count: 300_000)])
-        + MemoryClient.encode(["INCR", "n"]))
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+      InMemoryClient.encode(["SET", "a", String(repeating: "x", count: 300_000)])
+        + InMemoryClient.encode(["INCR", "n"]))
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     client.closeInput()
     try dedicated.answer("+OK\r\n")
     #expect(try client.received() == "+OK\r\n")
@@ -120,21 +119,21 @@ import Testing
     #expect(!client.isOpen)
   }
 
-  @Test func aLongCommandMayBeFinishedWhileTheProxyStops() throws {
-    let proxy = try MemoryProxy()
+  @Test func aLargeCommandCanFinishDuringShutdown() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
-    let large = MemoryClient.encode(["SET", "a", String(repeating: "x", count: 300_000)])
+    let large = InMemoryClient.encode(["SET", "a", String(repeating: "x", count: 300_000)])
     try client.write(String(large.prefix(100_000)))
     proxy.worker.drain()
     #expect(client.isOpen)
     try client.write(String(large.dropFirst(100_000)))
-    try proxy.server(MemoryProxy.primary, at: 1).answer("+OK\r\n")
+    try proxy.server(InMemoryProxy.primary, at: 1).answer("+OK\r\n")
     #expect(try client.received() == "+OK\r\n")
     #expect(!client.isOpen)
   }
 
-  @Test func aClientThatComesWhileTheProxyStopsIsNotCounted() throws {
-    let proxy = try MemoryProxy()
+  @Test func aClientThatConnectsDuringShutdownIsNotCounted() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send("INCR a")
     proxy.worker.drain()
@@ -146,8 +145,8 @@ import Testing
     #expect(proxy.worker.registry.clientCount == 0)
   }
 
-  @Test func nothingIsDoneAfterQuit() throws {
-    let proxy = try MemoryProxy()
+  @Test func noCommandRunsAfterQuit() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send("INCR a", "QUIT", "INCR a")
     try client.send("INCR a")

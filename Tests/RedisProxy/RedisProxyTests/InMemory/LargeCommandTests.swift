@@ -3,8 +3,8 @@ import Testing
 
 @testable import RedisProxy
 
-/// Commands that are too long to be kept: none of them may be cut at a guess.
-@Suite struct LongCommandTests {
+/// Commands that are too large to buffer. Their boundaries must never be guessed.
+@Suite struct LargeCommandTests {
   private func start(of command: String) -> String {
     let words = command.split(separator: " ")
     return "*\(words.count + 1)\r\n" + words.map { "$\($0.utf8.count)\r\n\($0)\r\n" }.joined()
@@ -14,8 +14,8 @@ import Testing
   private var end: String { String(repeating: "x", count: 130_000) + "\r\n" }
 
   @Test(arguments: ["EXEC", "DISCARD", "UNWATCH", "GET", "BLPOP", "MULTI", "WATCH", "XREAD"])
-  func goOnAConnectionOfTheirOwnAndDisturbNobody(name: String) throws {
-    let proxy = try MemoryProxy()
+  func aLargeCommandUsesADedicatedConnection(name: String) throws {
+    let proxy = try InMemoryProxy()
     let (large, other) = (try proxy.connect(), try proxy.connect())
     try large.write(start(of: name))
     let shared = try proxy.shared
@@ -26,20 +26,20 @@ import Testing
     #expect(try other.received() == "$2\r\nme\r\n")
     #expect(try large.received() == "")
     try large.write(end)
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     #expect(dedicated.received.count == 1)
     try dedicated.answer("-ERR wrong number of arguments\r\n")
     #expect(try large.received() == "-ERR wrong number of arguments\r\n")
   }
 
-  /// The server takes `yes`, a zero byte and whatever follows for `yes`.
+  /// Redis reads `yes` followed by a zero byte and anything else as `yes`.
   @Test(arguments: [("SCRIPT LOAD", true), ("SCRIPT DEBUG", false), ("SCRIPT", false)])
-  func aDebuggersConnectionGoesToNobodyElse(command: String, isUsedAgain: Bool) throws {
-    let proxy = try MemoryProxy()
+  func aScriptDebugConnectionIsNotReused(command: String, isUsedAgain: Bool) throws {
+    let proxy = try InMemoryProxy()
     let (large, other) = (try proxy.connect(), try proxy.connect())
     try large.write(start(of: command))
     try large.write(end)
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     try dedicated.answer("+OK\r\n")
     #expect(try large.received() == "+OK\r\n")
     try other.send("BLPOP q 0")
@@ -47,8 +47,8 @@ import Testing
   }
 
   @Test(arguments: ["REPLCONF", "SYNC", "HELLO", "CLIENT", "POST"])
-  func whatIsRefusedIsRefusedOnceAndEnds(name: String) throws {
-    let proxy = try MemoryProxy()
+  func aRefusedLargeCommandGetsOneErrorAndCloses(name: String) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.write(start(of: name))
     let replies = try client.received()
@@ -57,22 +57,23 @@ import Testing
   }
 
   /// The values of a list that cannot be sent must not become commands.
-  @Test func whatFindsNoConnectionIsNotCut() throws {
-    let proxy = try MemoryProxy { $0.connectTimeout = .seconds(1) }
+  @Test func aLargeCommandWithoutAConnectionIsNotSplit() throws {
+    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(1) }
     let client = try proxy.connect()
-    proxy.unplug(1)
-    let many = MemoryClient.encode(["RPUSH", "l"] + Array(repeating: "INCR pwned", count: 20_000))
+    proxy.stopServer(1)
+    let many = InMemoryClient.encode(
+      ["RPUSH", "l"] + Array(repeating: "INCR pwned", count: 20_000))
     try client.write(String(many.prefix(CommandBuffer.limit + 1)))
     proxy.advance(by: .seconds(3))
     #expect(try client.received() == "")
     #expect(!client.isOpen)
-    proxy.plug(1)
+    proxy.startServer(1)
     proxy.advance(by: .seconds(5))
     #expect(try proxy.shared.received == [])
   }
 
-  @Test func aNameWithoutEndIsRefused() throws {
-    let proxy = try MemoryProxy()
+  @Test func anOversizedNameIsRefused() throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     let head = "*1\r\n$200000\r\n"
     try client.write(head + String(repeating: "x", count: CommandBuffer.limit - head.utf8.count))

@@ -4,10 +4,11 @@ import Testing
 
 @testable import RedisProxy
 
-@Suite struct OwnConnectionTests {
-  /// A client that has got a connection of its own and given it back.
-  private func used(_ proxy: MemoryProxy) throws -> (client: MemoryClient, dedicated: MemoryServer)
-  {
+@Suite struct DedicatedConnectionTests {
+  /// Returns a client that has leased and released a dedicated connection.
+  private func used(_ proxy: InMemoryProxy) throws -> (
+    client: InMemoryClient, dedicated: InMemoryServer
+  ) {
     let client = try proxy.connect()
     try client.send("BLPOP q 1")
     let dedicated = try #require(proxy.connections(to: 1).last)
@@ -16,15 +17,15 @@ import Testing
     return (client, dedicated)
   }
 
-  @Test func aCleanOneIsUsedAgain() throws {
-    let proxy = try MemoryProxy()
+  @Test func aCleanConnectionIsReused() throws {
+    let proxy = try InMemoryProxy()
     let (client, dedicated) = try used(proxy)
     try client.send("BLPOP q 1")
     #expect(dedicated.received == ["BLPOP q 1"])
   }
 
-  @Test func idleOnesAreClosedInTime() throws {
-    let proxy = try MemoryProxy { $0.maximumIdleTime = .seconds(5) }
+  @Test func idleConnectionsTimeOut() throws {
+    let proxy = try InMemoryProxy { $0.maximumIdleTime = .seconds(5) }
     let (_, dedicated) = try used(proxy)
     proxy.advance(by: .seconds(3))
     #expect(dedicated.isOpen)
@@ -33,8 +34,8 @@ import Testing
     #expect(proxy.connections(to: 1).count == 1)
   }
 
-  @Test func asManyIdleOnesAsWantedAreKept() throws {
-    let proxy = try MemoryProxy {
+  @Test func theMinimumOfIdleConnectionsIsKept() throws {
+    let proxy = try InMemoryProxy {
       $0.minimumIdleConnections = 2
       $0.maximumIdleTime = .seconds(5)
     }
@@ -50,8 +51,8 @@ import Testing
     #expect(proxy.worker.pool(UpstreamKey(role: .primary)).dedicated.idle.count == 2)
   }
 
-  @Test func oneThatIsTooOldIsNotUsedAgainEvenIfItWasInUse() throws {
-    let proxy = try MemoryProxy {
+  @Test func aConnectionThatExpiresWhileLeasedIsNotReused() throws {
+    let proxy = try InMemoryProxy {
       $0.maximumLifetime = .seconds(5)
       $0.jitter = 0
     }
@@ -65,16 +66,16 @@ import Testing
     #expect(!dedicated.isOpen)
   }
 
-  @Test func oneToAServerThatBecameAReplicaIsNotUsedAgain() throws {
-    let proxy = try MemoryProxy {
+  @Test func aConnectionToADemotedPrimaryIsNotReused() throws {
+    let proxy = try InMemoryProxy {
       $0.primary = [1, 4].map { RedisAddress(host: "127.0.0.1", port: $0) }
     }
     proxy.advance(by: .seconds(1))
     let client = try proxy.connect()
     try client.send("BLPOP q 1")
     let dedicated = try #require(proxy.connections(to: 1).last)
-    proxy.becomesReplica(1, true)
-    proxy.becomesReplica(4, false)
+    proxy.setReplica(1, true)
+    proxy.setReplica(4, false)
     try dedicated.answer("-READONLY You can't write against a read only replica.\r\n")
     #expect(try client.received().hasPrefix("-READONLY"))
     #expect(!dedicated.isOpen)
@@ -83,11 +84,11 @@ import Testing
     #expect(proxy.connections(to: 4).contains { $0.received == ["BLPOP q 1"] })
   }
 
-  @Test func oneThatASlowClientHasStoppedIsNotGivenToAnother() throws {
-    let proxy = try MemoryProxy()
+  @Test func aPausedConnectionIsNotReused() throws {
+    let proxy = try InMemoryProxy()
     let slow = try proxy.connect()
     try slow.send("MULTI")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     for reply in ["+OK\r\n", "+QUEUED\r\n"] {
       try dedicated.answer(reply)
       if reply == "+OK\r\n" { try slow.send("GET big") }
@@ -99,16 +100,16 @@ import Testing
     #expect(!dedicated.isOpen)
     let other = try proxy.connect()
     try other.send("BLPOP q 1")
-    let next = try proxy.server(MemoryProxy.primary, at: 1)
+    let next = try proxy.server(InMemoryProxy.primary, at: 1)
     try next.answer("*-1\r\n")
     #expect(try other.received() == "*-1\r\n")
   }
 
   @Test func waitNeedsABarrierOnlyAfterWritesOnAnotherConnection() throws {
-    let proxy = try MemoryProxy()
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send("WAIT 1 0")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     #expect(dedicated.received == ["WAIT 1 0"])
     try dedicated.answer(":1\r\n")
     try client.send("SET a 1", "WAIT 1 0", "WAIT 2 0")
@@ -123,10 +124,10 @@ import Testing
     #expect(try client.received() == ":1\r\n+OK\r\n:1\r\n")
   }
 
-  @Test func manyClientsAtAServerThatIsAwayMakeFewConnections() throws {
-    let proxy = try MemoryProxy()
+  @Test func attemptsAreLimitedWhileTheServerIsUnavailable() throws {
+    let proxy = try InMemoryProxy()
     let clients = try (0..<200).map { _ in try proxy.connect() }
-    proxy.unplug(1)
+    proxy.stopServer(1)
     let before = proxy.attempts
     for client in clients { try client.send("BLPOP q 1") }
     for _ in 0..<50 { proxy.advance(by: .milliseconds(100)) }
@@ -139,11 +140,11 @@ import Testing
   }
 
   @Test func clientsThatWaitedGetTheirConnectionsWhenTheServerIsBack() throws {
-    let proxy = try MemoryProxy()
+    let proxy = try InMemoryProxy()
     let clients = try (0..<50).map { _ in try proxy.connect() }
-    proxy.unplug(1)
+    proxy.stopServer(1)
     for client in clients { try client.send("BLPOP q 1") }
-    proxy.plug(1)
+    proxy.startServer(1)
     for _ in 0..<30 { proxy.advance(by: .milliseconds(100)) }
     let asked = proxy.connections(to: 1).filter { $0.received == ["BLPOP q 1"] }
     #expect(asked.count == 50)

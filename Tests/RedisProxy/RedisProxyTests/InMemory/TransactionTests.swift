@@ -3,15 +3,15 @@ import Testing
 
 @testable import RedisProxy
 
-/// What belongs to a transaction runs in it, or not at all.
-@Suite struct TransactionStateTests {
+/// The commands of a transaction run inside it or not at all.
+@Suite struct TransactionTests {
   private static let queued = "+QUEUED\r\n"
 
   @Test(arguments: ["MULTI", "WATCH k"])
-  func withoutAConnectionForItNothingOfItIsDone(start: String) throws {
-    let proxy = try MemoryProxy { $0.connectTimeout = .seconds(1) }
+  func noCommandOfATransactionRunsWithoutAConnection(start: String) throws {
+    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(1) }
     let client = try proxy.connect()
-    // The shared connection lives; the server takes no further ones.
+    // The shared connection stays open, but the server accepts no new ones.
     proxy.refuse(1)
     try client.send(start, "SET a 1", "SET b 2", "EXEC")
     proxy.advance(by: .seconds(3))
@@ -21,13 +21,13 @@ import Testing
   }
 
   @Test(arguments: ["MULTI", "WATCH k"])
-  func whatFollowsALostBeginningIsNotDoneOutside(start: String) throws {
-    let proxy = try MemoryProxy()
+  func commandsAfterALostMultiDoNotRun(start: String) throws {
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
     try client.send(start, "SET a 1")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     #expect(dedicated.received == [start, "SET a 1"])
-    // More of it waits, beyond what may be under way.
+    // More commands are buffered than may be in flight.
     try client.send("SET b 2")
     dedicated.channel.close(promise: nil)
     proxy.run()
@@ -38,10 +38,10 @@ import Testing
   }
 
   @Test func anIdleClientIsClosedWithTheConnectionThatItUsedLast() throws {
-    let proxy = try MemoryProxy()
+    let proxy = try InMemoryProxy()
     let (client, other) = (try proxy.connect(), try proxy.connect())
     try client.send("MULTI", "EXEC")
-    let dedicated = try proxy.server(MemoryProxy.primary, at: 1)
+    let dedicated = try proxy.server(InMemoryProxy.primary, at: 1)
     try dedicated.answer("+OK\r\n")
     try dedicated.answer("*0\r\n")
     try other.send("GET a")
@@ -51,10 +51,10 @@ import Testing
     #expect(other.isOpen)
   }
 
-  /// Otherwise what follows would run in the old database.
+  /// Otherwise the following commands would run in the old database.
   @Test(arguments: ["SELECT 3", "AUTH app secret", "HELLO 3"])
-  func whoCannotMoveIsClosed(command: String) throws {
-    let proxy = try MemoryProxy { $0.connectTimeout = .seconds(1) }
+  func aClientWhoseSelectFailsIsClosed(command: String) throws {
+    let proxy = try InMemoryProxy { $0.connectTimeout = .seconds(1) }
     let client = try proxy.connect()
     proxy.refuse(1)
     try client.send(command, "FLUSHDB")
@@ -64,17 +64,17 @@ import Testing
     #expect(try proxy.shared.received == [])
   }
 
-  /// It was asked for with another database.
+  /// The connection was requested for another database.
   @Test func aConnectionThatWasNotNeededIsNotUsedLater() throws {
-    let proxy = try MemoryProxy()
+    let proxy = try InMemoryProxy()
     let client = try proxy.connect()
-    proxy.holdsGreetings = true
-    let large = MemoryClient.encode(["SET", "k", String(repeating: "x", count: 100_000)])
+    proxy.delaysHandshakes = true
+    let large = InMemoryClient.encode(["SET", "k", String(repeating: "x", count: 100_000)])
     try client.write(String(large.prefix(70_000)))
     try client.write(
-      String(large.dropFirst(70_000)) + MemoryClient.encode(["SELECT", "3"])
-        + MemoryClient.encode(["MULTI"]))
-    proxy.holdsGreetings = false
+      String(large.dropFirst(70_000)) + InMemoryClient.encode(["SELECT", "3"])
+        + InMemoryClient.encode(["MULTI"]))
+    proxy.delaysHandshakes = false
     proxy.run()
     let shared = try #require(proxy.connections(to: 1).first { !$0.received.isEmpty })
     try shared.answer("+OK\r\n")
