@@ -50,7 +50,8 @@ let shared: [Target] = [
 // MARK: - Components
 
 let hooks: [Target] = [
-  library("Hooks/Kubernetes", ["HTTPClient", "JSON", .logging]),
+  .systemLibrary(name: "CLibYAML", path: "Sources/Hooks/CLibYAML"),
+  library("Hooks/Kubernetes", ["CLibYAML", "HTTPClient", "JSON", .logging]),
   library(
     "Hooks/EtcdClient", exclude: ["Protocol"],
     ["Core", .grpc, .grpcProtobuf, .grpcTransport, .lifecycle, .logging, .nioSSL, .protobuf]),
@@ -64,21 +65,22 @@ let hooks: [Target] = [
   executable("Hooks/exactly-one-pod-hook", ["PodHook"]),
   executable("Hooks/at-least-semaphore-pod-hook", ["PodHook"]),
 
-  tests("Hooks/Kubernetes", fixtures: true),
+  tests("Hooks/Kubernetes", fixtures: true, ["JSONPatchSupport"]),
   tests("Hooks/EtcdClient"),
   tests("Hooks/Coordination", ["LockHistories"]),
-  tests("Hooks/PodHook"),
+  tests("Hooks/PodHook", ["JSONPatchSupport"]),
   integrationTests("Hooks/HookIntegrationTests", ["LocalKubelet", "LockHistories"]),
 ]
 
 let cortex: [Target] = [
+  .systemLibrary(name: "CGumbo", path: "Sources/Cortex/CGumbo"),
   library("Cortex/LLMProtocols", ["JSON"]),
   library("Cortex/ResumableStreams", ["Redis"]),
   library("Cortex/Agent", ["Core", "LLMProtocols", .logging]),
   library(
     "Cortex/WebTools",
-    ["Agent", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
-  library("Cortex/Gateway", ["HTTPServer", "OTLP", "ResumableStreams", "WebTools"]),
+    ["Agent", "CGumbo", "ChromeDevTools", "Gzip", "ServiceKit", .cryptoExtras, .subprocess]),
+  library("Cortex/Gateway", ["HTTPServer", "OTLP", "ResumableStreams", "WebTools", .heap]),
   library("Cortex/ChatClient", ["HTTPClient", "LLMProtocols", "ServiceKit"]),
   executable("Cortex/cortex-api", ["ChatClient", "Gateway"]),
 
@@ -91,7 +93,9 @@ let cortex: [Target] = [
 ]
 
 let kvs: [Target] = [
-  library("KVS/ObjectStore", ["CLinux", "HTTPClient", "JSON", .crypto, .lifecycle, .logging]),
+  .systemLibrary(name: "CExpat", path: "Sources/KVS/CExpat"),
+  library(
+    "KVS/ObjectStore", ["CExpat", "CLinux", "HTTPClient", "JSON", .crypto, .lifecycle, .logging]),
   library("KVS/KeyValueServer", ["HTTPServer", "ObjectStore", "OTLP", "ServiceKit"]),
   executable("KVS/http-kvs", ["KeyValueServer"]),
 
@@ -129,7 +133,8 @@ let chromiumServer: [Target] = [
 
 let support: [Target] = [
   supportLibrary("LocalServers", ["Core", .subprocess, .x509]),
-  supportLibrary("LocalKubelet", ["Kubernetes", "LocalServers", .asyncHTTPClient, .yams]),
+  supportLibrary("JSONPatchSupport", ["Kubernetes"]),
+  supportLibrary("LocalKubelet", ["JSONPatchSupport", "LocalServers", .asyncHTTPClient, .yams]),
   supportLibrary("LockHistories", []),
   supportLibrary(
     "TestSupport", ["JSON", "LocalServers", "WebSocket", .asyncHTTPClient, .nioEmbedded]),

@@ -1,89 +1,85 @@
+import Core
 import HTTPClient
 import JSON
 import LLMProtocols
 package import NIOCore
 import NIOHTTP1
 
-/// One question, and its answer as it comes.
+/// Sends one question and streams the response.
 package struct Chat {
-  /// Longer events are no chat's.
-  private static let longestEvent = 16 << 20
-  private static let longestRefusal = 1 << 20
+  private static let maximumEventBytes = 16 << 20
+  private static let maximumErrorBodyBytes = 1 << 20
 
-  /// How far an answer has come on one connection.
+  /// How an attempt ended.
   private enum Outcome {
     case end
-    /// It broke off, and may go on.
-    case cut(HTTPUpstreamError?)
+    /// The connection was lost. The stream may be resumable.
+    case disconnected(HTTPUpstreamError?)
   }
 
   private let request: ChatRequest
   private let upstream: HTTPUpstream
-  private let times: ChatTimes
-  /// Between 0 and 1, for pauses.
+  private let timeouts: ChatTimeouts
+  /// Returns a value from 0 to 1, for jitter.
   private let random: @Sendable () -> Double
   private var lastID: String?
-  /// Whether anything of the answer was shown.
-  private var hasBegun = false
+  /// Whether any of the response has been written.
+  private var hasOutput = false
 
-  /// - Throws: if the address or the authorities cannot be used.
+  /// Throws if the URL or the CA file is invalid.
   package init(
     _ configuration: ChatConfiguration, question: String, eventLoopGroup: any EventLoopGroup,
     random: @escaping @Sendable () -> Double = { Double.random(in: 0..<1) }
-  ) throws(ChatFailure) {
+  ) throws(ChatError) {
     guard let (origin, path) = HTTPOrigin.parse(configuration.url) else {
-      throw ChatFailure(.refused, "\(configuration.url) is no address of a server.")
+      throw ChatError(.refused, "\(configuration.url) is not a valid server URL.")
     }
     request = ChatRequest(configuration, question: question, path: path)
-    times = configuration.times
+    timeouts = configuration.timeouts
     self.random = random
     var settings = HTTPUpstreamConfiguration(
       origin: origin, authorityFile: configuration.authorityFile)
     settings.maximumConnections = 1
-    settings.answerTimeout = times.answer
-    settings.bodyIdleTimeout = times.silence
+    settings.answerTimeout = timeouts.response
+    settings.bodyIdleTimeout = timeouts.idle
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
     } catch {
-      throw ChatFailure(.refused, "\(error)")
+      throw ChatError(.refused, "\(error)")
     }
   }
 
-  /// Shows the answer; takes it up again when its connection breaks.
+  /// Streams the response to `output`, and resumes it after a disconnect.
   ///
-  /// - Throws: ``ChatFailure``, or `CancellationError`.
+  /// - Throws: ``ChatError`` or `CancellationError`.
   package mutating func run(_ output: inout some ChatOutput) async throws {
     defer {
       output.finish()
       upstream.shutDown()
     }
-    var tries = 0
+    let backoff = Backoff(
+      initial: timeouts.initialBackoff, maximum: timeouts.maximumBackoff, jitter: 0.5...1)
+    var retries = 0
     while true {
       let before = lastID
-      guard case .cut(let error) = try await attempt(&output) else { return }
-      if lastID != before { tries = 0 }
-      guard lastID != nil || !hasBegun else {
-        throw ChatFailure(
-          .broken, "The connection broke off, and the server cannot take the answer up again.")
+      guard case .disconnected(let error) = try await attempt(&output) else { return }
+      if lastID != before { retries = 0 }
+      guard lastID != nil || !hasOutput else {
+        throw ChatError(
+          .interrupted, "The connection was lost, and the server cannot resume the response.")
       }
-      // Without an id there is nothing to take up: asked again, it would be paid for twice.
+      // Without an event ID, a retry would start a second completion that is billed again.
       guard lastID != nil else { throw Self.failure(error) }
-      tries += 1
-      guard tries <= times.tries else {
-        throw ChatFailure(
-          .broken,
-          "The connection broke off, and \(times.tries) tries to take the answer up failed"
-            + (error.map { ": \(Self.words($0))" } ?? ".")
+      retries += 1
+      guard retries <= timeouts.retries else {
+        throw ChatError(
+          .interrupted,
+          "The connection was lost, and \(timeouts.retries) attempts to resume failed"
+            + (error.map { ": \(Self.describe($0))" } ?? ".")
         )
       }
-      try await Task.sleep(for: pause(tries))
+      try await Task.sleep(for: backoff.delay(forRetry: retries - 1, random: random()))
     }
-  }
-
-  private func pause(_ number: Int) -> Duration {
-    let longest = min(times.pause * (1 << min(number - 1, 10)), times.longestPause)
-    // Not all at once who lost the same server.
-    return longest * (0.5 + random() / 2)
   }
 
   private mutating func attempt(_ output: inout some ChatOutput) async throws -> Outcome {
@@ -92,29 +88,29 @@ package struct Chat {
       response = try await upstream.send(request.upstream(after: lastID))
     } catch {
       if error.kind == .cancelled { throw CancellationError() }
-      return .cut(error)
+      return .disconnected(error)
     }
     guard response.status == 200 else { return try await refused(response) }
     guard response.header("content-type")?.lowercased().hasPrefix("text/event-stream") == true
-    else { throw ChatFailure(.broken, "The server does not stream its answer.") }
-    return try await show(response, &output)
+    else { throw ChatError(.interrupted, "The server did not stream its response.") }
+    return try await stream(response, &output)
   }
 
   private mutating func refused(_ response: HTTPUpstreamResponse) async throws -> Outcome {
-    // A proxy on the way may say so while its server starts again.
-    if lastID != nil, [502, 503, 504].contains(response.status) { return .cut(nil) }
-    let body = (try? await response.collect(upTo: Self.longestRefusal)) ?? ByteBuffer()
+    // A proxy returns these while the server restarts.
+    if lastID != nil, [502, 503, 504].contains(response.status) { return .disconnected(nil) }
+    let body = (try? await response.collect(upTo: Self.maximumErrorBodyBytes)) ?? ByteBuffer()
     let root = try? JSONDocument(parsing: Array(body.readableBytesView)).root
-    throw ChatFailure(
+    throw ChatError(
       status: response.status, message: root.flatMap { ErrorObject($0) }?.message,
       retryAfter: response.header("retry-after"))
   }
 
-  private mutating func show(
+  private mutating func stream(
     _ response: HTTPUpstreamResponse, _ output: inout some ChatOutput
   ) async throws -> Outcome {
     var parser = ServerSentEventParser(
-      limits: .init(lineBytes: Self.longestEvent, eventBytes: Self.longestEvent),
+      limits: .init(lineBytes: Self.maximumEventBytes, eventBytes: Self.maximumEventBytes),
       reportsComments: true)
     while true {
       let bytes: ByteBuffer?
@@ -122,17 +118,17 @@ package struct Chat {
         bytes = try await response.next()
       } catch {
         if error.kind == .cancelled { throw CancellationError() }
-        return .cut(error)
+        return .disconnected(error)
       }
-      // An end without `[DONE]` is none.
-      guard let bytes else { return .cut(nil) }
+      // A stream that ends without `[DONE]` is incomplete.
+      guard let bytes else { return .disconnected(nil) }
       for element in try Self.parse(bytes, &parser) {
         var events: [ChatEvent] = []
         ChatEvent.read(element, into: &events)
         for event in events {
           if try handle(event, &output) { return .end }
         }
-        // What was shown is not asked for again.
+        // Resume after the last event that was handled.
         if case .event(let event) = element, !event.id.isEmpty { lastID = event.id }
       }
     }
@@ -140,21 +136,21 @@ package struct Chat {
 
   private static func parse(
     _ bytes: ByteBuffer, _ parser: inout ServerSentEventParser
-  ) throws(ChatFailure) -> [ServerSentElement] {
+  ) throws(ChatError) -> [ServerSentElement] {
     do throws(ServerSentEventError) {
       return try parser.parse(bytes.readableBytesView)
     } catch {
-      throw ChatFailure(.broken, "The answer cannot be read: \(error).")
+      throw ChatError(.interrupted, "The response is malformed: \(error).")
     }
   }
 
-  /// - Returns: whether the answer is whole.
+  /// Returns whether the response is complete.
   private mutating func handle(
     _ event: ChatEvent, _ output: inout some ChatOutput
-  ) throws(ChatFailure) -> Bool {
+  ) throws(ChatError) -> Bool {
     switch event {
     case .text(let text):
-      hasBegun = true
+      hasOutput = true
       try output.write(text)
     case .progress(let text): output.progress(text)
     case .note(let text): output.note(text)
@@ -166,22 +162,22 @@ package struct Chat {
 
   // MARK: Words
 
-  private static func failure(_ error: HTTPUpstreamError?) -> ChatFailure {
+  private static func failure(_ error: HTTPUpstreamError?) -> ChatError {
     guard let error else {
-      return ChatFailure(.broken, "The server ended the connection before the answer.")
+      return ChatError(.interrupted, "The server closed the connection before responding.")
     }
-    let kind: ChatFailure.Kind = error.kind == .notConnected ? .unreachable : .failed
-    return ChatFailure(kind, words(error))
+    let kind: ChatError.Kind = error.kind == .notConnected ? .unreachable : .failed
+    return ChatError(kind, describe(error))
   }
 
-  private static func words(_ error: HTTPUpstreamError) -> String {
+  private static func describe(_ error: HTTPUpstreamError) -> String {
     switch error.kind {
     case .notConnected:
-      "Nobody answers at \(error.origin). Does cortex-api run there? Another place is given "
+      "Cannot connect to \(error.origin). Is cortex-api running there? Set another address "
         + "with --url."
-    case .timedOut: "\(error.origin) did not answer in time."
-    case .closed: "\(error.origin) ended the connection."
-    case .malformed: "\(error.origin) does not answer with HTTP."
+    case .timedOut: "\(error.origin) did not respond in time."
+    case .closed: "\(error.origin) closed the connection."
+    case .malformed: "\(error.origin) did not respond with HTTP."
     default: "\(error)"
     }
   }

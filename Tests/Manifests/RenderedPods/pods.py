@@ -1,4 +1,6 @@
-"""A Pod as its manifest has it: the containers with our programs, in one network, each with its own root."""
+"""Runs a Pod's containers that use our programs, in one network and with separate root file
+systems.
+"""
 
 import contextlib
 import functools
@@ -13,28 +15,28 @@ import tempfile
 import time
 import uuid
 
-from surroundings import ADDRESS, ROOT
+from dependencies import ADDRESS, ROOT
 import probes
 from local_process import Process
 from manifest_checks import documents, images, programs
 from testbed import PROGRAMS, SOAK, TIMEOUT
 
 
-class Wrong(Exception):
-    """What a manifest says and its programs do not do."""
+class ManifestError(Exception):
+    """A program does not behave as its manifest requires."""
 
 
 def program(container):
-    """The name of ours in it, or None."""
+    """Returns the name of our program that the container runs, or None."""
     image = programs.IMAGE.match(container["image"])
     return image[1] if image else None
 
 
 class Pod:
-    def __init__(self, template, surroundings, stack):
+    def __init__(self, template, dependencies, stack):
         metadata, self.spec = template
         self.metadata = {"name": "pod", "namespace": "default", "uid": str(uuid.uuid4()), **metadata}
-        self.surroundings = surroundings
+        self.dependencies = dependencies
         self.folder = pathlib.Path(tempfile.mkdtemp(prefix="pod-"))
         stack.callback(shutil.rmtree, self.folder, ignore_errors=True)
         self.volumes = {volume["name"]: self.volume(volume) for volume in self.spec.get("volumes") or []}
@@ -43,7 +45,7 @@ class Pod:
             if program(container):
                 self.containers.append(Container(container, self))
                 stack.callback(self.containers[-1].process.stop)
-                # The others find it well, and have nothing to complain about.
+                # Wait until it is ready, so that later containers log no connection errors.
                 probes.check(container, self.containers[-1])
 
     def volume(self, volume):
@@ -57,10 +59,10 @@ class Pod:
         return folder
 
     def files(self, sources):
-        """The names and texts of what a volume brings together."""
+        """Yields the name and content of each file in a volume."""
         for source in sources:
             if token := source.get("serviceAccountToken"):
-                yield token["path"], self.surroundings.api.token
+                yield token["path"], self.dependencies.api.token
                 continue
             kind = "secret" if "secret" in source else "configMap"
             fields = self.fields(kind, source[kind].get("secretName") or source[kind]["name"])
@@ -69,15 +71,15 @@ class Pod:
 
     def fields(self, kind, name):
         if name == "kube-root-ca.crt":
-            return {"ca.crt": self.surroundings.api.certificate}
-        found = self.surroundings.secret(name) if kind == "secret" \
-            else (self.surroundings.named("ConfigMap", name) or {}).get("data")
+            return {"ca.crt": self.dependencies.api.certificate}
+        found = self.dependencies.secret(name) if kind == "secret" \
+            else (self.dependencies.named("ConfigMap", name) or {}).get("data")
         if found is None:
-            raise Wrong(f"there is no {kind} {name}")
+            raise ManifestError(f"there is no {kind} {name}")
         return found
 
     def value(self, entry):
-        """Of a variable; None if it is optional and there is none."""
+        """Returns an environment variable's value, or None if it is optional and missing."""
         if "valueFrom" not in entry:
             return entry.get("value", "")
         ((kind, source),) = entry["valueFrom"].items()
@@ -86,7 +88,7 @@ class Pod:
             return functools.reduce(dict.__getitem__, source["fieldPath"].split("."), pod)
         fields = self.fields(kind.removesuffix("KeyRef"), source["name"])
         if source["key"] not in fields and not source.get("optional"):
-            raise Wrong(f"{entry['name']}: {source['name']} has no {source['key']}")
+            raise ManifestError(f"{entry['name']}: {source['name']} has no {source['key']}")
         return fields.get(source["key"])
 
     def end(self):
@@ -108,7 +110,7 @@ class Container:
             "PATH": os.environ["PATH"], "HOME": "/home", **images.variables(dockerfile)[program(spec)]}
         if any("projected" in volume for volume in pod.spec.get("volumes") or []):
             self.environment.update(
-                KUBERNETES_SERVICE_HOST="127.0.0.1", KUBERNETES_SERVICE_PORT=str(pod.surroundings.api.port))
+                KUBERNETES_SERVICE_HOST="127.0.0.1", KUBERNETES_SERVICE_PORT=str(pod.dependencies.api.port))
         if program(spec).endswith("-hook"):
             # The longest that the hooks allow; a busy machine can exceed the default.
             self.environment["REDIS_TIMEOUT"] = "30s"
@@ -127,7 +129,7 @@ class Container:
             environment=self.environment)
 
     def execute(self, action, limit):
-        """Whether a command in the container ends well."""
+        """Returns whether a command in the container succeeds."""
         process = self.run(action["command"])
         try:
             with contextlib.suppress(subprocess.TimeoutExpired):
@@ -137,39 +139,39 @@ class Container:
             process.stop()
 
     def expand(self, text):
-        """$(NAME) is that variable if there is one, and $$ a dollar."""
+        """Expands $(NAME) and $$ as the kubelet does."""
         return re.sub(r"\$\$|\$\((\w+)\)", lambda found: "$" if found[0] == "$$"
                       else self.environment.get(found[1], found[0]), text)
 
     def port(self, port):
-        """The number of one that may be given by its name."""
+        """Resolves a port name or number to a number."""
         named = {entry.get("name"): entry["containerPort"] for entry in self.spec.get("ports") or []}
         if isinstance(port, str) and port not in named:
-            raise self.wrong(f"it has no port {port}")
+            raise self.error(f"it has no port {port}")
         return named.get(port, port)
 
-    def wrong(self, text):
-        return Wrong(f"{self.name}: {text}")
+    def error(self, text):
+        return ManifestError(f"{self.name}: {text}")
 
     @property
-    def end_of_log(self):
+    def log_tail(self):
         return self.process.output[-1000:].strip()
 
     def check(self):
         if (status := self.process.process.poll()) is not None:
-            raise self.wrong(f"ended with {status}: {self.end_of_log}")
+            raise self.error(f"ended with {status}: {self.log_tail}")
 
     def end(self, deadline):
         self.check()
         hook = (self.spec.get("lifecycle") or {}).get("preStop") or {}
-        # The kubelet itself sleeps, and the time is gone.
+        # The kubelet performs a preStop sleep itself, which uses up part of the grace period.
         deadline -= (hook.get("sleep") or {}).get("seconds", 0)
         if "exec" in hook and not self.execute(hook["exec"], deadline - time.monotonic()):
-            raise self.wrong("its preStop hook fails")
+            raise self.error("its preStop hook fails")
         self.process.process.terminate()
         try:
             status = self.process.process.wait(max(0, deadline - time.monotonic()))
         except subprocess.TimeoutExpired:
-            raise self.wrong("goes on after the grace period") from None
+            raise self.error("still runs after the grace period") from None
         if status != 0:
-            raise self.wrong(f"ended with {status} when it was told to end: {self.end_of_log}")
+            raise self.error(f"ended with {status} on SIGTERM: {self.log_tail}")

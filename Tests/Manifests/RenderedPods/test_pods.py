@@ -1,4 +1,4 @@
-"""The Pods that cluster/ installs run as they are rendered, and a fault in a manifest shows."""
+"""The Pods in cluster/ run as rendered, and errors in a manifest are detected."""
 
 import concurrent.futures
 import json
@@ -14,7 +14,7 @@ from manifest_checks_tests.renderings import ROOT, change, rendered  # noqa: E40
 
 
 def run(objects):
-    """What check.py says of them, a line for each workload."""
+    """Returns the output of check.py, one line per workload."""
     done = subprocess.run(
         [sys.executable, "-B", "-W", "ignore", FOLDER / "check.py"], input="\n---\n".join(map(json.dumps, objects)),
         stdout=subprocess.PIPE, stderr=subprocess.STDOUT, text=True, timeout=600, check=False)
@@ -40,7 +40,7 @@ class PodTests(unittest.TestCase):
             (hook, "args", ["webhook", "--sidecar-colour=blue"], "Unknown option '--sidecar-colour'"),
             (hook, "volumeMounts.0.mountPath", "/certificates", "tls.crt"),
             (store, "readinessProbe.httpGet.path", "/ready", "readinessProbe: there is no /ready at port 8081"),
-            (store, "env.0.name", "ALLOW_NOBODY", "--allow-anonymous if"),
+            (store, "env.0.name", "ALLOW_NOBODY", "--allow-anonymous to"),
         ):
             name = f"Deployment/{'http-kvs' if folder == store else 'exactly-one-pod-hook'}"
             with self.subTest(path):

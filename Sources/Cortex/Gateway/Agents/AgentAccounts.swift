@@ -2,40 +2,41 @@ import HTTPClient
 import ServiceKit
 import WebTools
 
-/// As whom agents read pages of services; services without an account are read as any other page.
+/// The accounts with which agents read GitHub, Slack and Google Drive. A service without an account
+/// is fetched like any other website.
 struct AgentAccounts: Sendable {
   var github: Secret?
-  /// nil for the services themselves, as for the others.
+  /// Each site replaces the service's public address, if set.
   var githubSite: WebAddress?
   var slack: Secret?
   var slackSite: WebAddress?
   var google: GoogleCredentials?
   var googleSite: WebAddress?
 
-  func openers(_ client: some WebClient) -> [any Opener] {
-    var openers: [any Opener] = []
+  func connectors(_ client: some WebClient) -> [any Opener] {
+    var connectors: [any Opener] = []
     if let token = github?.reveal {
-      openers.append(
+      connectors.append(
         githubSite.map {
           GitHubOpener(
             client: client, token: token, api: $0.appending("/api/v3"), site: $0.origin)
         } ?? GitHubOpener(client: client, token: token))
     }
     if let token = slack?.reveal {
-      openers.append(
+      connectors.append(
         slackSite.map {
           SlackOpener(client: client, token: token, api: $0.appending("/api"), files: $0.origin)
         } ?? SlackOpener(client: client, token: token))
     }
     if let google {
-      openers.append(
+      connectors.append(
         googleSite.map {
           GoogleOpener(
             client: client, credentials: google, drive: $0.appending("/drive/v3"),
             sheets: $0.appending("/v4"), tokens: $0.appending("/token"))
         } ?? GoogleOpener(client: client, credentials: google))
     }
-    return openers
+    return connectors
   }
 }
 

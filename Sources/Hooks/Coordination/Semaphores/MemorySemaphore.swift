@@ -1,57 +1,57 @@
-/// One semaphore as a value: the rules without a store.
+/// The state and rules of one in-memory semaphore.
 struct MemorySemaphore: Sendable {
   private struct Entry {
     var holder: Holder
     var lastHeartbeat: Duration
   }
 
-  /// What is left of a reclaimed permit: who had it may come back.
+  /// Remembers a reclaimed permit, in case its holder is still alive.
   private struct Tombstone {
     let reclaimedAt: Duration
-    /// Since when another has its slot.
+    /// When another holder took the freed slot.
     var retakenAt: Duration?
   }
 
-  private static let tombstones = 1000
+  private static let maximumTombstones = 1000
   private static let day = Duration.seconds(24 * 3600)
 
   private(set) var length: Int?
-  private(set) var queue = 0
+  private(set) var available = 0
   /// Permits in flight.
   private var entries: [Token: Entry] = [:]
-  private var graves: [Token: Tombstone] = [:]
-  var line = MemoryLine()
+  private var tombstones: [Token: Tombstone] = [:]
+  var waitQueue = MemoryWaitQueue()
   private var reclaimed = 0
   private var lost = 0
   private var overLength = Duration.zero
 
-  var isInUse: Bool { queue > 0 || !entries.isEmpty }
+  var isInUse: Bool { available > 0 || !entries.isEmpty }
 
-  mutating func settle(length: Int, staleAfter: Duration, now: Duration) {
+  mutating func reconcile(length: Int, staleAfter: Duration, now: Duration) {
     reclaim(staleAfter: staleAfter, now: now)
     self.length = length
-    queue = max(0, length - entries.count)
+    available = max(0, length - entries.count)
   }
 
   private mutating func reclaim(staleAfter: Duration, now: Duration) {
     let stale = entries.filter { $0.value.lastHeartbeat < now - staleAfter }
       .sorted { $0.value.lastHeartbeat < $1.value.lastHeartbeat }
     if stale.isEmpty { return }
-    for (place, entry) in stale.enumerated() {
+    for (index, entry) in stale.enumerated() {
       entries[entry.key] = nil
-      // The longest silent first, also among those who are reclaimed at once.
-      graves[entry.key] = Tombstone(reclaimedAt: now + .microseconds(place))
+      // The offset keeps permits that are reclaimed together in heartbeat order.
+      tombstones[entry.key] = Tombstone(reclaimedAt: now + .microseconds(index))
     }
     reclaimed += stale.count
-    graves = graves.filter { ($0.value.retakenAt ?? $0.value.reclaimedAt) > now - Self.day }
-    let excess = graves.count - Self.tombstones
+    tombstones = tombstones.filter { ($0.value.retakenAt ?? $0.value.reclaimedAt) > now - Self.day }
+    let excess = tombstones.count - Self.maximumTombstones
     if excess > 0 {
-      // First those whose slot is taken again, then the others; of each the oldest.
-      func rank(_ grave: Tombstone) -> (Int, Duration) {
-        grave.retakenAt.map { (0, $0) } ?? (1, grave.reclaimedAt)
+      // Evict tombstones of retaken slots first, and within each group the oldest.
+      func rank(_ tombstone: Tombstone) -> (Int, Duration) {
+        tombstone.retakenAt.map { (0, $0) } ?? (1, tombstone.reclaimedAt)
       }
-      for (token, _) in graves.sorted(by: { rank($0.value) < rank($1.value) }).prefix(excess) {
-        graves[token] = nil
+      for (token, _) in tombstones.sorted(by: { rank($0.value) < rank($1.value) }).prefix(excess) {
+        tombstones[token] = nil
       }
     }
   }
@@ -59,23 +59,23 @@ struct MemorySemaphore: Sendable {
   mutating func pop(
     length: Int, ahead: Int?, as holder: Holder, lastHeartbeat: Duration, now: Duration
   ) -> Token? {
-    let free = min(length - entries.count, queue)
-    guard free > ahead ?? line.holders(now: now).count, free > 0 else { return nil }
-    queue -= 1
+    let free = min(length - entries.count, available)
+    guard free > ahead ?? waitQueue.holders(now: now).count, free > 0 else { return nil }
+    available -= 1
     let token = Token.uuid()
     entries[token] = Entry(holder: holder, lastHeartbeat: lastHeartbeat)
-    let untaken = graves.filter { $0.value.retakenAt == nil }
-    if entries.count + untaken.count > length,
-      let oldest = untaken.min(by: { $0.value.reclaimedAt < $1.value.reclaimedAt })?.key
+    let notRetaken = tombstones.filter { $0.value.retakenAt == nil }
+    if entries.count + notRetaken.count > length,
+      let oldest = notRetaken.min(by: { $0.value.reclaimedAt < $1.value.reclaimedAt })?.key
     {
-      graves[oldest]?.retakenAt = now
+      tombstones[oldest]?.retakenAt = now
     }
     return token
   }
 
   mutating func heartbeat(_ token: Token, as holder: Holder, now: Duration) -> Heartbeat {
-    guard var entry = entries[token] else { return .lost(overLength: mourn(token, now: now)) }
-    guard isOpen(entry, to: holder.podUID) else { return .lost(overLength: .zero) }
+    guard var entry = entries[token] else { return .lost(overLength: recordLoss(token, now: now)) }
+    guard entry.holder.isAvailable(to: holder.podUID) else { return .lost(overLength: .zero) }
     entry.holder = holder
     entry.lastHeartbeat = max(entry.lastHeartbeat, now)
     entries[token] = entry
@@ -84,38 +84,34 @@ struct MemorySemaphore: Sendable {
 
   mutating func release(_ token: Token, podUID: String?, now: Duration) -> Bool {
     guard let entry = entries[token] else {
-      // A Pod whose permit was reclaimed is back here too, if it ends before its next heartbeat.
-      if podUID != nil { _ = mourn(token, now: now) }
+      // A Pod that ends before its next heartbeat discovers the loss of its permit here.
+      if podUID != nil { _ = recordLoss(token, now: now) }
       return false
     }
-    guard isOpen(entry, to: podUID) else { return false }
+    guard entry.holder.isAvailable(to: podUID) else { return false }
     entries[token] = nil
-    if length.map({ queue + entries.count < $0 }) ?? true { queue += 1 }
+    if length.map({ available + entries.count < $0 }) ?? true { available += 1 }
     return true
   }
 
-  /// A reclaimed holder is back.
-  /// - Returns: for how long another had its slot.
-  private mutating func mourn(_ token: Token, now: Duration) -> Duration {
-    guard let grave = graves.removeValue(forKey: token) else { return .zero }
-    let over = grave.retakenAt.map { now - $0 } ?? .zero
+  /// Counts a reclaimed holder that turned out to be alive, and returns how long another holder has
+  /// had its slot.
+  private mutating func recordLoss(_ token: Token, now: Duration) -> Duration {
+    guard let tombstone = tombstones.removeValue(forKey: token) else { return .zero }
+    let overlap = tombstone.retakenAt.map { now - $0 } ?? .zero
     lost += 1
-    overLength += over
-    return over
+    overLength += overlap
+    return overlap
   }
 
-  private func isOpen(_ entry: Entry, to podUID: String?) -> Bool {
-    entry.holder.podUID == nil || entry.holder.podUID == podUID
-  }
-
-  // MARK: Looking
+  // MARK: Reading
 
   func counts(staleAfter: Duration, now: Duration) -> SemaphoreCounts {
     let oldest = entries.min { $0.value.lastHeartbeat < $1.value.lastHeartbeat }
     return SemaphoreCounts(
-      length: length, queue: queue, inFlight: entries.count,
+      length: length, queue: available, inFlight: entries.count,
       stale: entries.values.count { $0.lastHeartbeat < now - staleAfter },
-      waiting: line.holders(now: now).count,
+      waiting: waitQueue.holders(now: now).count,
       oldest: oldest.map { permit($0.key, $0.value, now: now) }, reclaimed: reclaimed, lost: lost,
       overLength: overLength)
   }

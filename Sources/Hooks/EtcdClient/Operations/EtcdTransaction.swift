@@ -1,6 +1,6 @@
 import FoundationEssentials
 
-/// Conditions, and what is done if all of them hold or else: all at once or not at all.
+/// An atomic transaction. It runs `success` if all conditions hold, and `failure` otherwise.
 package struct EtcdTransaction: Sendable {
   package indirect enum Operation: Sendable {
     case range(EtcdRange)
@@ -12,6 +12,10 @@ package struct EtcdTransaction: Sendable {
       _ key: String, _ value: String, lease: EtcdLease? = nil
     ) -> Operation {
       .put(key: Array(key.utf8), value: Array(value.utf8), lease: lease)
+    }
+
+    package static func put(_ key: String, _ value: [UInt8], lease: EtcdLease?) -> Operation {
+      .put(key: Array(key.utf8), value: value, lease: lease)
     }
 
     /// Reads one key.
@@ -61,6 +65,7 @@ extension EtcdTransaction.Operation {
   }
 }
 
+/// The response to an ``EtcdTransaction``.
 package struct EtcdTransactionResult: Sendable {
   package indirect enum OperationResult: Sendable {
     case range(EtcdRangeResult)
@@ -71,23 +76,27 @@ package struct EtcdTransactionResult: Sendable {
 
   /// Whether the conditions held.
   package let succeeded: Bool
-  /// One for each operation of the branch that was run.
+  /// One result for each operation of the branch that ran.
   package let results: [OperationResult]
-  package let state: EtcdState
-  /// An earlier attempt of the same call, to a member that did not answer, may have been run too.
+  package let header: EtcdResponseHeader
+  /// Whether an unresponsive member may have applied an earlier attempt of the same call.
   package let mayHaveRunBefore: Bool
 
-  /// What the range at this place of the branch found; empty where no range was.
-  package func keyValues(at index: Int) -> [EtcdKeyValue] {
-    guard results.indices.contains(index), case .range(let range) = results[index] else {
-      return []
+  /// Returns the result of the operation at `index`, or nil if that was not a range.
+  package func range(at index: Int) -> EtcdRangeResult? {
+    if results.indices.contains(index), case .range(let range) = results[index] {
+      range
+    } else {
+      nil
     }
-    return range.keyValues
   }
+
+  /// Returns the keys that the operation at `index` read. Empty if that was not a range.
+  package func keyValues(at index: Int) -> [EtcdKeyValue] { range(at: index)?.keyValues ?? [] }
 
   init(_ message: Etcdserverpb_TxnResponse, mayHaveRunBefore: Bool) {
     succeeded = message.succeeded
-    state = EtcdState(message.header)
+    header = EtcdResponseHeader(message.header)
     self.mayHaveRunBefore = mayHaveRunBefore
     results = message.responses.map { response in
       switch response.response {

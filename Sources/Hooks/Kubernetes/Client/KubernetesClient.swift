@@ -4,44 +4,211 @@ import JSON
 package import NIOCore
 import NIOHTTP1
 
-/// Asks the API server of a cluster for the little that this project needs of it.
+/// A minimal Kubernetes API client for Pods, Events and the server version.
 ///
-/// Each call ends within a time of its own. Objects are read in place from the JSON that came, so
-/// that fields nobody asks for cost no memory beyond the answer.
+/// Every call has its own timeout. Objects are read in place from the response's JSON, so unused
+/// fields are never decoded.
 package final class KubernetesClient: Sendable {
-  /// How long a watch, or an answer, may say nothing before its connection counts as dead. Watches are
-  /// asked to end earlier by themselves.
-  static let longestSilence = Duration.seconds(75)
-  /// For a whole answer that is no watch.
-  private static let answerTime = Duration.seconds(30)
+  /// How long a response may be idle before its connection counts as dead. Watches request a
+  /// shorter server-side timeout.
+  static let idleTimeout = Duration.seconds(75)
+  /// The default timeout for a request that is not a watch.
+  private static let requestTimeout = Duration.seconds(30)
 
-  private let access: KubernetesAccess
-  private let connections: KubernetesConnections
+  private let configuration: KubernetesAccess
+  private let connections: KubernetesConnectionPool
 
-  /// - Parameter readFile: reads tokens and certificates again as they are renewed.
+  /// Creates a client. It calls `readFile` for each request, to pick up rotated credentials.
   package init(
-    _ access: KubernetesAccess, eventLoopGroup: any EventLoopGroup, readFile: @escaping FileReader
+    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup,
+    readFile: @escaping FileReader
   ) {
-    self.access = access
-    connections = KubernetesConnections(
-      access, eventLoopGroup: eventLoopGroup, readFile: readFile)
+    self.configuration = configuration
+    connections = KubernetesConnectionPool(
+      configuration, eventLoopGroup: eventLoopGroup, readFile: readFile)
   }
+
+  package func version() async throws(KubernetesError) -> KubernetesVersion {
+    let body = try await perform(Request(target: "/version", limit: 64 << 10, timeout: .seconds(5)))
+    guard let version = KubernetesVersion(parsing: body) else {
+      throw KubernetesError(.malformed, "the response of /version has no version")
+    }
+    return version
+  }
+
+  // MARK: Pods
+
+  /// Whether any Pod matches the selector. This is a consistent read.
+  package func hasPod(_ selection: PodSelection) async throws(KubernetesError) -> Bool {
+    let body = try await perform(
+      Request(
+        target: selection.target(("limit", "1")),
+        accept: "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json",
+        limit: 8 << 20, timeout: .seconds(10)))
+    return try !PodPage(parsing: body).pods.isEmpty
+  }
+
+  /// Whether the Pod with this UID exists.
+  package func hasPod(_ pod: PodReference) async throws(KubernetesError) -> Bool {
+    try await object(
+      pod, accept: "application/json;as=PartialObjectMetadata;g=meta.k8s.io;v=v1,application/json")
+      != nil
+  }
+
+  /// Reads the Pod with this UID consistently. Returns nil if it is gone or its name was reused.
+  package func pod(_ pod: PodReference) async throws(KubernetesError) -> KubernetesPod? {
+    guard let object = try await object(pod, accept: "application/json") else { return nil }
+    return try KubernetesPod(decoding: object)
+  }
+
+  private func object(
+    _ pod: PodReference, accept: String
+  ) async throws(KubernetesError) -> JSONNode? {
+    do throws(KubernetesError) {
+      let body = try await perform(
+        Request(
+          target: PodSelection.path(pod.namespace, pod: pod.name), accept: accept, limit: 8 << 20,
+          timeout: .seconds(5)))
+      guard let root = try? JSONDocument(parsing: body).root,
+        let uid = (try? root.field("metadata", "uid"))?.string
+      else { throw KubernetesError(.malformed, "the response is not a Pod") }
+      return uid == pod.uid ? root : nil
+    } catch {
+      if error.kind == .notFound { return nil }
+      throw error
+    }
+  }
+
+  /// Gracefully deletes the Pod with this UID, and only at resource version `version` if that is
+  /// set.
+  ///
+  /// - Returns: False if the Pod was already gone or a precondition failed.
+  package func delete(
+    _ pod: PodReference, version: String? = nil
+  ) async throws(KubernetesError) -> Bool {
+    var options = JSONWriter()
+    options.object {
+      $0.field("apiVersion", "v1")
+      $0.field("kind", "DeleteOptions")
+      $0.object("preconditions") {
+        $0.field("uid", pod.uid)
+        if let version { $0.field("resourceVersion", version) }
+      }
+    }
+    do throws(KubernetesError) {
+      _ = try await perform(
+        Request(
+          method: .DELETE, target: PodSelection.path(pod.namespace, pod: pod.name),
+          body: options.bytes, limit: 8 << 20, timeout: .seconds(10)))
+      return true
+    } catch {
+      if error.kind == .notFound || error.kind == .conflict { return false }
+      throw error
+    }
+  }
+
+  /// Lists Pods page by page, with a consistent read
+  /// (https://kubernetes.io/docs/reference/using-api/api-concepts).
+  ///
+  /// - Parameter receive: Called with the JSON of each Pod.
+  /// - Returns: The list's resource version.
+  func list(
+    _ selection: PodSelection, _ receive: (JSONNode) async throws(KubernetesError) -> Void
+  ) async throws(KubernetesError) -> String {
+    var size = Self.pageSize
+    var next: String?
+    while true {
+      let target =
+        next.map { selection.target(("limit", String(size)), ("continue", $0)) }
+        ?? selection.target(("limit", String(size)))
+      let page: PodPage
+      do throws(KubernetesError) {
+        page = try PodPage(parsing: await perform(Request(target: target, limit: Self.pageBytes)))
+      } catch {
+        guard error.kind == .tooLarge, size > 1 else { throw error }
+        // A Pod can be as large as 1 MiB. Retry from the same position with a smaller page.
+        size = max(1, size / 8)
+        continue
+      }
+      for pod in page.pods { try await receive(pod) }
+      guard let more = page.next else { return page.resourceVersion }
+      next = more
+    }
+  }
+
+  /// A typical Pod has about 10 KB of JSON, and parsing needs as much again.
+  private static let pageSize = 100
+  private static let pageBytes = 8 << 20
+
+  // MARK: Events
+
+  private static let events = "/apis/events.k8s.io/v1/namespaces/"
+
+  /// - Parameter time: The current time in RFC 3339 with microseconds.
+  func create(
+    _ event: PodEvent, name: String, by reporter: EventReporter, time: String
+  ) async throws(KubernetesError) {
+    var body = JSONWriter(reserving: 768)
+    body.object {
+      $0.field("apiVersion", "events.k8s.io/v1")
+      $0.field("kind", "Event")
+      $0.object("metadata") {
+        $0.field("name", name)
+        $0.field("namespace", event.pod.namespace)
+      }
+      $0.field("eventTime", time)
+      $0.field("reportingController", reporter.controller)
+      $0.field("reportingInstance", reporter.instance)
+      $0.field("action", event.action)
+      $0.field("reason", event.reason)
+      $0.field("type", event.severity.rawValue)
+      $0.field("note", event.note.prefix(utf8: 1024))
+      $0.object("regarding") {
+        $0.field("apiVersion", "v1")
+        $0.field("kind", "Pod")
+        $0.field("namespace", event.pod.namespace)
+        $0.field("name", event.pod.name)
+        $0.field("uid", event.pod.uid)
+      }
+    }
+    let target = Self.events + PercentEncoding.encode(event.pod.namespace) + "/events"
+    _ = try await perform(
+      Request(method: .POST, target: target, body: body.bytes, timeout: .seconds(10)))
+  }
+
+  /// Updates the series count of an existing Event.
+  func `repeat`(
+    _ event: PodEvent, name: String, count: Int, time: String
+  ) async throws(KubernetesError) {
+    var body = JSONWriter()
+    body.object {
+      $0.object("series") {
+        $0.field("count", count)
+        $0.field("lastObservedTime", time)
+      }
+    }
+    let namespace = PercentEncoding.encode(event.pod.namespace)
+    _ = try await perform(
+      Request(
+        method: .PATCH, target: Self.events + "\(namespace)/events/\(PercentEncoding.encode(name))",
+        body: body.bytes, contentType: "application/merge-patch+json", timeout: .seconds(10)))
+  }
+
+  // MARK: Requests
 
   /// A request to the API.
   struct Request: Sendable {
     var method = HTTPMethod.GET
-    /// Escaped, with its query.
+    /// The percent-encoded path and query.
     let target: String
     var accept = "application/json"
-    /// JSON.
     var body: [UInt8]?
     var contentType = "application/json"
     var limit = 1 << 20
-    var timeout = KubernetesClient.answerTime
+    var timeout = KubernetesClient.requestTimeout
   }
 
-  /// Sends a request.
-  /// - Returns: the body of an answer that is a success.
+  /// Sends a request and returns the body of a 2xx response.
   func perform(_ request: Request) async throws(KubernetesError) -> [UInt8] {
     do {
       return try await withDeadline(.now + request.timeout) {
@@ -50,16 +217,16 @@ package final class KubernetesClient: Sendable {
       }
     } catch is DeadlinePassed {
       throw KubernetesError(
-        .unreachable, "\(access) did not answer \(request.method) within \(request.timeout)")
+        .unreachable,
+        "\(configuration) did not respond to \(request.method) within \(request.timeout)")
     } catch let error as KubernetesError {
       throw error
     } catch {
-      throw KubernetesError(.cancelled, "given up")
+      throw KubernetesError(.cancelled, "cancelled")
     }
   }
 
-  /// Sends a request.
-  /// - Returns: an answer that is a success, whose body has not been read.
+  /// Sends a request and returns a 2xx response whose body has not been read.
   func open(_ request: Request) async throws(KubernetesError) -> HTTPUpstreamResponse {
     var headers = try connections.headers()
     headers.add(name: "Accept", value: request.accept)
@@ -69,22 +236,23 @@ package final class KubernetesClient: Sendable {
     do throws(HTTPUpstreamError) {
       response = try await upstream.send(
         HTTPUpstreamRequest(
-          request.method, access.path + request.target, headers: headers,
+          request.method, configuration.path + request.target, headers: headers,
           body: request.body.map { .bytes([ByteBuffer(bytes: $0)]) } ?? .none))
     } catch {
       throw Self.failure(error)
     }
-    guard (200..<300).contains(response.status) else { throw await refusal(response) }
+    guard (200..<300).contains(response.status) else { throw await statusError(response) }
     return response
   }
 
-  /// What an answer that is no success says (`Status` in the API's reference).
-  private func refusal(_ response: HTTPUpstreamResponse) async -> KubernetesError {
+  /// Converts an error response, whose body is a Kubernetes `Status`, to an error.
+  private func statusError(_ response: HTTPUpstreamResponse) async -> KubernetesError {
     let body = try? await Self.collect(response, upTo: 64 << 10)
     let document = body.flatMap { try? JSONDocument(parsing: $0) }
     let message = try? document?.root.field("message")?.string
     return Self.error(
-      status: response.status, "\(access) answered \(response.status): \(message ?? "no reason")")
+      status: response.status,
+      "\(configuration) returned \(response.status): \(message ?? "no reason")")
   }
 
   static func error(status: Int, _ message: String) -> KubernetesError {
@@ -102,7 +270,7 @@ package final class KubernetesClient: Sendable {
 
   static func failure(_ error: HTTPUpstreamError) -> KubernetesError {
     switch error.kind {
-    case .cancelled: KubernetesError(.cancelled, "given up")
+    case .cancelled: KubernetesError(.cancelled, "cancelled")
     case .configuration: KubernetesError(.configuration, "\(error)")
     default: KubernetesError(.unreachable, "\(error)")
     }
@@ -118,7 +286,7 @@ package final class KubernetesClient: Sendable {
     while let part = try await next(of: response) {
       guard bytes.count + part.readableBytes <= limit else {
         response.close()
-        throw KubernetesError(.tooLarge, "an answer has more than \(limit) bytes")
+        throw KubernetesError(.tooLarge, "a response has more than \(limit) bytes")
       }
       bytes.append(contentsOf: part.readableBytesView)
     }
@@ -133,5 +301,17 @@ package final class KubernetesClient: Sendable {
     } catch {
       throw failure(error)
     }
+  }
+}
+
+extension String {
+  /// Returns the longest prefix of at most `count` UTF-8 bytes.
+  fileprivate func prefix(utf8 count: Int) -> String {
+    guard utf8.count > count else { return self }
+    var end = utf8.index(utf8.startIndex, offsetBy: count)
+    while end > startIndex, end.samePosition(in: unicodeScalars) == nil {
+      end = utf8.index(before: end)
+    }
+    return String(self[..<end])
   }
 }

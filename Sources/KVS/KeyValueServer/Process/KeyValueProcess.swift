@@ -8,9 +8,9 @@ package import ObjectStore
 package import ServiceKit
 import ServiceLifecycle
 
-/// http-kvs, assembled: the store, the server in front of it, metrics and probes beside.
+/// Runs all services of http-kvs: the store, the HTTP server, and the metrics and health endpoints.
 package struct KeyValueProcess: Sendable {
-  /// Where it serves; port 0 has become the port that the kernel chose.
+  /// The bound address. A configured port 0 is replaced by the port that the kernel chose.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
   private let parts: [ServiceRunner.Part]
@@ -18,7 +18,8 @@ package struct KeyValueProcess: Sendable {
   private let configuration: KeyValueConfiguration
   private let logger: Logger
 
-  /// Binds the addresses and reads the tokens: what cannot work is said here.
+  /// Binds the addresses and loads the tokens file, so that configuration errors surface at
+  /// startup.
   package init(
     configuration: KeyValueConfiguration, store: any ObjectStore, clock: WallClock = .system,
     eventLoopGroup: any EventLoopGroup, telemetry: KeyValueTelemetry
@@ -27,7 +28,7 @@ package struct KeyValueProcess: Sendable {
     let tokens = try configuration.tokensFile.map { path throws(FatalError) in
       try TokenFile(path: path, logger: logger)
     }
-    let check = StoreCheck(logger: logger) { () throws(ObjectStoreError) in
+    let check = StoreHealthCheck(logger: logger) { () throws(ObjectStoreError) in
       try await store.check()
     }
     let readiness = Readiness(checks: [
@@ -43,24 +44,18 @@ package struct KeyValueProcess: Sendable {
     let socket = try ListenSocket(configuration.address, option: "address")
     let metrics = KeyValueMetrics()
     let service = KeyValueService(
-      store: store,
-      access: AccessControl(
-        tokens: tokens, trustedField: configuration.trustedField,
-        anonymousReadPrefix: configuration.anonymousReadPrefix),
-      crossOrigin: configuration.crossOrigin, readiness: readiness,
-      maximumValueBytes: configuration.maximumValueBytes, clock: clock, metrics: metrics,
-      journal: Journal(logger: logger, isComplete: configuration.isEveryRequestLogged),
-      servesDirectoryIndex: configuration.servesDirectoryIndex)
+      configuration: configuration, store: store, tokens: tokens, readiness: readiness,
+      clock: clock, metrics: metrics, logger: logger)
     let tracing = RequestTracing(
       tracer: telemetry.tracer, isExporting: telemetry.exporter != nil)
     let server = HTTPServer(
       descriptor: try Self.descriptor(of: socket), limits: Self.limits(configuration),
       eventLoopGroup: eventLoopGroup, logger: logger,
       onConnections: { metrics.connectionsChanged(by: $0) },
-      onRefusal: { metrics.countRefusal($0) },
+      onRefusal: { metrics.countMalformedRequest($0) },
       respond: { exchange in
         try await tracing.run(exchange.request.method, exchange.request.headers) {
-          try await service.answer(exchange).map { Int($0.code) }
+          try await service.respond(to: exchange).map { Int($0.code) }
         }
       })
     var parts = telemetry.exporter.map { [ServiceRunner.Part($0)] } ?? []
@@ -75,7 +70,7 @@ package struct KeyValueProcess: Sendable {
     self.logger = logger
   }
 
-  /// Runs until SIGTERM or until a part fails.
+  /// Runs until SIGTERM or until a service fails.
   package func run() async throws {
     logger.notice(
       "Serving",
@@ -92,7 +87,7 @@ package struct KeyValueProcess: Sendable {
 
   private static func descriptor(of socket: ListenSocket) throws(FatalError) -> Int32 {
     guard let descriptor = socket.take() else {
-      throw FatalError("\(socket.address) is served already", code: .serviceFailed)
+      throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     return descriptor
   }
@@ -102,8 +97,8 @@ package struct KeyValueProcess: Sendable {
     limits.keepsAlive = configuration.keepsAlive
     limits.idleTimeout = .nanoseconds(Int64(configuration.idleTimeout / .nanoseconds(1)))
     limits.allowedMethods = KeyValueService.keyMethods
-    // Every second connection may have a file open besides; most are idle. What is left is for the
-    // store itself.
+    // Most connections are idle, so allow for one open file per two connections. The store gets the
+    // remaining 512 descriptors.
     limits.connections = min(
       configuration.maximumConnections, max(16, (OpenFiles.raiseLimit() - 512) * 2 / 3))
     return limits

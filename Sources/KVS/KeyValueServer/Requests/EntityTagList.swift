@@ -1,36 +1,37 @@
 import ObjectStore
 
-/// What `If-Match` and `If-None-Match` hold (RFC 9110, section 13.1).
+/// Parses the values of `If-Match` and `If-None-Match` (RFC 9110, section 13.1).
 enum EntityTagList {
-  /// - Parameter keepsWeak: for the weak comparison of `If-None-Match`; the strong one never holds
-  ///   for a weak tag.
-  /// - Returns: nil if the text is neither `*` nor a list of quoted tags.
-  static func condition(_ text: String, keepsWeak: Bool) -> ETagCondition? {
+  /// Parses `*` or a list of quoted tags, and returns nil for anything else.
+  ///
+  /// - Parameter allowsWeak: True for the weak comparison of `If-None-Match`. If false, weak tags
+  ///   are dropped, because they never match in a strong comparison.
+  static func condition(_ text: String, allowsWeak: Bool) -> ETagCondition? {
     var rest = Array(text.utf8)[...]
-    skipBlanks(&rest)
+    skipWhitespace(&rest)
     if rest.first == UInt8(ascii: "*") {
       rest.removeFirst()
-      skipBlanks(&rest)
+      skipWhitespace(&rest)
       return rest.isEmpty ? .any : nil
     }
     var tags: [ETag] = []
     var count = 0
     while true {
-      // Empty elements of lists are to be read over (section 5.6.1.2).
+      // Empty list elements must be ignored (section 5.6.1.2).
       while rest.first == UInt8(ascii: ",") {
         rest.removeFirst()
-        skipBlanks(&rest)
+        skipWhitespace(&rest)
       }
       if rest.isEmpty { return count > 0 ? .oneOf(tags) : nil }
       guard let (tag, isWeak) = tag(&rest) else { return nil }
       count += 1
-      if keepsWeak || !isWeak { tags.append(tag) }
-      skipBlanks(&rest)
+      if allowsWeak || !isWeak { tags.append(tag) }
+      skipWhitespace(&rest)
       guard rest.isEmpty || rest.first == UInt8(ascii: ",") else { return nil }
     }
   }
 
-  /// A single tag; nil: the text is none.
+  /// Parses exactly one tag, or returns nil.
   static func tag(_ text: String) -> (tag: ETag, isWeak: Bool)? {
     var rest = Array(text.utf8)[...]
     guard let tag = tag(&rest), rest.isEmpty else { return nil }
@@ -48,7 +49,7 @@ enum EntityTagList {
     return (tag, isWeak)
   }
 
-  private static func skipBlanks(_ rest: inout ArraySlice<UInt8>) {
+  private static func skipWhitespace(_ rest: inout ArraySlice<UInt8>) {
     rest = rest.drop { $0 == UInt8(ascii: " ") || $0 == UInt8(ascii: "\t") }
   }
 }

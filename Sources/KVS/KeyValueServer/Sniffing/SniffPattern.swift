@@ -1,37 +1,37 @@
-/// Bytes at the start of a value that tell its type.
+/// A byte prefix that identifies a content type.
 struct SniffPattern {
   let type: String
   private let bytes: [UInt8]
-  /// Which bits count.
+  /// The bits that are compared.
   private let mask: [UInt8]
-  private let skipsBlanks: Bool
-  /// Markup: capital or not, and a blank or `>` follows.
+  private let skipsWhitespace: Bool
+  /// Whether a space or `>` must follow the pattern.
   private let isTag: Bool
 
   init(_ type: String, _ text: String, mask: [UInt8]? = nil) {
     self.init(type, bytes: Array(text.utf8), mask: mask)
   }
 
-  init(_ type: String, bytes: [UInt8], mask: [UInt8]? = nil, skipsBlanks: Bool = false) {
+  init(_ type: String, bytes: [UInt8], mask: [UInt8]? = nil, skipsWhitespace: Bool = false) {
     self.type = type
     self.bytes = bytes
     self.mask = mask ?? Array(repeating: 0xff, count: bytes.count)
-    self.skipsBlanks = skipsBlanks
+    self.skipsWhitespace = skipsWhitespace
     isTag = false
   }
 
-  /// A tag of HTML, written in capitals.
-  init(tag: String, isEnded: Bool = true) {
+  /// Creates a case-insensitive pattern for an HTML tag, which must be given in upper case.
+  init(tag: String, isTerminated: Bool = true) {
     type = "text/html"
     bytes = Array(tag.utf8)
     mask = tag.utf8.map { (0x41...0x5a).contains($0) ? 0xdf : 0xff }
-    skipsBlanks = true
-    isTag = isEnded
+    skipsWhitespace = true
+    isTag = isTerminated
   }
 
   func matches(_ value: [UInt8]) -> Bool {
     var start = 0
-    if skipsBlanks {
+    if skipsWhitespace {
       start = value.firstIndex { ![0x09, 0x0a, 0x0c, 0x0d, 0x20].contains($0) } ?? value.count
     }
     let end = start + bytes.count
@@ -50,13 +50,13 @@ extension SniffPattern {
       "<A", "<STYLE", "<TITLE", "<B", "<BODY", "<BR", "<P",
     ].map { SniffPattern(tag: $0) } + [
       SniffPattern(tag: "<!--"),
-      SniffPattern("text/xml", bytes: Array("<?xml".utf8), skipsBlanks: true),
+      SniffPattern("text/xml", bytes: Array("<?xml".utf8), skipsWhitespace: true),
       SniffPattern("application/pdf", "%PDF-"),
       SniffPattern("application/postscript", "%!PS-Adobe-"),
     ]
 
-  /// Byte order marks, which need a byte or two behind them.
-  static let marks = [
+  /// As in the standard, these patterns match only values of at least four bytes.
+  static let byteOrderMarks = [
     SniffPattern(
       "text/plain; charset=utf-16be", bytes: [0xfe, 0xff, 0, 0], mask: [0xff, 0xff, 0, 0]),
     SniffPattern(
@@ -89,7 +89,7 @@ extension SniffPattern {
     SniffPattern("application/x-rar-compressed", bytes: Array("Rar ".utf8) + [0x1a, 0x07, 0x00]),
   ]
 
-  /// A name, a length of four bytes that may be anything, and a second name.
+  /// Returns a RIFF-style pattern: an identifier, any four-byte length, and a second identifier.
   private static func chunk(_ type: String, _ outer: String, _ inner: String) -> SniffPattern {
     SniffPattern(
       type, bytes: Array(outer.utf8) + [0, 0, 0, 0] + Array(inner.utf8),

@@ -36,7 +36,7 @@ import Testing
     #expect(ErrorObject(try json(body)) == nil)
   }
 
-  @Test func longMessagesAreCut() throws {
+  @Test func longMessagesAreTruncated() throws {
     let long = ErrorObject(String(repeating: "é", count: 10_000), type: "t")
     let read = try #require(ErrorObject(try json(text(long.encoded))))
     #expect(read.message.utf8.count < 8300)
@@ -46,7 +46,7 @@ import Testing
   @Test func anErrorPageIsNotPassedOn() {
     let error = APIError.upstream(status: 502, body: bytes("<html>nginx at 10.0.0.1</html>"))
     #expect(error.status == 502)
-    #expect(error.error.message == "The provider answered with status 502 and no explanation.")
+    #expect(error.error.message == "The provider responded with status 502 and no explanation.")
     let own = APIError.upstream(status: 404, body: bytes(#"{"error":{"message":"m","type":"t"}}"#))
     #expect(own == APIError(status: 404, ErrorObject("m", type: "t")))
   }

@@ -3,7 +3,7 @@ import JSON
 import NIOHTTP1
 import WebTools
 
-/// Slack's Web API for one workspace, as strict as the real one: refusals have status 200.
+/// A strict fake of Slack's Web API for one workspace. Errors have status 200.
 struct FakeSlack: Sendable {
   static let token = "xoxb-geheim"
 
@@ -12,30 +12,30 @@ struct FakeSlack: Sendable {
     "C1":
       #"{"name": "general", "is_channel": true, "is_private": false, "is_im": false, "is_mpim": false}"#
   ]
-  /// Threads by the time of their first message; each message by its own.
+  /// Threads by their first message's timestamp.
   var threads: [String: [(time: String, fields: String)]] = [:]
   var users: [String: String] = [:]
   /// What `files.info` says.
   var files: [String: String] = [:]
-  /// By their address.
+  /// File contents by URL.
   var contents: [String: [UInt8]] = [:]
   var maximumPage = 1000
-  /// In place of the answer of a method.
-  var refusals: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
+  /// Overrides the response for a method.
+  var errorOverrides: [String: (status: Int, headers: HTTPHeaders, body: String)] = [:]
 
-  var client: ServiceInMemory { ServiceInMemory(answer: answer) }
+  var client: FakeWebClient { FakeWebClient(payload: payload) }
 
-  func opener(_ client: ServiceInMemory) -> SlackOpener {
+  func connector(_ client: FakeWebClient) -> SlackOpener {
     SlackOpener(client: client, token: Self.token)
   }
 
-  func open(_ text: String) async throws -> ToolResult { try await opener(client).open(text) }
+  func open(_ text: String) async throws -> ToolResult { try await connector(client).open(text) }
 
   func failure(of text: String) async throws -> String {
-    try await opener(client).failure(of: text)
+    try await connector(client).failure(of: text)
   }
 
-  private func answer(_ request: WebRequest) -> WebResponse {
+  private func payload(_ request: WebRequest) -> WebResponse {
     let isAllowed =
       request.credentials["authorization"] == ["Bearer \(Self.token)"]
       && !request.headers.contains(name: "authorization")
@@ -45,27 +45,27 @@ struct FakeSlack: Sendable {
       return method(request, String(request.address.path.dropFirst(5)))
     case "https://files.slack.com":
       guard isAllowed, let bytes = contents[request.address.description] else {
-        return request.answer("", status: 302, ["location": "https://x.slack.com/?redir=x"])
+        return request.payload("", status: 302, ["location": "https://x.slack.com/?redir=x"])
       }
-      return request.answer(bytes, type: "application/octet-stream")
-    default: return request.answer("the token went to a stranger", status: 500)
+      return request.payload(bytes, type: "application/octet-stream")
+    default: return request.payload("the token went to a stranger", status: 500)
     }
   }
 
   private func refuse(_ request: WebRequest, _ code: String) -> WebResponse {
-    request.answer(#"{"ok": false, "error": "\#(code)"}"#)
+    request.payload(#"{"ok": false, "error": "\#(code)"}"#)
   }
 
   private func method(_ request: WebRequest, _ name: String) -> WebResponse {
-    if let refusal = refusals[name] {
-      return request.answer(refusal.body, status: refusal.status, refusal.headers)
+    if let refusal = errorOverrides[name] {
+      return request.payload(refusal.body, status: refusal.status, refusal.headers)
     }
     let fields = request.fields
     func find(_ key: String, _ values: [String: String], _ member: String) -> WebResponse {
       guard let value = fields[key].flatMap({ values[$0] }) else {
         return refuse(request, "\(member)_not_found")
       }
-      return request.answer(#"{"ok": true, "\#(member)": \#(value)}"#)
+      return request.payload(#"{"ok": true, "\#(member)": \#(value)}"#)
     }
     switch name {
     case "conversations.info": return find("channel", channels, "channel")
@@ -81,7 +81,7 @@ struct FakeSlack: Sendable {
       return refuse(request, "channel_not_found")
     }
     let time = fields["ts"] ?? ""
-    // Of an answer in a thread only that message comes.
+    // Requesting a reply returns only that message.
     let messages =
       threads[time] ?? threads.values.joined().filter { $0.time == time }
     guard !messages.isEmpty else { return refuse(request, "thread_not_found") }
@@ -92,7 +92,7 @@ struct FakeSlack: Sendable {
       #"{"type": "message", "ts": "\#($0.time)", "thread_ts": "\#(thread)", \#($0.fields)}"#
     }
     let next = start + size < messages.count ? "c=\(start + size)" : ""
-    return request.answer(
+    return request.payload(
       #"{"ok": true, "messages": [\#(page.joined(separator: ","))], "#
         + #""has_more": \#(!next.isEmpty), "response_metadata": {"next_cursor": "\#(next)"}}"#)
   }

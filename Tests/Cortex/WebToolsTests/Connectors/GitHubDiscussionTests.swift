@@ -51,11 +51,11 @@ import WebTools
         .hasSuffix("\n\nNo comments."))
   }
 
-  @Test func ofManyCommentsTheFirstAndTheLastAreReadAndTheLinkedOne() async throws {
+  @Test func readsTheFirstLastAndLinkedComments() async throws {
     let gitHub = gitHub(comments: 1234)
     let client = gitHub.client
     let link = "https://github.com/o/r/issues/7#issuecomment-150"
-    let text = try await gitHub.opener(client).open(link).text
+    let text = try await gitHub.connector(client).open(link).text
     #expect(
       contains(
         text, "words 1.", "words 100.", "[cut: 1000 comments]",
@@ -154,12 +154,12 @@ import WebTools
       (
         403, [:], "Resource protected by organization SAML", "may not read this on GitHub: Resource"
       ),
-      (401, [:], "Bad credentials", "does not accept the token"),
+      (401, [:], "Bad credentials", "rejected the token"),
       (410, [:], "This issue was deleted", "was deleted on GitHub"),
       (451, [:], "Repository access blocked", "refused (451): Repository access blocked"),
-      (502, [:], "", "has trouble (502)"),
+      (502, [:], "", "server error (502)"),
     ] as [(Int, [String: String], String, String)])
-  func aRefusalIsExplained(
+  func explainsAPIErrors(
     status: Int, headers: [String: String], message: String, text: String
   ) async throws {
     let refusal = (status, HTTPHeaders(headers.map { ($0, $1) }), #"{"message": "\#(message)"}"#)
@@ -173,9 +173,9 @@ import WebTools
     #"[{"name": 5}]"#, String(repeating: "[", count: 100_000),
     "\"" + String(repeating: "x", count: 9 << 20) + "\"",
   ])
-  func nonsenseIsReadOrRefused(body: String) async throws {
-    let client = ServiceInMemory { $0.answer(body) }
-    let opener = FakeGitHub().opener(client)
+  func toleratesMalformedResponses(body: String) async throws {
+    let client = FakeWebClient { $0.payload(body) }
+    let connector = FakeGitHub().connector(client)
     let hash = "0123456789abcdef0123456789abcdef01234567"
     for page in [
       "o/r", "o/r/tree/main", "o/r/tree/a/b", "o/r/issues/1", "o/r/commit/\(hash)", "o/r/releases",
@@ -183,45 +183,46 @@ import WebTools
     ] {
       let link = try #require(WebLink("https://github.com/\(page)"))
       do {
-        #expect(try await opener.open(link) { _ in }.text.utf8.count < 1 << 20)
+        #expect(try await connector.open(link) { _ in }.text.utf8.count < 1 << 20)
       } catch {
-        #expect(error is ToolFailure)
+        #expect(error is ToolError)
       }
     }
   }
 
-  @Test func pagesWithoutEndAreNotFollowed() async throws {
+  @Test func boundsPagination() async throws {
     let links: HTTPHeaders = [
       "link":
         #"<https://evil.example/?page=2>; rel="next", <https://evil.example/?page=999999>; rel="last""#
     ]
-    let client = ServiceInMemory { request in
+    let client = FakeWebClient { request in
       let isList = request.address.path.hasSuffix("comments")
-      return request.answer(isList ? "[\(Self.comment(1))]" : #"{"title": "x"}"#, links)
+      return request.payload(isList ? "[\(Self.comment(1))]" : #"{"title": "x"}"#, links)
     }
-    let text = try await FakeGitHub().opener(client).open("https://github.com/o/r/issues/7").text
+    let text = try await FakeGitHub().connector(client).open("https://github.com/o/r/issues/7").text
     #expect(text.contains("[cut: 99999600 comments]"))
     #expect(client.sent.count == 4)
     #expect(client.sent.allSatisfy { $0.address.origin.host == "api.github.com" })
   }
 
-  @Test func aServerOfGitHubEnterpriseHasItsOwnAddresses() async throws {
-    let client = ServiceInMemory { $0.answer(#"{"title": "x"}"#) }
+  @Test func supportsGitHubEnterprise() async throws {
+    let client = FakeWebClient { $0.payload(#"{"title": "x"}"#) }
     let api = try #require(WebAddress("https://git.example.org/api/v3/"))
-    let opener = GitHubOpener(client: client, token: "t", api: api, site: api.origin)
-    _ = try? await opener.open("https://git.example.org/o/r/issues/7")
+    let connector = GitHubOpener(client: client, token: "t", api: api, site: api.origin)
+    _ = try? await connector.open("https://git.example.org/o/r/issues/7")
     #expect(client.paths.first == "/api/v3/repos/o/r/issues/7")
-    #expect(try !opener.canOpen(#require(WebAddress("https://github.com/o/r"))))
-    #expect(try !opener.canOpen(#require(WebAddress("https://raw.githubusercontent.com/o/r/a/b"))))
+    #expect(try !connector.canOpen(#require(WebAddress("https://github.com/o/r"))))
+    #expect(
+      try !connector.canOpen(#require(WebAddress("https://raw.githubusercontent.com/o/r/a/b"))))
   }
 
-  @Test func aServiceThatDoesNotAnswerIsAFailure() async throws {
+  @Test func reportsAnUnresponsiveService() async throws {
     let api = try #require(WebAddress("https://api.github.com/unreachable"))
-    let client = ServiceInMemory { $0.answer("{}") }
-    let opener = GitHubOpener(client: client, token: "t", api: api)
+    let client = FakeWebClient { $0.payload("{}") }
+    let connector = GitHubOpener(client: client, token: "t", api: api)
     let link = try #require(WebLink("https://github.com/o/unreachable"))
-    await #expect(throws: ToolFailure("GitHub did not answer: nobody answered in time")) {
-      try await opener.open(link) { _ in }
+    await #expect(throws: ToolError("The request to GitHub failed: nobody answered in time")) {
+      try await connector.open(link) { _ in }
     }
   }
 }

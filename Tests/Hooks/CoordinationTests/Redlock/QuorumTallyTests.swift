@@ -2,9 +2,9 @@ import Testing
 
 @testable import Coordination
 
-/// All that servers can say, for one to five of them.
+/// Covers every combination of votes from one to five servers.
 @Suite struct QuorumTallyTests {
-  enum Answer: Character, CaseIterable {
+  enum Response: Character, CaseIterable {
     case ours = "o"
     case free = "f"
     case firstOther = "A"
@@ -17,10 +17,10 @@ import Testing
   private static let first = LockRecord(token: Token("first"), holder: nil)
   private static let second = LockRecord(token: Token("second"), holder: nil)
 
-  static func tally(_ answers: some Sequence<Answer>, members: Int) -> QuorumTally {
+  static func tally(_ responses: some Sequence<Response>, members: Int) -> QuorumTally {
     var tally = QuorumTally(members: members)
-    for (node, answer) in answers.enumerated() {
-      switch answer {
+    for (node, response) in responses.enumerated() {
+      switch response {
       case .ours: tally.add(.ours(counter: UInt64(node)), from: node)
       case .free: tally.add(.free, from: node)
       case .firstOther:
@@ -54,26 +54,26 @@ import Testing
     (5, "ooo", .ours), (5, "xxx", .unavailable), (5, "xxoo", .open), (5, "xxooo", .ours),
     (5, "xxooA", .split), (5, "ooAAB", .split), (5, "BAoBB", .second),
   ])
-  func theOutcomeIs(members: Int, answers: String, expected: Outcome) {
-    let answers = answers.compactMap { Answer(rawValue: $0) }
-    #expect(Self.outcome(Self.tally(answers, members: members)) == expected)
+  func theOutcomeIs(members: Int, responses: String, expected: Outcome) {
+    let responses = responses.compactMap { Response(rawValue: $0) }
+    #expect(Self.outcome(Self.tally(responses, members: members)) == expected)
   }
 
-  @Test(arguments: 1...5) func everySequenceOfAnswersIsDecidedRightly(members: Int) {
+  @Test(arguments: 1...5) func everySequenceOfVotesIsDecidedCorrectly(members: Int) {
     var wrong: [String] = []
     Self.walk([], members: members, decided: .open, wrong: &wrong)
     #expect(wrong.isEmpty, "\(wrong.prefix(5))")
   }
 
   private static func walk(
-    _ answers: [Answer], members: Int, decided: Outcome, wrong: inout [String]
+    _ responses: [Response], members: Int, decided: Outcome, wrong: inout [String]
   ) {
-    let tally = tally(answers, members: members)
+    let tally = tally(responses, members: members)
     let outcome = outcome(tally)
-    let left = members - answers.count
-    func count(_ answer: Answer) -> Int { answers.count(where: { $0 == answer }) }
+    let left = members - responses.count
+    func count(_ response: Response) -> Int { responses.count(where: { $0 == response }) }
     func check(_ condition: Bool, _ what: String) {
-      if !condition { wrong.append("\(String(answers.map(\.rawValue))) of \(members): \(what)") }
+      if !condition { wrong.append("\(String(responses.map(\.rawValue))) of \(members): \(what)") }
     }
     let majority = members / 2 + 1
     check(decided == .open || decided == outcome, "\(decided) became \(outcome)")
@@ -86,17 +86,17 @@ import Testing
     let lost = count(.free) + count(.firstOther) + count(.secondOther)
     check(tally.isCertainlyNotOurs == (lost > members - majority), "certainly not ours")
     if left == 0 { return }
-    for answer in Answer.allCases {
-      walk(answers + [answer], members: members, decided: outcome, wrong: &wrong)
+    for response in Response.allCases {
+      walk(responses + [response], members: members, decided: outcome, wrong: &wrong)
     }
   }
 
-  @Test func theOwnersLongestTimeCounts() {
+  @Test func theOwnersLongestTTLIsReported() {
     let tally = Self.tally([.firstOther, .failure, .firstOther], members: 3)
     #expect(tally.majorityOwner?.timeLeft == .seconds(2))
   }
 
-  @Test func failuresKnowWhetherSomethingMayHaveHappened() {
+  @Test func failuresRecordWhetherTheRequestMayHaveRun() {
     var tally = QuorumTally(members: 3)
     tally.add(failure: "refused", mayHaveRun: false, from: 0)
     tally.add(failure: "silent", from: 1)

@@ -3,7 +3,7 @@ import Testing
 
 @testable import Coordination
 
-/// What one server does in one atomic step.
+/// Tests the Lua scripts on a single server.
 @Suite(.sharedServers) struct ScriptTests {
   private let holder = Holder.pod("a", uid: "u1")
 
@@ -23,7 +23,7 @@ import Testing
       keys: cluster.store.keys(of: key))
   }
 
-  @Test func acquiringCountsOnlyWhenItTakes() async throws {
+  @Test func onlyAGrantIncrementsTheCounter() async throws {
     let subject = try subject("acquire")
     for counter in 1...3 as ClosedRange<UInt64> {
       let record = LockRecord(token: .random(), holder: holder)
@@ -39,28 +39,29 @@ import Testing
       #expect(owner.record == record)
       #expect(
         try await subject.node.release(
-          subject.keys, token: record.token, podUID: "u1", isTold: true, timeout: subject.timeout))
+          subject.keys, token: record.token, podUID: "u1", wakesWaiter: true,
+          timeout: subject.timeout))
     }
   }
 
   @Test func raisingNeverLowersAndNeedsTheLock() async throws {
     let subject = try subject("raise")
     let token = Token.random()
-    func raise(_ token: Token, _ counter: UInt64) async throws -> UInt64? {
-      try await subject.node.raise(
+    func raiseCounter(_ token: Token, _ counter: UInt64) async throws -> UInt64? {
+      try await subject.node.raiseCounter(
         subject.keys, token: token, to: counter, ttl: .seconds(90), timeout: subject.timeout)
     }
-    #expect(try await raise(token, 5) == nil)
-    #expect(try await subject.redis.ask("EXISTS", subject.keys.fence).integer == 0)
+    #expect(try await raiseCounter(token, 5) == nil)
+    #expect(try await subject.redis.command("EXISTS", subject.keys.fence).integer == 0)
     _ = try await subject.node.acquire(
       subject.keys, record: LockRecord(token: token, holder: holder), ttl: .seconds(90),
       waiter: nil, timeout: subject.timeout)
-    #expect(try await raise(token, 5) == 5)
-    #expect(try await raise(token, 5) == 5)
-    #expect(try await raise(token, 3) == 5)
-    #expect(try await raise(.random(), 9) == nil)
-    #expect(try await raise(token, 1 << 53) == 1 << 53)
-    let life = try await subject.redis.ask("PTTL", subject.keys.fence).integer
+    #expect(try await raiseCounter(token, 5) == 5)
+    #expect(try await raiseCounter(token, 5) == 5)
+    #expect(try await raiseCounter(token, 3) == 5)
+    #expect(try await raiseCounter(.random(), 9) == nil)
+    #expect(try await raiseCounter(token, 1 << 53) == 1 << 53)
+    let life = try await subject.redis.command("PTTL", subject.keys.fence).integer
     #expect(try #require(life) > 29 * 24 * 3_600_000)
   }
 
@@ -71,58 +72,58 @@ import Testing
       _ counter: UInt64, opened: Bool, replacing stale: String? = nil
     ) async throws -> Bool {
       try await subject.node.restore(
-        subject.keys, record: record, podUID: "u1", counter: counter, isOpened: opened,
+        subject.keys, record: record, podUID: "u1", counter: counter, hasStartRecord: opened,
         replacing: stale.map(Token.init), ttl: .seconds(90), timeout: subject.timeout)
     }
-    try await subject.redis.ask("SET", subject.keys.fence, "20")
+    try await subject.redis.command("SET", subject.keys.fence, "20")
     #expect(try await restore(7, opened: false))
-    func look() async throws -> RedlockNode.Observation {
+    func snapshot() async throws -> RedlockNode.Snapshot {
       try await subject.node.inspect(subject.keys, podUID: "u1", timeout: subject.timeout)
     }
-    #expect(try await look().owner?.record == record)
-    #expect(try await look().counter == 20)
-    #expect(try await !look().isOpened)
+    #expect(try await snapshot().owner?.record == record)
+    #expect(try await snapshot().counter == 20)
+    #expect(try await !snapshot().hasStartRecord)
 
-    try await subject.redis.ask("SET", subject.keys.lock, "other")
+    try await subject.redis.command("SET", subject.keys.lock, "other")
     for stale in [nil, "", "othe", "other2", "stale"] {
       #expect(try await !restore(50, opened: true, replacing: stale))
-      #expect(try await look().owner?.record.token.text == "other")
-      #expect(try await look().counter == 20)
-      #expect(try await !look().isOpened)
+      #expect(try await snapshot().owner?.record.token.text == "other")
+      #expect(try await snapshot().counter == 20)
+      #expect(try await !snapshot().hasStartRecord)
     }
 
-    try await subject.redis.ask("DEL", subject.keys.lock)
+    try await subject.redis.command("DEL", subject.keys.lock)
     #expect(try await restore(50, opened: true, replacing: "other"))
-    #expect(try await look().owner?.record == record)
-    #expect(try await look().counter == 50)
-    #expect(try await look().isOpened)
+    #expect(try await snapshot().owner?.record == record)
+    #expect(try await snapshot().counter == 50)
+    #expect(try await snapshot().hasStartRecord)
 
-    // Only the token is compared: whatever else the stale lock says of its holder.
-    try await subject.redis.ask("SET", subject.keys.lock, "other u9 {}")
+    // Only the token is compared, and not the stale lock's holder.
+    try await subject.redis.command("SET", subject.keys.lock, "other u9 {}")
     #expect(try await restore(50, opened: true, replacing: "other"))
-    #expect(try await look().owner?.record == record)
+    #expect(try await snapshot().owner?.record == record)
   }
 
-  @Test func aServerThatForgotTheScriptsGetsThemAgain() async throws {
+  @Test func scriptsAreReloadedAfterAFlush() async throws {
     let subject = try subject("flushed")
     for _ in 0..<3 {
-      try await subject.redis.ask("SCRIPT", "FLUSH")
+      try await subject.redis.command("SCRIPT", "FLUSH")
       let token = Token.random()
       _ = try await subject.node.acquire(
         subject.keys, record: LockRecord(token: token, holder: holder), ttl: .seconds(90),
         waiter: nil, timeout: subject.timeout)
       #expect(
         try await subject.node.release(
-          subject.keys, token: token, podUID: "u1", isTold: true, timeout: subject.timeout))
+          subject.keys, token: token, podUID: "u1", wakesWaiter: true, timeout: subject.timeout))
     }
   }
 
-  @Test func aLockLivesNoShorterThanAsked() async throws {
+  @Test func theLockTTLIsRoundedUp() async throws {
     let subject = try subject("rounded")
     let record = LockRecord(token: .random(), holder: holder)
     _ = try await subject.node.acquire(
       subject.keys, record: record, ttl: .nanoseconds(1), waiter: nil, timeout: subject.timeout)
     // 0 ms would have been an error.
-    #expect(try await subject.redis.ask("GET", subject.keys.fence).integer == 1)
+    #expect(try await subject.redis.command("GET", subject.keys.fence).integer == 1)
   }
 }

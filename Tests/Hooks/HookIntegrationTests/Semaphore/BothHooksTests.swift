@@ -22,22 +22,22 @@ import Testing
 
   private func guarded(_ name: String) -> JSONValue {
     var pod = plainPod(name)
-    pod.ask(for: "writer")
-    pod.ask(for: "chair", variant: "seat")
-    pod.askForPermit(of: "licence", length: 2)
-    pod.askForPermit(of: "gpu", length: 1, variant: "slot")
+    pod.addLockAnnotations(for: "writer")
+    pod.addLockAnnotations(for: "chair", variant: "seat")
+    pod.addPermitAnnotations(of: "licence", length: 2)
+    pod.addPermitAnnotations(of: "gpu", length: 1, variant: "slot")
     return pod
   }
 
   private func only(
-    _ name: String, _ ask: (inout JSONValue) -> Void
+    _ name: String, _ redisCLI: (inout JSONValue) -> Void
   ) -> JSONValue {
     var pod = plainPod(name)
-    ask(&pod)
+    redisCLI(&pod)
     return pod
   }
 
-  /// Sidecars and what each has.
+  /// Each sidecar and the key that it holds.
   private static let keys = [
     "exactly-one-pod-sidecar": "team-a/writer", "exactly-one-pod-sidecar-seat": "team-a/chair",
     "at-least-semaphore-pod-sidecar": "team-a/licence",
@@ -67,7 +67,7 @@ import Testing
         #expect(lock.key == key)
         #expect((lock.fencingToken != nil) == name.hasPrefix("exactly-one"))
       }
-      // Each behind the gates of those before it.
+      // Each sidecar starts after the previous one's startup probe succeeds.
       let events = pod.events.map(\.event)
       #expect(events.filter { $0 == .sidecarStarted }.count == 4)
       #expect(events.prefix { $0 != .gateOpen }.count { $0 == .sidecarStarted } == 4)
@@ -87,36 +87,37 @@ import Testing
     }
   }
 
-  /// What each hook says when it alone refuses.
+  /// Checks each hook's refusal when only that hook refuses.
   private func expectDenials(by kubelet: LocalKubelet) async throws {
-    let writer = try await kubelet.refusal(of: only("writer") { $0.ask(for: "writer") })
+    let writer = try await kubelet.refusal(
+      of: only("writer") { $0.addLockAnnotations(for: "writer") })
     #expect(writer.code == 403 && writer.message.contains("lock already taken by Pod all"))
     let chair = try await kubelet.refusal(
-      of: only("chair") { $0.ask(for: "chair", variant: "seat") })
+      of: only("chair") { $0.addLockAnnotations(for: "chair", variant: "seat") })
     #expect(chair.code == 403 && chair.message.contains("lock already taken by Pod all"))
     let gpu = try await kubelet.refusal(
-      of: only("gpu") { $0.askForPermit(of: "gpu", length: 1, variant: "slot") })
+      of: only("gpu") { $0.addPermitAnnotations(of: "gpu", length: 1, variant: "slot") })
     #expect(gpu.code == 403)
     #expect(gpu.message.contains("no semaphore available: 1 of 1 permit is in flight"))
     #expect(gpu.message.contains("Pod all on node node-of-all"))
     let unsized = try await kubelet.refusal(
-      of: only("unsized") { $0.askForPermit(of: "licence", length: 0) })
+      of: only("unsized") { $0.addPermitAnnotations(of: "licence", length: 0) })
     #expect(unsized.code == 403 && unsized.message.contains("valid length is not set"))
     let endless = try await kubelet.refusal(
-      of: only("endless") { $0.ask(for: "free", expiration: 0, variant: "seat") })
+      of: only("endless") { $0.addLockAnnotations(for: "free", expiration: 0, variant: "seat") })
     #expect(endless.code == 403 && endless.message.contains("valid expiration is not set"))
   }
 
   /// On one store without a prefix both would use the same names for their locks.
-  @Test func aSharedStoreWithoutAPrefixIsSaidToBeTheFault() async throws {
+  @Test func sharedStoreWithoutAPrefixIsReportedAsMisconfigured() async throws {
     try await withCluster {
       $0.redisCount = 1
       $0.hooks = [Self.locks, Self.permits]
       $0.hooks[1].keyPrefix = ""
     } _: { cluster in
-      _ = try await cluster.kubelet.create(only("writer") { $0.ask(for: "same") })
+      _ = try await cluster.kubelet.create(only("writer") { $0.addLockAnnotations(for: "same") })
       let refusal = try await cluster.kubelet.refusal(
-        of: only("permit") { $0.askForPermit(of: "same", length: 2) })
+        of: only("permit") { $0.addPermitAnnotations(of: "same", length: 2) })
       #expect(refusal.code == 500)
       #expect(refusal.message.contains("a lock of exactly-one-pod-hook under this name"))
       #expect(refusal.message.contains("--key-prefix"))

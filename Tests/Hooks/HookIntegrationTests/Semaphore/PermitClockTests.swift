@@ -19,7 +19,7 @@ struct PermitClockTests {
   /// Redis' own time, in seconds.
   private func now() async throws -> Double {
     let cluster = try cluster()
-    return try #require(Double(try await cluster.ask(cluster.queue, "TIME").first ?? ""))
+    return try #require(Double(try await cluster.redisCLI(cluster.queue, "TIME").first ?? ""))
   }
 
   @Test func sidecarsWhoseClocksAreAnHourOffKeepTheirPermits() async throws {
@@ -31,7 +31,7 @@ struct PermitClockTests {
     ]
     let start = try await now()
     for (pod, offset) in zip(pods, [3600.0, -3600]) {
-      // Its logs tell that it really has the wrong clock.
+      // The log timestamps confirm that its clock is wrong.
       try await pod.log("permit taken over")
       let line = try #require(pod.sidecarOutput.first { $0.contains("permit taken over") })
       let hours = [hour(of: before + offset), hour(of: start + offset)]

@@ -5,7 +5,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// This hook beside another implementation, on one store without a prefix: a rolling replacement.
+/// This hook shares an unprefixed store with another implementation, as in a rolling migration.
 @Suite(
   .serialized,
   .cluster {
@@ -22,21 +22,21 @@ import Testing
     try await cluster().rawCounts(key, prefix: "")
   }
 
-  @Test func whatTheOtherGivesBackIsTakenAtOnce() async throws {
+  @Test func permitReleasedByTheOtherIsAcquiredImmediately() async throws {
     let (cluster, other) = (try cluster(), try other("returned"))
     try await other.fill("value-1")
     let value = try #require(try await other.take())
     let refusal = try await cluster.kubelet.refusal(
       of: permitPod("refused", key: "returned", length: 1))
     #expect(refusal.message.contains("1 of 1 permit is in flight"))
-    #expect(refusal.message.contains("is one that left no name"))
+    #expect(refusal.message.contains("is unnamed"))
     let waiting = try await cluster.kubelet.create(
       permitPod("waiting", key: "returned", length: 1, policy: "wait"))
     try await waiting.log("waiting for a permit")
     // Its lock keeps our sidecar from taking what is free.
     #expect(try await other.takeLock("bare-token", seconds: 600, on: cluster.redis))
     try await other.release(value)
-    try await waiting.log("permit could not be asked for")
+    try await waiting.log("permit could not be requested")
     #expect(try await counts("returned") == RawCounts(queue: 1, inFlight: 0))
     #expect(!waiting.isAppRunning)
     #expect(try await other.hasLock("bare-token", on: cluster.redis[1]))
@@ -46,10 +46,10 @@ import Testing
     #expect(try await counts("returned") == RawCounts(queue: 0, inFlight: 1))
   }
 
-  @Test func theOthersLockIsWaitedForAndNamedIfThatTakesTooLong() async throws {
+  @Test func othersLockIsAwaitedAndNamedOnTimeout() async throws {
     let (cluster, other) = (try cluster(), try other("locked"))
     #expect(try await other.takeLock("bare-token", seconds: 600, on: cluster.redis))
-    let answer = try await withClient(
+    let result = try await withClient(
       trusting: cluster.certificates.authorityPath
     ) { client in
       let pod = permitPod("early", key: "locked", length: 1)
@@ -57,8 +57,8 @@ import Testing
         "\(cluster.hook.address)?timeout=8s", review(pod).encoded
       ).response
     }
-    #expect(answer?["allowed"] == false && answer?["status"]?["code"] == 500)
-    let message = answer?["status"]?["message"]?.string ?? ""
+    #expect(result?["allowed"] == false && result?["status"]?["code"] == 500)
+    let message = result?["status"]?["message"]?.string ?? ""
     #expect(message.contains("another implementation holds the lock around the semaphore"))
     #expect(!message.contains("bare-token"), "\(message)")
     #expect(try await counts("locked") == RawCounts(queue: 0, inFlight: 0))
@@ -78,13 +78,13 @@ import Testing
     #expect(try await counts("locked") == RawCounts(queue: 0, inFlight: 1))
   }
 
-  @Test func ourLockKeepsTheOtherOutAndIsLetGoOf() async throws {
+  @Test func ourLockExcludesTheOtherAndIsReleased() async throws {
     let (cluster, other) = (try cluster(), try other("ours"))
     let rest = Array(cluster.redis.dropFirst())
     try await withThrowingTaskGroup(of: Void.self) { group in
       // An admission proves that the webhook is connected to the queue's server.
       _ = try await cluster.kubelet.admit(permitPod("first", key: "connected", length: 1))
-      // The queue's server stands still: whoever has the lock has to wait for it.
+      // Freeze the permit store, so that the lock's holder has to wait for it.
       try await cluster.queue.pause()
       group.addTask {
         _ = try await cluster.kubelet.admit(permitPod("slow", key: "ours", length: 1))

@@ -40,13 +40,13 @@ import Testing
     _ = try await run("four", key: "drain", length: 1)
   }
 
-  @Test func resizeStopsNobody() async throws {
+  @Test func resizeStopsNoPod() async throws {
     let cluster = try cluster()
     let pods = [
       try await run("first", key: "resized", length: 2),
       try await run("second", key: "resized", length: 2),
     ]
-    // With a threshold by which both count as dead, had it been theirs.
+    // Both holders would be stale if the command's threshold applied to them.
     for pod in pods { try await cluster.freeze(pod, key: "resized", lastHeartbeatSecondsAgo: 10) }
     let dead = ["--stale-threshold-seconds", "1"]
     let lowered = try await cluster.runSemaphore(["resize", "team-a/resized", "1"] + dead)
@@ -62,7 +62,7 @@ import Testing
     }
   }
 
-  @Test func releaseByPodOrByValueGivesThePermitBackAndThePodHearsOfIt() async throws {
+  @Test func releaseByPodOrTokenReturnsThePermitAndThePodNotices() async throws {
     let cluster = try cluster()
     let robbed = try await run("robbed", key: "released", length: 1)
     let (claim, _) = try await cluster.kubelet.admit(
@@ -81,13 +81,13 @@ import Testing
     #expect(nobody.status == .exited(1) && nobody.text.contains("Pod nobody is not in flight"))
     let byPod = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     #expect(byPod.text == "released the permit of Pod robbed")
-    // The Pod's next heartbeat tells it; a permit is free, so it runs on with another.
+    // The Pod notices at its next heartbeat and acquires a free permit.
     try await robbed.log("permit taken\"")
     let permits = try await cluster.permits("released")
     #expect(permits.count == 1 && permits[robbed.object.sidecarToken ?? ""] == nil)
     #expect(robbed.isAppRunning && robbed.count(.appStopped) == 0)
 
-    // With none left it is fenced. Frozen, so that it hears of it when another has the permit.
+    // With no free permit it is fenced. Freeze it until another Pod has the permit.
     try await robbed.freezeSidecars()
     _ = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     _ = try await cluster.kubelet.admit(permitPod("rival", key: "released", length: 1))
@@ -96,7 +96,7 @@ import Testing
     try await robbed.wait(for: .appStopped)
   }
 
-  @Test func statusShowsTheNumbersAndWhoHasThePermits() async throws {
+  @Test func statusShowsCountsAndHolders() async throws {
     let cluster = try cluster()
     let pod = try await run("shown", key: "shown", length: 3)
     let (claim, _) = try await cluster.kubelet.admit(permitPod("early", key: "shown", length: 3))

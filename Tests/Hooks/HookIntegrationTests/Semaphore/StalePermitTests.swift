@@ -4,7 +4,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Holders without a sign of life: their permits go to others, and some of them come back.
+/// Permits are reclaimed when heartbeats stop, and some holders return afterwards.
 @Suite(.serialized, .cluster { $0.guardWithPermits() })
 struct StalePermitTests {
   /// Creates a Pod and waits until its application runs.
@@ -14,7 +14,7 @@ struct StalePermitTests {
     return pod
   }
 
-  @Test func thePermitOfADeadNodeIsBackAfterTheThreshold() async throws {
+  @Test func deadNodesPermitIsReclaimedAfterTheThreshold() async throws {
     let threshold = 4.0
     try await withCluster {
       $0.guardWithPermits(staleAfter: Int(threshold))
@@ -36,12 +36,12 @@ struct StalePermitTests {
   @Test func aFrozenSidecarThatFindsNoPermitStopsItsPodAndTheOverlapIsCounted() async throws {
     let cluster = try cluster()
     let pod = try await run("frozen", key: "frozen", length: 1)
-    // Its metrics count from the webhook's first look on.
+    // The metrics count from the webhook's first read.
     try await poll("the webhook has seen the semaphore") {
       try await cluster.metric("at_least_semaphore_length", "frozen") == 1 ? true : nil
     }
     try await cluster.freeze(pod, key: "frozen", lastHeartbeatSecondsAgo: 601)
-    let asked = ContinuousClock.now
+    let requestedAt = ContinuousClock.now
     let usurper = try await cluster.kubelet.create(permitPod("usurper", key: "frozen", length: 1))
     let admitted = try await usurper.wait(for: .admitted).at
     try await usurper.wait(for: .appRunning)
@@ -51,7 +51,7 @@ struct StalePermitTests {
 
     let resumed = ContinuousClock.now
     pod.signalSidecars(.resume)
-    let told = try await pod.wait(for: .sidecarExited(.exited(42))).at
+    let notifiedAt = try await pod.wait(for: .sidecarExited(.exited(42))).at
     try await pod.wait(for: .appStopped)
     try await pod.wait(for: .sidecarStarted, count: 2)
     try await pod.log("waiting for a permit")
@@ -59,13 +59,13 @@ struct StalePermitTests {
     #expect(!lock.held && pod.count(.gateOpen) == 1 && usurper.isAppRunning)
     #expect(try await Array(cluster.permits("frozen").keys) == its)
 
-    // From after the newcomer asked until the old sidecar was told: between what was seen of both.
+    // The overlap lies between the new Pod's request and the old sidecar's notification.
     let status = try await cluster.semaphoreStatus("frozen")
     #expect(status["reclaimed"] == 1 && status["lost"] == 1)
     let counted = Duration.milliseconds(status["overLengthMilliseconds"]?.integer ?? 0)
     let tolerance = Duration.milliseconds(10)
     #expect(counted >= resumed - admitted - tolerance, "\(counted)")
-    #expect(counted <= told - asked + tolerance, "\(counted)")
+    #expect(counted <= notifiedAt - requestedAt + tolerance, "\(counted)")
     try await poll("the metric shows it") {
       let name = "at_least_semaphore_over_length_seconds_total"
       let shown = try await cluster.metric(name, "frozen") ?? 0

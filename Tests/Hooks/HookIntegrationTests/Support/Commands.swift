@@ -2,7 +2,7 @@ import JSON
 import LocalKubelet
 import LocalServers
 
-/// How a command ended.
+/// The exit status and output of a command.
 struct FinishedCommand: Sendable {
   let status: LocalProcess.ExitStatus
   /// Standard output and standard error.
@@ -35,7 +35,7 @@ extension LocalProcesses {
     }
   }
 
-  /// What `status` says of a lock, on the servers given: nil while they cannot be asked.
+  /// The `status` of a lock on the given servers; `nil` while they are unavailable.
   func status(_ key: String, _ redis: [RedisServer]) async throws -> JSONValue? {
     let command = try await run([
       "status", key, "--output", "json", "--redis-addresses",
@@ -44,4 +44,9 @@ extension LocalProcesses {
     guard command.status == .exited(0) else { return nil }
     return command.json?.array?.first
   }
+}
+
+extension HookExecutables {
+  /// The executables under test.
+  static let built = HookExecutables(directory: Repository.programs)
 }

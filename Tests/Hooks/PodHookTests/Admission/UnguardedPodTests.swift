@@ -1,25 +1,26 @@
 import JSON
 import Kubernetes
-import PodHook
 import Testing
 
-/// What is none of the hook's business is let through, and the store is not asked.
+@testable import PodHook
+
+/// Requests that do not concern the hook are allowed without using the store.
 @Suite struct UnguardedPodTests {
   private func expectUntouched(_ review: JSONValue) async throws {
-    let admitting = Admitting()
-    admitting.store.fail(.acquire, .inspect)
-    let verdict = try await admitting.review(review)
+    let webhookFixture = AdmissionFixture()
+    webhookFixture.store.fail(.acquire, .inspect)
+    let verdict = try await webhookFixture.review(review)
     #expect(verdict.response.refusal == nil)
     #expect(verdict.response.patch == nil)
     #expect(verdict.response.warnings == [])
     #expect(verdict.outcome == .notGuarded)
     #expect(verdict.key == nil && verdict.claim == nil)
-    #expect(admitting.store.calls == [])
+    #expect(webhookFixture.store.calls == [])
   }
 
   @Test(arguments: [
     "configmap-create", "plain-pod-no-annotations", "pod-update", "pod-delete",
-    // Another hook's.
+    // A Pod of another hook.
     "statefulset-pod-semaphore", "cronjob-pod-semaphore-unicode-args",
   ])
   func recorded(name: String) async throws {
@@ -32,20 +33,20 @@ import Testing
       Reviews.creation(of: Pods.pod(), ["operation": .string(operation)]))
   }
 
-  @Test func aKindCalledPodInAnotherGroupIsNoPod() async throws {
+  @Test func podKindInAnotherGroupIsIgnored() async throws {
     try await expectUntouched(
       Reviews.creation(
         of: Pods.pod(), ["kind": ["group": "example.test", "version": "v1", "kind": "Pod"]]))
   }
 
-  @Test func aBindingIsNoPod() async throws {
+  @Test func bindingIsIgnored() async throws {
     try await expectUntouched(
       Reviews.creation(
         of: Pods.pod(), ["kind": ["group": "", "version": "v1", "kind": "Binding"]]))
   }
 
   @Test(arguments: ["false", "True", "TRUE", "yes", "1", "", " true", "true ", "\"true\""])
-  func onlyTrueAsksForTheHook(value: String) async throws {
+  func onlyTrueEnablesTheHook(value: String) async throws {
     try await expectUntouched(
       Reviews.creation(of: Pods.pod(annotations: ["exactly-one-pod": .string(value)])))
   }
@@ -55,7 +56,7 @@ import Testing
       Reviews.creation(of: Pods.pod(annotations: ["exactly-one-pod": true])))
   }
 
-  /// The kubelet runs a static Pod whatever is said about its image at the API server.
+  /// The kubelet runs a static Pod regardless of its mirror Pod's admission.
   @Test func aMirrorPod() async throws {
     try await expectUntouched(
       Reviews.creation(of: Pods.pod(annotations: ["kubernetes.io/config.mirror": "hash"])))
@@ -63,9 +64,9 @@ import Testing
 
   @Test(arguments: [nil, "blue"])
   func anotherVariantsPod(mine: String?) async throws {
-    let admitting = Admitting(variant: mine)
-    let verdict = try await admitting.create(Pods.pod(variant: mine == nil ? "blue" : nil))
-    #expect(verdict.outcome == .notGuarded && admitting.store.calls == [])
+    let webhookFixture = AdmissionFixture(variant: mine)
+    let verdict = try await webhookFixture.create(Pods.pod(variant: mine == nil ? "blue" : nil))
+    #expect(verdict.outcome == .notGuarded && webhookFixture.store.calls == [])
   }
 
   @Test func aPodWithoutMetadata() async throws {

@@ -1,16 +1,17 @@
 import Coordination
 import JSON
-import PodHook
 import Testing
+
+@testable import PodHook
 
 @Suite struct PlacementTests {
   private func admit(
     _ spec: [String: JSONValue] = [:], variant: String? = nil,
     _ change: (inout SidecarTemplate) -> Void = { _ in }
   ) async throws -> Admitted {
-    var template = Admitting.template
+    var template = AdmissionFixture.template
     change(&template)
-    return try await Admitting(template, variant: variant).admit(
+    return try await AdmissionFixture(template, variant: variant).admit(
       Pods.pod(spec: spec, variant: variant))
   }
 
@@ -41,7 +42,7 @@ import Testing
 
   /// An ordinary container has neither gate nor fence.
   @Test func ungatedItIsAnOrdinaryContainer() async throws {
-    let admitted = try await admit(Self.inits) { $0.isGated = false }
+    let admitted = try await admit(Self.inits) { $0.usesNativeSidecar = false }
     #expect(admitted.pod.names(of: "initContainers") == ["a", "b"])
     #expect(admitted.pod.names(of: "containers") == ["app", "exactly-one-pod-sidecar"])
     let sidecar = admitted.sidecar
@@ -52,8 +53,8 @@ import Testing
   }
 
   @Test func aCopyOfAnUngatedPodBecomesAGatedOne() async throws {
-    let ungated = try await admit { $0.isGated = false }
-    let gated = try await Admitting().admit(ungated.pod)
+    let ungated = try await admit { $0.usesNativeSidecar = false }
+    let gated = try await AdmissionFixture().admit(ungated.pod)
     #expect(gated.pod.names(of: "containers") == ["app"])
     #expect(gated.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
     #expect(gated.sidecar["args"]?.array?.contains("--ungated") == false)
@@ -103,10 +104,10 @@ import Testing
   private static let data: JSONValue = ["name": "data", "emptyDir": [:]]
 
   private func volumes(_ present: JSONValue?) async throws -> [JSONValue]? {
-    var template = Admitting.template
+    var template = AdmissionFixture.template
     template.secret = "store"
     template.secretArguments = ["--redis-credentials-directory", "/var/run/secrets/hippocampus"]
-    let admitted = try await Admitting(template).admit(
+    let admitted = try await AdmissionFixture(template).admit(
       Pods.pod(spec: present.map { ["volumes": $0] } ?? [:]))
     #expect(
       admitted.sidecar["volumeMounts"] == [
@@ -134,7 +135,7 @@ import Testing
   }
 
   /// From a manifest that was copied when the Secret had another name.
-  @Test func isPutRightInACopy() async throws {
+  @Test func isCorrectedInACopy() async throws {
     var other = Self.ours
     other["secret"] = ["secretName": "old"]
     #expect(try await volumes([Self.data, other]) == [Self.data, Self.ours])

@@ -1,10 +1,11 @@
 import Coordination
 import JSON
 import Kubernetes
-import PodHook
 import Testing
 
-/// The complete Pod after admission, against what was sent plus what is to be added.
+@testable import PodHook
+
+/// Compares the whole admitted Pod with the original plus the expected additions.
 @Suite struct WholePodTests {
   /// The sidecar of a gated Pod with the fence `restart-all`, as Kubernetes sees it.
   static func sidecar(
@@ -36,14 +37,14 @@ import Testing
   }
 
   private func admit(_ name: String) async throws -> (before: JSONValue, after: Admitted) {
-    var template = Admitting.template
+    var template = AdmissionFixture.template
     template.storeArguments = ["--redis-addresses", "r:1"]
-    let admitting = Admitting(template)
+    let webhookFixture = AdmissionFixture(template)
     let review = try Reviews.recorded(name)
     let before = try #require(review["request"]?["object"])
-    let verdict = try await admitting.review(review)
+    let verdict = try await webhookFixture.review(review)
     #expect(verdict.outcome == .granted && verdict.response.warnings == [])
-    return (before, try Admitted(verdict, before, admitting.identity))
+    return (before, try Admitted(verdict, before, webhookFixture.identity))
   }
 
   private func addMetadata(_ pod: inout JSONValue, _ token: Token) {
@@ -88,7 +89,7 @@ import Testing
     #expect(after.pod.differences(from: expected) == [])
   }
 
-  @Test func aPodOnTheHostsNetwork() async throws {
+  @Test func hostNetworkPod() async throws {
     let (before, after) = try await admit("bare-pod-host-network-odd-key")
     var expected = before
     addMetadata(&expected, after.token)
@@ -110,13 +111,14 @@ import Testing
   }
 
   @Test func aTokenThatTheUserWroteIsOverwritten() async throws {
-    let admitted = try await Admitting().admit(Pods.pod(annotations: ["fencing-token": "999"]))
+    let admitted = try await AdmissionFixture().admit(
+      Pods.pod(annotations: ["fencing-token": "999"]))
     #expect(admitted.pod.annotation(Pods.domain + "/fencing-token") == "1")
   }
 
-  /// It names the lock and does not give it away.
-  @Test func thePublicIDIsNoPartOfTheToken() async throws {
-    let admitted = try await Admitting().admit(Pods.pod())
+  /// The public ID identifies the lock without revealing the token.
+  @Test func publicIDDoesNotRevealTheToken() async throws {
+    let admitted = try await AdmissionFixture().admit(Pods.pod())
     #expect(admitted.token.text.utf8.count == 32)
     #expect(admitted.token.publicID.utf8.count == 16)
     #expect(!admitted.token.text.contains(admitted.token.publicID))

@@ -1,7 +1,8 @@
 import Coordination
 import JSON
-import PodHook
 import Testing
+
+@testable import PodHook
 
 @Suite struct SemaphoreReportTests {
   private static let now = 1_795_251_600
@@ -66,7 +67,7 @@ import Testing
         == "KEY   LENGTH   QUEUE   IN FLIGHT   STALE   RECLAIMED\n")
   }
 
-  @Test func aWideTableHasMoreOfBoth() {
+  @Test func wideTablesHaveExtraColumns() {
     #expect(
       SemaphoreReport.table(Self.reports, now: Self.now, .init(isWide: true)) == """
         KEY           LENGTH   QUEUE   IN FLIGHT   STALE   RECLAIMED   LOST   OVER LENGTH
@@ -110,7 +111,7 @@ import Testing
     #expect(SemaphoreReport.json([], now: 0) == "[]\n")
   }
 
-  /// Whoever knows a token can release the permit.
+  /// The token is a secret, because it allows releasing the permit.
   @Test func theTokenIsNotShown() {
     #expect(!SemaphoreReport.table(Self.reports, now: 0).contains("secret-token"))
     #expect(!SemaphoreReport.json(Self.reports, now: 0).contains("secret-token"))

@@ -6,12 +6,12 @@ import Testing
 @testable import PodHook
 
 @Suite(.timeLimit(.minutes(2))) struct StatusPrinterTests {
-  /// What the store answers, and what was written.
+  /// The store's scripted results and the captured output.
   private final class Script: Sendable {
     struct State {
       var held: [String] = []
-      var isAway = false
-      /// How many texts are taken before nobody reads them any more.
+      var isUnavailable = false
+      /// The number of writes before standard output closes.
       var readers = Int.max
       var written: [String] = []
       var warnings: [String] = []
@@ -20,9 +20,9 @@ import Testing
 
     func change(_ body: (inout State) -> Void) { state.withLock { body(&$0) } }
 
-    @Sendable func answer() throws -> StatusAnswer<LockReport> {
+    @Sendable func read() throws -> StatusResult<LockReport> {
       try state.withLock { state in
-        if state.isAway { throw StoreError(.noQuorum, key: nil, quorum: 1, members: 1) }
+        if state.isUnavailable { throw StoreError(.noQuorum, key: nil, quorum: 1, members: 1) }
         let reports = state.held.map {
           LockReport(
             key: NamespacedKey(namespace: "demo", key: $0),
@@ -32,13 +32,13 @@ import Testing
                 timeLeft: .seconds(9)),
               fencingToken: 1, isOpened: false))
         }
-        return StatusAnswer(reports)
+        return StatusResult(reports)
       }
     }
 
     func output(isTerminal: Bool) -> TerminalOutput {
       TerminalOutput(
-        isTerminal: isTerminal, isColoured: false, height: { 10 },
+        isTerminal: isTerminal, isColored: false, height: { 10 },
         write: { text in
           self.state.withLock { state in
             state.written.append(text)
@@ -57,15 +57,15 @@ import Testing
   ) -> StatusPrinter {
     StatusPrinter(
       format: format, isWatching: false, output: script.output(isTerminal: isTerminal), time: time,
-      secondsSince1970: { [time] in Int(time.now.components.seconds) })
+      wallClock: { [time] in Int(time.now.components.seconds) })
   }
 
-  /// Runs `body` beside the watch, which sleeps whenever `body` goes on.
+  /// Runs `body` concurrently with the watch, which is asleep whenever `body` runs.
   private func watching(
     _ printer: StatusPrinter, _ body: () async throws -> Void
   ) async throws {
     let script = script
-    let watch = Task { try await printer.watch { try script.answer() } }
+    let watch = Task { try await printer.watch { try script.read() } }
     await time.settle()
     try await body()
     watch.cancel()
@@ -75,20 +75,20 @@ import Testing
   private var written: [String] { script.state.withLock { $0.written } }
   private var warnings: [String] { script.state.withLock { $0.warnings } }
 
-  @Test func nothingIsSaidBesideTheHeader() async throws {
-    try await printer(.table).run(script.answer)
+  @Test func emptyResultPrintsTheHeaderAndANotice() async throws {
+    try await printer(.table).run(script.read)
     #expect(written == ["KEY   POD   NODE   AGE   TIME LEFT   FENCING TOKEN\n"])
     #expect(warnings == ["No locks are held."])
-    try await printer(.json).run(script.answer)
-    try await printer(.yaml).run(script.answer)
-    try await printer(.name).run(script.answer)
+    try await printer(.json).run(script.read)
+    try await printer(.yaml).run(script.read)
+    try await printer(.name).run(script.read)
     #expect(written.dropFirst() == ["[]\n", "[]\n", ""])
     #expect(warnings.count == 1)
   }
 
-  @Test func jsonGivesATerminalNoOrders() async throws {
+  @Test func jsonEscapesControlCharacters() async throws {
     script.change { $0.held = ["x\u{9b}2J"] }
-    try await printer(.json).run(script.answer)
+    try await printer(.json).run(script.read)
     #expect(written.joined().contains(#"x\u009b2J"#))
     #expect(!written.joined().unicodeScalars.contains("\u{9b}"))
   }
@@ -104,14 +104,14 @@ import Testing
     }
   }
 
-  @Test func aStoreThatIsAwayIsSaidOnceAndAskedAgain() async throws {
+  @Test func outageIsReportedOnceAndRetried() async throws {
     script.change { $0.held = ["a"] }
     try await watching(printer(.json)) {
-      script.change { $0.isAway = true }
+      script.change { $0.isUnavailable = true }
       await time.step(3)
       #expect(warnings.count == 1 && warnings[0].hasPrefix("warning: "))
       script.change {
-        $0.isAway = false
+        $0.isUnavailable = false
         $0.held = []
       }
       await time.step()
@@ -119,41 +119,41 @@ import Testing
     }
   }
 
-  @Test func onATerminalAnOutageStandsBelowTheTable() async throws {
+  @Test func terminalShowsAnOutageBelowTheTable() async throws {
     script.change { $0.held = ["a"] }
     try await watching(printer(.table, isTerminal: true)) {
-      script.change { $0.isAway = true }
+      script.change { $0.isUnavailable = true }
       await time.step()
       #expect(written[1].contains("demo/a") && written[1].contains("\nwarning: "))
-      script.change { $0.isAway = false }
+      script.change { $0.isUnavailable = false }
       await time.step()
       #expect(written[2].hasPrefix("\u{1B}[3F") && !written[2].contains("warning"))
       #expect(warnings == [])
     }
   }
 
-  /// Others would take what comes behind a line break for another key.
-  @Test func amongNamesThereAreOnlyWholeOnes() async throws {
+  /// A script would read the text after a line break as another key.
+  @Test func nameOutputOmitsKeysWithControlCharacters() async throws {
     script.change { $0.held = ["a", "b\nother/c", "\u{1B}[2J"] }
-    try await printer(.name).run(script.answer)
+    try await printer(.name).run(script.read)
     #expect(written == ["demo/a\n"])
     #expect(warnings.count == 1 && warnings[0].hasPrefix("warning: 2 "))
   }
 
-  @Test func theFirstAnswerHasToCome() async throws {
-    script.change { $0.isAway = true }
+  @Test func firstReadMustSucceed() async throws {
+    script.change { $0.isUnavailable = true }
     await #expect(throws: StoreError.self) {
-      try await printer(.table).watch { [script] in try script.answer() }
+      try await printer(.table).watch { [script] in try script.read() }
     }
   }
 
-  @Test func itEndsWhenNobodyReadsIt() async throws {
+  @Test func watchEndsWhenOutputIsClosed() async throws {
     script.change { $0.readers = 1 }
-    try await printer(.json).watch { [script] in try script.answer() }
+    try await printer(.json).watch { [script] in try script.read() }
     #expect(written.count == 1)
   }
 
-  @Test func onATerminalItIsWrittenInPlaceAndAgesGoOn() async throws {
+  @Test func terminalIsRedrawnInPlaceAndAgesAdvance() async throws {
     script.change { $0.held = ["a"] }
     try await watching(printer(.table, isTerminal: true)) {
       await time.step()
@@ -161,7 +161,7 @@ import Testing
       #expect(written[0].hasPrefix("\u{1B}[J") && written[1].hasPrefix("\u{1B}[2F\u{1B}[J"))
       script.change { $0.held = (1...20).map(String.init) }
       await time.step(2)
-      // What is higher than the terminal is cut.
+      // Output taller than the terminal is clipped.
       #expect(written[2].count { $0 == "\n" } == 9 && written[2].contains("…\n"))
       #expect(written[3].hasPrefix("\u{1B}[9F"))
     }

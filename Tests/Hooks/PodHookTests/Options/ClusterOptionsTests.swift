@@ -20,29 +20,29 @@ import Testing
     return (configuration, reader.faults)
   }
 
-  @Test func nobodyIsAskedOutsideOfACluster() throws {
+  @Test func noAPIAccessOutsideACluster() throws {
     let (configuration, faults) = try read([])
     #expect(faults == [])
-    #expect(configuration.access == nil && configuration.fault == nil)
-    #expect(!configuration.isReaping && !configuration.deletesUsurped)
+    #expect(configuration.access == nil && configuration.accessError == nil)
+    #expect(!configuration.isReaperEnabled && !configuration.deletesUsurped)
   }
 
-  @Test func withoutAnAPIServerTheWebhookDoesWithoutTheReaper() throws {
+  @Test func reaperIsDisabledWithoutAnAPIServer() throws {
     let (configuration, faults) = try read(["--enable-reaper"])
     #expect(faults == [])
-    #expect(configuration.fault?.contains("--kubeconfig") == true)
+    #expect(configuration.accessError?.contains("--kubeconfig") == true)
     #expect(
       try read(["--reaper-deletes-usurped"]).faults.map(\.option) == ["--reaper-deletes-usurped"])
   }
 
-  @Test func aFileThatCannotBeUsedIsNamedToWhomItMatters() throws {
+  @Test func unusableKubeconfigIsAnErrorOnlyAsAFlag() throws {
     let path = "/nowhere/config"
     let flag = try #require(try read(["--kubeconfig", path]).faults.first)
     #expect(flag.option == "--kubeconfig" && flag.value == path)
     #expect(flag.allowed.contains("no such file"))
-    // The variable is kubectl's, too.
+    // KUBECONFIG may have been set for kubectl.
     let variable = try read([], ["KUBECONFIG": path])
     #expect(variable.faults == [])
-    #expect(variable.configuration.fault?.contains("no such file") == true)
+    #expect(variable.configuration.accessError?.contains("no such file") == true)
   }
 }

@@ -1,8 +1,9 @@
 import ArgumentParser
 import Coordination
-import PodHook
 import ServiceKit
 import Testing
+
+@testable import PodHook
 
 /// All options of `webhook`, as the executable reads them.
 struct WebhookCommand: ParsableArguments {
@@ -49,7 +50,7 @@ struct SidecarCommand: ParsableArguments {
 
   struct Read {
     let configuration: SidecarConfiguration
-    let terms: LeaseTerms
+    let terms: LeaseTiming
     let address: ListenAddress
     let store: StoreConfiguration
     let faults: [OptionFault]
@@ -62,8 +63,7 @@ struct SidecarCommand: ParsableArguments {
     var reader = OptionReader(environment: environment)
     let (configuration, address) = command.sidecar.resolve(
       &reader,
-      claim: .init(
-        key: ("UNLOCK_KEY", command.unlockKey), token: ("UNLOCK_VALUE", command.unlockValue)),
+      key: ("UNLOCK_KEY", command.unlockKey), token: ("UNLOCK_VALUE", command.unlockValue),
       defaultPort: 65531, environment: environment, now: 5)
     let terms = command.lease.resolve(&reader)
     let store = command.store.resolve(&reader)
@@ -75,7 +75,7 @@ struct SidecarCommand: ParsableArguments {
 }
 
 extension OptionReader {
-  /// What `finish()` would say.
+  /// The errors that `finish()` throws.
   var faults: [OptionFault] {
     do throws(UsageError) {
       try finish()

@@ -21,17 +21,17 @@ import Testing
     return configuration
   }
 
-  @Test func itServesThisMachineFromADirectoryByDefault() throws {
+  @Test func theDefaultsAreLoopbackAndADirectory() throws {
     let configuration = try read()
     #expect("\(configuration.address)" == "127.0.0.1:8080")
-    #expect(configuration.store.place == .directory("./data"))
+    #expect(configuration.store.location == .directory("./data"))
     #expect(configuration.gracePeriod == .seconds(10))
     #expect(configuration.lameDuck == .seconds(1))
     #expect(configuration.maximumValueBytes == 5 << 30)
     #expect(configuration.keepsAlive)
   }
 
-  @Test func everyOptionHasATwinInTheEnvironment() throws {
+  @Test func everyOptionHasAnEnvironmentVariable() throws {
     let configuration = try read(environment: [
       "ADDRESS": "0.0.0.0:80", "ALLOW_ANONYMOUS": "true", "STORE": "file:///srv/values",
       "TERMINATION_GRACE_PERIOD": "1m30s", "LAMEDUCK": "500ms", "HTTP_KEEPALIVE": "false",
@@ -39,32 +39,32 @@ import Testing
       "CORS_ORIGINS": "https://a.example, https://b.example", "ACCESS_LOG": "1",
     ])
     #expect("\(configuration.address)" == "0.0.0.0:80")
-    #expect(configuration.store.place == .directory("/srv/values"))
+    #expect(configuration.store.location == .directory("/srv/values"))
     #expect(configuration.gracePeriod == .seconds(90))
     #expect(configuration.lameDuck == .milliseconds(500))
     #expect(!configuration.keepsAlive)
     #expect(configuration.maximumValueBytes == 64 << 20)
     #expect(configuration.idleTimeout == .seconds(5))
     #expect("\(configuration.monitorAddress)" == ":9090")
-    #expect(configuration.crossOrigin.origins == ["https://a.example", "https://b.example"])
-    #expect(configuration.isEveryRequestLogged)
+    #expect(configuration.cors.origins == ["https://a.example", "https://b.example"])
+    #expect(configuration.logsEveryRequest)
   }
 
   @Test func stores() throws {
-    #expect(try read("--store", "memory:").store.place == .memory)
-    #expect(try read("--store", "/srv").store.place == .directory("/srv"))
-    #expect(try read("--store", "./x").store.place == .directory("./x"))
+    #expect(try read("--store", "memory:").store.location == .memory)
+    #expect(try read("--store", "/srv").store.location == .directory("/srv"))
+    #expect(try read("--store", "./x").store.location == .directory("./x"))
     for store in ["file://relative", "ftp://x", "values", ""] {
       #expect(throws: UsageError.self, "\(store)") { try read("--store", store) }
     }
   }
 
   @Test func buckets() throws {
-    #expect(try read("--store", "s3://values").store.place == .bucket("values"))
-    #expect(try read(environment: ["S3_BUCKET": "values"]).store.place == .bucket("values"))
-    // The more special word wins.
+    #expect(try read("--store", "s3://values").store.location == .bucket("values"))
+    #expect(try read(environment: ["S3_BUCKET": "values"]).store.location == .bucket("values"))
+    // `STORE` takes precedence over `S3_BUCKET`.
     let both = ["S3_BUCKET": "values", "STORE": "memory:"]
-    #expect(try read(environment: both).store.place == .memory)
+    #expect(try read(environment: both).store.location == .memory)
     let configured = try read(
       "--store", "s3://values/", "--part-memory", "8MiB",
       environment: ["S3_ENDPOINT_URL": "http://127.0.0.1:9000", "AWS_REGION": "eu-west-1"])
@@ -83,7 +83,7 @@ import Testing
   @Test(arguments: ["s3://values/team/a", "s3://values/team/a/"])
   func aBucketCanHaveAPrefix(_ text: String) throws {
     let store = try read("--store", text).store
-    #expect(store.place == .bucket("values"))
+    #expect(store.location == .bucket("values"))
     #expect(store.description == "s3://values/team/a/")
   }
 
@@ -95,7 +95,7 @@ import Testing
     }
   }
 
-  @Test func anonymousReadsNeedARuleForWrites() throws {
+  @Test func anonymousReadsRequireAuthenticatedWrites() throws {
     #expect(try read("--tokens-file", "t").anonymousReadPrefix == nil)
     #expect(try read("--tokens-file", "t", "--allow-anonymous-reads").anonymousReadPrefix == "")
     #expect(throws: UsageError.self) { try read("--allow-anonymous-reads") }
@@ -107,7 +107,7 @@ import Testing
   @Test(arguments: [
     "0.0.0.0:8080", ":8080", "10.0.0.1:80", "[::]:80", "example.com:80", "127.example.com:80",
   ])
-  func otherMachinesNeedARuleOrAWord(_ address: String) throws {
+  func publicAddressesNeedAuthenticationOrAnOptOut(_ address: String) throws {
     #expect(throws: UsageError.self) { try read("--address", address) }
     _ = try read("--address", address, "--allow-anonymous")
     _ = try read("--address", address, "--tokens-file", "/etc/tokens.json")
@@ -115,11 +115,11 @@ import Testing
   }
 
   @Test(arguments: ["127.0.0.1:0", "localhost:1", "[::1]:1", "127.1.2.3:1", "unix:/tmp/x"])
-  func thisMachineNeedsNone(_ address: String) throws {
+  func loopbackNeedsNoAuthentication(_ address: String) throws {
     #expect("\(try read("--address", address).address)" == address)
   }
 
-  @Test func allFaultsAreToldTogether() {
+  @Test func allErrorsAreReportedTogether() {
     #expect {
       try read(
         "--address", "x", "--store", "y", "--lameduck", "z", "--max-value-bytes", "0",
@@ -133,10 +133,10 @@ import Testing
     ("1", 1), ("512", 512), ("1KiB", 1024), ("64MiB", 64 << 20), ("5Gi", 5 << 30), ("1T", 1 << 40),
     ("10B", 10),
   ])
-  func sizesAreReadAsPeopleWriteThem(_ text: String, _ bytes: Int) {
+  func sizesWithUnitsAreParsed(_ text: String, _ bytes: Int) {
     #expect(ByteCount.parse(text) == bytes)
   }
 
   @Test(arguments: ["", "B", "-1", "1.5GiB", "5GB", "5 GiB", "99999999999TiB"])
-  func otherSizesAreNone(_ text: String) { #expect(ByteCount.parse(text) == nil) }
+  func invalidSizesAreRejected(_ text: String) { #expect(ByteCount.parse(text) == nil) }
 }

@@ -6,7 +6,7 @@ struct ToolTranslator {
 
   func translate(_ body: RequestField, to writer: inout JSONWriter) throws(APIError) {
     let tools = try body.field("tools")?.elements(atMost: limits.tools) ?? []
-    // OpenAI refuses an empty list, and the choice without a list.
+    // OpenAI rejects an empty list, and a `tool_choice` without tools.
     guard !tools.isEmpty else { return }
     writer.key("tools")
     writer.beginArray()
@@ -51,7 +51,7 @@ struct ToolTranslator {
         object.field("type", "function")
         object.object("function") { $0.field("name", name) }
       }
-    default: throw type.wrong("'auto', 'any', 'tool' or 'none'")
+    default: throw type.typeMismatch("'auto', 'any', 'tool' or 'none'")
     }
     if try choice.field("disable_parallel_tool_use")?.bool() == true {
       writer.field("parallel_tool_calls", false)

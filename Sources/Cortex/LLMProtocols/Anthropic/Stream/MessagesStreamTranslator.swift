@@ -1,20 +1,17 @@
 import JSON
 
-/// Turns the chunks of a chat completions stream into the events of a Messages stream.
+/// Translates a chat completions stream to a Messages API stream.
 ///
-/// The events follow Anthropic's grammar, whatever the provider sends:
-///
-///     message_start (content_block_start content_block_delta+ content_block_stop)*
-///     message_delta message_stop
-///
-/// with an `error` as the last event in place of the rest if something goes wrong, and blocks that
-/// are numbered from 0 and never overlap.
+/// Whatever the provider sends, the events follow Anthropic's grammar: `message_start`, then any
+/// number of blocks, then `message_delta` and `message_stop`. A block is `content_block_start`, one
+/// or more `content_block_delta` and `content_block_stop`. Blocks are numbered from 0 and never
+/// overlap. On failure, an `error` event replaces the rest.
 package struct MessagesStreamTranslator: Sendable {
-  /// What a stream may have and may keep waiting.
+  /// Bounds the translator's memory.
   package struct Limits: Sendable {
-    /// Content blocks of one message.
+    /// The number of content blocks in a message.
     package var blocks: Int
-    /// Fragments of interleaved calls that wait for their turn.
+    /// The size of the buffered fragments of interleaved tool calls.
     package var waitingBytes: Int
 
     package init(blocks: Int = 1024, waitingBytes: Int = 1 << 20) {
@@ -24,10 +21,10 @@ package struct MessagesStreamTranslator: Sendable {
   }
 
   private enum Phase {
-    /// Nothing has come yet.
+    /// No event has been produced yet.
     case waiting
     case streaming
-    /// The answer is complete; its usage may still come.
+    /// The response is complete, but its usage may still follow.
     case stopping(StopReason)
     case ended
   }
@@ -35,22 +32,22 @@ package struct MessagesStreamTranslator: Sendable {
   private var phase = Phase.waiting
   private var blocks: ContentBlockQueue
   private var hasRefusal = false
-  private let expectations: MessagesResponse.Expectations
+  private let context: MessagesResponse.Expectations
 
-  /// What the stream has cost so far.
+  /// The usage so far.
   package private(set) var meter = UsageMeter()
 
-  package init(for expectations: MessagesResponse.Expectations, limits: Limits = Limits()) {
-    self.expectations = expectations
-    blocks = ContentBlockQueue(for: expectations, limits: limits)
+  package init(for context: MessagesResponse.Expectations, limits: Limits = Limits()) {
+    self.context = context
+    blocks = ContentBlockQueue(for: context, limits: limits)
   }
 
-  /// Whether an event has been made: before that, an error can still be a status.
+  /// Whether an event has been produced. Until then, an error can be sent as an HTTP status.
   package var hasStarted: Bool {
     if case .waiting = phase { false } else { true }
   }
 
-  /// Whether the last event has been made; what comes after it is ignored.
+  /// Whether the last event has been produced. Further input is ignored.
   package var hasEnded: Bool {
     if case .ended = phase { true } else { false }
   }
@@ -60,14 +57,14 @@ package struct MessagesStreamTranslator: Sendable {
     switch payload {
     case .chunk(let chunk): return translate(chunk)
     case .error(let error): return fail(MessagesError(error))
-    case .done: return endOfStream(isOrderly: true)
+    case .done: return endOfStream(receivedDone: true)
     }
   }
 
-  /// The provider's bytes have ended, with or without `[DONE]`.
-  package mutating func finish() -> [MessagesStreamEvent] { endOfStream(isOrderly: false) }
+  /// Call this when the provider's stream ends, with or without `[DONE]`.
+  package mutating func finish() -> [MessagesStreamEvent] { endOfStream(receivedDone: false) }
 
-  /// Ends the stream with an error of the gateway's own.
+  /// Ends the stream with a gateway error.
   package mutating func fail(_ error: APIError) -> [MessagesStreamEvent] {
     fail(MessagesError(error))
   }
@@ -94,14 +91,14 @@ package struct MessagesStreamTranslator: Sendable {
       if let delta = choice.delta { try add(delta) }
     } catch {
       return events
-        + fail(APIError.badGateway("The provider's answer cannot be translated: \(error)."))
+        + fail(APIError.badGateway("The provider's response cannot be translated: \(error)."))
     }
     if let finishReason = choice.finishReason { stop(finishReason, choice.node) }
     return events + blocks.takeEvents()
   }
 
   private mutating func add(_ delta: JSONNode) throws(ContentBlockQueue.Overflow) {
-    if expectations.showsThinking {
+    if context.showsThinking {
       for text in UpstreamText.reasoning(delta) { try blocks.add(text, to: .thinking) }
     }
     for text in UpstreamText.content(delta) { try blocks.add(text, to: .text) }
@@ -117,36 +114,37 @@ package struct MessagesStreamTranslator: Sendable {
     phase = .stopping(
       StopReason(
         finishReason, choice: choice, hasTools: blocks.hasTools, hasRefusal: hasRefusal,
-        stopSequences: expectations.stopSequences))
+        stopSequences: context.stopSequences))
   }
 
-  /// - Parameter isOrderly: whether the provider said that this is the end. If not, an answer
-  ///   without a reason for its end was cut off.
-  private mutating func endOfStream(isOrderly: Bool) -> [MessagesStreamEvent] {
+  /// Without `[DONE]`, a response that has no finish reason was interrupted.
+  private mutating func endOfStream(receivedDone: Bool) -> [MessagesStreamEvent] {
     switch phase {
     case .ended: return []
     case .waiting: return fail(APIError.badGateway("The provider's stream ended before it began."))
     case .stopping(let reason): return end(reason)
     case .streaming:
-      guard isOrderly else { return fail(APIError.badGateway("The provider's stream broke off.")) }
+      guard receivedDone else {
+        return fail(APIError.badGateway("The provider's stream was interrupted."))
+      }
       stop(nil, nil)
       guard case .stopping(let reason) = phase else { return [] }
       return blocks.takeEvents() + end(reason)
     }
   }
 
-  /// Input tokens are an estimate here and counted in the last delta, which overrides them.
+  /// The input tokens here are an estimate. The final `message_delta` overrides them.
   private func start() -> MessagesStreamEvent {
     MessagesStreamEvent(.messageStart, reserving: 384) { event in
       event.object("message") { message in
-        message.field("id", expectations.id)
+        message.field("id", context.id)
         message.field("type", "message")
         message.field("role", "assistant")
-        message.field("model", expectations.model)
+        message.field("model", context.model)
         message.array("content") { _ in }
         message.optionalField("stop_reason", nil)
         message.optionalField("stop_sequence", nil)
-        TokenUsage(input: expectations.estimatedPromptTokens)
+        TokenUsage(input: context.estimatedPromptTokens)
           .writeMessagesUsage(to: &message)
       }
     }
@@ -154,7 +152,7 @@ package struct MessagesStreamTranslator: Sendable {
 
   private mutating func end(_ reason: StopReason) -> [MessagesStreamEvent] {
     phase = .ended
-    let usage = meter.reading(promptTokens: expectations.estimatedPromptTokens).usage
+    let usage = meter.reading(promptTokens: context.estimatedPromptTokens).usage
     let delta = MessagesStreamEvent(.messageDelta, reserving: 256) { event in
       event.object("delta") { reason.write(to: &$0) }
       usage.writeMessagesUsage(to: &event)

@@ -3,27 +3,28 @@ import Core
 import JSON
 import NIOHTTP1
 
-/// Google's APIs for Drive (https://developers.google.com/workspace/drive/api/reference/rest/v3) and
-/// Sheets (https://developers.google.com/workspace/sheets/api/reference/rest).
+/// A client for the Drive API (https://developers.google.com/workspace/drive/api/reference/rest/v3)
+/// and the Sheets API
+/// (https://developers.google.com/workspace/sheets/api/reference/rest).
 struct GoogleAPI: Sendable {
   let drive: ServiceAPI
   let sheets: ServiceAPI
-  let tokens: GoogleTokens
-  /// With whom files have to be shared.
+  let tokens: GoogleTokenCache
+  /// The account that files must be shared with, for error messages.
   let account: String
 
-  /// - Returns: an answer of any status.
+  /// Returns the response, whatever its status.
   func send(
-    _ address: WebAddress, for page: GooglePage, limit: Int = ServiceAPI.maximumAnswer
+    _ address: WebAddress, for page: DriveFile, limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse {
     var response = try await sendOnce(address, for: page, limit: limit)
-    // Tokens can be revoked before their time.
+    // The token may have been revoked, so retry with a new one.
     if response.status == 401 { response = try await sendOnce(address, for: page, limit: limit) }
     return response
   }
 
   private func sendOnce(
-    _ address: WebAddress, for page: GooglePage, limit: Int
+    _ address: WebAddress, for page: DriveFile, limit: Int
   ) async throws -> WebResponse {
     let token = try await tokens.token()
     var headers: HTTPHeaders = [:]
@@ -34,14 +35,14 @@ struct GoogleAPI: Sendable {
       WebRequest(
         .GET, address, headers: headers, credentials: ["authorization": "Bearer \(token)"],
         limit: limit))
-    if response.status == 401 { await tokens.forget(token) }
+    if response.status == 401 { await tokens.invalidate(token) }
     return response
   }
 
-  /// - Parameter method: behind the file's own path.
+  /// `method` is appended to the file's path, as in `/export`.
   func get(
-    _ method: String = "", of page: GooglePage, _ query: [(String, String)],
-    limit: Int = ServiceAPI.maximumAnswer
+    _ method: String = "", of page: DriveFile, _ query: [(String, String)],
+    limit: Int = ServiceAPI.maximumResponseBytes
   ) async throws -> WebResponse {
     let address = drive.address(
       "/files/\(page.id)\(method)", query + [("supportsAllDrives", "true")])
@@ -51,28 +52,28 @@ struct GoogleAPI: Sendable {
   }
 
   /// https://developers.google.com/workspace/drive/api/guides/handle-errors
-  func failure(_ response: WebResponse) -> ToolFailure {
+  func failure(_ response: WebResponse) -> ToolError {
     let error = (try? drive.json(response))?["error"]
     let message = (error?["message"]?.string ?? "").oneLine()
     let reason = error?["errors"]?.array?.first?["reason"]?.string ?? ""
     switch (response.status, reason) {
     case (401, _):
-      return ToolFailure(
-        "Google does not accept the credentials in use: whoever runs this must renew them.")
+      return ToolError(
+        "Google rejected the credentials: the operator must renew them.")
     case (429, _),
       (403, _)
     where reason.lowercased().hasSuffix("limitexceeded")
       && reason != "exportSizeLimitExceeded":
-      return drive.busy(for: WaitingTime.seconds(of: response))
+      return drive.rateLimited(for: RetryDelay.seconds(of: response))
     case (403, "exportSizeLimitExceeded"):
-      return ToolFailure("This is too large: Google exports no more than 10 MB.")
+      return ToolError("This is too large: Google exports no more than 10 MB.")
     case (403, "accessNotConfigured"):
-      return ToolFailure("Google's API is not enabled for the credentials in use: \(message)")
+      return ToolError("Google's API is not enabled for the credentials in use: \(message)")
     case (403, _), (404, _):
-      return ToolFailure("This does not exist on Google Drive, or is not shared with \(account).")
+      return ToolError("This does not exist on Google Drive, or is not shared with \(account).")
     case (500..., _):
-      return ToolFailure("Google has trouble (\(response.status)). Try again later.")
-    default: return ToolFailure("Google refused (\(response.status)): \(message)")
+      return ToolError("Google returned a server error (\(response.status)). Try again later.")
+    default: return ToolError("Google refused (\(response.status)): \(message)")
     }
   }
 }

@@ -3,21 +3,18 @@ import Core
 import HTTPClient
 import JSON
 
-/// Reads documents, spreadsheets, presentations, other files and folders of Google Drive.
+/// Reads documents, spreadsheets, presentations, other files and folders from Google Drive.
 ///
-/// It sees what its credentials see: everybody who may ask the agent can read all of that.
+/// Every user of the agent can read whatever the credentials can.
 package struct GoogleOpener: Opener {
   private static let googleType = "application/vnd.google-apps."
-  /// Google exports no more. Pictures come at the end of a text, so that all of it has to be read.
+  /// Google's export limit, in bytes. Embedded images follow the text and count towards it.
   private static let maximumExport = 10 << 20
 
-  let api: GoogleAPI
+  private let api: GoogleAPI
 
-  /// - Parameters:
-  ///   - drive: where the methods of the Drive API are.
-  ///   - sheets: and those of the Sheets API.
-  ///   - tokens: takes refresh tokens; a service account brings its own address.
-  ///   - now: seconds since 1970.
+  /// `drive` and `sheets` are the base URLs of the APIs. `tokens` is the endpoint for refresh
+  /// tokens; a service account names its own. `now` returns seconds since 1970.
   package init(
     client: any WebClient, credentials: GoogleCredentials,
     drive: WebAddress = WebAddress(
@@ -26,7 +23,7 @@ package struct GoogleOpener: Opener {
       origin: HTTPOrigin(usesTLS: true, host: "sheets.googleapis.com"), path: "/v4"),
     tokens: WebAddress = WebAddress(
       origin: HTTPOrigin(usesTLS: true, host: "oauth2.googleapis.com"), path: "/token"),
-    now: @escaping @Sendable () -> Int64 = { SystemTime.now }
+    now: @escaping @Sendable () -> Int64 = { HTTPDate.now }
   ) {
     let service = { ServiceAPI(name: "Google", client: client, base: $0) }
     let account =
@@ -36,34 +33,35 @@ package struct GoogleOpener: Opener {
       }
     api = GoogleAPI(
       drive: service(drive), sheets: service(sheets),
-      tokens: GoogleTokens(service(tokens), credentials, now: now), account: account)
+      tokens: GoogleTokenCache(service(tokens), credentials, now: now), account: account)
   }
 
-  package func canOpen(_ address: WebAddress) -> Bool { GooglePage(address) != nil }
+  package func canOpen(_ address: WebAddress) -> Bool { DriveFile(address) != nil }
 
   package func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
-    guard var page = GooglePage(link.address) else {
-      throw ToolFailure("This is no file of Google Drive.")
+    guard var page = DriveFile(link.address) else {
+      throw ToolError("This is not a Google Drive URL.")
     }
     progress("reading a file on Google Drive")
-    var file = try await about(page)
+    var file = try await metadata(page)
     if file["mimeType"]?.string == Self.googleType + "shortcut" {
       let target = file["shortcutDetails"]
-      guard let id = target?["targetId"]?.string, GooglePage.isID(id) else {
-        throw api.drive.surprise
+      guard let id = target?["targetId"]?.string, DriveFile.isID(id) else {
+        throw api.drive.unexpectedResponse
       }
       let key = target?["targetResourceKey"]?.string
-      page = GooglePage(id: id, resourceKey: key.flatMap { GooglePage.isID($0) ? $0 : nil })
-      file = try await about(page)
+      page = DriveFile(id: id, resourceKey: key.flatMap { DriveFile.isID($0) ? $0 : nil })
+      file = try await metadata(page)
     }
     guard let name = file["name"]?.string, let type = file["mimeType"]?.string else {
-      throw api.drive.surprise
+      throw api.drive.unexpectedResponse
     }
     progress("reading \(name.oneLine(to: 100)) on Google Drive")
-    var result = try await read(page, type: type, name: name.oneLine(), about: file, link.fragment)
-    var head = "# \(name.oneLine())\n\nChanged \(SystemTime.text(file["modifiedTime"]?.string))"
+    var result = try await read(
+      page, type: type, name: name.oneLine(), metadata: file, link.fragment)
+    var head = "# \(name.oneLine())\n\nChanged \(formatTime(file["modifiedTime"]?.string))"
     if let person = file["lastModifyingUser"]?["displayName"]?.string {
       head += " by \(person.oneLine())"
     }
@@ -72,14 +70,14 @@ package struct GoogleOpener: Opener {
     return result
   }
 
-  private func about(_ page: GooglePage) async throws -> JSONValue {
+  private func metadata(_ page: DriveFile) async throws -> JSONValue {
     let fields =
       "name,mimeType,size,modifiedTime,lastModifyingUser(displayName),shortcutDetails"
     return try api.drive.json(try await api.get(of: page, [("fields", fields)]))
   }
 
   private func read(
-    _ page: GooglePage, type: String, name: String, about file: JSONValue, _ fragment: String?
+    _ page: DriveFile, type: String, name: String, metadata file: JSONValue, _ fragment: String?
   ) async throws -> ToolResult {
     guard type.hasPrefix(Self.googleType) else {
       return try await download(page, type: type, name: name, size: file["size"]?.string)
@@ -92,26 +90,26 @@ package struct GoogleOpener: Opener {
     case "drawing":
       let response = try await api.get(
         "/export", of: page, [("mimeType", "image/png")], limit: FileContents.maximumBytes)
-      return try OpenedFile(name, response).result()
+      return try DownloadedFile(name, response).result()
     case let kind:
-      throw ToolFailure("\(name) is a \(kind.oneLine(to: 50)) of Google: those cannot be read.")
+      throw ToolError("\(name) is a Google \(kind.oneLine(to: 50)), which cannot be read.")
     }
   }
 
   // MARK: Texts
 
-  func export(_ page: GooglePage, as type: String) async throws -> String {
+  private func export(_ page: DriveFile, as type: String) async throws -> String {
     let response = try await api.get(
       "/export", of: page, [("mimeType", type)], limit: Self.maximumExport)
     return Self.text(response)
   }
 
-  private func exportDocument(_ page: GooglePage) async throws -> String {
+  private func exportDocument(_ page: DriveFile) async throws -> String {
     let text = try await export(page, as: "text/markdown")
-    // Pictures are there as data, each on a line at the end: `[image1]: <data:image/png;base64,…>`.
+    // Drop embedded images, which are lines like `[image1]: <data:image/png;base64,…>`.
     let lines = text.split(separator: "\n", omittingEmptySubsequences: false)
       .filter { !($0.first == "[" && $0.prefix(200).contains("]: <data:")) }
-    return lines.joined(separator: "\n").cut(to: FileContents.maximumText)
+    return lines.joined(separator: "\n").truncated(to: FileContents.maximumText)
   }
 
   private static func text(_ response: WebResponse) -> String {
@@ -121,27 +119,27 @@ package struct GoogleOpener: Opener {
   }
 
   private func download(
-    _ page: GooglePage, type: String, name: String, size: String?
+    _ page: DriveFile, type: String, name: String, size: String?
   ) async throws -> ToolResult {
     let type = type.lowercased()
-    let isPicture = ["image/png", "image/jpeg", "image/gif", "image/webp"].contains(type)
+    let isImage = ["image/png", "image/jpeg", "image/gif", "image/webp"].contains(type)
     guard
-      isPicture || FileContents.isText(mediaType: type)
+      isImage || FileContents.isText(mediaType: type)
         || ["application/pdf", "application/octet-stream"].contains(type)
     else {
-      let size = size.flatMap { Int($0) }.map { ", \(sizeText($0))" } ?? ""
-      throw ToolFailure(
-        "\(name) is neither text nor a picture that can be shown (\(type.oneLine(to: 100))\(size))."
+      let size = size.flatMap { Int($0) }.map { ", \(formatSize($0))" } ?? ""
+      throw ToolError(
+        "\(name) is neither text nor a supported image (\(type.oneLine(to: 100))\(size))."
       )
     }
     let response = try await api.get(
       of: page, [("alt", "media")], limit: FileContents.maximumBytes)
-    return try OpenedFile(name, response).result()
+    return try DownloadedFile(name, response).result()
   }
 
   // MARK: Folders
 
-  private func list(_ page: GooglePage) async throws -> String {
+  private func list(_ page: DriveFile) async throws -> String {
     var lines: [String] = []
     var token = ""
     for _ in 0..<3 {
@@ -153,10 +151,10 @@ package struct GoogleOpener: Opener {
       if !token.isEmpty { query.append(("pageToken", token)) }
       let response = try await api.send(api.drive.address("/files", query), for: page)
       guard response.status == 200 else { throw api.failure(response) }
-      let answer = try api.drive.json(response)
-      guard let files = answer["files"]?.array else { throw api.drive.surprise }
+      let payload = try api.drive.json(response)
+      guard let files = payload["files"]?.array else { throw api.drive.unexpectedResponse }
       lines += files.prefix(200).map(Self.line)
-      token = answer["nextPageToken"]?.string ?? ""
+      token = payload["nextPageToken"]?.string ?? ""
       if token.isEmpty { break }
     }
     if lines.isEmpty { return "This folder is empty." }
@@ -166,8 +164,108 @@ package struct GoogleOpener: Opener {
   private static func line(of file: JSONValue) -> String {
     let type = file["mimeType"]?.string ?? "?"
     let kind = type.hasPrefix(googleType) ? String(type.dropFirst(googleType.utf8.count)) : type
-    let size = file["size"]?.string.flatMap { Int($0) }.map { ", \(sizeText($0))" } ?? ""
+    let size = file["size"]?.string.flatMap { Int($0) }.map { ", \(formatSize($0))" } ?? ""
     let link = file["webViewLink"]?.string.map { ": \($0.oneLine(to: 500))" } ?? ""
     return "- \((file["name"]?.string ?? "?").oneLine()) (\(kind.oneLine(to: 100))\(size))\(link)"
+  }
+
+  // MARK: Spreadsheets
+
+  private static let maximumSheets = 20
+  private static let maximumRows = 1000
+  private static let maximumColumns = 100
+
+  /// A sheet with a grid of cells, as opposed to a chart.
+  private struct Sheet {
+    let id: Int
+    let title: String
+    let rows: Int
+    let columns: Int
+
+    init?(_ value: JSONValue) {
+      let metadata = value["properties"]
+      guard let id = metadata?["sheetId"]?.integer, let title = metadata?["title"]?.string,
+        let rows = metadata?["gridProperties"]?["rowCount"]?.integer, rows > 0,
+        let columns = metadata?["gridProperties"]?["columnCount"]?.integer, columns > 0
+      else { return nil }
+      self.id = id
+      self.title = title
+      self.rows = rows
+      self.columns = columns
+    }
+
+    /// The range to read, in A1 notation
+    /// (https://developers.google.com/workspace/sheets/api/guides/concepts).
+    var range: String {
+      var column = min(columns, maximumColumns)
+      var letters = ""
+      while column > 0 {
+        letters = String(UnicodeScalar(UInt8(65 + (column - 1) % 26))) + letters
+        column = (column - 1) / 26
+      }
+      return "'\(title.replacing("'", with: "''"))'!A1:\(letters)\(min(rows, maximumRows))"
+    }
+  }
+
+  /// Returns the sheets as CSV. The one named in `fragment`, as in `gid=0`, comes first.
+  private func readSheets(_ page: DriveFile, linked fragment: String?) async throws -> String {
+    let path = "/spreadsheets/\(page.id)"
+    let fields = "sheets.properties(sheetId,title,gridProperties(rowCount,columnCount))"
+    let metadata = try await api.send(api.sheets.address(path, [("fields", fields)]), for: page)
+    // The credentials may have access to the Drive API only.
+    if metadata.status == 403 { return try await exportFirstSheet(page) }
+    guard metadata.status == 200 else { throw api.failure(metadata) }
+    guard let list = try api.sheets.json(metadata)["sheets"]?.array else {
+      throw api.sheets.unexpectedResponse
+    }
+    let all = list.compactMap(Sheet.init)
+    let linked = fragment.flatMap { $0.hasPrefix("gid=") ? Int($0.dropFirst(4)) : nil }
+    let sheets = (all.filter { $0.id == linked } + all.filter { $0.id != linked })
+      .prefix(Self.maximumSheets)
+    guard !sheets.isEmpty else { return "It has no sheet with cells." }
+
+    let query = sheets.map { ("ranges", $0.range) }
+    let response = try await api.send(
+      api.sheets.address("\(path)/values:batchGet", query), for: page)
+    if response.isTruncated { return try await exportFirstSheet(page) }
+    guard response.status == 200 else { throw api.failure(response) }
+    let ranges = try api.sheets.json(response)["valueRanges"]?.array
+    guard let ranges, ranges.count == sheets.count else { throw api.sheets.unexpectedResponse }
+    var budget = TextBudget(FileContents.maximumText)
+    var parts = zip(sheets, ranges).map { sheet, range in
+      let rows = range["values"]?.array ?? []
+      let text = budget.take(rows.map(Self.csvLine).joined(separator: "\n")) ?? "[cut]"
+      var part = "## \(sheet.title.oneLine())\n\n\(rows.isEmpty ? "No cell has a value." : text)"
+      if rows.count >= Self.maximumRows, sheet.rows > Self.maximumRows {
+        part += "\n[cut: only the first \(Self.maximumRows) of \(sheet.rows) rows]"
+      }
+      if sheet.columns > Self.maximumColumns {
+        part += "\n[cut: only the first \(Self.maximumColumns) of \(sheet.columns) columns]"
+      }
+      return part
+    }
+    if all.count > sheets.count { parts.append("[cut: \(all.count - sheets.count) more sheets]") }
+    return parts.joined(separator: "\n\n")
+  }
+
+  private func exportFirstSheet(_ page: DriveFile) async throws -> String {
+    let text = try await export(page, as: "text/csv")
+    return "Only the first sheet can be read:\n\n\(text.truncated(to: FileContents.maximumText))"
+  }
+
+  /// Formats a CSV row (RFC 4180, section 2).
+  private static func csvLine(of row: JSONValue) -> String {
+    let cells = (row.array ?? []).map { cell in
+      let text =
+        switch cell {
+        case .string(let text): text
+        case .number(let text): text
+        case .bool(let value): value ? "TRUE" : "FALSE"
+        default: ""
+        }
+      let isPlain = !text.utf8.contains { ",\"\r\n".utf8.contains($0) }
+      return isPlain ? text : "\"\(text.replacing("\"", with: "\"\""))\""
+    }
+    return cells.joined(separator: ",")
   }
 }

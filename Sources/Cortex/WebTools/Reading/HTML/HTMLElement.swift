@@ -1,36 +1,24 @@
-/// The attributes that are read; `data` stands for the name of none.
-enum HTMLAttribute: CaseIterable {
+/// The attributes that text extraction uses. Others are ignored.
+enum HTMLAttribute: String {
   case alt, alttext, charset, checked, `class`, content, disabled, hidden, href, id, label, name,
     open
   case placeholder, readonly, required, role, selected, src, start, style, title, type, value
-  case ariaHidden, ariaLabel, httpEquiv
-
-  private static let byName = NameKey.table { (attribute: HTMLAttribute) in
-    switch attribute {
-    case .ariaHidden: "aria-hidden"
-    case .ariaLabel: "aria-label"
-    case .httpEquiv: "http-equiv"
-    default: "\(attribute)"
-    }
-  }
-
-  init?(_ name: ArraySlice<UInt8>) {
-    guard let attribute = NameKey.of(name).flatMap({ Self.byName[$0] }) else { return nil }
-    self = attribute
-  }
+  case ariaHidden = "aria-hidden"
+  case ariaLabel = "aria-label"
+  case httpEquiv = "http-equiv"
 }
 
 /// A start tag.
 struct HTMLElement {
   let tag: HTMLTag
-  /// Where it begins in the page.
+  /// The tag's byte offset in the page.
   let position: Int
-  /// Ends itself (`<br/>`), which counts in XML only.
+  /// Whether the tag ends in `/>`, which matters only in XML.
   var isSelfClosing = false
-  /// What is between the tags of a raw element; see ``HTMLTag/isRaw``.
+  /// The content of a raw text element, such as `<script>`.
   var content: Range<Int>?
   private let page: [UInt8]
-  /// The first of each name; there are not more than names.
+  /// Only the first occurrence of each attribute is kept, which bounds the array.
   private var attributes: [(HTMLAttribute, Range<Int>)] = []
 
   init(_ tag: HTMLTag, at position: Int, of page: [UInt8]) {
@@ -45,8 +33,7 @@ struct HTMLElement {
 
   func has(_ attribute: HTMLAttribute) -> Bool { attributes.contains { $0.0 == attribute } }
 
-  /// Its value, empty if it has none; nil without the attribute, and if it is longer than anything
-  /// that is meant to be read.
+  /// Returns the decoded value, or nil if the attribute is missing or too long.
   subscript(_ attribute: HTMLAttribute) -> String? {
     guard let range = attributes.first(where: { $0.0 == attribute })?.1,
       range.count <= Self.maximumValueBytes
@@ -54,20 +41,20 @@ struct HTMLElement {
     return CharacterReference.decoding(page[range], isAttribute: true)
   }
 
-  /// In lower case, for attributes whose values are words of HTML.
-  func word(_ attribute: HTMLAttribute) -> String { (self[attribute] ?? "").lowercased() }
+  /// Returns the value in lower case, or an empty string.
+  func keyword(_ attribute: HTMLAttribute) -> String { (self[attribute] ?? "").lowercased() }
 
   private static let maximumValueBytes = 4000
 
-  /// Whether its author says that it is not shown, or not to be read.
+  /// Whether attributes or inline styles hide the element.
   var isHidden: Bool {
-    // Scripts show the whole page once they have run.
+    // Pages often hide themselves until their scripts have run.
     if tag == .body || tag == .html { return false }
-    if has(.hidden), word(.hidden) != "until-found" { return true }
+    if has(.hidden), keyword(.hidden) != "until-found" { return true }
     if tag == .dialog, !has(.open) { return true }
-    if has(.ariaHidden), word(.ariaHidden) == "true" { return true }
+    if has(.ariaHidden), keyword(.ariaHidden) == "true" { return true }
     guard has(.style) else { return false }
-    let style = word(.style).filter { !$0.isWhitespace }
+    let style = keyword(.style).filter { !$0.isWhitespace }
     return style.contains("display:none") || style.contains("visibility:hidden")
   }
 }

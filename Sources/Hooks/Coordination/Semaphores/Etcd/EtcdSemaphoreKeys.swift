@@ -1,24 +1,21 @@
 import EtcdClient
 
-/// The names under which one semaphore lives in etcd:
+/// The etcd keys of one semaphore:
 ///
-/// - `_queue/<namespace>/<key>/<UUID>`: a placeholder for each free permit;
-/// - `_heartbeat/<namespace>/<key>/<token>`: a permit in flight, its value ``Holder/text``, with the
-///   lease that its holder keeps alive;
-/// - `_permit_line/<namespace>/<key>/<id>`: one who waits for a permit;
-/// - `_semaphore/<namespace>/<key>`: an ``EtcdSemaphoreRecord``.
+/// - `_queue/<namespace>/<key>/<UUID>`: A placeholder for each free permit.
+/// - `_heartbeat/<namespace>/<key>/<token>`: An in-flight permit. Its value is ``Holder/text``, and
+///   its holder renews its lease.
+/// - `_permit_line/<namespace>/<key>/<id>`: A waiter.
+/// - `_semaphore/<namespace>/<key>`: An ``EtcdSemaphoreRecord``.
 ///
-/// Locks in the same etcd are called `<namespace>/<key>/…`, and no namespace begins with `_`: without
-/// that sign, the queue of a namespace `team` would consist of contenders for a lock `team` in a
-/// namespace `queue`.
+/// No namespace starts with `_`, so these keys never collide with locks (`<namespace>/<key>/…`).
 struct EtcdSemaphoreKeys: Sendable {
-  /// The kinds of names of which there are several for a key.
+  /// The two groups of keys that represent permits.
   enum Part: String, Sendable, CaseIterable {
     case queue = "_queue/"
     case inFlight = "_heartbeat/"
   }
 
-  /// Goes in front of everything.
   let prefix: String
   let key: NamespacedKey
 
@@ -27,24 +24,29 @@ struct EtcdSemaphoreKeys: Sendable {
   var record: String { "\(prefix)_semaphore/\(path)" }
   var queue: String { all(.queue) }
   var inFlight: String { all(.inFlight) }
-  /// What the keys of all who wait begin with.
-  var line: String { "\(prefix)_permit_line/\(path)/" }
+  /// The prefix of all waiters' keys.
+  var waitQueue: String { "\(prefix)_permit_line/\(path)/" }
 
-  func waiter(_ waiter: Waiter) -> String { line + waiter.id }
+  func waiter(_ waiter: Waiter) -> String { waitQueue + waiter.id }
 
-  /// What all names of this kind begin with.
+  /// The prefix of all of this semaphore's keys in a group.
   func all(_ part: Part) -> String { "\(prefix)\(part.rawValue)\(path)/" }
 
   func permit(_ token: Token) -> String { inFlight + EtcdLockKeys.encoded(token.text) }
 
   func newPlaceholder() -> [UInt8] { Array((queue + Token.uuid().text).utf8) }
 
-  /// The token in the name of a permit in flight.
+  /// The write that adds one free permit.
+  func putPlaceholder(lease: EtcdLease?) -> EtcdTransaction.Operation {
+    .put(key: newPlaceholder(), value: [], lease: lease)
+  }
+
+  /// Returns the token in the key of an in-flight permit.
   func token(of name: [UInt8]) -> Token {
     Token(String(decoding: name.dropFirst(inFlight.utf8.count), as: UTF8.self))
   }
 
-  /// The semaphore that a placeholder or a permit belongs to; nil if the name is not of this layout.
+  /// Returns the semaphore that a placeholder or permit belongs to, or nil for any other key.
   static func key(of name: [UInt8], _ part: Part, prefix: String) -> NamespacedKey? {
     let start = (prefix + part.rawValue).utf8
     guard name.starts(with: start), let slash = name.lastIndex(of: UInt8(ascii: "/")),
@@ -53,40 +55,44 @@ struct EtcdSemaphoreKeys: Sendable {
     return EtcdLockKeys.namespacedKey(name[start.count..<slash])
   }
 
-  // MARK: Places in the queue
-
-  /// A part of the queue, and in it a place to begin at: whoever takes the first placeholder from
-  /// there on seldom meets another who does the same. Names are random, so that a part with fewer of
-  /// them is as good as the whole, and is found without going over ten thousands.
-  struct Place: Sendable {
-    let part: String
+  /// A random position in the queue, so that concurrent callers seldom pick the same placeholder.
+  ///
+  /// Placeholder names are random, so a narrow prefix is as likely to have one as the whole queue,
+  /// and etcd searches it without walking tens of thousands of keys.
+  struct Sample: Sendable {
+    let record: String
+    let prefix: String
     let start: [UInt8]
+
+    /// Reads the record, the first placeholder after `start` and the first one under `prefix`.
+    var reads: [EtcdTransaction.Operation] {
+      [
+        .get(record), .range(EtcdRange(.prefix(prefix, after: start), limit: 1)),
+        .range(EtcdRange(.prefix(prefix), limit: 1)),
+      ]
+    }
+
+    /// Extracts the record and a placeholder from a transaction that began with `reads`.
+    static func parse(_ result: EtcdTransactionResult) -> (EtcdSemaphoreState, EtcdKeyValue?) {
+      let placeholder = result.keyValues(at: 1).first ?? result.keyValues(at: 2).first
+      return (EtcdSemaphoreState(result.keyValues(at: 0).first), placeholder)
+    }
   }
 
-  /// - Parameter expected: how many placeholders there may be; 0: look in the whole queue.
-  func place(expecting expected: Int) -> Place {
+  /// - Parameter expected: The expected number of placeholders, or 0 to search the whole queue.
+  func sample(expecting expected: Int) -> Sample {
     let name = Token.uuid().text
     var digits = 0
-    // At least 16 of them in a part, were the queue full.
+    // The prefix covers at least 16 placeholders of a full queue.
     while digits < 4, expected >> (4 * digits) >= 256 { digits += 1 }
-    let part = queue + name.prefix(digits)
-    return Place(part: part, start: Array((queue + name).utf8))
-  }
-}
-
-extension EtcdSemaphoreKeys.Place {
-  /// The first placeholder from the start on, and the first of all if there is none.
-  var operations: [EtcdTransaction.Operation] {
-    [
-      .range(EtcdRange(.prefix(part, after: start), limit: 1)),
-      .range(EtcdRange(.prefix(part), limit: 1)),
-    ]
+    return Sample(
+      record: record, prefix: queue + name.prefix(digits), start: Array((queue + name).utf8))
   }
 }
 
 extension Token {
-  /// A new token, by which permits are in the order in which they were taken: a version 8 UUID
-  /// (RFC 9562, section 5.8) that begins with 48 bits of etcd's revision; the other 74 are random.
+  /// Creates a permit token that sorts in the order of acquisition. It is a version 8 UUID (RFC
+  /// 9562, section 5.8) with 48 bits of etcd's revision followed by 74 random bits.
   static func permit(revision: Int64) -> Token {
     let random = uuid().text
     let digits = String(UInt64(truncatingIfNeeded: revision) & 0xFFFF_FFFF_FFFF, radix: 16)

@@ -3,24 +3,25 @@ package import Logging
 package import NIOCore
 package import Redis
 
-/// Permits on one Redis server, in a layout that other implementations share
-/// (``RedisSemaphoreKeys``).
+/// A semaphore store on one Redis server. `RedisSemaphoreKeys` describes the layout, which other
+/// implementations share.
 package final class RedisSemaphoreStore: SemaphoreStore {
+  /// The settings of a ``RedisSemaphoreStore``.
   package struct Configuration: Sendable {
-    /// Goes in front of every key in Redis.
+    /// The prefix of every key in Redis.
     package var keyPrefix = ""
-    /// How long the server may take for one command.
+    /// The timeout for one command.
     package var commandTimeout = Duration.milliseconds(500)
     /// How long after its last heartbeat a holder counts as dead.
     package var staleAfter = Duration.seconds(120)
-    /// Whether settling takes permits from holders that count as dead. Only for who knows
-    /// `staleAfter` as the holders do: a command that an operator runs may not.
+    /// Whether reconciliation reclaims the permits of stale holders. Disable it where `staleAfter`
+    /// may differ from the holders' setting, such as in an operator's command.
     package var isReclaiming = true
 
     package init() {}
   }
 
-  /// A connection on one event loop: what runs there uses it without a change of thread.
+  /// The connection of one event loop. Tasks on that loop use it without a thread hop.
   package struct Lane: Sendable {
     let eventLoop: any EventLoop
     let client: RedisClient
@@ -31,76 +32,344 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     }
   }
 
-  struct GiveBack: Sendable {
-    let key: NamespacedKey
-    let token: Token
-    let podUID: String?
-    /// On whose connection the permit was asked for: there the release follows the request.
-    let lane: Int
-  }
-
-  let configuration: Configuration
-  /// The server, once for each event loop that has a connection of its own to it.
-  let lanes: EventLoopLanes<RedisNode>
-  let giveBacks = GiveBacks<GiveBack>.atRedis
-  let time: any MonotonicTime
+  private let configuration: Configuration
+  /// One connection for each event loop.
+  let connections: EventLoopLanes<RedisNode>
+  private let releaser = BackgroundReleaser(concurrency: 1024)
+  private let time: any MonotonicTime
   private let logger: Logger
 
   package var staleAfter: Duration { configuration.staleAfter }
 
-  /// - Parameter lanes: at least one, all to the same server; the store runs their clients.
+  /// Creates a store with at least one client, all of the same server. ``run()`` runs them.
   package init(
-    lanes: [Lane], configuration: Configuration = Configuration(),
+    lanes perEventLoop: [Lane], configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
-    self.lanes = EventLoopLanes(lanes.map { ($0.eventLoop, RedisNode(client: $0.client)) })
+    self.connections = EventLoopLanes(
+      perEventLoop.map { ($0.eventLoop, RedisNode(client: $0.client)) })
     self.time = time
     self.logger = logger
   }
 
   package func run() async throws {
-    await giveBacks.run(over: lanes.all.map(\.client), time: time) {
-      (item, timeout) async throws(RedisError) in
-      if try await self.release(item, timeout: timeout) {
-        self.logger.info("permit given back", metadata: ["key": "\(item.key)"])
+    await releaser.run(
+      clients: connections.all.map { node in { await node.client.runUntilCancelled() } })
+  }
+
+  // MARK: Permits
+
+  package func settle(
+    _ key: NamespacedKey, length: Int, deadline: Duration
+  ) async throws(StoreError) -> SemaphoreCounts {
+    // The script appends a 12-digit serial number.
+    let placeholder = Token.uuid().text.dropLast(12)
+    return SemaphoreCounts(
+      try await run(
+        RedisSemaphoreScripts.reconcile, key,
+        [String(length), seconds(reclaimAfter), String(placeholder)], deadline))
+  }
+
+  /// The stale threshold for reclaiming. After an outage every holder looks dead, so reclaiming is
+  /// suspended until they have had time to reconnect.
+  private var reclaimAfter: Duration {
+    guard configuration.isReclaiming else { return Self.never }
+    let now = ContinuousClock.now
+    let hasJustRecovered = connections.all.contains { node in
+      node.client.lastOutage.map {
+        Self.outageExplainsSilence(
+          $0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
+      } ?? false
+    }
+    return hasJustRecovered ? Self.never : staleAfter
+  }
+
+  private static let never = Duration.seconds(100 * 365 * 86_400)
+
+  /// Whether an outage may be the reason that a live holder has sent no heartbeat.
+  ///
+  /// Holders send more than two heartbeats per `staleAfter`, so a shorter outage cannot make them
+  /// stale. Clients reconnect within two seconds of its end.
+  static func outageExplainsSilence(_ outage: Duration, endedAgo: Duration, staleAfter: Duration)
+    -> Bool
+  {
+    outage >= staleAfter / 4 && endedAgo < max(staleAfter / 8, .seconds(5))
+  }
+
+  package func pop(
+    _ key: NamespacedKey, length: Int, ahead: Int?, as holder: Holder, lifetime: Duration,
+    deadline: Duration
+  ) async throws(StoreError) -> Token? {
+    let token = Token.uuid()
+    let loop = connections.current
+    let age = max(.zero, staleAfter - lifetime)
+    do throws(RedisError) {
+      let reply = try await connections[loop].run(
+        RedisSemaphoreScripts.pop, keys(of: key).all,
+        [
+          String(length), token.text, seconds(age), holder.text, ahead.map { String($0) } ?? "",
+        ], timeout(until: deadline))
+      return reply.integer == 1 ? token : nil
+    } catch {
+      if error.mayHaveRun { scheduleRelease(key, token: token, podUID: holder.podUID, loop: loop) }
+      throw failure(error, key)
+    }
+  }
+
+  package func heartbeat(
+    _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> Heartbeat {
+    let reply =
+      try await run(
+        RedisSemaphoreScripts.heartbeat, key, [token.text, holder.podUID ?? "", holder.text],
+        deadline
+      ).array ?? []
+    if reply.first?.integer == 1 { return .alive }
+    return .lost(overLength: .milliseconds(reply.last?.integer ?? 0))
+  }
+
+  package func release(
+    _ key: NamespacedKey, token: Token, podUID: String?, deadline: Duration
+  ) async throws(StoreError) -> Bool {
+    do throws(RedisError) {
+      return try await release(
+        key, token, podUID: podUID, loop: connections.current,
+        timeout: timeout(until: deadline))
+    } catch {
+      throw failure(error, key)
+    }
+  }
+
+  private func release(
+    _ key: NamespacedKey, _ token: Token, podUID: String?, loop: Int, timeout: Duration
+  ) async throws(RedisError) -> Bool {
+    let keys = keys(of: key)
+    let reply = try await connections[loop].run(
+      RedisSemaphoreScripts.release, keys.all,
+      [token.text, podUID ?? "", Token.uuid().text, keys.waitQueue.wake], timeout)
+    return reply.integer == 1
+  }
+
+  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+    scheduleRelease(key, token: token, podUID: podUID, loop: connections.current)
+  }
+
+  /// - Parameter loop: The event loop that sent the original request. A connection preserves
+  ///   order, so the release cannot overtake it.
+  private func scheduleRelease(_ key: NamespacedKey, token: Token, podUID: String?, loop: Int) {
+    releaser.submit(time: time) { [self] timeout throws(RedisError) in
+      if try await release(key, token, podUID: podUID, loop: loop, timeout: timeout) {
+        logger.info("permit released in the background", metadata: ["key": "\(key)"])
       }
     }
   }
 
-  /// Asks on the connection of the current event loop.
-  func run(
+  // MARK: Wait queue
+
+  package func joinLine(
+    _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
+  ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
+    let parts =
+      try await run(
+        RedisSemaphoreScripts.joinWaitQueue, key,
+        [
+          seconds(staleAfter), waiter.id, waiter.arrival.map { String($0) } ?? "", holder.text,
+        ], deadline
+      ).array ?? []
+    guard parts.count == 3 else {
+      throw StoreError(
+        .noQuorum, key: key, quorum: 1, members: 1,
+        failures: [
+          .init(member: connections[0].name, reason: "joining the wait queue: unexpected reply")
+        ]
+      )
+    }
+    return (Place(ahead: parts[0], arrival: parts[1]), SemaphoreCounts(parts[2]))
+  }
+
+  package func leaveLine(
+    _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
+  ) async throws(StoreError) {
+    _ = try await run(
+      RedisSemaphoreScripts.leaveWaitQueue, key, [waiter.id, keys(of: key).waitQueue.wake], deadline
+    )
+  }
+
+  package func watchLine(
+    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  ) async {
+    await connections[0].client.takeAll(from: keys(of: key).waitQueue.wake(waiter), onTurn)
+  }
+
+  package func line(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> [Holder] {
+    try await run(RedisSemaphoreScripts.waiters, key, [], deadline).holders
+  }
+
+  // MARK: Reading
+
+  package func counts(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> SemaphoreCounts {
+    SemaphoreCounts(
+      try await run(RedisSemaphoreScripts.counts, key, [seconds(staleAfter)], deadline))
+  }
+
+  package func permit(
+    _ key: NamespacedKey, token: Token, deadline: Duration
+  ) async throws(StoreError) -> Permit? {
+    let reply = try await run(RedisSemaphoreScripts.permit, key, [token.text], deadline)
+    guard let parts = reply.array, parts.count == 2 else { return nil }
+    return Permit(token: token.text, holder: parts[1], silence: parts[0])
+  }
+
+  /// A permit whose heartbeat arrives between two pages is read twice. The later entry wins.
+  package func permits(
+    _ key: NamespacedKey, deadline: Duration
+  ) async throws(StoreError) -> [Permit] {
+    let pageSize = 1000
+    var found: [Token: (score: Double, permit: Permit)] = [:]
+    var from = "-inf"
+    var known = 0
+    while true {
+      let reply = try await run(
+        RedisSemaphoreScripts.permits, key, [from, String(known), String(pageSize)], deadline)
+      guard let parts = reply.array, parts.count == 3, let page = parts[0].entries,
+        let holders = parts[1].array, let now = parts[2].string.flatMap(Double.init)
+      else { break }
+      for (entry, holder) in zip(page, holders) {
+        let score = entry.value.string.flatMap(Double.init) ?? now
+        let permit = Permit(
+          token: Token(entry.key.string ?? ""), holder: Holder(reply: holder),
+          silence: .seconds(min(max(0, now - score), 1e9)))
+        found[permit.token] = (score, permit)
+      }
+      guard page.count == pageSize, let last = page.last?.value.string else { break }
+      let ties = page.reversed().prefix { $0.value.string == last }.count
+      known = last == from ? known + ties : ties
+      from = last
+    }
+    return found.values.sorted {
+      ($0.score, $0.permit.token.text) < ($1.score, $1.permit.token.text)
+    }
+    .map(\.permit)
+  }
+
+  package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
+    var keys: Set<NamespacedKey> = []
+    do throws(RedisError) {
+      for (name, type) in [
+        (RedisSemaphoreKeys.queuePrefix, "list"), (RedisSemaphoreKeys.heartbeatPrefix, "zset"),
+      ] {
+        let prefix = configuration.keyPrefix + name
+        let found = try await connections[connections.current].scanKeys(
+          prefix: prefix, type: type, timeout: { timeout(until: deadline) }
+        ) { name in
+          // Drop bytes, not characters: a combining character would merge with the prefix.
+          String(name.utf8.dropFirst(prefix.utf8.count)).flatMap(NamespacedKey.init(parsing:))
+        }
+        keys.formUnion(found)
+      }
+    } catch {
+      throw failure(error, nil)
+    }
+    return keys.sortedByName()
+  }
+
+  package func check(deadline: Duration) async throws(StoreError) {
+    do throws(RedisError) {
+      try await RedisStoreCheck.permits(keyPrefix: configuration.keyPrefix)
+        .probe(connections[connections.current], timeout: timeout(until: deadline))
+    } catch {
+      throw failure(error, nil)
+    }
+  }
+
+  package func members(deadline: Duration) async -> [StoreMember] {
+    let server = connections[connections.current]
+    do throws(RedisError) {
+      try await server.ping(timeout: timeout(until: deadline))
+      return [StoreMember(name: server.name, fault: nil)]
+    } catch {
+      return [StoreMember(name: server.name, fault: error.reason)]
+    }
+  }
+
+  package func findings(deadline: Duration) async -> [StoreFinding] {
+    await RedisStoreCheck.permits(keyPrefix: configuration.keyPrefix)
+      .findings(of: connections[connections.current], timeout: deadline - time.now)
+  }
+
+  // MARK: Requests
+
+  /// Runs a script on the current event loop's connection.
+  private func run(
     _ script: RedisScript, _ key: NamespacedKey, _ arguments: [String], _ deadline: Duration
   ) async throws(StoreError) -> RESPValue {
     do throws(RedisError) {
-      return try await lanes[lanes.current].run(
+      return try await connections[connections.current].run(
         script, keys(of: key).all, arguments, timeout(until: deadline))
     } catch {
       throw failure(error, key)
     }
   }
 
-  func keys(of key: NamespacedKey) -> RedisSemaphoreKeys {
+  private func keys(of key: NamespacedKey) -> RedisSemaphoreKeys {
     RedisSemaphoreKeys(prefix: configuration.keyPrefix, key: key)
   }
 
-  /// What is left for one command until `deadline`.
-  func timeout(until deadline: Duration) -> Duration {
+  /// The timeout for one command, limited by `deadline`.
+  private func timeout(until deadline: Duration) -> Duration {
     min(configuration.commandTimeout, deadline - time.now)
   }
 
-  func failure(_ error: RedisError, _ key: NamespacedKey?) -> StoreError {
+  private func failure(_ error: RedisError, _ key: NamespacedKey?) -> StoreError {
     StoreError(
       error.kind == .cancelled ? .cancelled : .noQuorum, key: key, quorum: 1, members: 1,
-      failures: [.init(member: lanes[0].name, reason: error.reason)])
+      failures: [.init(member: connections[0].name, reason: error.reason)])
   }
 }
 
-/// As scripts take it: with microseconds, rounded up.
-func seconds(_ duration: Duration) -> String {
+/// Formats seconds for a script, rounded up to microseconds.
+private func seconds(_ duration: Duration) -> String {
   let (seconds, attoseconds) = duration.components
   let microseconds = (attoseconds + 999_999_999_999) / 1_000_000_000_000
   if microseconds == 1_000_000 { return "\(seconds + 1).000000" }
   let digits = String(microseconds)
   return "\(seconds)." + String(repeating: "0", count: 6 - digits.utf8.count) + digits
+}
+
+extension SemaphoreCounts {
+  /// Decodes the result of the Lua function `counts`.
+  fileprivate init(_ reply: RESPValue) {
+    let parts = reply.array ?? []
+    // Clamp, so that values written by other clients cannot cause an overflow.
+    func number(_ index: Int) -> Int? {
+      index < parts.count ? parts[index].integer.map { Int(min(max($0, 0), 1 << 40)) } : nil
+    }
+    let token = parts.count == 11 ? parts[7].string : nil
+    self.init(
+      length: number(0), queue: number(4) ?? 0, inFlight: number(5) ?? 0, stale: number(6) ?? 0,
+      waiting: number(10) ?? 0,
+      oldest: token.map { Permit(token: $0, holder: parts[9], silence: parts[8]) },
+      reclaimed: number(1) ?? 0, lost: number(2) ?? 0,
+      overLength: .milliseconds(number(3) ?? 0))
+  }
+}
+
+extension Permit {
+  fileprivate init(token: String, holder: RESPValue, silence: RESPValue) {
+    self.init(
+      token: Token(token), holder: Holder(reply: holder),
+      silence: .microseconds(silence.integer ?? 0))
+  }
+}
+
+extension Holder {
+  fileprivate init?(reply: RESPValue) {
+    guard let text = reply.string else { return nil }
+    self.init(parsing: text)
+  }
 }

@@ -1,45 +1,42 @@
 import Glibc
 import Synchronization
 
-/// An open file or directory, closed with the last reference.
+/// An open file descriptor, which is closed when the last reference to it is released.
 final class Descriptor: Sendable {
-  /// Closing a file of this size may take long: if it has no name any more, its blocks are freed.
+  /// Files of this size are closed on a thread, because freeing an unlinked file's blocks is slow.
   private static let largeSize = 8 << 20
 
   let number: CInt
   private let isLarge = Atomic(false)
 
-  /// - Throws: ``FileFault``.
   init(
     in directory: CInt = AT_FDCWD, _ path: String, _ flags: CInt, mode: mode_t = 0o600
-  ) throws(FileFault) {
+  ) throws(FileError) {
     number = try retryingInterrupts { openat(directory, path, flags | O_CLOEXEC, mode) }
   }
 
   deinit {
     let number = number
     if isLarge.load(ordering: .relaxed) {
-      FileThreads.single.submit { _ = close(number) }
+      FileThreadPool.io.submit { _ = close(number) }
     } else {
       close(number)
     }
   }
 
-  func status() throws(FileFault) -> stat {
+  func status() throws(FileError) -> stat {
     var status = stat()
     try retryingInterrupts { fstat(number, &status) }
     if status.st_size >= Self.largeSize { isLarge.store(true, ordering: .relaxed) }
     return status
   }
 
-  /// Returns when what was written is on the disk.
-  func sync() throws(FileFault) { try retryingInterrupts { fsync(number) } }
+  /// Blocks until the file's changes are on disk.
+  func sync() throws(FileError) { try retryingInterrupts { fsync(number) } }
 
-  /// Takes the lock of `flock(2)`, which ends with the descriptor.
-  ///
-  /// - Returns: false if another one has it.
-  func tryLock() throws(FileFault) -> Bool {
-    do throws(FileFault) {
+  /// Takes an exclusive `flock(2)` lock, or returns false if it is held. Closing also releases it.
+  func tryLock() throws(FileError) -> Bool {
+    do throws(FileError) {
       try retryingInterrupts { flock(number, LOCK_EX | LOCK_NB) }
       return true
     } catch {

@@ -1,61 +1,58 @@
-/// The first children of a directory behind a position, in order. A directory may have more than
-/// there is memory for: it is read again for the next ones.
+/// Reads the entries of a directory in key order, one batch at a time.
+///
+/// A directory may not fit in memory, so it is scanned again for each batch.
 struct DirectoryPage {
   let path: String
-  /// What all keys of the directory begin with.
+  /// The common prefix of all keys in the directory.
   let prefix: [UInt8]
-  /// The most children that are kept.
+  /// The maximum number of entries in a batch.
   private let size: Int
   private var children: [DirectoryChild] = []
   private var nextIndex = 0
   private(set) var hasMore = false
 
-  /// - Parameters:
-  ///   - path: empty for the topmost.
-  ///   - prefix: what all keys of the directory begin with.
-  ///   - size: the most children that are kept.
+  /// - Parameter path: Relative to `values/`; empty for that directory itself.
   init(_ path: String, below prefix: [UInt8], size: Int) {
     self.size = size
     self.path = path
     self.prefix = prefix
   }
 
-  /// The next child of those that were read.
+  /// Returns the next entry of the current batch.
   mutating func next() -> DirectoryChild? {
     guard nextIndex < children.count else { return nil }
     defer { nextIndex += 1 }
     return children[nextIndex]
   }
 
-  /// Reads the children behind those that ``next()`` gave, as far as they are wanted. A directory
-  /// that is gone has none.
+  /// Reads the next batch of entries that satisfy `wanted`. A missing directory counts as empty.
   mutating func read(
-    from root: Descriptor, _ givingUp: GivingUp,
-    wanted: (FileName.Kind, _ beginning: [UInt8]) -> Bool
+    from root: Descriptor, _ cancellation: CancellationFlag,
+    wanted: (FileName.Kind, _ keyPrefix: [UInt8]) -> Bool
   ) throws(ObjectStoreError) {
-    let last = children.last?.rank
-    // Beyond this rank nothing fits in any more.
+    let last = children.last?.sortKey
+    // Entries from this sort key on cannot be in the batch.
     var bound: [UInt8]?
     var found: [DirectoryChild] = []
     var scratch: [UInt8] = []
     children = []
     nextIndex = 0
     hasMore = false
-    try DirectoryNames.forEach(in: root, path) { name throws(ObjectStoreError) in
-      try givingUp.check()
+    try DirectoryStream.forEach(in: root, path) { name throws(ObjectStoreError) in
+      try cancellation.check()
       guard let kind = DirectoryChild.kind(of: name, below: prefix, &scratch),
         wanted(kind, scratch)
       else { return }
       if last != nil || bound != nil {
-        let rank = DirectoryChild.rank(kind, scratch)
-        if let last, !last.lexicographicallyPrecedes(rank) { return }
-        if let bound, !rank.lexicographicallyPrecedes(bound) { return }
+        let sortKey = DirectoryChild.sortKey(kind, scratch)
+        if let last, !last.lexicographicallyPrecedes(sortKey) { return }
+        if let bound, !sortKey.lexicographicallyPrecedes(bound) { return }
       }
       found.append(DirectoryChild(name, kind, scratch))
       if found.count == 2 * size {
         Self.sort(&found)
         found.removeLast(size)
-        bound = found.last?.rank
+        bound = found.last?.sortKey
         hasMore = true
       }
     }
@@ -68,6 +65,48 @@ struct DirectoryPage {
   }
 
   private static func sort(_ children: inout [DirectoryChild]) {
-    children.sort { $0.rank.lexicographicallyPrecedes($1.rank) }
+    children.sort { $0.sortKey.lexicographicallyPrecedes($1.sortKey) }
+  }
+}
+
+/// An entry in a directory of values: a value's file or a subdirectory.
+struct DirectoryChild: Sendable {
+  let name: String
+  let kind: FileName.Kind
+  /// The key of a value, or the common prefix of all keys in a subdirectory.
+  let keyPrefix: [UInt8]
+  /// Orders the entries of a directory by their keys. The key ranges of entries never overlap.
+  let sortKey: [UInt8]
+
+  /// Decodes a file name and returns its kind, or nil if no key maps to it.
+  ///
+  /// - Parameters:
+  ///   - prefix: The common prefix of all keys in the directory.
+  ///   - scratch: A reusable buffer, which receives the entry's key prefix.
+  static func kind(
+    of name: UnsafeRawBufferPointer, below prefix: [UInt8], _ scratch: inout [UInt8]
+  ) -> FileName.Kind? {
+    scratch.removeAll(keepingCapacity: true)
+    scratch.append(contentsOf: prefix)
+    let kind = FileName.decode(name, to: &scratch)
+    if kind == .directory { scratch.append(UInt8(ascii: "/")) }
+    return kind
+  }
+
+  /// - Parameter keyPrefix: The buffer that ``kind(of:below:_:)`` has filled.
+  init(_ name: UnsafeRawBufferPointer, _ kind: FileName.Kind, _ keyPrefix: [UInt8]) {
+    self.name = String(decoding: name, as: UTF8.self)
+    self.kind = kind
+    self.keyPrefix = keyPrefix
+    sortKey = Self.sortKey(kind, keyPrefix)
+  }
+
+  static func sortKey(_ kind: FileName.Kind, _ keyPrefix: [UInt8]) -> [UInt8] {
+    switch kind {
+    case .value, .directory: keyPrefix
+    // The next byte of these keys sorts either before or after the slash.
+    case .continuation(low: true): keyPrefix + [0]
+    case .continuation(low: false): keyPrefix + [UInt8(ascii: "/") + 1]
+    }
   }
 }

@@ -2,8 +2,7 @@ import CLinux
 import Glibc
 import NIOCore
 
-/// A file that a value is written to before it gets its place. Whoever makes one discards it or
-/// sees it renamed.
+/// The file of a value that is being written. Its creator must rename or discard it.
 final class TemporaryFile: Sendable {
   let name: String
   private let directory: Descriptor
@@ -12,15 +11,15 @@ final class TemporaryFile: Sendable {
   init(in directory: Descriptor) throws(ObjectStoreError) {
     name = ETag.random().text
     self.directory = directory
-    descriptor = try explaining("cannot make a file for a value") {
-      [name] () throws(FileFault) in
+    descriptor = try withStoreError("cannot create a temporary file") {
+      [name] () throws(FileError) in
       try Descriptor(in: directory.number, name, O_WRONLY | O_CREAT | O_EXCL)
     }
   }
 
   func write(_ buffer: ByteBuffer, at offset: Int) throws(ObjectStoreError) {
-    try explaining("cannot write a value") { () throws(FileFault) in
-      try buffer.withUnsafeReadableBytes { bytes throws(FileFault) in
+    try withStoreError("cannot write a value") { () throws(FileError) in
+      try buffer.withUnsafeReadableBytes { bytes throws(FileError) in
         var written = 0
         while written < bytes.count {
           let rest = UnsafeRawBufferPointer(rebasing: bytes[written...])
@@ -32,15 +31,15 @@ final class TemporaryFile: Sendable {
     }
   }
 
-  /// Begins to move what was written to the disk, so that ``sync()`` has less to wait for.
+  /// Starts writeback of a range, so that ``sync()`` has less to wait for.
   func beginSync(of range: Range<Int>) {
     _ = linux_begin_writing(descriptor.number, Int64(range.lowerBound), Int64(range.count))
   }
 
   func sync() throws(ObjectStoreError) {
-    try explaining("cannot write a value") { () throws(FileFault) in try descriptor.sync() }
+    try withStoreError("cannot write a value") { () throws(FileError) in try descriptor.sync() }
   }
 
-  /// Harmless after it was renamed.
+  /// Removes the file. Does nothing if it has been renamed.
   func discard() { unlinkat(directory.number, name, 0) }
 }

@@ -1,15 +1,19 @@
+import Core
 import HTTPClient
 import NIOCore
 import NIOHTTP1
+import Synchronization
 
-/// Signs calls, sends them, and sends them again while the server is in trouble.
+/// Signs and sends S3 requests, and retries them after temporary failures.
 final class S3Client: Sendable {
+  private typealias CachedSigner = (time: Int64, credentials: AWSCredentials, signer: SignatureV4)
+
   let endpoint: S3Endpoint
   private let region: String
   private let configuration: S3Configuration
   private let upstream: HTTPUpstream
   private let credentials: CredentialCache
-  private let keys: SigningKeyCache
+  private let lastSigner = Mutex<CachedSigner?>(nil)
 
   init(
     _ configuration: S3Configuration, eventLoopGroup: any EventLoopGroup
@@ -25,142 +29,155 @@ final class S3Client: Sendable {
       authorityFile: configuration.authorityFile ?? environment["AWS_CA_BUNDLE"])
     settings.maximumConnections = configuration.maximumConnections
     settings.connectTimeout = configuration.connectTimeout
-    settings.answerTimeout = configuration.answerTimeout
+    settings.answerTimeout = configuration.responseTimeout
     settings.bodyIdleTimeout = configuration.bodyIdleTimeout
     settings.pauseLimit = configuration.pauseLimit
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
     } catch {
-      throw ObjectStoreError(.unavailable, "S3 cannot be used: \(error)", cause: error)
+      throw ObjectStoreError(.unavailable, "cannot create the S3 client: \(error)", cause: error)
     }
-    // The time of signatures is real whatever the values' clock says.
+    // Credentials expire in real time, even if a test has replaced the store's clock.
     credentials = CredentialCache(
       configuration.credentials ?? CredentialChain(environment, eventLoopGroup: eventLoopGroup),
       clock: .system)
-    keys = SigningKeyCache(region: region, service: "s3")
   }
 
   func shutDown() { upstream.shutDown() }
 
-  /// Carries out a call.
+  /// Sends a request, with retries.
   ///
-  /// - Returns: an answer that is final: also refusals (`404`, `412`, `403`), which the caller
-  ///   understands.
-  /// - Throws: `unavailable`, `busy`, `denied` (no credentials), `cancelled`.
-  func perform(_ call: S3Call) async throws(ObjectStoreError) -> S3Answer {
+  /// - Returns: The final response, which can be an error such as 403, 404 or 412.
+  /// - Throws: `unavailable`, `busy`, `denied` (missing or rejected credentials) or `cancelled`.
+  func perform(_ call: S3Call) async throws(ObjectStoreError) -> S3Response {
     let policy = configuration.retries
     let attempts = call.attempts ?? policy.attempts
-    let start = NIODeadline.now()
-    let limit = start + TimeAmount(policy.limit)
+    let deadline = NIODeadline.now() + TimeAmount(policy.timeout)
     var mayHaveRun = false
     var hasNewCredentials = false
     var attempt = 0
     while true {
       if Task.isCancelled { throw cancelled(call, mayHaveRun) }
-      let trouble: S3Trouble
-      do throws(S3Trouble) {
-        var answer = try await send(call, limit: limit)
-        answer.mayHaveRunBefore = mayHaveRun
-        return answer
+      let failure: S3AttemptError
+      do throws(S3AttemptError) {
+        var response = try await attemptOnce(call, deadline: deadline)
+        response.mayHaveRunBefore = mayHaveRun
+        return response
       } catch {
-        trouble = error
+        failure = error
       }
-      mayHaveRun = mayHaveRun || trouble.mayHaveRun
-      if trouble.kind == .cancelled { throw cancelled(call, mayHaveRun) }
-      var isLast = !trouble.isTemporary || attempt + 1 >= attempts || NIODeadline.now() >= limit
-      if trouble.wantsNewCredentials {
-        isLast = hasNewCredentials
+      mayHaveRun = mayHaveRun || failure.mayHaveRun
+      if failure.kind == .cancelled { throw cancelled(call, mayHaveRun) }
+      var isLastAttempt =
+        !failure.isTemporary || attempt + 1 >= attempts || NIODeadline.now() >= deadline
+      if failure.needsNewCredentials {
+        isLastAttempt = hasNewCredentials
         hasNewCredentials = true
       }
-      if isLast {
+      if isLastAttempt {
         throw ObjectStoreError(
-          trouble.kind, "\(call.name) at \(endpoint.origin): \(trouble.message)",
-          mayHaveRun: mayHaveRun, cause: trouble.cause)
+          failure.kind, "\(call.name) at \(endpoint.origin): \(failure.message)",
+          mayHaveRun: mayHaveRun, cause: failure.cause)
       }
-      // An error means that the task was cancelled, which the next turn finds.
-      try? await policy.pause(policy.delay(after: attempt))
+      // The next iteration reports a cancellation.
+      try? await Task.sleep(for: policy.backoff.delay(forRetry: attempt))
       attempt += 1
     }
   }
 
   private func cancelled(_ call: S3Call, _ mayHaveRun: Bool) -> ObjectStoreError {
     ObjectStoreError(
-      .cancelled, "\(call.name) at \(endpoint.origin) was given up", mayHaveRun: mayHaveRun)
+      .cancelled, "\(call.name) at \(endpoint.origin) was cancelled", mayHaveRun: mayHaveRun)
   }
 
   // MARK: One attempt
 
-  private func send(_ call: S3Call, limit: NIODeadline) async throws(S3Trouble) -> S3Answer {
+  private func attemptOnce(
+    _ call: S3Call, deadline: NIODeadline
+  ) async throws(S3AttemptError) -> S3Response {
     let credentials = try await currentCredentials()
-    let answer: S3Answer
+    let response: S3Response
     do throws(HTTPUpstreamError) {
-      answer = try await ask(call, credentials, limit: limit)
+      response = try await send(call, credentials, deadline: deadline)
     } catch {
-      throw S3Trouble(error)
+      throw S3AttemptError(error)
     }
-    if let trouble = S3Trouble(answer, region: region) {
-      if trouble.wantsNewCredentials {
-        self.credentials.discard(credentials, since: AWSCredentialError(trouble.message))
+    if let failure = S3AttemptError(response, region: region) {
+      if failure.needsNewCredentials {
+        self.credentials.discard(credentials, reason: AWSCredentialError(failure.message))
       }
-      throw trouble
+      throw failure
     }
-    return answer
+    return response
   }
 
-  private func ask(
-    _ call: S3Call, _ credentials: AWSCredentials, limit: NIODeadline
-  ) async throws(HTTPUpstreamError) -> S3Answer {
-    let response = try await upstream.send(request(for: call, credentials, limit: limit))
-    let isSuccess = (200..<300).contains(response.status)
-    var answer = S3Answer(
-      status: response.status, headers: response.headers, body: [], error: S3ErrorDocument(),
+  private func send(
+    _ call: S3Call, _ credentials: AWSCredentials, deadline: NIODeadline
+  ) async throws(HTTPUpstreamError) -> S3Response {
+    let stream = try await upstream.send(request(for: call, credentials, deadline: deadline))
+    let isSuccess = (200..<300).contains(stream.status)
+    var response = S3Response(
+      status: stream.status, headers: stream.headers, body: [], error: S3ErrorDocument(),
       mayHaveRunBefore: false)
-    if isSuccess, call.streams {
-      answer.response = response
-      return answer
+    if isSuccess, call.streamsResponse {
+      response.stream = stream
+      return response
     }
-    answer.body = Array(try await response.collect(upTo: Self.shortBodyBytes).readableBytesView)
-    if !isSuccess || call.mayFailLate { answer.error = S3ErrorDocument(answer.body) }
-    if call.method == .HEAD, [400, 403].contains(answer.status) {
-      answer.error = try await reason(of: call, answer.status, credentials, limit: limit)
+    response.body = Array(
+      try await stream.collect(upTo: Self.maximumBufferedBodyBytes).readableBytesView)
+    if !isSuccess || call.mayFailInBody { response.error = S3ErrorDocument(response.body) }
+    if call.method == .HEAD, [400, 403].contains(response.status) {
+      response.error = try await errorDocument(
+        of: call, response.status, credentials, deadline: deadline)
     }
-    if isSuccess, !answer.error.code.isEmpty { answer.status = answer.error.likelyStatus }
-    return answer
+    if isSuccess, !response.error.code.isEmpty { response.status = response.error.equivalentStatus }
+    return response
   }
 
-  /// Why a HEAD was refused, whose answer has no room for it: says the GET of a byte. Credentials that
-  /// have expired and a key that may not be read need different things.
-  private func reason(
-    of call: S3Call, _ status: Int, _ credentials: AWSCredentials, limit: NIODeadline
+  /// Repeats a rejected `HEAD` as a one-byte `GET` to obtain its error document, which
+  /// distinguishes expired credentials from a missing permission.
+  private func errorDocument(
+    of call: S3Call, _ status: Int, _ credentials: AWSCredentials, deadline: NIODeadline
   ) async throws(HTTPUpstreamError) -> S3ErrorDocument {
     var call = call
     call.method = .GET
     call.headers.append(("range", "bytes=0-0"))
-    // A value that can be read after all is not.
-    call.streams = true
-    let answer = try await ask(call, credentials, limit: limit)
-    answer.response?.close()
-    return answer.status == status ? answer.error : S3ErrorDocument()
+    // If the `GET` succeeds after all, its body is discarded.
+    call.streamsResponse = true
+    let response = try await send(call, credentials, deadline: deadline)
+    response.stream?.close()
+    return response.status == status ? response.error : S3ErrorDocument()
   }
 
-  /// Errors, and what S3 says of uploads.
-  private static let shortBodyBytes = 256 << 10
+  /// The limit for error documents and the responses of multipart uploads.
+  private static let maximumBufferedBodyBytes = 256 << 10
 
-  private func currentCredentials() async throws(S3Trouble) -> AWSCredentials {
+  private func currentCredentials() async throws(S3AttemptError) -> AWSCredentials {
     do throws(AWSCredentialError) {
       return try await credentials.current()
     } catch {
-      throw S3Trouble(.denied, error.description, cause: error)
+      throw S3AttemptError(.denied, error.description, cause: error)
+    }
+  }
+
+  /// Returns the signer for the current second. Creating one costs more than four signatures.
+  private func signer(for credentials: AWSCredentials) -> SignatureV4 {
+    // Signatures need the real time, even if a test has replaced the store's clock.
+    let now = WallClock.system.now
+    return lastSigner.withLock { last in
+      if let last, last.time == now, last.credentials == credentials { return last.signer }
+      let signer = SignatureV4(
+        accessKeyID: credentials.accessKeyID, secret: credentials.secretAccessKey, region: region,
+        service: "s3", time: now)
+      last = (now, credentials, signer)
+      return signer
     }
   }
 
   private func request(
-    for call: S3Call, _ credentials: AWSCredentials, limit: NIODeadline
+    for call: S3Call, _ credentials: AWSCredentials, deadline: NIODeadline
   ) -> HTTPUpstreamRequest {
-    let time = UTCTime(secondsSince1970: WallClock.system.now)
-    let signature = SignatureV4(
-      accessKeyID: credentials.accessKeyID,
-      key: keys.key(secret: credentials.secretAccessKey, time: time), time: time)
+    let signature = signer(for: credentials)
     let payload =
       call.body == nil ? SignatureV4.emptyPayload : SignatureV4.unsignedPayload
     var headers = call.headers
@@ -176,21 +193,8 @@ final class S3Client: Sendable {
     headers.append(("authorization", authorization))
     return HTTPUpstreamRequest(
       call.method, query.isEmpty ? path : "\(path)?\(query)", headers: HTTPHeaders(headers),
-      body: call.body.map { .bytes([$0]) } ?? .none, isRepeatable: call.isSafeToRepeat,
-      // A body that moves on may take its time.
-      deadline: call.body == nil ? limit : nil, answerTimeout: call.answerTimeout)
-  }
-}
-
-extension S3Call {
-  /// What a connection that was just closing may have carried out is repeated quietly only where
-  /// nobody asks whether it had been.
-  fileprivate var isSafeToRepeat: Bool {
-    let isConditional = headers.contains { $0.name == "if-match" || $0.name == "if-none-match" }
-    return switch method {
-    case .GET, .HEAD: true
-    case .PUT, .DELETE: !isConditional
-    default: false
-    }
+      body: call.body.map { .bytes([$0]) } ?? .none, isRepeatable: call.isIdempotent,
+      // An upload has no overall deadline as long as it makes progress.
+      deadline: call.body == nil ? deadline : nil, answerTimeout: call.responseTimeout)
   }
 }

@@ -1,15 +1,16 @@
 package import NIOCore
 
-/// Looks where AWS's SDKs look, in their order, and takes the first that is there: environment,
-/// shared files, web identity, container, instance metadata.
+/// The default credential provider chain of the AWS SDKs.
 ///
-/// https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html
+/// It uses the first source that is configured: environment, shared files, web identity, container,
+/// instance metadata. See
+/// https://docs.aws.amazon.com/sdkref/latest/guide/standardized-credentials.html.
 package struct CredentialChain: AWSCredentialSource {
   package let name = "chain"
   private let sources: [any AWSCredentialSource]
 
   package init(_ environment: AWSEnvironment, eventLoopGroup: any EventLoopGroup) {
-    let service = CredentialService(
+    let service = CredentialHTTPClient(
       eventLoopGroup: eventLoopGroup, authorityFile: environment["AWS_CA_BUNDLE"])
     sources = [
       EnvironmentCredentials(environment: environment),
@@ -24,9 +25,9 @@ package struct CredentialChain: AWSCredentialSource {
     for source in sources {
       if let credentials = try await source.fetch() { return credentials }
     }
-    let places = sources.map(\.name).joined(separator: ", ")
+    let names = sources.map(\.name).joined(separator: ", ")
     throw AWSCredentialError(
-      "no credentials: looked in \(places). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+      "no credentials: looked in \(names). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
         + "give the Pod a role")
   }
 }

@@ -40,7 +40,7 @@ struct S3ListCursor {
   private static let slash = UInt8(ascii: "/")
   private static let maximumEmptyPages = 100
 
-  private let store: S3ObjectStore
+  private let bucket: S3Bucket
   private let capabilities: S3Capabilities
   private let prefix: [UInt8]
   private let delimiter: [UInt8]
@@ -49,8 +49,8 @@ struct S3ListCursor {
   private var pageSize: Int
   private var levels: [Level] = []
 
-  init(_ request: ListRequest, of store: S3ObjectStore, _ capabilities: S3Capabilities) {
-    self.store = store
+  init(_ request: ListRequest, of bucket: S3Bucket, _ capabilities: S3Capabilities) {
+    self.bucket = bucket
     self.capabilities = capabilities
     prefix = Array(request.prefix.utf8)
     delimiter = Array((request.delimiter ?? "").utf8)
@@ -79,14 +79,14 @@ struct S3ListCursor {
         if prefix.lexicographicallyPrecedes(name) { levels = [] }
         continue
       }
-      let fold = PageBuilder.fold(name, after: prefix, at: delimiter)
-      guard position.isBefore(fold ?? name) else { continue }
-      guard let fold else {
+      let commonPrefix = ListPageBuilder.commonPrefix(name, after: prefix, at: delimiter)
+      guard position.isBefore(commonPrefix ?? name) else { continue }
+      guard let commonPrefix else {
         position = .after(name)
         return candidate
       }
-      position = .past(fold)
-      return .prefix(String(decoding: fold, as: UTF8.self))
+      position = .past(commonPrefix)
+      return .prefix(String(decoding: commonPrefix, as: UTF8.self))
     }
     return nil
   }
@@ -111,8 +111,8 @@ struct S3ListCursor {
     else { return }
     var level = Level(request: ListRequest(prefix: String(decoding: start, as: UTF8.self)))
     // With a delimiter other than a slash, MinIO can return the same page forever.
-    let isFoldedByServer = capabilities == .standard || delimiter == "/"
-    level.request.delimiter = isFoldedByServer ? delimiter : nil
+    let isGroupedByServer = capabilities == .standard || delimiter == "/"
+    level.request.delimiter = isGroupedByServer ? delimiter : nil
     if !capabilities.sortedListings { level.request.delimiter = "/" }
     defer { levels.append(level) }
     guard after.starts(with: start) else { return }
@@ -145,7 +145,7 @@ struct S3ListCursor {
         upcoming.map({ directory.lexicographicallyPrecedes($0) }) ?? true
       {
         levels[top].directories.removeLast()
-        if PageBuilder.fold(directory, after: prefix, at: delimiter) != nil {
+        if ListPageBuilder.commonPrefix(directory, after: prefix, at: delimiter) != nil {
           return .prefix(String(decoding: directory, as: UTF8.self))
         }
         if directory.starts(with: prefix) { open(directory, delimiter: nil) }
@@ -167,9 +167,9 @@ struct S3ListCursor {
 
   private mutating func readPage(_ index: Int) async throws(ObjectStoreError) {
     var level = levels[index]
-    var page: (entries: [ListPage.Entry], continuation: String?) = ([], nil)
+    var page: S3Bucket.Page = ([], nil)
     do throws(ObjectStoreError) {
-      page = try await store.page(level.request, level.continuation, limit: pageSize)
+      page = try await bucket.listPage(level.request, level.continuation, limit: pageSize)
       if level.continuation == nil, page.continuation == nil,
         let longer = try await repeatWithoutScanLimit(level.request),
         longer.continuation != nil || longer.entries.count > page.entries.count
@@ -182,7 +182,7 @@ struct S3ListCursor {
     }
     // A server that rewrites the prefix returns other keys.
     let start = level.request.prefix.utf8
-    if !page.entries.allSatisfy({ $0.text.utf8.starts(with: start) }) { page = ([], nil) }
+    if !page.entries.allSatisfy({ $0.name.utf8.starts(with: start) }) { page = ([], nil) }
     level.emptyPages = page.entries.isEmpty ? level.emptyPages + 1 : 0
     guard level.emptyPages <= Self.maximumEmptyPages,
       page.continuation == nil || page.continuation != level.continuation
@@ -212,14 +212,14 @@ struct S3ListCursor {
   /// continuation tokens. To any other server, that form is only a slightly later position.
   private func repeatWithoutScanLimit(
     _ request: ListRequest
-  ) async throws(ObjectStoreError) -> (entries: [ListPage.Entry], continuation: String?)? {
+  ) async throws(ObjectStoreError) -> S3Bucket.Page? {
     guard capabilities != .standard, !capabilities.hasDirectories, let after = request.after,
       !after.isEmpty
     else { return nil }
     var request = request
     request.after = after + "[minio_cache:v2,return:]"
     do throws(ObjectStoreError) {
-      return try await store.page(request, nil, limit: pageSize)
+      return try await bucket.listPage(request, nil, limit: pageSize)
     } catch {
       guard error.kind == .invalidKey else { throw error }
       return nil
@@ -231,6 +231,6 @@ struct S3ListCursor {
     if case .prefix(let name) = entry, !capabilities.sortedListings {
       return Array(name.utf8.dropLast())
     }
-    return Array(entry.text.utf8)
+    return Array(entry.name.utf8)
   }
 }

@@ -3,15 +3,14 @@ import Redis
 import TestSupport
 import Testing
 
-/// Random operations: what Redis does is what the rules in memory do, and no order of anything gives
-/// more permits than there are.
+/// With random operations, Redis matches the in-memory store and never exceeds the length.
 @Suite(.sharedQueues) struct SemaphoreModelTests {
-  /// One client: every answer is the same as that of the store in memory.
+  /// With one client, every result equals that of the in-memory store.
   @Test(arguments: SemaphoreKind.redisVersions, [UInt64.random(in: 0 ... .max)])
-  func redisAnswersLikeTheRules(kind: SemaphoreKind, seed: UInt64) async throws {
+  func redisMatchesTheInMemoryModel(kind: SemaphoreKind, seed: UInt64) async throws {
     let queue = try #require(SharedQueues.queues[kind])
-    var configuration = RedisSemaphoreStore.Configuration.patient
-    // So long that the time that the test takes brings nobody to the threshold between two answers.
+    var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
+    // Long enough that the test's real duration cannot make a holder stale.
     configuration.staleAfter = .seconds(100_000)
     try await withQueueStores(on: queue.server, [configuration]) { queue in
       try await compare(queue, with: NamespacedKey(namespace: "model", key: "same-\(seed)"), seed)
@@ -29,13 +28,13 @@ import Testing
     var known: [(redis: Token, memory: Token, uid: String)] = []
     var length = 3
     for step in 0..<Soak.size(200, soaking: 1500) {
-      let place = known.isEmpty ? nil : Int.random(in: known.indices, using: &random)
+      let index = known.isEmpty ? nil : Int.random(in: known.indices, using: &random)
       switch Int.random(in: 0..<20, using: &random) {
       case 0:
         length = Int.random(in: 1...6, using: &random)
       case 1..<5:
-        let counts = try await store.settle(key, length)
-        expect(counts, like: try await model.settle(key, length), step)
+        let counts = try await store.reconcile(key, length)
+        expect(counts, like: try await model.reconcile(key, length), step)
       case 5..<10:
         let uid = "u\(step)"
         let holder = Holder.pod("p", uid: Bool.random(using: &random) ? uid : nil)
@@ -47,20 +46,20 @@ import Testing
         #expect((tokens.0 == nil) == (tokens.1 == nil), "step \(step)")
         if let redis = tokens.0, let memory = tokens.1 { known.append((redis, memory, uid)) }
       case 10..<14:
-        guard let place else { continue }
-        let uid = [known[place].uid, known[place].uid, "other"].randomElement(using: &random)
+        guard let index else { continue }
+        let uid = [known[index].uid, known[index].uid, "other"].randomElement(using: &random)
         let holder = Holder.pod("p", uid: uid)
         let answers = (
-          try await store.heartbeat(key, known[place].redis, as: holder),
-          try await model.heartbeat(key, known[place].memory, as: holder)
+          try await store.heartbeat(key, known[index].redis, as: holder),
+          try await model.heartbeat(key, known[index].memory, as: holder)
         )
         #expect(answers.0.isLost == answers.1.isLost, "step \(step)")
         expect(answers.0.overLength ?? .zero, like: answers.1.overLength ?? .zero, step)
       case 14..<17:
-        guard let place else { continue }
-        let uid = [known[place].uid, nil, "other"].randomElement(using: &random) ?? nil
-        let redis = try await store.release(key, known[place].redis, uid)
-        #expect(try await model.release(key, known[place].memory, uid) == redis, "step \(step)")
+        guard let index else { continue }
+        let uid = [known[index].uid, nil, "other"].randomElement(using: &random) ?? nil
+        let redis = try await store.release(key, known[index].redis, uid)
+        #expect(try await model.release(key, known[index].memory, uid) == redis, "step \(step)")
       default:
         let duration = store.staleAfter * [0.1, 0.3, 0.7][Int.random(in: 0..<3, using: &random)]
         try await queue.age(key, by: duration)
@@ -88,7 +87,7 @@ import Testing
     #expect(abs((left - right) / .seconds(1)) < 60, "step \(step): \(left) \(right)")
   }
 
-  /// Many clients at once, and time that passes in leaps. `EtcdSemaphoreModelTests` covers etcd.
+  /// Uses many concurrent clients and a clock that jumps. `EtcdSemaphoreModelTests` covers etcd.
   @Test(arguments: [.memory] + SemaphoreKind.redisVersions, [UInt64.random(in: 0 ... .max)])
   func noMoreThanTheLengthAreEverInFlightAndNoPermitLeaks(
     kind: SemaphoreKind, seed: UInt64
@@ -98,7 +97,7 @@ import Testing
     let key = NamespacedKey(namespace: "model", key: "many-\(seed)")
     let length = 7
     let rounds = Soak.size(30, soaking: 150)
-    _ = try await store.settle(key, length)
+    _ = try await store.reconcile(key, length)
     try await withThrowingDiscardingTaskGroup { group in
       for client in 0..<Soak.size(8, soaking: 24) {
         group.addTask {
@@ -111,7 +110,7 @@ import Testing
               let claim = Bool.random(using: &random) ? holder : .pod("p\(client)")
               if let token = try await store.pop(key, length, as: claim) { tokens.insert(token) }
             case 3..<5:
-              let counts = try await store.settle(key, length)
+              let counts = try await store.reconcile(key, length)
               #expect(counts.queue + counts.inFlight == length)
             case 5..<7:
               guard let token = tokens.randomElement(using: &random) else { continue }
@@ -131,13 +130,13 @@ import Testing
             let counts = try await store.counts(key)
             #expect(counts.inFlight <= length && counts.queue + counts.inFlight <= length)
           }
-          // Whoever is left crashes.
+          // The remaining holders crash.
         }
       }
     }
     try await subject.pass(store.staleAfter * 1.1, key)
-    try await waitUntil("what was given back is free") {
-      try await store.settle(key, length).numbers == [length, length, 0]
+    try await waitUntil("the released permits are free") {
+      try await store.reconcile(key, length).numbers == [length, length, 0]
     }
     #expect(try await store.permits(key).isEmpty)
   }

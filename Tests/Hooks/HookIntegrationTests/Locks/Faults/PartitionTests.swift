@@ -4,10 +4,10 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// The holder's node loses the store, which everybody else still reaches.
+/// A network partition separates only the holder's node from the store.
 @Suite(.serialized) struct PartitionTests {
   @Test(arguments: [false, true])
-  func whoIsCutOffIsStoppedBeforeTheNextOneStarts(onEtcd: Bool) async throws {
+  func partitionedHolderStopsBeforeTheNextStarts(onEtcd: Bool) async throws {
     try await ConnectionRelay.with(onEtcd ? 1 : 3) { relays in
       try await withCluster {
         $0.redisCount = onEtcd ? 0 : relays.count
@@ -33,7 +33,7 @@ import Testing
     }
   }
 
-  /// The Pod with a sidecar that reaches each server by way of a relay.
+  /// Changes the Pod so that its sidecar reaches each server through a relay.
   private func reroute(
     _ pod: JSONValue, from ports: [Int], through relays: [ConnectionRelay]
   ) throws -> JSONValue {

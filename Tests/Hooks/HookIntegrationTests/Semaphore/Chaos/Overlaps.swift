@@ -1,11 +1,11 @@
 import LocalKubelet
 
-/// What a crowd's Pods did, held against what the store knew at every moment.
+/// Compares when Pods ran with the store's record of their permits.
 struct Overlaps {
-  /// Pods that ran without a permit that was not taken from them.
+  /// Pods that ran without a permit, other than after a reclaim.
   private(set) var unpermitted: [String] = []
-  /// Moments at which too many ran, those taken for dead not counted.
-  private(set) var crowds: [String] = []
+  /// Instants at which too many Pods ran, not counting reclaimed ones.
+  private(set) var overruns: [String] = []
 
   private struct Run {
     let pod: RunningPod
@@ -15,21 +15,21 @@ struct Overlaps {
 
   init(of pods: [RunningPod], length: Int, _ history: PermitHistory, _ clock: UnixClock) {
     let runs = pods.flatMap { Self.runs(of: $0, clock) }
-    let moments = runs.map(\.from) + history.tenures.values.map(\.from)
+    let moments = runs.map(\.from) + history.spans.values.map(\.from)
     for moment in moments {
       let current = runs.filter { $0.from <= moment && moment < $0.until }
       var alive = 0
       for run in current {
-        switch history.standing(of: run.pod.uid, at: moment) {
+        switch history.podState(of: run.pod.uid, at: moment) {
         case .holds: alive += 1
-        // Rightly so: see ``PermitHistory/reclaimedAlive(threshold:)``.
+        // `PermitHistory.reclaimedAlive(threshold:)` checks that the reclaim was justified.
         case .reclaimed: break
         case .none:
           alive += 1
           unpermitted.append("\(run.pod.name) at \(moment) of \(run.from)...\(run.until)")
         }
       }
-      if alive > length { crowds.append("\(current.map(\.pod.name)) at \(moment)") }
+      if alive > length { overruns.append("\(current.map(\.pod.name)) at \(moment)") }
     }
   }
 

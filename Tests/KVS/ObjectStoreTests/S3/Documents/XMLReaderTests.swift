@@ -7,23 +7,15 @@ import Testing
 struct XMLReaderTests {
   private typealias Event = XMLReader.Event
 
-  /// All events, with texts that follow each other as one.
+  /// Returns the events of a document that arrives in chunks, and whether it is complete.
   private static func events(
     _ pieces: [[UInt8]]
   ) throws(XMLError) -> (events: [XMLReader.Event], isComplete: Bool) {
-    var reader = XMLReader()
+    let reader = XMLReader()
     var events: [XMLReader.Event] = []
-    for piece in pieces {
-      reader.append(piece)
-      while let event = try reader.next() {
-        if case .text(let more) = event, case .text(let text)? = events.last {
-          events[events.count - 1] = .text(text + more)
-        } else {
-          events.append(event)
-        }
-      }
-    }
-    return (events, reader.isComplete)
+    for piece in pieces { events += try reader.parse(piece) }
+    guard let last = try? reader.parse([], isFinal: true) else { return (events, false) }
+    return (events + last, true)
   }
 
   private static let sample = """
@@ -33,7 +25,7 @@ struct XMLReaderTests {
 
     """
 
-  @Test("Elements, texts, references, comments and CDATA are read wherever they are cut")
+  @Test("Elements, text, references, comments and CDATA are parsed at any chunk boundary")
   func sample() throws {
     let bytes = Array(Self.sample.utf8)
     let expected: [XMLReader.Event] = [
@@ -55,7 +47,7 @@ struct XMLReaderTests {
   }
 
   @Test(
-    "What is no XML of a service is refused",
+    "Malformed XML and document type declarations are rejected",
     arguments: [
       "<!DOCTYPE a [<!ENTITY b 'c'>]><a/>", "<a></b>", "</a>", "<a/><b/>", "text", "<a>&b;</a>",
       "<a>&amp</a>", "<a b=<c></a>", "< a/>", "<a>&#x110000;</a>", "<a>&#-1;</a>", "<>",
@@ -63,7 +55,7 @@ struct XMLReaderTests {
     ])
   func malformed(_ text: String) {
     #expect(throws: XMLError.self) {
-      // What follows shows where a text ends.
+      // The extra tag ends any pending text.
       let all = try Self.events([Array(text.utf8), Array("<end>".utf8)])
       if !all.isComplete { throw XMLError.malformed("cut") }
     }
@@ -79,7 +71,7 @@ struct XMLReaderTests {
     }
   }
 
-  @Test("Any bytes give events or an error, the same in any division")
+  @Test("Random input gives the same result however it is chunked")
   func fuzz() {
     var random = SeededRandom(seed: 5)
     let alphabet = Array("<>/!-[]CDATA?&;#x\"' a=b\u{e9}".utf8)
@@ -104,13 +96,20 @@ struct XMLReaderTests {
 
   private func outcome(_ pieces: [[UInt8]]) -> [XMLReader.Event]? {
     do throws(XMLError) {
-      return try Self.events(pieces).events
+      let (events, isComplete) = try Self.events(pieces)
+      return isComplete ? events : nil
     } catch {
       return nil
     }
   }
 
-  @Test("A list is read with its keys decoded, and not without what it needs")
+  @Test("Leading whitespace and control characters in the echoed key are accepted")
+  func echoedKey() throws {
+    let text = " \n<?xml version='1.0'?><Result><Key>a&#x1;</Key><UploadId>7</UploadId></Result>"
+    #expect(try XMLFields(Array(text.utf8))["UploadId"] == "7")
+  }
+
+  @Test("A listing has its keys decoded, and is rejected if incomplete")
   func list() throws {
     let text = """
       <ListBucketResult><Name>b</Name><Prefix/><IsTruncated>true</IsTruncated>

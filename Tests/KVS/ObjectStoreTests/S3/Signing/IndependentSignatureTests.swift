@@ -6,9 +6,10 @@ import Testing
 
 @testable import ObjectStore
 
-@Suite("S3: signatures, beside botocore's")
+@Suite("S3: signatures compared with botocore")
 struct IndependentSignatureTests {
-  /// Signs each line (`METHOD`, target, `name=value` of headers, apart by tabs) as S3's SDK does.
+  /// Signs each line with botocore. A line has tab-separated method, target and `name=value`
+  /// headers.
   private static let script = """
     from botocore.auth import S3SigV4Auth
     from botocore.awsrequest import AWSRequest
@@ -29,9 +30,10 @@ struct IndependentSignatureTests {
     var lines: [String] = []
     var signatures: [String] = []
     for _ in 0..<300 {
-      let time = UTCTime(secondsSince1970: .random(in: 0...4_000_000_000, using: &random))
+      let time = Int64.random(in: 0...4_000_000_000, using: &random)
       var headers = [
-        (name: "host", value: "localhost:9000"), (name: "x-amz-date", value: time.basic),
+        (name: "host", value: "localhost:9000"),
+        (name: "x-amz-date", value: AWSTime.timestamp(time)),
         (name: "x-amz-content-sha256", value: SignatureV4.unsignedPayload),
       ]
       if Bool.random(using: &random) {
@@ -49,9 +51,9 @@ struct IndependentSignatureTests {
         + PercentEncoding.encode(SampleKeys.random(using: &random), keepsSlash: true)
       let text = SignatureV4.canonicalQuery(query)
       let method = ["GET", "PUT", "DELETE", "POST"].randomElement(using: &random) ?? "GET"
-      let key = SigningKey(
-        secret: "se/cr+et", date: time.basicDate, region: "eu-west-1", service: "s3")
-      let authorization = SignatureV4(accessKeyID: "AKID", key: key, time: time).authorization(
+      let signer = SignatureV4(
+        accessKeyID: "AKID", secret: "se/cr+et", region: "eu-west-1", service: "s3", time: time)
+      let authorization = signer.authorization(
         for: SignatureV4.Request(
           method: method, path: path, query: text, headers: headers,
           payload: SignatureV4.unsignedPayload))
@@ -67,12 +69,12 @@ struct IndependentSignatureTests {
       fclose(file)
       return try await server.boto3(Self.script, "\(directory)/requests")
     }
-    // A process keeps its last lines only.
+    // The process helper keeps only the last lines of output.
     #expect(Array(signatures.suffix(expected.count)) == expected)
     #expect(expected.count >= 100)
   }
 
-  @Test("Keys of every kind go through a server that verifies, and boto3 reads and writes the same")
+  @Test("Unusual keys are signed correctly and interoperate with boto3")
   func keys() async throws {
     let server = try await SharedS3Server.server()
     let bucket = try await server.newBucket()

@@ -1,0 +1,72 @@
+/// The contents of the API keys file: who may use the gateway, and with which limits.
+///
+/// The file is a JSON object with an array `keys`. Each entry has these fields:
+/// - `sha256`: The key's hash in hexadecimal (`printf %s "$KEY" | sha256sum`), so that the file
+///   holds no secret. A fast hash is enough because keys, unlike passwords, have at least 128
+///   random bits.
+/// - `owner`: The user's name.
+/// - `token_limit` (optional): Tokens per interval, in a budget for this key alone.
+/// - `models` (optional): The allowed models. A trailing `*` matches any suffix.
+/// - `expires` (optional): The last valid day, or a timestamp, in UTC.
+struct APIKeys: Sendable {
+  static let maximumBytes = 8 << 20
+  static let maximumKeys = 10_000
+  /// Longer keys are rejected without hashing them.
+  static let maximumKeyLength = 1024
+
+  /// The entries in file order.
+  let all: [APIKey]
+  private let byDigest: [SHA256Hash: APIKey]
+
+  init() {
+    all = []
+    byDigest = [:]
+  }
+
+  /// - Throws: Every problem in the file. No entry of an invalid file is used.
+  init(parsing bytes: [UInt8]) throws(APIKeysError) {
+    byDigest = try APIKeysReader.read(bytes)
+    all = byDigest.values.sorted { $0.entry < $1.entry }
+  }
+
+  /// Returns the entry for a key, even if it has expired.
+  ///
+  /// The lookup leaks nothing through timing: it compares hashes, which an attacker cannot steer
+  /// toward a match byte by byte.
+  func find(_ key: String) -> APIKey? {
+    guard !key.isEmpty, key.utf8.count <= Self.maximumKeyLength else { return nil }
+    return byDigest[SHA256Hash(of: key)]
+  }
+}
+
+/// The problems in an API keys file. The description never contains values from the file.
+struct APIKeysError: Error, Sendable, Hashable, CustomStringConvertible {
+  struct Problem: Sendable, Hashable, CustomStringConvertible {
+    /// The position of the entry, starting at 1; `nil` for the file as a whole.
+    let entry: Int?
+    let field: String?
+    let message: String
+
+    init(entry: Int? = nil, field: String? = nil, _ message: String) {
+      self.entry = entry
+      self.field = field
+      self.message = message
+    }
+
+    var description: String {
+      let prefix = entry.map { "entry \($0): " } ?? ""
+      return prefix + (field.map { "\"\($0)\" " } ?? "") + message
+    }
+  }
+
+  private static let maximumShown = 10
+
+  /// Never empty.
+  let problems: [Problem]
+
+  var description: String {
+    let texts = problems.prefix(Self.maximumShown).map(\.description)
+    let rest = problems.count - texts.count
+    return (texts + (rest > 0 ? ["and \(rest) more"] : [])).joined(separator: "; ")
+  }
+}

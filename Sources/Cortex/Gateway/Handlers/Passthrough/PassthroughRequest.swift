@@ -1,0 +1,30 @@
+import JSON
+import LLMProtocols
+
+/// A JSON request of which only `model` and `stream` are interpreted.
+struct PassthroughRequest {
+  private let root: JSONNode
+  private let bytes: [UInt8]
+  let model: String?
+  let isStreaming: Bool
+
+  /// - Throws: Status 413 if the body is too large, or 400 if it is invalid.
+  init(parsing bytes: [UInt8], limits: RequestLimits) throws(APIError) {
+    let body = try RequestBody(parsing: bytes, limits: limits)
+    root = body.root
+    self.bytes = bytes
+    model = try body.model()
+    isStreaming = try body.bool("stream") ?? false
+  }
+
+  /// The estimated size of the prompt.
+  var estimatedTokens: Int { TokenEstimate.tokens(in: root) }
+
+  /// Returns the client's bytes unchanged, unless the provider has another name for the model.
+  func upstreamBody(model: String?) throws(APIError) -> [UInt8] {
+    guard let model, model != self.model else { return bytes }
+    var edits = JSONObjectEdits(root)
+    edits.set("model", to: model)
+    return try edits.applied(toBody: bytes)
+  }
+}

@@ -1,0 +1,156 @@
+import Core
+import HTTPClient
+import NIOCore
+import NIOHTTP1
+import ServiceKit
+import WebSocket
+
+/// One upstream LLM provider and its connection pool.
+final class Provider: Sendable {
+  let configuration: ProviderConfiguration
+  private let upstream: HTTPUpstream
+  /// The path of the base URL, without a trailing slash.
+  private let basePath: String
+
+  var name: String { configuration.name }
+
+  /// - Throws: If the base URL or the CA file is invalid.
+  init(
+    _ configuration: ProviderConfiguration, proxies: ProxyRules? = nil,
+    eventLoopGroup: any EventLoopGroup
+  ) throws(FatalError) {
+    guard let (origin, path) = HTTPOrigin.parse(configuration.baseURL) else {
+      throw FatalError(
+        "\(configuration.name): \(configuration.baseURL) is not a base URL: "
+          + "use http://host:port/path or https://…")
+    }
+    self.configuration = configuration
+    basePath = path
+    var settings = HTTPUpstreamConfiguration(
+      origin: origin, authorityFile: configuration.authorityFile)
+    settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
+    // Responses take minutes, and each one occupies a connection.
+    settings.maximumConnections = 4096
+    settings.maximumWaiting = 4096
+    settings.answerTimeout = configuration.answerTimeout
+    settings.bodyIdleTimeout = configuration.idleTimeout
+    // Some compatible servers use HTTP/1.0. Truncation is detected from the content instead.
+    settings.takesBodiesOfUnknownLength = true
+    do throws(HTTPUpstreamError) {
+      upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
+    } catch {
+      throw FatalError("\(configuration.name): \(error)", cause: error)
+    }
+  }
+
+  /// Sends a request and returns once the response head has arrived.
+  func send(
+    _ call: ProviderCall, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
+    from source: (any HTTPUpstreamSource)? = nil
+  ) async throws(HTTPUpstreamError) -> HTTPUpstreamResponse {
+    var headers = headers
+    authorize(&headers)
+    return try await upstream.send(
+      HTTPUpstreamRequest(
+        call.method, target(of: call), headers: headers, body: body), from: source)
+  }
+
+  /// Adds the gateway's API key for this provider.
+  private func authorize(_ headers: inout HTTPHeaders) {
+    guard let key = configuration.key else { return }
+    switch configuration.style {
+    case .openai: headers.replaceOrAdd(name: "Authorization", value: "Bearer \(key.reveal)")
+    case .azure: headers.replaceOrAdd(name: "api-key", value: key.reveal)
+    }
+  }
+
+  /// Maps a client's name for a model to this provider's.
+  func upstreamName(of model: String?) -> String? { model.map { configuration.names[$0] ?? $0 } }
+
+  /// Returns the path and query to request.
+  func target(of call: ProviderCall) -> String {
+    guard configuration.style == .azure else {
+      return "\(basePath)/\(call.path)" + (call.query.map { "?\($0)" } ?? "")
+    }
+    var query = call.query.map { "\($0)&" } ?? ""
+    query += "api-version=\(configuration.apiVersion ?? Self.azureVersion)"
+    guard Self.deploymentPaths.contains(call.path), let model = upstreamName(of: call.model) else {
+      return "\(basePath)/openai/\(call.path)?\(query)"
+    }
+    let deployment = PercentEncoding.encode(model)
+    return "\(basePath)/openai/deployments/\(deployment)/\(call.path)?\(query)"
+  }
+
+  /// The endpoints where Azure expects the model in the path instead of the body
+  /// (https://learn.microsoft.com/azure/ai-foundry/openai/reference).
+  private static let deploymentPaths: Set<String> = [
+    "completions", "chat/completions", "embeddings", "audio/transcriptions", "audio/translations",
+    "audio/speech", "images/generations", "images/edits",
+  ]
+
+  private static let azureVersion = "2024-10-21"
+
+  /// Fails all current and future requests.
+  func abort() { upstream.abort() }
+
+  private static let handshakeTimeout = Duration.seconds(15)
+  /// Large enough for a complete JSON error body.
+  private static let maximumErrorBytes = 64 << 10
+
+  /// Completes the WebSocket handshake of a realtime session.
+  ///
+  /// - Parameters:
+  ///   - subprotocols: The subprotocols to offer.
+  ///   - headers: The client's headers, already filtered for providers.
+  func openRealtime(
+    _ query: RealtimeQuery, subprotocols: [String], headers: HTTPHeaders,
+    on eventLoop: any EventLoop
+  ) async throws(WebSocketError) -> WebSocketChannel {
+    var settings = WebSocketConfiguration()
+    for (name, value) in headers where !Self.isHandshakeHeader(name) {
+      settings.headers.add(name: name, value: value)
+    }
+    authorize(&settings.headers)
+    settings.subprotocols = subprotocols
+    settings.tls = upstream.tls
+    settings.proxy = upstream.configuration.proxy
+    settings.connectTimeout = min(Self.handshakeTimeout, configuration.answerTimeout)
+    settings.maximumRefusalBytes = Self.maximumErrorBytes
+    let origin = upstream.configuration.origin
+    let url = WebSocketURL(
+      usesTLS: origin.usesTLS, host: origin.host, port: origin.port, target: target(of: query))
+    return try await WebSocketChannel.open(to: url, configuration: settings, on: eventLoop)
+  }
+
+  private static func isHandshakeHeader(_ name: String) -> Bool {
+    let name = name.lowercased()
+    return name.hasPrefix("sec-websocket-") || name == "content-type"
+  }
+
+  /// Returns the path and query of a realtime session.
+  private func target(of query: RealtimeQuery) -> String {
+    let model = upstreamName(of: query.model)
+    switch configuration.style {
+    case .openai:
+      let text = query.text(model: model)
+      return "\(basePath)/realtime" + (text.isEmpty ? "" : "?\(text)")
+    case .azure:
+      let version = configuration.apiVersion ?? Self.azureVersion
+      return "\(basePath)/openai/realtime?"
+        + query.azureText(deployment: model, version: version)
+    }
+  }
+}
+
+/// A request to a provider, without its headers and body.
+struct ProviderCall: Sendable {
+  var method: HTTPMethod
+  let endpoint: Endpoint
+  /// The path after `/v1/`.
+  let path: String
+  var query: String?
+  /// The client's name for the model.
+  var model: String?
+  /// Whether to retry after a delay when all providers have failed. Failover happens either way.
+  var allowsRetries = true
+}

@@ -1,0 +1,14 @@
+/// Requests that use no tokens, and so need no budget.
+enum FreeOperation {
+  private static let paths: Set<String> = ["moderations", "responses/input_tokens"]
+
+  /// - Parameters:
+  ///   - path: The path after `/v1/`.
+  ///   - model: `nil` if the request names none or its body is not parsed.
+  static func matches(_ endpoint: Endpoint, path: String, model: String?) -> Bool {
+    if paths.contains(path) { return true }
+    // Files and similar resources have no model. Completions are never free: single-model servers
+    // accept them without a model, and some servers parse JSON whatever its media type.
+    return endpoint == .other && model == nil && !path.lowercased().hasSuffix("completions")
+  }
+}

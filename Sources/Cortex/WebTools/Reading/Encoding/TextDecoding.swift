@@ -1,0 +1,69 @@
+/// Detects a text's encoding as browsers do: from a byte order mark, then the `Content-Type`, then
+/// a declaration in the first 1024 bytes.
+struct TextDecoding {
+  private static let sniffedBytes = 1024
+
+  let set: TextEncoding
+  /// The length of the byte order mark.
+  let bomLength: Int
+
+  /// `isMarkup` means that the body may declare its encoding, as HTML and XML do.
+  init(_ body: [UInt8], contentType: String, isMarkup: Bool) {
+    if let (set, length) = Self.byteOrderMark(body) {
+      self.set = set
+      bomLength = length
+      return
+    }
+    bomLength = 0
+    let declared = isMarkup ? Self.declaration(body.prefix(Self.sniffedBytes)) : nil
+    set = Self.charset(in: contentType).flatMap { TextEncoding(label: $0) } ?? declared ?? .utf8
+  }
+
+  /// Returns the body as UTF-8, without a byte order mark.
+  func decode(_ body: [UInt8]) throws(ExtractionError) -> [UInt8] {
+    set == .utf8 && bomLength == 0 ? body : try set.decoding(body[bomLength...])
+  }
+
+  private static func byteOrderMark(_ body: [UInt8]) -> (TextEncoding, Int)? {
+    if body.starts(with: [0xef, 0xbb, 0xbf]) { return (.utf8, 3) }
+    if body.starts(with: [0xff, 0xfe]) { return (.other("UTF-16LE"), 2) }
+    if body.starts(with: [0xfe, 0xff]) { return (.other("UTF-16BE"), 2) }
+    return nil
+  }
+
+  /// Extracts the value from `text/html; charset="utf-8"`.
+  private static func charset(in contentType: String) -> Substring? {
+    let text = contentType.prefix(1000)
+    for parameter in text.split(separator: ";").dropFirst() {
+      let parts = parameter.split(separator: "=", maxSplits: 1)
+      guard parts.count == 2, parts[0].filter({ !$0.isWhitespace }).lowercased() == "charset" else {
+        continue
+      }
+      return parts[1].drop { $0 == "\"" || $0 == "'" || $0.isWhitespace }
+        .prefix { $0 != "\"" && $0 != "'" }
+    }
+    return nil
+  }
+
+  private static func declaration(_ start: ArraySlice<UInt8>) -> TextEncoding? {
+    var declared: TextEncoding?
+    if start.starts(with: "<?xml".utf8) {
+      let text = String(decoding: start.prefix { $0 != UInt8(ascii: ">") }, as: UTF8.self)
+      let parts = text.split { "\"'".contains($0) }
+      let name = parts.firstIndex { $0.hasSuffix("encoding=") }.map { $0 + 1 }
+      declared = name.flatMap { $0 < parts.count ? TextEncoding(label: parts[$0]) : nil }
+    }
+    var tokenizer = HTMLTokenizer(Array(start))
+    while declared == nil, let token = tokenizer.next() {
+      guard case .start(let element) = token, element.tag == .meta else { continue }
+      if let label = element[.charset] {
+        declared = TextEncoding(label: label)
+      } else if element.keyword(.httpEquiv) == "content-type", let content = element[.content] {
+        declared = charset(in: content).flatMap { TextEncoding(label: $0) }
+      }
+    }
+    // The declaration was readable as ASCII, so the text is not UTF-16.
+    if case .other(let name)? = declared, name.hasPrefix("UTF-16") { return .utf8 }
+    return declared
+  }
+}

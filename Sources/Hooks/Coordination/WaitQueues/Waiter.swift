@@ -1,0 +1,30 @@
+/// A client in the first-come, first-served wait queue of a lock or a semaphore.
+package struct Waiter: Sendable, Hashable {
+  /// How long a waiter stays in the queue without renewing its entry.
+  package static let lifetime = Duration.seconds(5)
+
+  /// An alphanumeric ID that is unique in the queue. It is stable across restarts, so a restarted
+  /// waiter keeps its position.
+  package let id: String
+  /// The sort key from the store's last `QueuePosition`, or nil before the first response.
+  package var arrival: UInt64?
+
+  package init(id: String, arrival: UInt64? = nil) {
+    self.id = id
+    self.arrival = arrival
+  }
+}
+
+/// A waiter's position in a wait queue.
+package struct Place: Sendable, Hashable {
+  /// The number of waiters ahead.
+  package let ahead: Int
+  /// The sort key. The waiter sends it with its next request, so that independent servers agree on
+  /// the order.
+  package let arrival: UInt64
+
+  package init(ahead: Int, arrival: UInt64) {
+    self.ahead = ahead
+    self.arrival = arrival
+  }
+}

@@ -1,0 +1,19 @@
+/// A change to a key, as a watch reports it.
+package struct EtcdEvent: Sendable, Hashable {
+  package enum Change: Sendable, Hashable {
+    case put(EtcdKeyValue)
+    case deleted(key: [UInt8])
+  }
+
+  package let change: Change
+  /// The revision at which the change happened.
+  package let revision: Int64
+
+  init(_ message: Mvccpb_Event) {
+    switch message.type {
+    case .delete: change = .deleted(key: Array(message.kv.key))
+    case .put, .UNRECOGNIZED: change = .put(EtcdKeyValue(message.kv))
+    }
+    revision = message.kv.modRevision
+  }
+}

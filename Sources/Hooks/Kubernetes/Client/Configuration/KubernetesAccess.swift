@@ -1,0 +1,64 @@
+package import HTTPClient
+
+/// Reads a small file. Its errors are shown to the user unchanged.
+package typealias FileReader = @Sendable (_ path: String) throws -> [UInt8]
+
+/// The API server's address, the trust roots to verify it with, and the client's credentials.
+package struct KubernetesAccess: Sendable, CustomStringConvertible {
+  /// Inline data, or a file that is read for each request so that it can be rotated.
+  package enum Source: Sendable, Hashable {
+    case bytes([UInt8])
+    case file(String)
+
+    func read(_ readFile: FileReader, _ name: String) throws(KubernetesError) -> [UInt8] {
+      switch self {
+      case .bytes(let bytes): return bytes
+      case .file(let path):
+        do {
+          return try readFile(path)
+        } catch {
+          throw KubernetesError(.configuration, "the \(name) \(path) cannot be read: \(error)")
+        }
+      }
+    }
+  }
+
+  package var server: HTTPOrigin
+  /// The host to connect to, if it differs from the TLS server name in `server`.
+  package var address: String?
+  /// The prefix of all API paths, without a trailing slash.
+  package var path = ""
+  /// The PEM trust roots, or nil for the system's.
+  package var authorities: Source?
+  package var token: Source?
+  /// The PEM client certificate and key.
+  package var certificate: (chain: Source, key: Source)?
+
+  package init(server: HTTPOrigin) { self.server = server }
+
+  package var description: String { "\(server)\(path)" }
+}
+
+// MARK: - In-cluster configuration
+
+extension KubernetesAccess {
+  /// The directory in which the kubelet mounts a Pod's service account credentials.
+  package static let serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
+
+  /// Returns the in-cluster configuration, with `token` and `ca.crt` from `directory`
+  /// (https://kubernetes.io/docs/tasks/run-application/access-api-from-pod).
+  ///
+  /// - Returns: Nil outside a cluster, or if no service account token is mounted.
+  package static func inCluster(
+    environment: [String: String], directory: String = serviceAccount, readFile: FileReader
+  ) -> KubernetesAccess? {
+    guard let host = environment["KUBERNETES_SERVICE_HOST"], !host.isEmpty,
+      let port = environment["KUBERNETES_SERVICE_PORT"].flatMap({ Int($0) }),
+      (try? readFile("\(directory)/token")) != nil
+    else { return nil }
+    var configuration = KubernetesAccess(server: HTTPOrigin(usesTLS: true, host: host, port: port))
+    configuration.authorities = .file("\(directory)/ca.crt")
+    configuration.token = .file("\(directory)/token")
+    return configuration
+  }
+}

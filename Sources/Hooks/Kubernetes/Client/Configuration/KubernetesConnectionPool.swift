@@ -1,0 +1,77 @@
+import HTTPClient
+import NIOCore
+import NIOHTTP1
+import Synchronization
+
+/// The connections to the API server, using the current certificates and token.
+///
+/// There are only a few requests a minute, so the files are read for each one and a rotation takes
+/// effect at once. The connections are replaced only when the certificates change.
+final class KubernetesConnectionPool: Sendable {
+  private struct TLSMaterial: Hashable {
+    let authorities: [UInt8]?
+    let identity: HTTPClientIdentity?
+  }
+
+  private let configuration: KubernetesAccess
+  private let eventLoopGroup: any EventLoopGroup
+  private let readFile: FileReader
+  private let current = Mutex<(material: TLSMaterial, upstream: HTTPUpstream)?>(nil)
+
+  init(
+    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup,
+    readFile: @escaping FileReader
+  ) {
+    self.configuration = configuration
+    self.eventLoopGroup = eventLoopGroup
+    self.readFile = readFile
+  }
+
+  deinit { current.withLock { $0 }?.upstream.shutDown() }
+
+  func upstream() throws(KubernetesError) -> HTTPUpstream {
+    var identity: HTTPClientIdentity?
+    if let (chain, key) = configuration.certificate {
+      identity = HTTPClientIdentity(
+        certificates: try chain.read(readFile, "client certificate"),
+        key: try key.read(readFile, "client key"))
+    }
+    let material = TLSMaterial(
+      authorities: try configuration.authorities?.read(readFile, "certificate authority"),
+      identity: identity)
+    // Create it under the lock. Otherwise one of two concurrent pools would be closed while in use.
+    let (upstream, last) = try current.withLock { current throws(KubernetesError) in
+      if let current, current.material == material {
+        return (current.upstream, nil as HTTPUpstream?)
+      }
+      let upstream = try make(material)
+      defer { current = (material, upstream) }
+      return (upstream, current?.upstream)
+    }
+    last?.shutDown()
+    return upstream
+  }
+
+  private func make(_ material: TLSMaterial) throws(KubernetesError) -> HTTPUpstream {
+    var settings = HTTPUpstreamConfiguration(origin: configuration.server)
+    settings.address = configuration.address
+    settings.authorities = material.authorities
+    settings.identity = material.identity
+    // Enough for one watch and a few concurrent requests.
+    settings.maximumConnections = 8
+    settings.bodyIdleTimeout = KubernetesClient.idleTimeout
+    do throws(HTTPUpstreamError) {
+      return try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
+    } catch {
+      throw KubernetesError(.configuration, "\(error)")
+    }
+  }
+
+  func headers() throws(KubernetesError) -> HTTPHeaders {
+    var headers: HTTPHeaders = ["User-Agent": "hippocampus"]
+    guard let token = try configuration.token?.read(readFile, "token") else { return headers }
+    let text = String(decoding: token, as: UTF8.self).filter { !$0.isWhitespace }
+    headers.add(name: "Authorization", value: "Bearer \(text)")
+    return headers
+  }
+}

@@ -1,0 +1,42 @@
+/// Splits a byte stream into lines of bounded length.
+struct LineSplitter {
+  struct TooLong: Error {}
+
+  /// The maximum line length in bytes.
+  let limit: Int
+  private var bytes: [UInt8] = []
+  /// The offset of the first line that has not been returned.
+  private var start = 0
+  /// The offset up to which that line has been searched for a newline.
+  private var scanned = 0
+
+  init(limit: Int) { self.limit = limit }
+
+  mutating func append(_ part: some Collection<UInt8>) {
+    if start > 0 {
+      bytes.removeFirst(start)
+      scanned -= start
+      start = 0
+    }
+    bytes.append(contentsOf: part)
+  }
+
+  /// Returns the next non-empty line without its newline, or nil if more bytes are needed.
+  mutating func next() throws(TooLong) -> [UInt8]? {
+    while true {
+      guard let end = bytes[scanned...].firstIndex(of: UInt8(ascii: "\n")) else {
+        scanned = bytes.count
+        if scanned - start > limit { throw TooLong() }
+        if start == scanned {
+          // Free the buffer, so that a large event does not stay in memory.
+          bytes = []
+          (start, scanned) = (0, 0)
+        }
+        return nil
+      }
+      defer { (start, scanned) = (end + 1, end + 1) }
+      if end - start > limit { throw TooLong() }
+      if end > start { return Array(bytes[start..<end]) }
+    }
+  }
+}

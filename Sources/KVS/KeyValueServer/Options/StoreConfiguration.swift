@@ -1,0 +1,77 @@
+import CoreMetrics
+package import Logging
+import Metrics
+package import NIOCore
+package import ObjectStore
+package import ServiceKit
+
+/// The validated settings of the storage backend.
+package struct StoreConfiguration: Sendable, CustomStringConvertible {
+  enum Location: Hashable, Sendable {
+    /// A directory, which is created if it does not exist.
+    case directory(String)
+    case bucket(String)
+    case memory
+
+    var bucket: String? { if case .bucket(let name) = self { name } else { nil } }
+  }
+
+  let location: Location
+  /// The S3 settings, if the location is a bucket.
+  var s3: S3Configuration?
+  /// The prefix of all object names in the bucket: empty, or a path that ends in a slash.
+  var prefix = ""
+  /// The size limit of a directory, in bytes.
+  var maximumBytes: Int?
+
+  /// The size limit, from which lock records are exempt.
+  var sizeLimit: SizeLimit? {
+    maximumBytes.map { bytes in
+      SizeLimit(bytes: bytes, exemptDirectory: StateLocks.directory) { Self.evictions.increment() }
+    }
+  }
+
+  private static let evictions = Counter(label: "kvs_evictions_total")
+
+  /// The location in the syntax of `--store`, followed by a custom S3 endpoint.
+  package var description: String {
+    switch location {
+    case .directory(let path): path.hasPrefix("/") ? "file://\(path)" : path
+    case .bucket(let name):
+      "s3://\(name)\(prefix.isEmpty ? "" : "/")\(prefix)" + (s3?.endpoint.map { " at \($0)" } ?? "")
+    case .memory: "memory:"
+    }
+  }
+
+  /// Opens the store. Blocks, so call it only at startup.
+  package func makeStore(
+    eventLoopGroup: any EventLoopGroup, logger: Logger
+  ) throws(FatalError) -> any ObjectStore {
+    do throws(ObjectStoreError) {
+      switch location {
+      case .memory: return MemoryObjectStore()
+      case .directory(let path):
+        var files = FileObjectStore.Configuration(directory: path)
+        files.sizeLimit = sizeLimit
+        // Exports the counter before the first eviction.
+        Self.evictions.increment(by: 0)
+        return try FileObjectStore(files, logger: logger)
+      case .bucket(let name):
+        var settings = s3 ?? S3Configuration(bucket: name)
+        settings.keyPrefix = prefix
+        let bucket = try S3ObjectStore(settings, eventLoopGroup: eventLoopGroup, logger: logger)
+        if prefix.isEmpty { return bucket }
+        return PrefixedObjectStore(bucket, prefix: prefix)
+      }
+    } catch {
+      throw FatalError("the store \(self) cannot be opened: \(error)", cause: error)
+    }
+  }
+
+  /// Logs a warning if the store is not persistent.
+  package func logWarnings(to logger: Logger) {
+    if case .memory = location {
+      logger.warning("values are kept in memory and are lost when the process exits")
+    }
+  }
+}

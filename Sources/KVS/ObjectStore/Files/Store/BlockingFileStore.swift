@@ -1,0 +1,131 @@
+import Glibc
+import Synchronization
+
+/// The blocking operations of ``FileObjectStore``, which runs them on a ``FileThreadPool``.
+final class BlockingFileStore: Sendable {
+  let directory: StoreDirectory
+  let locks: KeyFileLocks
+  let tree: ValueTree
+  let clock: WallClock
+  /// Nil if the store has no size limit.
+  let evictor: LRUEvictor?
+  /// Whether the file system supports `RWF_NOWAIT`. If not, small values are still read on the
+  /// calling thread, and large ones on the pool.
+  let supportsNonblockingReads: Bool
+  private let expiring: Atomic<Bool>
+
+  init(_ directory: StoreDirectory, evictor: LRUEvictor?, clock: WallClock) throws(FileError) {
+    self.evictor = evictor
+    self.directory = directory
+    self.clock = clock
+    locks = try KeyFileLocks(directory.locks)
+    tree = ValueTree(root: directory.values)
+    supportsNonblockingReads = try directory.supportsNonblockingReads()
+    expiring = Atomic(directory.hasExpiryMarker)
+  }
+
+  /// Opens a key's file, even if the value has expired.
+  ///
+  /// - Throws: `corrupt`, or an I/O error.
+  func open(_ key: ObjectKey, blocking: Bool) throws(ObjectStoreError) -> ValueFile.OpenResult {
+    try ValueFile.open(
+      key, at: ValuePath(key), in: directory.values, blocking: blocking || !supportsNonblockingReads
+    )
+  }
+
+  /// Returns a value's metadata, or nil if it is missing or has expired.
+  func info(_ key: ObjectKey) throws(ObjectStoreError) -> ObjectInfo? {
+    guard case .value(let file) = try open(key, blocking: true) else { return nil }
+    let info = file.header.info
+    return info.isExpired(at: clock.now) ? nil : info
+  }
+
+  func check(_ condition: WriteCondition, for key: ObjectKey) throws(ObjectStoreError) {
+    // An unconditional change must be able to replace a corrupt file.
+    if condition == .none { return }
+    guard condition.holds(for: try info(key)) else { throw .conditionFailed(condition) }
+  }
+
+  /// Renames a completed file to its key's path, if the condition holds.
+  ///
+  /// - Returns: False, without any change, if another process holds the key's lock.
+  func publish(
+    _ file: TemporaryFile, as key: ObjectKey, if condition: WriteCondition
+  ) throws(ObjectStoreError) -> Bool {
+    try change(key, "cannot commit a value") {
+      path throws(ObjectStoreError) in
+      try check(condition, for: key)
+      try changeFile(at: path, "cannot commit a value") { () throws(FileError) in
+        try tree.place(file.name, in: directory.processDirectory, at: path)
+      }
+    }
+  }
+
+  /// Deletes a value if the condition holds. Returns false if another process holds the key's lock.
+  func remove(_ key: ObjectKey, if condition: WriteCondition) throws(ObjectStoreError) -> Bool {
+    try change(key, "cannot delete a value") { path throws(ObjectStoreError) in
+      try check(condition, for: key)
+      try changeFile(at: path, "cannot delete a value") { () throws(FileError) in
+        try tree.remove(path)
+      }
+    }
+  }
+
+  /// Removes a value that is expired when checked under the key's lock. Returns whether it did.
+  func removeExpired(_ key: ObjectKey) throws(ObjectStoreError) -> Bool {
+    let path = ValuePath(key)
+    let isRemoved = try locks.tryWithLock(key) { () throws(ObjectStoreError) in
+      guard case .value(let file) = try open(key, blocking: true),
+        file.header.info.isExpired(at: clock.now)
+      else { return false }
+      try changeFile(at: path, "cannot remove an expired value") { () throws(FileError) in
+        try tree.remove(path)
+      }
+      return true
+    }
+    return isRemoved ?? false
+  }
+
+  /// Whether this or another process has ever stored a value with an expiry.
+  var mayExpire: Bool { expiring.load(ordering: .relaxed) || directory.hasExpiryMarker }
+
+  /// Records that the store has values with an expiry. Call it before publishing one.
+  func markExpiring() throws(ObjectStoreError) {
+    if expiring.load(ordering: .relaxed) { return }
+    try withStoreError("cannot create the expiry marker") { () throws(FileError) in
+      try directory.markExpiring()
+    }
+    expiring.store(true, ordering: .relaxed)
+  }
+
+  /// Places or removes a file, and accounts for it if the store has a size limit.
+  private func changeFile(
+    at path: ValuePath, _ operation: String, _ body: () throws(FileError) -> Void
+  ) throws(ObjectStoreError) {
+    guard let evictor else { return try withStoreError(operation, body) }
+    try evictor.record(at: path) { () throws(ObjectStoreError) in
+      try withStoreError(operation, body)
+    }
+  }
+
+  private func change(
+    _ key: ObjectKey, _ operation: String,
+    _ body: (ValuePath) throws(ObjectStoreError) -> Void
+  ) throws(ObjectStoreError) -> Bool {
+    let path = ValuePath(key)
+    // Keeping the old file open defers the slow freeing of its blocks until the lock is released.
+    let previous = try? Descriptor(in: directory.values.number, path.text, O_RDONLY)
+    _ = try? previous?.status()
+    defer { withExtendedLifetime(previous) {} }
+    let done = try locks.tryWithLock(key) { () throws(ObjectStoreError) in
+      try body(path)
+      return true
+    }
+    guard done == true else { return false }
+    // Syncing outside the lock is safe: the next writer sees this change and syncs it too.
+    try withStoreError(operation, mayHaveRun: true) { () throws(FileError) in
+      try tree.sync(path)
+    }
+    return true
+  }
+}

@@ -1,0 +1,40 @@
+/// The length, metadata and precondition of a write.
+package struct WriteRequest: Sendable, Hashable {
+  /// The length in bytes, if it is known. The write fails if the source has fewer or more.
+  package var length: Int?
+  /// The limit in bytes for a source of unknown length.
+  package var maximumLength: Int
+  package var contentType: String?
+  /// In seconds since 1970. Nil means never.
+  package var expires: Int64?
+  package var condition: WriteCondition
+
+  package init(
+    length: Int?, maximumLength: Int = .max, contentType: String? = nil, expires: Int64? = nil,
+    condition: WriteCondition = .none
+  ) {
+    self.length = length
+    self.maximumLength = maximumLength
+    self.contentType = contentType
+    self.expires = expires
+    self.condition = condition
+  }
+}
+
+/// A precondition that is checked atomically with a write. Of concurrent writers with mutually
+/// exclusive conditions, exactly one succeeds.
+package enum WriteCondition: Sendable, Hashable {
+  case none
+  /// `If-None-Match: *`: the key has no value.
+  case isMissing
+  /// `If-Match`: the key has a value with a matching ETag.
+  case matches(ETagCondition)
+
+  package func holds(for info: ObjectInfo?) -> Bool {
+    switch self {
+    case .none: true
+    case .isMissing: info == nil
+    case .matches(let condition): info.map { condition.matches($0.etag) } ?? false
+    }
+  }
+}

@@ -1,0 +1,78 @@
+import HTTPClient
+
+/// The failure of one attempt at an S3 request, and whether to retry it.
+struct S3AttemptError: Error {
+  /// The kind to report if no retry succeeds.
+  let kind: ObjectStoreError.Kind
+  let message: String
+  /// Whether a retry may succeed.
+  var isTemporary = false
+  /// Whether the server may have executed the request.
+  var mayHaveRun = false
+  var needsNewCredentials = false
+  var cause: (any Error)?
+
+  init(_ kind: ObjectStoreError.Kind, _ message: String, cause: (any Error)? = nil) {
+    self.kind = kind
+    self.message = message
+    self.cause = cause
+  }
+
+  init(_ error: HTTPUpstreamError) {
+    let kind: ObjectStoreError.Kind =
+      switch error.kind {
+      case .cancelled: .cancelled
+      case .busy: .busy
+      default: .unavailable
+      }
+    self.init(kind, error.description, cause: error)
+    isTemporary = ![.configuration, .shutDown, .cancelled].contains(error.kind)
+    mayHaveRun = error.mayHaveRun
+  }
+
+  /// The error codes that guarantee that the request was not executed.
+  private static let notStartedCodes: Set<String> = [
+    "SlowDown", "ServiceUnavailable", "Throttling", "ThrottlingException", "TooManyRequests",
+    "TooManyRequestsException", "RequestLimitExceeded", "ReduceYourRequestRate",
+  ]
+
+  /// Classifies a response. Returns nil if it is final and the caller should interpret it.
+  init?(_ response: S3Response, region: String) {
+    let code = response.error.code
+    let text = "status \(response.status)\(code.isEmpty ? "" : ", \(code)")"
+    switch (response.status, code) {
+    case (503, _), (429, _), (_, "SlowDown"), (_, "ServiceUnavailable"), (_, "Throttling"):
+      self.init(.busy, "the server is throttling requests (\(text))")
+      isTemporary = true
+      // A load balancer may send this after a server has failed in the middle of the request.
+      mayHaveRun = !Self.notStartedCodes.contains(code)
+    case (501, _), (507, _): return nil
+    case (500..., _), (408, _), (_, "RequestTimeout"), (_, "InternalError"):
+      self.init(.unavailable, "the server failed (\(text))")
+      isTemporary = true
+      mayHaveRun = response.status != 408
+    case (409, "ConditionalRequestConflict"), (409, "OperationAborted"):
+      self.init(.busy, "another client is writing the same object (\(text))")
+      isTemporary = true
+    case (_, "ExpiredToken"), (_, "TokenRefreshRequired"), (_, "InvalidToken"),
+      (403, "InvalidAccessKeyId"):
+      self.init(.denied, "the server rejected the credentials (\(text))")
+      isTemporary = true
+      needsNewCredentials = true
+    case (_, "SignatureDoesNotMatch"), (_, "AuthorizationHeaderMalformed"), (401, _):
+      self.init(
+        .denied,
+        "the server rejected the signature (\(text)): check the secret key and the "
+          + "region (currently \(region)). \(response.error.message)")
+    case (_, "RequestTimeTooSkewed"):
+      self.init(.denied, "this machine's clock and the server's differ too much (\(text))")
+    case (301, _), (307, _):
+      let bucketRegion = response.header("x-amz-bucket-region") ?? "another region"
+      self.init(
+        .unavailable, "the bucket is in \(bucketRegion), not in \(region): set AWS_REGION")
+    case (404, "NoSuchBucket"):
+      self.init(.unavailable, "the bucket does not exist (\(text))")
+    default: return nil
+    }
+  }
+}

@@ -1,0 +1,179 @@
+import HTTPClient
+import NIOCore
+import NIOHTTP1
+
+/// Reads values, applying ranges, preconditions and expiry.
+struct S3Reader: Sendable {
+  /// The maximum number of attempts when the value changes between the `HEAD` and the `GET`.
+  private static let maximumAttempts = 8
+
+  let bucket: S3Bucket
+  let metadata: S3MetadataReader
+
+  func head(_ key: ObjectKey, _ request: ReadRequest) async throws(ObjectStoreError) -> HeadResult {
+    guard try await mayExist(key) else { return request.evaluate(against: nil) }
+    return request.evaluate(against: try await metadata.findLive(key)?.info)
+  }
+
+  func read<Result: Sendable>(
+    _ key: ObjectKey, _ request: ReadRequest, _ use: (ReadResult) async throws -> Result
+  ) async throws -> Result {
+    guard try await mayExist(key) else {
+      return try await use(ReadResult(withoutContent: request.evaluate(against: nil)))
+    }
+    for _ in 0..<Self.maximumAttempts {
+      guard let response = try await tryRead(key, request) else { continue }
+      guard case .content(_, _, let content as S3Content) = response else {
+        return try await use(response)
+      }
+      defer { content.close() }
+      return try await use(response)
+    }
+    throw ObjectStoreError(.busy, "the value changes faster than it can be read")
+  }
+
+  /// Refuses an ambiguous key. One that ends in a slash is only missing: clients request such paths
+  /// to look for directories.
+  private func mayExist(_ key: ObjectKey) async throws(ObjectStoreError) -> Bool {
+    guard let restriction = try await metadata.ambiguity(of: key) else { return true }
+    guard restriction == .trailingSlash else { throw restriction.error }
+    return false
+  }
+
+  /// Starts a read. Returns nil if the value changed meanwhile, in which case the caller retries.
+  private func tryRead(
+    _ key: ObjectKey, _ request: ReadRequest
+  ) async throws(ObjectStoreError) -> ReadResult? {
+    if request.conditions != ReadConditions() { return try await tryReadAfterHead(key, request) }
+    var range = request.range
+    var precondition: ETag?
+    switch request.rangeValidator {
+    case .etag(let tag)?: precondition = range == nil ? nil : tag
+    case .modified?: return try await tryReadAfterHead(key, request)
+    case .never?: range = nil
+    case nil: break
+    }
+    let (call, response) = try await get(key, range?.rangeHeader, precondition: precondition)
+    switch response.status {
+    case 206 where response.header("content-range")?.hasSuffix("/0") == true:
+      // This is MinIO's response to a suffix range of an empty value.
+      response.stream?.close()
+      return try await tryReadAfterHead(key, request)
+    case 200..<300:
+      let found = try await content(of: key, response) ?? .missing
+      // Some servers respond to an unsatisfiable range with an empty or a complete body.
+      guard range != nil, case .content(let info, _, let content as S3Content) = found,
+        case .unsatisfiable = request.range(of: info)
+      else { return found }
+      content.close()
+      return .unsatisfiable(info)
+    case 412 where precondition != nil:
+      // `If-Range` did not match, so read the whole value.
+      return try await tryRead(key, ReadRequest())
+    case 416: return try await tryReadAfterHead(key, request)
+    default:
+      guard try await bucket.isMissing(call, response) else {
+        throw bucket.storeError(for: call, response)
+      }
+      return .missing
+    }
+  }
+
+  /// Evaluates the request against the result of a `HEAD`, and then reads exactly that version.
+  private func tryReadAfterHead(
+    _ key: ObjectKey, _ request: ReadRequest
+  ) async throws(ObjectStoreError) -> ReadResult? {
+    let result = request.evaluate(against: try await metadata.findLive(key)?.info)
+    guard case .content(let info, let part) = result else {
+      return ReadResult(withoutContent: result)
+    }
+    var rangeHeader: String?
+    if case .range(let range) = part { rangeHeader = range.rangeHeader }
+    let (call, response) = try await get(key, rangeHeader, precondition: info.etag)
+    if response.isSuccess { return try await content(of: key, response) }
+    if response.status == 412 || response.status == 416 { return nil }
+    guard try await bucket.isMissing(call, response) else {
+      throw bucket.storeError(for: call, response)
+    }
+    return nil
+  }
+
+  private func get(
+    _ key: ObjectKey, _ range: String?, precondition: ETag?
+  ) async throws(ObjectStoreError) -> (S3Call, S3Response) {
+    var call = S3Call(.GET, key)
+    call.streamsResponse = true
+    if let range { call.headers.append(("range", range)) }
+    if let precondition { call.headers.append(("if-match", precondition.description)) }
+    let response = try await bucket.client.perform(call)
+    // SeaweedFS serves a value that has keys below it only as a whole.
+    if response.status == 404, range != nil, await bucket.readCapabilities.hasDirectories {
+      return try await get(key, nil, precondition: precondition)
+    }
+    return (call, response)
+  }
+
+  /// Nil if the value has expired, or the object is only a directory.
+  private func content(
+    of key: ObjectKey, _ response: S3Response
+  ) async throws(ObjectStoreError) -> ReadResult? {
+    guard let stream = response.stream else { return nil }
+    let range: ContentRange? =
+      response.status == 206 ? response.header("content-range").flatMap { ContentRange($0) } : nil
+    if response.status == 206, range == nil {
+      throw ObjectStoreError(.corrupt, "S3 sent a partial response without a valid Content-Range")
+    }
+    let record = try S3ObjectRecord(response, size: range?.size)
+    guard metadata.isLive(record, key) else {
+      stream.close()
+      return nil
+    }
+    // SeaweedFS responds to a GET of a directory as if it were an empty object, but not to a HEAD.
+    if !record.isCertainlyValue, await bucket.readCapabilities != .standard {
+      guard try await metadata.find(key) != nil else {
+        stream.close()
+        return nil
+      }
+    }
+    let bytes = range?.range ?? 0..<record.info.size
+    let content = S3Content(stream, of: key, etag: record.info.etag, bytes: bytes, from: self)
+    return .content(record.info, range.map { .range($0.range) } ?? .whole, content)
+  }
+
+  /// Requests the remaining bytes of a version after its connection broke.
+  func resume(
+    _ key: ObjectKey, _ bytes: Range<Int>, of etag: ETag
+  ) async throws(ObjectStoreError) -> S3Response {
+    let (call, response) = try await get(key, bytes.rangeHeader, precondition: etag)
+    switch response.status {
+    case 206: break
+    case 404, 412, 416:
+      throw ObjectStoreError(.unavailable, "the value was replaced while it was read")
+    default:
+      response.stream?.close()
+      throw bucket.storeError(for: call, response)
+    }
+    guard response.header("content-range").flatMap({ ContentRange($0) })?.range == bytes,
+      response.header("etag").flatMap({ ETag(header: $0) }) == etag
+    else {
+      response.stream?.close()
+      throw ObjectStoreError(.corrupt, "S3 sent a different range or version than requested")
+    }
+    return response
+  }
+}
+
+extension ByteRangeRequest {
+  /// The value of a `Range` header.
+  fileprivate var rangeHeader: String {
+    switch self {
+    case .from(let start): "bytes=\(start)-"
+    case .closed(let range): "bytes=\(range.lowerBound)-\(range.upperBound)"
+    case .suffix(let count): "bytes=-\(count)"
+    }
+  }
+}
+
+extension Range<Int> {
+  fileprivate var rangeHeader: String { "bytes=\(lowerBound)-\(upperBound - 1)" }
+}

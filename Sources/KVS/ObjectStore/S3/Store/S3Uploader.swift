@@ -1,0 +1,97 @@
+import NIOCore
+import NIOHTTP1
+
+/// Uploads a value with one `PutObject` request if it fits in a part, or else as a multipart upload.
+struct S3Uploader: Sendable {
+  private static let blockBytes = 64 << 10
+
+  let bucket: S3Bucket
+  let metadata: S3MetadataReader
+  let committer: S3Committer
+  let memory: PartMemoryPool
+
+  func write(
+    _ key: ObjectKey, _ request: WriteRequest, from source: any ObjectSource
+  ) async throws(ObjectStoreError) -> ObjectInfo {
+    var source = LengthCheckedSource(source, request)
+    let write = S3Write(key, request)
+    try await bucket.writeCapabilities().check(write, isMultipart: false)
+    let upload = try S3MultipartUpload(write, uploader: self)
+    let size = min(request.length ?? upload.partBytes, upload.partBytes)
+    // The first block needs no reservation, so small values never wait for memory.
+    let block = min(size, Self.blockBytes)
+    var first = ByteBuffer()
+    first.reserveCapacity(block)
+    var hasMore = try await source.fill(&first, upTo: block)
+    let part = memory.makeBuffer(first)
+    first = ByteBuffer()
+    defer { part.close() }
+    if hasMore, block < size { hasMore = try await part.fill(upTo: size, from: &source) }
+    if hasMore, part.bytes.readableBytes == request.length {
+      // Read the end of the source, which throws if it is longer than declared.
+      hasMore = try await source.next() != nil
+    }
+    if !hasMore { return try await put(write, part.bytes) }
+    return try await upload.run(part, &source)
+  }
+
+  private func put(
+    _ write: S3Write, _ value: ByteBuffer
+  ) async throws(ObjectStoreError) -> ObjectInfo {
+    var call = S3Call(.PUT, write.key)
+    call.body = value
+    call.headers = write.headers
+    let stored = try await committer.commit(write, by: call)
+    if case .sameETag = stored {
+      // A multipart upload gives the same content a different ETag.
+      return try await S3MultipartUpload(write, uploader: self).run(value)
+    }
+    return try write.info(of: stored, size: value.readableBytes, etag: nil, at: bucket.clock.now)
+  }
+}
+
+/// One logical write, which may take several requests.
+struct S3Write: Sendable {
+  let key: ObjectKey
+  let request: WriteRequest
+  /// A random ID that is stored with the object.
+  let id: String
+
+  init(_ key: ObjectKey, _ request: WriteRequest) {
+    self.key = key
+    self.request = request
+    id =
+      String(UInt64.random(in: 0 ... .max), radix: 36)
+      + String(UInt64.random(in: 0 ... .max), radix: 36)
+  }
+
+  /// The metadata headers of the object.
+  var headers: [(name: String, value: String)] {
+    var headers: [(name: String, value: String)] = [(S3ObjectRecord.writeIDHeader, id)]
+    // Without a type, SeaweedFS would guess one.
+    headers.append(("content-type", request.contentType ?? S3ObjectRecord.defaultContentType))
+    if let expires = request.expires {
+      headers.append((S3ObjectRecord.expiresHeader, String(expires)))
+    }
+    return headers
+  }
+
+  /// Returns the metadata of the stored value. `etag` overrides the response's `ETag` header.
+  func info(
+    of stored: S3CommitResult, size: Int, etag: ETag?, at now: Int64
+  ) throws(ObjectStoreError) -> ObjectInfo {
+    switch stored {
+    case .found(let record): return record.info
+    case .sameETag: throw ObjectStoreError(.busy, "the value has just expired; retry the write")
+    case .response(let response):
+      guard let etag = etag ?? response.header("etag").flatMap({ ETag(header: $0) }) else {
+        throw ObjectStoreError(
+          .corrupt, "S3 stored a value without returning its ETag", mayHaveRun: true)
+      }
+      let date = response.header("date").flatMap(AWSTime.seconds(httpDate:))
+      return ObjectInfo(
+        size: size, etag: etag, modified: date ?? now, contentType: request.contentType,
+        expires: request.expires)
+    }
+  }
+}

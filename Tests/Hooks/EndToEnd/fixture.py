@@ -1,0 +1,126 @@
+"""The shared test fixture: a cluster with both hooks installed, set up once and removed at exit."""
+
+import atexit
+import functools
+import os
+import random
+import signal
+import time
+import unittest
+
+from api import poll
+from cluster import Cluster, Refused
+from installation import Installation
+from kubelet import RunningPod
+from manifests import LOCK, SEMAPHORE, hook_annotations, pod
+from testbed import eventually, free_port
+
+# Set only by run.py, so that an unrelated KUBECONFIG never selects the cluster.
+KUBECONFIG = os.environ.get("END_TO_END_KUBECONFIG")
+
+
+class ClusterFixture:
+    def __init__(self):
+        self.hooks = {name: Installation(name, free_port()) for name in (LOCK, SEMAPHORE)}
+        self.cluster = Cluster(KUBECONFIG)
+        # Clean up on SIGTERM, as on Ctrl-C. SIGINT is set too, because background processes ignore
+        # it.
+        for number in (signal.SIGTERM, signal.SIGINT):
+            signal.signal(number, signal.default_int_handler)
+        atexit.register(self.stop)
+        print(f"In {self.cluster.description}", flush=True)
+        self.cluster.refuse_installed(list(self.hooks))
+        self.cluster.prepare()
+        host = self.cluster.webhook_host()
+        for hook in self.hooks.values():
+            hook.start(self.cluster, host)
+        for hook in self.hooks.values():
+            try:
+                self.wait_for(hook)
+            except AssertionError as error:
+                raise SystemExit(f"{error}\nDoes the API server reach this machine as {host}? If not, set WEBHOOK_HOST"
+                                 " to an address at which it does.") from error
+
+    def wait_for(self, hook):
+        """Waits until the API server calls the webhook successfully. A dry run claims nothing."""
+        content = pod("first", hook_annotations(hook.name, "first", length="1"))
+        eventually(lambda: time.sleep(0.05) or hook.sidecar in str(
+            self.cluster.create(content, self.cluster.namespaces[0], dry_run=True)),
+            f"the API server calls {hook.name}", ignoring=Refused)
+
+    def stop(self):
+        atexit.unregister(self.stop)
+        try:
+            if not self.cluster.control_plane:
+                self.cluster.clean()
+        finally:
+            for each in [*self.hooks.values(), self.cluster]:
+                each.stop()
+
+
+@functools.cache
+def shared():
+    try:
+        return ClusterFixture()
+    except AssertionError as error:
+        # Ends the run; otherwise every test class would start another cluster.
+        raise SystemExit(str(error)) from error
+
+
+class Case(unittest.TestCase):
+    """Tests have names and keys of their own, so that they can share the rest."""
+
+    # Whether the tests need workload controllers to create Pods.
+    needs_controllers = False
+
+    @classmethod
+    def setUpClass(cls):
+        cls.fixture = shared()
+        cls.cluster, cls.api = cls.fixture.cluster, cls.fixture.cluster.api
+        cls.namespace_a, cls.namespace_b = cls.cluster.namespaces
+        if cls.needs_controllers and not cls.cluster.has_controllers:
+            raise unittest.SkipTest("this cluster has no controllers that make Pods")
+
+    def unique(self, name):
+        return f"{name}-{''.join(random.choices('bcdfghjklmnpqrstvwxz', k=5))}"
+
+    def create(self, content, namespace=None, dry_run=False):
+        """Creates an object for the duration of the test, and returns it as stored."""
+        namespace, plural = namespace or self.namespace_a, f"{content['kind'].lower()}s"
+        found = self.cluster.create(content, namespace, dry_run)
+        if not dry_run:
+            self.addCleanup(self.api.delete, plural, namespace, found["metadata"]["name"], force=plural == "pods")
+        return found
+
+    def refusal(self, content, dry_run=False):
+        """Asserts that the API server rejects an object, and returns "REASON: MESSAGE"."""
+        with self.assertRaises(Refused) as caught:
+            self.create(content, dry_run=dry_run)
+        return str(caught.exception)
+
+    def run_pod(self, found):
+        """Runs a Pod's sidecars and waits for their startup probes."""
+        running = RunningPod(self.cluster, found)
+        self.addCleanup(running.stop)
+        return running
+
+    def pods(self, selector, count=1, namespace=None):
+        """Waits for `count` matching Pods, none of them terminating, and returns them oldest first.
+        """
+        def found():
+            items = self.api.items("pods", namespace or self.namespace_a, labelSelector=selector)
+            if len(items) != count or any("deletionTimestamp" in item["metadata"] for item in items):
+                return None
+            return sorted(items, key=lambda item: item["metadata"]["creationTimestamp"])
+
+        return poll(found, f"{count} Pods with {selector}")
+
+    def event(self, about, text):
+        """Waits for an Event that contains `text` on an object with the prefix `about`; returns its
+        message.
+        """
+        def found():
+            return next((item["message"] for item in self.api.items("events", self.namespace_a)
+                         if item["involvedObject"]["name"].startswith(about) and text in item["message"]), None)
+
+        return poll(found, f"an event of {about} says: {text}")
