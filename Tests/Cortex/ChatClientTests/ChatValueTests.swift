@@ -18,16 +18,18 @@ import Testing
     #expect(events(#"{"choices":[{"delta":{"refusal":"no"}}]}"#) == [.text("no")])
     #expect(events(#"{"choices":[],"usage":{"total_tokens":1}}"#) == [])
     #expect(events("[DONE]") == [.end])
-    for (text, kind) in [("{", "read"), (#"{"error":{"message":"Gone.","type":"x"}}"#, "Gone.")] {
+    for (text, kind) in [
+      ("{", "malformed"), (#"{"error":{"message":"Gone.","type":"x"}}"#, "Gone."),
+    ] {
       guard case .failure(let failure) = events(text).first else {
-        Issue.record("\(text) is no failure")
+        Issue.record("\(text) is not a failure")
         continue
       }
       #expect(failure.kind == .interrupted)
       #expect(failure.description.contains(kind))
     }
     guard case .note? = events(#"{"choices":[{"delta":{},"finish_reason":"length"}]}"#).first else {
-      Issue.record("nobody says that the answer is cut")
+      Issue.record("the truncation is not reported")
       return
     }
   }

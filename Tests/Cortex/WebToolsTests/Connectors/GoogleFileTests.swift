@@ -63,7 +63,7 @@ import WebTools
       try await google.failure(of: link)
         == "Plan is neither text nor a supported image (application/zip, 2 MB).")
     add(Self.type + "form")
-    #expect(try await google.failure(of: link).contains("Plan is a form of Google"))
+    #expect(try await google.failure(of: link).contains("Plan is a Google form"))
   }
 
   @Test func aFolderIsListedPageByPage() async throws {

@@ -71,9 +71,9 @@ struct HTMLTokenizer {
     return nil
   }
 
-  /// Whether the input continues with the lower-case `text`, ignoring case.
+  /// Whether the input continues with `text`. Its lower-case letters match either case.
   private func has(_ text: String) -> Bool {
-    page[position...].starts(with: text.utf8) { $0.asciiLowercased == $1 }
+    page[position...].starts(with: text.utf8) { $0 == $1 || $0.asciiLowercased == $1 }
   }
 
   private mutating func endTag() -> HTMLTag? {
