@@ -15,7 +15,7 @@ from testbed import TIMEOUT, free_port
 
 
 class Chat(Case):
-    def call_api(self, *arguments, gateway=None, stdin="", **variables):
+    def run_chat(self, *arguments, gateway=None, stdin="", **variables):
         """Runs the command and returns its exit status and output."""
         address = gateway or self.gateway.address
         return subprocess.run(
@@ -32,7 +32,7 @@ class Chat(Case):
         return process
 
     def test_stdout_has_only_the_response(self):
-        done = self.call_api("How does it begin?", "--system", "Be brief.")
+        done = self.run_chat("How does it begin?", "--system", "Be brief.")
         self.assertEqual((done.returncode, done.stdout, done.stderr),
                          (0, shapes.TEXT + "\n", ""))
         params = json.loads(self.provider.request().body)
@@ -41,7 +41,7 @@ class Chat(Case):
         self.assertEqual(params["model"], "gpt-4.1")
 
     def test_prompt_on_stdin(self):
-        self.assertEqual(self.call_api("-", stdin="How does\nit begin?\n").returncode, 0)
+        self.assertEqual(self.run_chat("-", stdin="How does\nit begin?\n").returncode, 0)
         params = json.loads(self.provider.request().body)
         self.assertEqual(params["messages"][0]["content"], "How does\nit begin?\n")
 
@@ -59,14 +59,14 @@ class Chat(Case):
         for status, code in ((400, 65), (404, 65), (429, 75), (500, 69)):
             self.provider.reset()
             self.provider.enqueue(*[shapes.error(status, "That was wrong.")] * 3)
-            done = self.call_api("Why?")
+            done = self.run_chat("Why?")
             self.assertEqual((done.returncode, done.stdout), (code, ""), done.stderr)
             self.assertIn("That was wrong.", done.stderr)
-        nobody = self.call_api("Why?", gateway=f"127.0.0.1:{free_port()}")
-        self.assertEqual(nobody.returncode, 68)
-        self.assertIn("Cannot connect", nobody.stderr)
-        self.assertEqual(self.call_api("  ").returncode, 65)
-        self.assertEqual(self.call_api("Why?", "--nonsense").returncode, 64)
+        unreachable = self.run_chat("Why?", gateway=f"127.0.0.1:{free_port()}")
+        self.assertEqual(unreachable.returncode, 68)
+        self.assertIn("Cannot connect", unreachable.stderr)
+        self.assertEqual(self.run_chat("  ").returncode, 65)
+        self.assertEqual(self.run_chat("Why?", "--nonsense").returncode, 64)
 
     def test_sigint_ends_the_command(self):
         gate = self.gate()
