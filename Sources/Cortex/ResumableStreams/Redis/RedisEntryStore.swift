@@ -41,10 +41,10 @@ package final class RedisEntryStore: EntryStore {
   package let limits: BufferLimits
   package let clock: any StreamClock = SystemStreamClock()
   private let configuration: Configuration
-  private let keys: RedisStreamKeys
+  let keys: RedisStreamKeys
   private let client: RedisClient
   private let waiters = EntryWaiters()
-  private let outbox: RedisOutbox
+  let outbox: RedisOutbox
   private let watcher: RedisStreamWatcher
   private let queueConfiguration: AppendQueue.Configuration
   private let sinks = Mutex<[StreamName: RedisSink]>([:])
