@@ -4,7 +4,7 @@ package import Logging
 /// A tool-calling loop. It calls the model, runs the tools that the model requests, and repeats
 /// with their results until the model calls no more tools.
 package struct Agent: Sendable {
-  package var tools: ToolBox
+  package var tools: ToolRegistry
   /// The operator's instructions, appended to the built-in system prompt.
   package var instructions: String
   package var limits: AgentLimits
@@ -15,7 +15,7 @@ package struct Agent: Sendable {
   package var report: @Sendable (ToolReport) -> Void
 
   package init(
-    tools: ToolBox, instructions: String = "", limits: AgentLimits = AgentLimits(),
+    tools: ToolRegistry, instructions: String = "", limits: AgentLimits = AgentLimits(),
     store: (any AgentStore)? = nil, logger: Logger,
     report: @escaping @Sendable (ToolReport) -> Void = { _ in }
   ) {
@@ -36,17 +36,17 @@ package struct Agent: Sendable {
   /// - Parameter output: Receives the chunks and progress messages.
   /// - Parameter spent: Accumulates the usage of all rounds, even if this method throws.
   /// - Throws: `APIError` if the model fails, an error from `output`, or `CancellationError`.
-  package func answer(
-    _ request: ChatCompletionRequest, of owner: String, by model: some AgentModel,
-    called name: String,
-    to output: inout some AgentAudience, spent: SpentTokens
+  package func respond(
+    _ request: ChatCompletionRequest, for owner: String, using model: some AgentModel,
+    named name: String,
+    to output: inout some AgentOutput, spent: TokenCounter
   ) async throws {
     var turn = await AgentTurn(
       request, owner: owner, name: name, agent: self, model: model, spent: spent)
     do {
       try await turn.run(to: &output)
     } catch var error as APIError {
-      error.mayBeRepeated = !turn.hasUsedTools
+      error.allowsClientRetry = !turn.hasUsedTools
       throw error
     }
   }

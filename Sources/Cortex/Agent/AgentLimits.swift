@@ -1,13 +1,13 @@
 /// The limits of one agent response.
 package struct AgentLimits: Sendable {
   /// The number of model calls. The last one may not call tools.
-  package var rounds = 10
+  package var maximumRounds = 10
   /// The time from the request until the last round starts. Tools still running are cancelled.
-  package var time = Duration.seconds(600)
+  package var timeout = Duration.seconds(600)
   /// The tokens of all rounds, including prompts. The round that exceeds it is the last with tools.
-  package var tokens = 500_000
+  package var tokenBudget = 500_000
   /// The number of tools offered to the model, including the client's. This is OpenAI's limit.
-  package var tools = 128
+  package var maximumTools = 128
   package var maximumParallelCalls = 8
   /// Further calls in a round are rejected with a message to the model.
   package var maximumCallsPerRound = 32
@@ -15,11 +15,11 @@ package struct AgentLimits: Sendable {
   /// The size limit of a result's text.
   package var maximumResultBytes = 48 << 10
   /// The number of images passed to the model per round.
-  package var images = 4
+  package var maximumImages = 4
   /// The model's context window. Longer conversations are summarized.
   package var contextTokens = 120_000
   /// How long cacheable tool results are reused.
-  package var cacheTime = Duration.seconds(600)
+  package var cacheTTL = Duration.seconds(600)
   /// How long a client may take to return the results of its own tools.
   package var suspendedTurnTTL = Duration.seconds(3600)
 

@@ -38,9 +38,9 @@ package struct Chat {
     timeouts = configuration.timeouts
     self.random = random
     var settings = HTTPUpstreamConfiguration(
-      origin: origin, authorityFile: configuration.authorityFile)
+      origin: origin, caFile: configuration.authorityFile)
     settings.maximumConnections = 1
-    settings.answerTimeout = timeouts.response
+    settings.responseTimeout = timeouts.response
     settings.bodyIdleTimeout = timeouts.idle
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)

@@ -42,8 +42,8 @@ struct ChatRequest: Sendable {
     var headers = headers
     if let id { headers.add(name: "Last-Event-ID", value: id) }
     return HTTPUpstreamRequest(
-      .POST, target, headers: headers, body: .bytes([body]), isRepeatable: false,
-      answerTimeout: timeouts.response)
+      .POST, target, headers: headers, body: .bytes([body]), isIdempotent: false,
+      responseTimeout: timeouts.response)
   }
 }
 

@@ -9,10 +9,10 @@ package final class BrowseTool: AgentTool {
     case open, read, back, click, fill, screenshot
   }
 
-  private let browser: BrowserVisit
+  private let browser: AgentBrowser
   private let page = Mutex<Page?>(nil)
 
-  package init(_ browser: BrowserVisit) { self.browser = browser }
+  package init(_ browser: AgentBrowser) { self.browser = browser }
 
   package let definition = ToolDefinition(
     name: "browse",
@@ -108,10 +108,10 @@ package final class BrowseTool: AgentTool {
 
   private func read(_ page: Page) async throws -> ToolResult {
     var options = AccessibleText.Options()
-    options.showsNumbers = true
+    options.includesElementIDs = true
     options.maximumBytes = 40_000
     let text = try await page.accessibleText(options)
-    let end = text.isCut ? "\n[… there is more on the page …]" : ""
+    let end = text.isTruncated ? "\n[… there is more on the page …]" : ""
     return ToolResult(text.text + end, source: page.url)
   }
 }

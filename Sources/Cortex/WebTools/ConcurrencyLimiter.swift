@@ -23,7 +23,7 @@ final class ConcurrencyLimiter: Sendable {
 }
 
 /// Limits how many PDFs and images the process handles at once, to bound its memory.
-package struct DocumentTurns: Sendable {
+package struct DocumentLimiter: Sendable {
   /// A slot is held from the start of a download until extraction ends, so slow servers occupy it.
   let downloads = ConcurrencyLimiter(8)
   let extractions = ConcurrencyLimiter(2)

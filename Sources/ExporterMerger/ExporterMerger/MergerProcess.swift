@@ -23,7 +23,7 @@ package struct MergerProcess: Sendable {
 
   /// Serves until SIGTERM.
   package func run() async throws {
-    guard let descriptor = socket.take() else {
+    guard let descriptor = socket.takeDescriptor() else {
       throw FatalError("the merger is already running", code: .serviceFailed)
     }
     let merger = Merger(
@@ -37,7 +37,7 @@ package struct MergerProcess: Sendable {
     var limits = HTTPServerLimits()
     limits.connections = 256
     // A scraper that disconnects must release its slot without waiting for the sources.
-    limits.answersHalfClosed = false
+    limits.allowsHalfClosure = false
     limits.keepsAlive = configuration.keepsAlive
     let server = HTTPServer(
       descriptor: descriptor, limits: limits, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,

@@ -37,6 +37,6 @@ struct Resize: AsyncParsableCommand {
     guard let semaphoreKey, let number else { return }
     let counts = try await runner.run { try await $0.resize(semaphoreKey, to: number) }
     let permits = "\(number) \(number == 1 ? "permit" : "permits")"
-    print("\(semaphoreKey): \(permits), \(counts.inFlight) in flight, \(counts.queue) free")
+    print("\(semaphoreKey): \(permits), \(counts.inFlight) in flight, \(counts.free) free")
   }
 }

@@ -26,5 +26,7 @@ extension StringProtocol {
   }
 
   /// The text with each run of whitespace collapsed to one space, and trimmed.
-  package var onOneLine: String { split(whereSeparator: \.isWhitespace).joined(separator: " ") }
+  package var collapsingWhitespace: String {
+    split(whereSeparator: \.isWhitespace).joined(separator: " ")
+  }
 }

@@ -1,11 +1,11 @@
 /// An operation did not finish before its deadline.
-package struct DeadlinePassed: Error {
+package struct DeadlineExceededError: Error {
   package init() {}
 }
 
 /// Runs `body`, and cancels it at the deadline. It returns only after `body` has ended.
 ///
-/// - Throws: ``DeadlinePassed``, or the error that `body` throws.
+/// - Throws: ``DeadlineExceededError``, or the error that `body` throws.
 package func withDeadline<Result: Sendable>(
   _ deadline: ContinuousClock.Instant,
   _ body: @escaping @Sendable () async throws -> Result
@@ -14,7 +14,7 @@ package func withDeadline<Result: Sendable>(
     group.addTask { try await body() }
     group.addTask {
       try await Task.sleep(until: deadline, clock: .continuous)
-      throw DeadlinePassed()
+      throw DeadlineExceededError()
     }
     defer { group.cancelAll() }
     guard let result = try await group.next() else { throw CancellationError() }

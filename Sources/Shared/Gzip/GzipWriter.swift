@@ -21,7 +21,7 @@ package final class GzipWriter {
 
   /// Compresses the next chunk and returns the output that is ready, which may be empty unless
   /// `isLast`.
-  package func pack(_ bytes: UnsafeRawBufferPointer, isLast: Bool) -> [UInt8] {
+  package func compress(_ bytes: UnsafeRawBufferPointer, isLast: Bool) -> [UInt8] {
     // zlib does not modify its input.
     stream.pointee.next_in = UnsafeMutablePointer(
       mutating: bytes.bindMemory(to: UInt8.self).baseAddress)

@@ -156,7 +156,7 @@ final class ClientConnection: ChannelInboundHandler {
       case .end:
         isRequestSent = true
         expect(
-          "a response", within: exchange.request.answerTimeout ?? configuration.answerTimeout)
+          "a response", within: exchange.request.responseTimeout ?? configuration.responseTimeout)
         if let last = exchange.request.deadline { deadline = min(deadline ?? last, last) }
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         requestEnd = socket.written
@@ -206,7 +206,7 @@ final class ClientConnection: ChannelInboundHandler {
     hasHead = true
     hasKnownEnd = head.hasKnownEnd(after: exchange.request.method)
     remainingBodyBytes = head.headers.first(name: "content-length").flatMap { Int($0) }
-    guard hasKnownEnd || configuration.takesBodiesOfUnknownLength else {
+    guard hasKnownEnd || configuration.allowsCloseDelimitedBodies else {
       return end(
         exchange, .malformed,
         "got a body of unknown length, whose truncation could not be detected")
@@ -246,7 +246,7 @@ final class ClientConnection: ChannelInboundHandler {
 
   /// Whether reading has been paused for so long that the connection may be evicted.
   func isPaused(at now: NIODeadline) -> Bool {
-    guard case .busy = phase, let pausedSince, let limit = configuration.pauseLimit else {
+    guard case .busy = phase, let pausedSince, let limit = configuration.stalledReaderTimeout else {
       return false
     }
     return pausedSince + TimeAmount(limit) <= now
@@ -255,7 +255,7 @@ final class ClientConnection: ChannelInboundHandler {
   /// Closes the connection to free its place for waiting requests.
   func evict() {
     guard case .busy(let exchange) = phase else { return }
-    end(exchange, .gaveWay, "was evicted: its reader stalled while other requests waited")
+    end(exchange, .evicted, "was evicted: its reader stalled while other requests waited")
   }
 
   // MARK: Closing

@@ -93,13 +93,13 @@ final class ClientExchange: Sendable {
   ) -> HTTPUpstreamError {
     HTTPUpstreamError(
       kind, pool.configuration.origin, "\(request.method) \(message)",
-      mayHaveRun: state.withLock { $0.wasSent }, cause: cause)
+      mayHaveBeenProcessed: state.withLock { $0.wasSent }, cause: cause)
   }
 
   // MARK: Sending: the task
 
   /// Streams the request body with backpressure, until it ends or the response begins.
-  func send(from source: (any HTTPUpstreamSource)?) async throws(HTTPUpstreamError) {
+  func send(from source: (any HTTPBodySource)?) async throws(HTTPUpstreamError) {
     var missing: Int? = if case .stream(let length) = request.body { length } else { 0 }
     while await waitForCapacity() {
       let part: ByteBuffer?
@@ -126,7 +126,7 @@ final class ClientExchange: Sendable {
     cancel()
     return HTTPUpstreamError(
       .sourceFailed, pool.configuration.origin, "\(request.method) \(message)",
-      mayHaveRun: false, cause: cause)
+      mayHaveBeenProcessed: false, cause: cause)
   }
 
   /// Waits for buffer space. Returns `false` if no more of the body is needed.
@@ -179,7 +179,7 @@ final class ClientExchange: Sendable {
       guard !state.wasRestarted, !state.isFinished, state.head == nil else { return false }
       if wasUnread { state.wasSent = false }
       if case .stream = request.body { return false }
-      guard wasStale, wasUnread || request.isRepeatable else { return false }
+      guard wasStale, wasUnread || request.isIdempotent else { return false }
       state.wasRestarted = true
       state.outgoing = CircularBuffer(state.retainedBody)
       state.retainedBody = []

@@ -27,22 +27,22 @@ struct HTTPConnector: Sendable {
     _ configuration: HTTPUpstreamConfiguration
   ) throws(HTTPUpstreamError) -> NIOSSLContext {
     let usesDefaults =
-      configuration.authorityFile == nil && configuration.authorities == nil
+      configuration.caFile == nil && configuration.caCertificates == nil
       && configuration.identity == nil
     if usesDefaults, let defaultContext { return defaultContext }
     var tls = defaultTLS
     let origin = configuration.origin
     do {
-      if let file = configuration.authorityFile {
+      if let file = configuration.caFile {
         tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMFile(file))
-      } else if let authorities = configuration.authorities {
+      } else if let authorities = configuration.caCertificates {
         tls.trustRoots = .certificates(try NIOSSLCertificate.fromPEMBytes(authorities))
       }
     } catch {
-      let source = configuration.authorityFile ?? "the given CA certificates"
+      let source = configuration.caFile ?? "the given CA certificates"
       throw HTTPUpstreamError(
         .configuration, origin, "cannot read certificates from \(source) as PEM",
-        mayHaveRun: false, cause: error)
+        mayHaveBeenProcessed: false, cause: error)
     }
     do {
       if let identity = configuration.identity { try applyIdentity(identity, in: &tls) }
@@ -50,9 +50,10 @@ struct HTTPConnector: Sendable {
     } catch {
       let source =
         configuration.identity == nil
-        ? configuration.authorityFile ?? "the system's trust store" : "the client's identity"
+        ? configuration.caFile ?? "the system's trust store" : "the client's identity"
       throw HTTPUpstreamError(
-        .configuration, origin, "cannot use the certificates of \(source)", mayHaveRun: false,
+        .configuration, origin, "cannot use the certificates of \(source)",
+        mayHaveBeenProcessed: false,
         cause: error)
     }
   }

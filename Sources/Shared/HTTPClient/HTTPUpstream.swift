@@ -12,7 +12,7 @@ package final class HTTPUpstream: Sendable {
   package let configuration: HTTPUpstreamConfiguration
   /// The TLS context, for other connections to the same server; `nil` without TLS.
   package let tls: NIOSSLContext?
-  private let pools: EventLoopLanes<ConnectionPool>
+  private let pools: PerEventLoop<ConnectionPool>
 
   /// - Throws: An error of kind `configuration` if the certificates cannot be loaded.
   package init(
@@ -21,7 +21,7 @@ package final class HTTPUpstream: Sendable {
     self.configuration = configuration
     let connector = try HTTPConnector(configuration)
     tls = connector.tls
-    pools = EventLoopLanes(
+    pools = PerEventLoop(
       eventLoopGroup.makeIterator().map { eventLoop in
         (eventLoop, ConnectionPool(connector, on: eventLoop))
       })
@@ -34,9 +34,9 @@ package final class HTTPUpstream: Sendable {
   ///   - source: Provides a streamed body. It is no longer read once the response has begun, which
   ///     may be before the whole body is sent.
   package func send(
-    _ request: HTTPUpstreamRequest, from source: (any HTTPUpstreamSource)? = nil
+    _ request: HTTPUpstreamRequest, from source: (any HTTPBodySource)? = nil
   ) async throws(HTTPUpstreamError) -> HTTPUpstreamResponse {
-    let pool = pools[pools.current]
+    let pool = pools[pools.currentIndex]
     let exchange = ClientExchange(request, pool: pool, limit: configuration.bufferBytes)
     pool.submit(exchange)
     do throws(HTTPUpstreamError) {

@@ -7,9 +7,9 @@ package struct HTTPUpstreamConfiguration: Sendable {
   /// A Unix socket to connect to instead of the origin's host and port.
   package var unixSocketPath: String?
   /// A PEM file with the trusted CA certificates; `nil` uses the system's trust store.
-  package var authorityFile: String?
+  package var caFile: String?
   /// The trusted CA certificates as PEM bytes, instead of a file.
-  package var authorities: [UInt8]?
+  package var caCertificates: [UInt8]?
   /// The client certificate for mutual TLS.
   package var identity: HTTPClientIdentity?
   /// A proxy to tunnel through with `CONNECT`. It is used only for `https` origins.
@@ -23,7 +23,7 @@ package struct HTTPUpstreamConfiguration: Sendable {
   /// The timeout for the TCP connection and proxy tunnel, and again for the TLS handshake.
   package var connectTimeout = Duration.seconds(3)
   /// The time from the end of the request to the response head.
-  package var answerTimeout = Duration.seconds(15)
+  package var responseTimeout = Duration.seconds(15)
   /// How long the server may make no progress on a request or response body.
   package var bodyIdleTimeout = Duration.seconds(15)
   /// How long an idle connection is kept. It should be below the idle timeout of servers and load
@@ -34,21 +34,21 @@ package struct HTTPUpstreamConfiguration: Sendable {
   /// Whether to accept bodies that end with the connection, as in HTTP/1.0 (RFC 9112, section 6.3,
   /// rule 8). Truncation by a clean close then goes unnoticed. A reset, or a TLS close without
   /// `close_notify`, is still an error.
-  package var takesBodiesOfUnknownLength = false
+  package var allowsCloseDelimitedBodies = false
   /// The body bytes buffered in each direction before backpressure applies.
   package var bufferBytes = 128 << 10
   /// How long a response's reader may stall before its connection is evicted for waiting requests;
   /// `nil` never evicts.
-  package var pauseLimit: Duration?
+  package var stalledReaderTimeout: Duration?
   /// The largest remainder of an abandoned body that is drained to keep the connection. A remainder
   /// of unknown length closes the connection.
   package var drainBytes = 64 << 10
   /// How long draining may take before the connection is closed.
   package var drainTimeout = Duration.seconds(1)
 
-  package init(origin: HTTPOrigin, authorityFile: String? = nil) {
+  package init(origin: HTTPOrigin, caFile: String? = nil) {
     self.origin = origin
-    self.authorityFile = authorityFile
+    self.caFile = caFile
   }
 }
 

@@ -14,7 +14,7 @@ package struct HTTPUpstreamError: Error, Sendable, CustomStringConvertible {
     /// The response is not valid HTTP, or exceeds a limit.
     case malformed
     /// The response's reader stalled, and waiting requests needed the connection.
-    case gaveWay
+    case evicted
     /// The source of the request body threw, or did not match the declared length.
     case sourceFailed
     /// The caller was cancelled or closed the response.
@@ -28,17 +28,17 @@ package struct HTTPUpstreamError: Error, Sendable, CustomStringConvertible {
   package let message: String
   /// Whether the server may have acted on the request. `false` if it cannot have received all of
   /// it.
-  package let mayHaveRun: Bool
+  package let mayHaveBeenProcessed: Bool
   package let cause: (any Error)?
 
   init(
-    _ kind: Kind, _ origin: HTTPOrigin, _ message: String, mayHaveRun: Bool,
+    _ kind: Kind, _ origin: HTTPOrigin, _ message: String, mayHaveBeenProcessed: Bool,
     cause: (any Error)? = nil
   ) {
     self.kind = kind
     self.origin = origin
     self.message = message
-    self.mayHaveRun = mayHaveRun
+    self.mayHaveBeenProcessed = mayHaveBeenProcessed
     self.cause = cause
   }
 

@@ -23,25 +23,25 @@ package struct HTTPUpstreamRequest: Sendable {
   /// An idempotent request is retried once if a reused connection closes without a response. Any
   /// other is retried only if the server cannot have received all of it. Streamed bodies are never
   /// retried.
-  package var isRepeatable: Bool
+  package var isIdempotent: Bool
   /// The deadline for the response head, in addition to the client's timeouts.
   package var deadline: NIODeadline?
   /// Overrides the client's response timeout.
-  package var answerTimeout: Duration?
+  package var responseTimeout: Duration?
 
   package init(
     _ method: HTTPMethod, _ target: String, headers: HTTPHeaders = HTTPHeaders(),
-    body: Body = .none, isRepeatable: Bool? = nil, deadline: NIODeadline? = nil,
-    answerTimeout: Duration? = nil
+    body: Body = .none, isIdempotent: Bool? = nil, deadline: NIODeadline? = nil,
+    responseTimeout: Duration? = nil
   ) {
     self.method = method
     self.target = target
     self.headers = headers
     self.body = body
-    self.isRepeatable =
-      isRepeatable ?? [.GET, .HEAD, .PUT, .DELETE, .OPTIONS, .TRACE].contains(method)
+    self.isIdempotent =
+      isIdempotent ?? [.GET, .HEAD, .PUT, .DELETE, .OPTIONS, .TRACE].contains(method)
     self.deadline = deadline
-    self.answerTimeout = answerTimeout
+    self.responseTimeout = responseTimeout
   }
 
   func head(for origin: HTTPOrigin) -> HTTPRequestHead {
@@ -62,7 +62,7 @@ package struct HTTPUpstreamRequest: Sendable {
 }
 
 /// Provides a streamed request body.
-package protocol HTTPUpstreamSource: AnyObject {
+package protocol HTTPBodySource: AnyObject {
   /// Returns the next chunk, or `nil` at the end.
   func next() async throws -> ByteBuffer?
 }

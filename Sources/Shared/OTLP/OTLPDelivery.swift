@@ -43,9 +43,9 @@ final class OTLPDelivery: Sendable {
     var settings = HTTPUpstreamConfiguration(origin: origin)
     settings.connectTimeout = configuration.timeout
     settings.waitTimeout = configuration.timeout
-    settings.answerTimeout = configuration.timeout
+    settings.responseTimeout = configuration.timeout
     settings.bodyIdleTimeout = configuration.timeout
-    settings.takesBodiesOfUnknownLength = true
+    settings.allowsCloseDelimitedBodies = true
     let client = try? HTTPUpstream(
       configuration: settings, eventLoopGroup: MultiThreadedEventLoopGroup.singleton.next())
     collector = client.map { ($0, HTTPUpstreamRequest(.POST, url.target, headers: headers)) }

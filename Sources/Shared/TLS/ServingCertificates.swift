@@ -79,7 +79,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
       let expiry = expiry
       guard expiry <= time(nil) else { return .healthy }
       return .unhealthy(
-        "the certificate expired at \(LogTimestamp.text(seconds: expiry, milliseconds: 0))")
+        "the certificate expired at \(RFC3339Timestamp.text(seconds: expiry, milliseconds: 0))")
     }
   }
 
@@ -148,7 +148,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
         "Certificate reloaded",
         metadata: [
           "directory": "\(files.directory)",
-          "expires": "\(LogTimestamp.text(seconds: expiry, milliseconds: 0))",
+          "expires": "\(RFC3339Timestamp.text(seconds: expiry, milliseconds: 0))",
         ])
     } catch {
       failures.increment()

@@ -11,7 +11,7 @@ struct AgentLimitTests {
     let model = ScriptedModel([
       again, again, [.text("That is all."), .call("look", "{}", id: "9")],
     ])
-    let output = try await agent([tool]) { $0.limits.rounds = 3 }.answer(question, by: model)
+    let output = try await agent([tool]) { $0.limits.maximumRounds = 3 }.answer(question, by: model)
     let choice = try output.choice()
     #expect(choice.content == "That is all. ")
     #expect(choice.toolCalls.isEmpty)
@@ -23,7 +23,7 @@ struct AgentLimitTests {
 
   @Test func turnEndsAtTheTokenBudget() async throws {
     let model = ScriptedModel([again, again, again, again])
-    let output = try await agent([tool]) { $0.limits.tokens = 30 }.answer(question, by: model)
+    let output = try await agent([tool]) { $0.limits.tokenBudget = 30 }.answer(question, by: model)
     #expect(try output.choice().finishReason == "stop")
     #expect(model.requests.count == 3)
   }
@@ -31,7 +31,7 @@ struct AgentLimitTests {
   @Test func cancellationBeforeTheResponseCountsThePrompt() async throws {
     let long = JSONValue.string(String(repeating: "word ", count: 800))
     let request: JSONValue = ["model": "m", "messages": [["role": "user", "content": long]]]
-    let spent = SpentTokens()
+    let spent = TokenCounter()
     await #expect(throws: CancellationError.self) {
       _ = try await agent([]).answer(request, by: ScriptedModel([[.disconnects]]), spent: spent)
     }
@@ -47,7 +47,7 @@ struct AgentLimitTests {
       return ToolResult("")
     }
     let output = try await agent([slow]) {
-      $0.limits.time = .seconds(4)
+      $0.limits.timeout = .seconds(4)
       $0.limits.toolTimeout = .seconds(3600)
     }
     .answer(question, by: model)
@@ -158,9 +158,9 @@ struct AgentLimitTests {
 
   @Test func clientDisconnectCancelsTools() async throws {
     struct Disconnected: Error {}
-    struct DisconnectingOutput: AgentAudience {
+    struct DisconnectingOutput: AgentOutput {
       mutating func send(_ data: [UInt8]) async throws {}
-      mutating func tell(progress: String) async throws { throw Disconnected() }
+      mutating func report(progress: String) async throws { throw Disconnected() }
     }
     let (ends, end) = AsyncStream<Void>.makeStream()
     let tool = TestTool("look") { _, progress in
@@ -173,9 +173,10 @@ struct AgentLimitTests {
     }
     var output = DisconnectingOutput()
     await #expect(throws: Disconnected.self) {
-      try await agent([tool]).answer(
-        try ChatCompletionRequest(parsing: question.encoded), of: "", by: ScriptedModel([again]),
-        called: "m", to: &output, spent: SpentTokens())
+      try await agent([tool]).respond(
+        try ChatCompletionRequest(parsing: question.encoded), for: "",
+        using: ScriptedModel([again]),
+        named: "m", to: &output, spent: TokenCounter())
     }
     for await _ in ends {}
   }

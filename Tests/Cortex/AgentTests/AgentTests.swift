@@ -6,7 +6,7 @@ import Testing
 struct AgentTests {
   @Test func respondsDirectlyWithoutToolCalls() async throws {
     let model = ScriptedModel([[.text("It is blue.")]])
-    let spent = SpentTokens()
+    let spent = TokenCounter()
     let output = try await agent([]).answer(question, by: model, spent: spent)
     let choice = try output.choice()
     #expect(choice.content == "It is blue. ")
@@ -29,7 +29,7 @@ struct AgentTests {
       progress("looking at \(arguments["at"]?.string ?? "")")
       return ToolResult("seen \(arguments["at"]?.string ?? "")")
     }
-    let spent = SpentTokens()
+    let spent = TokenCounter()
     let output = try await agent([tool]).answer(question, by: model, spent: spent)
     #expect(try output.choice().content == "Let me see. \n\nDone. ")
     #expect(try output.choice().toolCalls.isEmpty)
@@ -107,14 +107,14 @@ struct AgentTests {
   @Test func errorAfterToolCallsDisablesClientRetries() async throws {
     let tool = TestTool("create") { _, _ in ToolResult("created") }
     let error = APIError.badGateway("gone")
-    for (rounds, mayBeRepeated) in [
+    for (rounds, allowsClientRetry) in [
       ([[.fails(error)]], true), ([[.call("create", "{}", id: "1")], [.fails(error)]], false),
     ] as [([[ScriptedModel.Line]], Bool)] {
       let thrown = await #expect(throws: APIError.self) {
         _ = try await agent([tool]).answer(question, by: ScriptedModel(rounds))
       }
       #expect(thrown?.status == 502)
-      #expect(thrown?.mayBeRepeated == mayBeRepeated)
+      #expect(thrown?.allowsClientRetry == allowsClientRetry)
     }
   }
 

@@ -101,7 +101,7 @@ struct ClientToolTests {
   @Test func limitsTheNumberOfOfferedTools() async throws {
     let tools = ["a", "b", "c"].map { TestTool($0) { _, _ in ToolResult("") } }
     let model = ScriptedModel([[.text("ok")]])
-    _ = try await agent(tools) { $0.limits.tools = 3 }.answer(request(), by: model)
+    _ = try await agent(tools) { $0.limits.maximumTools = 3 }.answer(request(), by: model)
     let names = model.requests[0]["tools"]?.array?.map { $0["function"]?["name"]?.string }
     #expect(names == ["a", "b", "ask_user"])
   }

@@ -52,7 +52,7 @@ struct ImageTests {
   }
 
   @Test func oversizedTurnIsStoredWithoutImages() async throws {
-    let messages = try await secondHalf(MemoryStore(largest: 2000))
+    let messages = try await secondHalf(MemoryStore(maximumValueBytes: 2000))
     #expect(messages.count == 6)
     #expect(messages.last?.text == "(An image was removed here.)")
   }

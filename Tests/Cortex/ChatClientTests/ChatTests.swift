@@ -31,7 +31,7 @@ import Testing
     /// Reads a request and returns its index.
     func read(_ peer: ScriptedConnection) async throws -> Int {
       let head = try await peer.readHead()
-      let length = ScriptedConnection.field("Content-Length", of: head).flatMap { Int($0) } ?? 0
+      let length = ScriptedConnection.header("Content-Length", of: head).flatMap { Int($0) } ?? 0
       let body = String(buffer: try await peer.readBytes(length))
       return all.withLock { all in
         all.append((head, body))
@@ -102,9 +102,9 @@ import Testing
     #expect(seen.isFinished)
     let head = try #require(requests.heads.first)
     #expect(head.hasPrefix("POST /v1/chat/completions HTTP/1.1\r\n"))
-    #expect(ScriptedConnection.field("Authorization", of: head) == "Bearer sk-1")
-    #expect(ScriptedConnection.field("Cortex-Mode", of: head) == "true")
-    #expect(ScriptedConnection.field("Last-Event-ID", of: head) == nil)
+    #expect(ScriptedConnection.header("Authorization", of: head) == "Bearer sk-1")
+    #expect(ScriptedConnection.header("Cortex-Mode", of: head) == "true")
+    #expect(ScriptedConnection.header("Last-Event-ID", of: head) == nil)
     #expect(
       requests.bodies == [
         #"{"model":"m","stream":true,"messages":[{"role":"system","content":"Be brief."},"#
@@ -140,7 +140,7 @@ import Testing
     #expect(failure == nil)
     #expect(seen.text == "one two three")
     #expect(
-      requests.heads.map { ScriptedConnection.field("Last-Event-ID", of: $0) } == [
+      requests.heads.map { ScriptedConnection.header("Last-Event-ID", of: $0) } == [
         nil, "e1", "e2", "e2",
       ])
     #expect(Set(requests.bodies).count == 1)

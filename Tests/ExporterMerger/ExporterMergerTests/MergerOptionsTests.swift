@@ -44,7 +44,7 @@ import Testing
         ["--url", "ftp://me:secret@h/", "--timeout", "0", "--source-label", "a-b"],
         ["MERGER_PORT": "x"])
     }
-    #expect(error?.faults.count == 4)
+    #expect(error?.errors.count == 4)
     #expect(error?.description.contains("secret") == false)
     #expect(throws: UsageError.self) { try resolve([]) }
     #expect(throws: UsageError.self) { try resolve([], ["MERGER_URLS": "http://a/ b"]) }
@@ -68,7 +68,7 @@ import Testing
     let error = #expect(throws: UsageError.self) {
       try resolve(["--url", "http://h/ file:/f http://me:secret@i/", "--bearer-token-file", entry])
     }
-    #expect(error?.faults.count == 1)
+    #expect(error?.errors.count == 1)
     #expect(error?.description.contains("secret") == false)
   }
 

@@ -11,7 +11,7 @@ import Testing
   private func post(
     _ body: [UInt8], path: String = "/mutate?timeout=30s", type: String? = "application/json",
     isChunked: Bool = false
-  ) async throws -> Reply {
+  ) async throws -> CollectedResponse {
     let cluster = try cluster()
     return try await withClient(trusting: cluster.certificates.authorityPath) { client in
       try await client.post(

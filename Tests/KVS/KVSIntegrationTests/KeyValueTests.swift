@@ -60,7 +60,7 @@ import Testing
         try await server.send(.PUT, "/v", "0123456789").headers.first(name: "etag"))
       _ = try await server.send(.PUT, "/empty", "")
       func get(_ range: String, _ more: HTTPHeaders = [:], _ key: String = "/v") async throws
-        -> Reply
+        -> CollectedResponse
       {
         var headers = more
         headers.add(name: "range", value: range)

@@ -68,12 +68,12 @@ import Testing
           [link "Do"] icon
           """
         #expect(text.text == expected)
-        #expect(!text.isCut)
+        #expect(!text.isTruncated)
         var options = AccessibleText.Options()
         options.maximumBytes = 300
         options.includesURLs = false
         let short = try await page.accessibleText(options)
-        #expect(short.isCut)
+        #expect(short.isTruncated)
         #expect(short.text.utf8.count <= 300)
         #expect(short.text.hasPrefix("- One\n- Part\n\n# Main title\n"))
       }
@@ -92,7 +92,7 @@ import Testing
         var options = AccessibleText.Options()
         options.maximumBytes = 10_000
         let text = try await page.accessibleText(options, timeout: .seconds(120))
-        #expect(text.isCut)
+        #expect(text.isTruncated)
         #expect(text.text.hasPrefix("row 0\nrow 1\n"))
         #expect(text.text.utf8.count <= 10_000)
       }

@@ -57,7 +57,7 @@ import Testing
       let text = write(nodes, options)
       #expect(text.text.utf8.count <= options.maximumBytes)
       options.maximumBytes = 1 << 20
-      #expect(!write(nodes, options).isCut)
+      #expect(!write(nodes, options).isTruncated)
     }
   }
 
@@ -74,7 +74,7 @@ import Testing
         """.utf8))
     let tree = AccessibilityTree(document.root, limit: 10)
     var options = AccessibleText.Options()
-    options.showsNumbers = true
+    options.includesElementIDs = true
     var writer = AccessibleTextWriter(options, url: "")
     #expect(writer.write(tree).text == "[checkbox \"A\" mixed disabled #12] [slider = \"5\"]")
     #expect(AccessibilityTree(document.root, limit: 1).nodes.count == 1)

@@ -15,7 +15,7 @@ import WebSocket
     try await withScriptedServer { peer in
       let head = try await peer.readHead()
       heads.update { $0.append(head) }
-      let host = ScriptedConnection.field("Host", of: head) ?? ""
+      let host = ScriptedConnection.header("Host", of: head) ?? ""
       let response =
         head.hasPrefix("GET /prefix/json/version?x=1 ")
         ? #"{"webSocketDebuggerUrl":"ws://\#(host)/prefix/devtools/browser/1"}"# : "{}"
@@ -28,7 +28,7 @@ import WebSocket
       let url = try await endpoint.webSocketURL(timeout: .seconds(120), on: group)
       #expect(url.target == "/prefix/devtools/browser/1")
       let head = try #require(heads.current.first)
-      #expect(ScriptedConnection.field("Authorization", of: head) == "Bearer secret")
+      #expect(ScriptedConnection.header("Authorization", of: head) == "Bearer secret")
       func token(_ address: String, for text: String) throws -> String? {
         let endpoint = BrowserEndpoint(address, token: "secret")
         return endpoint.authorized(CDPConfiguration(), for: try #require(WebSocketURL(text)))

@@ -135,7 +135,7 @@ import WebSocket
       try await browser.withPage { page in
         try await page.navigate(to: address + "/")
         var options = AccessibleText.Options()
-        options.showsNumbers = true
+        options.includesElementIDs = true
         let text = try await page.accessibleText(options).text
         func number(_ beginning: String) throws -> Int {
           let line = try #require(text.firstRange(of: beginning).map { text[$0.upperBound...] })

@@ -7,9 +7,9 @@ import Testing
     var packed: [UInt8] = []
     for start in stride(from: 0, to: bytes.count, by: 100_000) {
       let piece = bytes[start..<min(bytes.count, start + 100_000)]
-      packed += piece.withUnsafeBytes { writer.pack($0, isLast: false) }
+      packed += piece.withUnsafeBytes { writer.compress($0, isLast: false) }
     }
-    return packed + [].withUnsafeBytes { writer.pack($0, isLast: true) }
+    return packed + [].withUnsafeBytes { writer.compress($0, isLast: true) }
   }
 
   private func unpack(_ packed: [UInt8], by size: Int, limit: Int = 1 << 30) throws -> [UInt8] {

@@ -37,7 +37,7 @@ struct ConnectionCloseTests {
       try await withUpstream(
         server.port, tls: true,
         {
-          $0.authorityFile = certificates.authorityPath
+          $0.caFile = certificates.authorityPath
           $0.idleTimeout = .milliseconds(10)
           $0.drainTimeout = .milliseconds(10)
         }

@@ -48,7 +48,7 @@ struct ConnectionTests {
         #expect(response2 == "200 ok")
         let error = await upstream.failure(HTTPUpstreamRequest(.POST, "/"))
         #expect(error?.kind == .closed)
-        #expect(error?.mayHaveRun == true)
+        #expect(error?.mayHaveBeenProcessed == true)
       }
       #expect(seen.withLock { $0 } == ["GET 1", "GET 1", "GET 2", "POST 2"])
     }
@@ -74,7 +74,7 @@ struct ConnectionTests {
           return try await group.next() ?? nil
         }
         #expect(error?.kind == .notConnected)
-        #expect(error?.mayHaveRun == true)
+        #expect(error?.mayHaveBeenProcessed == true)
       }
     }
   }
@@ -162,20 +162,20 @@ struct ConnectionTests {
       try await withUpstream(
         server.port,
         {
-          $0.answerTimeout = .milliseconds(100)
+          $0.responseTimeout = .milliseconds(100)
           $0.bodyIdleTimeout = .milliseconds(100)
         }
       ) { upstream in
         let slow = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
         #expect(slow?.kind == .timedOut)
-        #expect(slow?.mayHaveRun == true)
+        #expect(slow?.mayHaveBeenProcessed == true)
         #expect(await upstream.failure(HTTPUpstreamRequest(.GET, "/body"))?.kind == .timedOut)
       }
     }
     try await withUpstream(1) { upstream in
       let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
       #expect(error?.kind == .notConnected)
-      #expect(error?.mayHaveRun == false)
+      #expect(error?.mayHaveBeenProcessed == false)
     }
   }
 

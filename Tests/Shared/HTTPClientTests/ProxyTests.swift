@@ -32,7 +32,7 @@ struct ProxyTests {
           try await withUpstream(
             server.port, tls: true, host: "localhost",
             {
-              $0.authorityFile = certificates.authorityPath
+              $0.caFile = certificates.authorityPath
               $0.proxy = used
             }
           ) { upstream in
@@ -70,7 +70,7 @@ struct ProxyTests {
       try await withUpstream(1, tls: true, { $0.proxy = used }) { upstream in
         let error = await upstream.failure(HTTPUpstreamRequest(.POST, "/"))
         #expect(error?.kind == .notConnected)
-        #expect(error?.mayHaveRun == false)
+        #expect(error?.mayHaveBeenProcessed == false)
         let text = error?.description ?? ""
         #expect(text.contains(expected), "\(text)")
         #expect(!text.contains("secret") && !text.contains("dXNlcjpzZWNyZXQ"))

@@ -79,7 +79,7 @@ struct RequestBodyTests {
           HTTPUpstreamRequest(.PUT, "/", body: .stream(length: length)),
           from: DelayedSource(["abc", "def"], started))
         #expect(error?.kind == .sourceFailed)
-        #expect(error?.mayHaveRun == false)
+        #expect(error?.mayHaveBeenProcessed == false)
         await ended.wait()
         #expect(!isWhole.withLock { $0 })
       }
@@ -104,7 +104,7 @@ struct RequestBodyTests {
 }
 
 /// A body whose second chunk waits until the server has seen the request.
-private final class DelayedSource: HTTPUpstreamSource {
+private final class DelayedSource: HTTPBodySource {
   private let pieces: ChunkedSource
   private let signal: Signal
 

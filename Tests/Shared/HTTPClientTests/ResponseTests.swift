@@ -60,7 +60,7 @@ struct ResponseTests {
         try await withUpstream(server.port) { upstream in
           let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
           #expect(error?.kind == .closed)
-          #expect(error?.mayHaveRun == true)
+          #expect(error?.mayHaveBeenProcessed == true)
         }
       }
     }
@@ -74,7 +74,7 @@ struct ResponseTests {
         try await connection.send("HTTP/1.1 200 OK\r\n\r\nuntil I close")
         if resets { try await connection.reset() }
       } _: { server in
-        try await withUpstream(server.port, { $0.takesBodiesOfUnknownLength = true }) { upstream in
+        try await withUpstream(server.port, { $0.allowsCloseDelimitedBodies = true }) { upstream in
           let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
           #expect(error?.kind == (resets ? .closed : nil))
         }

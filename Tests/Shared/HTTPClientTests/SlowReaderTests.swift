@@ -20,7 +20,7 @@ struct SlowReaderTests {
         server.port,
         {
           $0.maximumConnections = 1
-          $0.pauseLimit = .milliseconds(50)
+          $0.stalledReaderTimeout = .milliseconds(50)
         }
       ) { upstream in
         let response = try await upstream.send(HTTPUpstreamRequest(.GET, "/long"))
@@ -30,7 +30,7 @@ struct SlowReaderTests {
           while let part = try await response.next() { received += part.readableBytes }
           Issue.record("the whole body came")
         } catch {
-          #expect(error.kind == .gaveWay)
+          #expect(error.kind == .evicted)
         }
         #expect(received > 0 && received < count)
       }

@@ -52,7 +52,7 @@ struct StaleConnectionTests {
         #expect(first == "200 ok")
         let error = await upstream.failure(Self.post)
         #expect(error?.kind == .closed)
-        #expect(error?.mayHaveRun == true)
+        #expect(error?.mayHaveBeenProcessed == true)
       }
       #expect(seen == ["GET 1", "POST 1"], "\(end)")
     }

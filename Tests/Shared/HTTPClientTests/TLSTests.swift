@@ -20,7 +20,7 @@ struct TLSTests {
       }
     } _: { server, certificates in
       try await withUpstream(
-        server.port, tls: true, host: host, { $0.authorityFile = certificates.authorityPath }
+        server.port, tls: true, host: host, { $0.caFile = certificates.authorityPath }
       ) { upstream in
         for _ in 0..<3 {
           let response = try await upstream.send(
@@ -43,7 +43,7 @@ struct TLSTests {
       try await withUpstream(server.port, tls: true) { upstream in
         let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
         #expect(error?.kind == .notConnected)
-        #expect(error?.mayHaveRun == false)
+        #expect(error?.mayHaveBeenProcessed == false)
       }
     }
   }
@@ -58,7 +58,7 @@ struct TLSTests {
         try await connection.send("HTTP/1.1 200 OK\r\n" + framing)
       } _: { server, certificates in
         try await withUpstream(
-          server.port, tls: true, { $0.authorityFile = certificates.authorityPath }
+          server.port, tls: true, { $0.caFile = certificates.authorityPath }
         ) { upstream in
           #expect(await upstream.failure(HTTPUpstreamRequest(.GET, "/"))?.kind == .closed)
         }
@@ -68,21 +68,21 @@ struct TLSTests {
 
   @Test("A close-delimited body is incomplete without close_notify")
   func closeDelimitedBody() async throws {
-    for isCut in [false, true] {
+    for isTruncated in [false, true] {
       try await ScriptedServer.withTLS { connection in
         _ = try await connection.head()
         try await connection.send("HTTP/1.1 200 OK\r\n\r\nuntil I close")
-        if isCut { try await connection.cut() }
+        if isTruncated { try await connection.cut() }
       } _: { server, certificates in
         try await withUpstream(
           server.port, tls: true,
           {
-            $0.authorityFile = certificates.authorityPath
-            $0.takesBodiesOfUnknownLength = true
+            $0.caFile = certificates.authorityPath
+            $0.allowsCloseDelimitedBodies = true
           }
         ) { upstream in
           let error = await upstream.failure(HTTPUpstreamRequest(.GET, "/"))
-          #expect(error?.kind == (isCut ? .closed : nil))
+          #expect(error?.kind == (isTruncated ? .closed : nil))
         }
       }
     }
@@ -97,7 +97,7 @@ struct TLSTests {
         #expect(await upstream.failure(HTTPUpstreamRequest(.GET, "/"))?.kind == .notConnected)
       }
       await #expect(throws: HTTPUpstreamError.self) {
-        try await withUpstream(server.port, tls: true, { $0.authorityFile = "/nowhere.pem" }) { _ in
+        try await withUpstream(server.port, tls: true, { $0.caFile = "/nowhere.pem" }) { _ in
         }
       }
     }

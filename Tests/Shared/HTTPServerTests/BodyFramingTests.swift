@@ -13,8 +13,8 @@ import Testing
   /// Responds with the length of the request body.
   @Sendable private static func count(_ exchange: HTTPExchange) async throws {
     var count = 0
-    while let bytes = try await exchange.nextBytes() { count += bytes.readableBytes }
-    try await exchange.answer(HTTPAnswerHead(.ok), ByteBuffer(string: "\(count) bytes"))
+    while let bytes = try await exchange.nextBodyChunk() { count += bytes.readableBytes }
+    try await exchange.respond(HTTPServerResponseHead(.ok), ByteBuffer(string: "\(count) bytes"))
   }
 
   @Test func chunkExtensionsAndTrailersAreNotBodyBytes() async throws {

@@ -37,7 +37,7 @@ import Testing
       let handler = try exchange.channel.pipeline.syncOperations.handler(
         type: HTTPConnectionHandler.self)
       while !handler.state.isRequestComplete { try await Task.sleep(for: .milliseconds(5)) }
-      while let bytes = try await exchange.nextBytes() {
+      while let bytes = try await exchange.nextBodyChunk() {
         parts.update { $0 = ($0.count + 1, $0.bytes + bytes.readableBytes) }
       }
       try await respondOK(exchange)

@@ -27,7 +27,7 @@ import Testing
       let request = exchange.request
       let host = request.headers["host"].joined(separator: ",")
       let text = "<\(request.method) \(request.uri) \(host)>"
-      try await exchange.answer(HTTPAnswerHead(.ok), ByteBuffer(string: text))
+      try await exchange.respond(HTTPServerResponseHead(.ok), ByteBuffer(string: text))
     } _: { server in
       for (line, wanted) in expected {
         let text = try await server.exchange(

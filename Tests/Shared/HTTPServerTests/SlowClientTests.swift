@@ -13,8 +13,8 @@ import Testing
 
   /// Writes the whole body at once, so that most of it waits in the channel.
   @Sendable private static func respondWithLargeBody(_ exchange: HTTPExchange) async throws {
-    try await exchange.answer(
-      HTTPAnswerHead(.ok), ByteBuffer(repeating: UInt8(ascii: "x"), count: size))
+    try await exchange.respond(
+      HTTPServerResponseHead(.ok), ByteBuffer(repeating: UInt8(ascii: "x"), count: size))
   }
 
   @Test func aSlowReaderOutlastsTheIdleTimeout() async throws {
@@ -84,7 +84,7 @@ import Testing
       $0.connections = 2
       $0.evictionTime = .milliseconds(200)
     } respond: { exchange in
-      while try await exchange.nextBytes() != nil {}
+      while try await exchange.nextBodyChunk() != nil {}
       try await respondOK(exchange)
     } _: { server in
       let stalled = [try await server.connect(), try await server.connect()]

@@ -14,7 +14,7 @@ import Testing
     let isEnough = Observed(false)
     try await TestServer.with { _ in
     } respond: { exchange in
-      try exchange.begin(HTTPAnswerHead(.ok), length: nil)
+      try exchange.begin(HTTPServerResponseHead(.ok), length: nil)
       exchange.keepAlive(with: ByteBuffer(string: "-"), every: .milliseconds(20))
       _ = try await isEnough.first { $0 ? true : nil }
       try await exchange.write(ByteBuffer(string: "end"))
@@ -36,11 +36,11 @@ import Testing
   @Test func aDiscardedResponseGetsNoHeartbeats() async throws {
     try await TestServer.with { _ in
     } respond: { exchange in
-      try exchange.begin(HTTPAnswerHead(.ok), length: nil)
+      try exchange.begin(HTTPServerResponseHead(.ok), length: nil)
       exchange.keepAlive(with: ByteBuffer(string: "-"), every: .seconds(3600))
-      #expect(exchange.isUnsent)
-      #expect(exchange.takeBack())
-      try await exchange.answer(HTTPAnswerHead(.badGateway), ByteBuffer(string: "no"))
+      #expect(exchange.isResponseUnsent)
+      #expect(exchange.discardUnsentResponse())
+      try await exchange.respond(HTTPServerResponseHead(.badGateway), ByteBuffer(string: "no"))
     } _: { server in
       let client = try await server.connect()
       try await client.write(Self.request)
@@ -56,7 +56,7 @@ import Testing
     let isCancelled = Observed(false)
     let hasEnded = Observed(false)
     try await TestServer.with {
-      $0.answersHalfClosed = hasResponded
+      $0.allowsHalfClosure = hasResponded
     } respond: { exchange in
       do {
         hasBegun.update { $0 = true }
@@ -67,7 +67,7 @@ import Testing
         isCancelled.update { $0 = true }
         throw error
       }
-      try await exchange.answer(HTTPAnswerHead(.ok), ByteBuffer(string: "here"))
+      try await exchange.respond(HTTPServerResponseHead(.ok), ByteBuffer(string: "here"))
     } _: { server in
       let client = try await server.connect()
       try await client.write(Self.request)
@@ -84,7 +84,7 @@ import Testing
   }
 
   @Test func headersWithInvalidNamesAreDropped() {
-    var head = HTTPAnswerHead(.ok)
+    var head = HTTPServerResponseHead(.ok)
     head.add(name: "x-model", "a\r\nb: c")
     head.add(name: "bad name", "x")
     head.add(name: "bad\r\nname", "x")

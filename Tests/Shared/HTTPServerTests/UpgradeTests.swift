@@ -28,7 +28,7 @@ import Testing
   }
 
   @Sendable private static func echo(_ exchange: HTTPExchange) async throws {
-    var head = HTTPAnswerHead(.switchingProtocols)
+    var head = HTTPServerResponseHead(.switchingProtocols)
     head.add("upgrade", "echo")
     try exchange.upgrade(head, to: [Echo()])
   }
@@ -92,8 +92,8 @@ import Testing
     } respond: { exchange in
       do {
         try await Self.echo(exchange)
-      } catch HTTPFault.closed {
-        try await exchange.answer(HTTPAnswerHead(.badRequest), ByteBuffer(string: "no"))
+      } catch HTTPServerError.closed {
+        try await exchange.respond(HTTPServerResponseHead(.badRequest), ByteBuffer(string: "no"))
       }
     } _: { server in
       let response = try await server.exchange("GET / HTTP/1.0\r\nhost: x\r\n\r\n")
@@ -128,11 +128,11 @@ import Testing
       let handler = try exchange.channel.pipeline.syncOperations.handler(
         type: HTTPConnectionHandler.self)
       while handler.state.isInputOpen { await Task.yield() }
-      #expect(throws: HTTPFault.closed) {
-        try exchange.upgrade(HTTPAnswerHead(.switchingProtocols), to: [Echo()])
+      #expect(throws: HTTPServerError.closed) {
+        try exchange.upgrade(HTTPServerResponseHead(.switchingProtocols), to: [Echo()])
       }
       stage.update { $0 = 2 }
-      throw HTTPFault.closed
+      throw HTTPServerError.closed
     } _: { server in
       let client = try await server.connect()
       try await client.write(Self.request)

@@ -66,7 +66,7 @@ import Testing
         "OTEL_EXPORTER_OTLP_TIMEOUT": "1s",
       ])
     }
-    #expect(error?.faults.count == 4)
+    #expect(error?.errors.count == 4)
     #expect(error?.description.contains("hunter2") == false)
     #expect(
       error?.description.contains(

@@ -45,12 +45,12 @@ import Testing
     limits.deadline = .now
     let text = String(repeating: line, count: 1000)
     let error = #expect(throws: ExpositionError.self) { try parse(text, limits) }
-    #expect(error == .late)
+    #expect(error == .deadlineExceeded)
     let families = Message.exposition(.family("a", type: 1, .value(2, 1)))
     let other = #expect(throws: ExpositionError.self) {
       try Exposition(parsing: families, format: .protobuf, limits: limits)
     }
-    #expect(other == .late)
+    #expect(other == .deadlineExceeded)
   }
 
   @Test func stopsWhenCancelled() async {
@@ -59,7 +59,7 @@ import Testing
       return try parse("a 1\n")
     }
     let result = await task.result
-    #expect(throws: ExpositionError.late) { try result.get() }
+    #expect(throws: ExpositionError.deadlineExceeded) { try result.get() }
   }
 
   @Test func boundsDeclarations() {

@@ -8,8 +8,8 @@ import Testing
 
   @Test func errorNamesTheFamily() throws {
     let whole = try Fixture(name: "native.pb").bytes()
-    #expect(error(Array(whole.dropLast()))?.place == .family(5))
-    #expect(error(whole + [200])?.place == .family(6))
+    #expect(error(Array(whole.dropLast()))?.location == .family(5))
+    #expect(error(whole + [200])?.location == .family(6))
     #expect(error([2, 0x0A, 9])?.reason == "a message is truncated")
     #expect(error([3, 0x0A, 1, 0xFF])?.reason == "a string is not UTF-8")
     #expect(error([2, 0x18, 9])?.reason == "the name is empty or too long")

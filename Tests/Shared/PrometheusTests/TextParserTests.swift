@@ -119,7 +119,7 @@ import Testing
     let error = #expect(throws: ExpositionError.self) {
       try Exposition(parsing: Array(text.utf8), format: .text)
     }
-    #expect(error?.place == .line(line))
+    #expect(error?.location == .line(line))
     #expect(error?.reason.contains(reason) == true, "\(error?.reason ?? "")")
   }
 
@@ -133,7 +133,7 @@ import Testing
     let error = #expect(throws: ExpositionError.self) {
       try Exposition(parsing: Array(text.utf8), format: .openMetrics)
     }
-    #expect(error?.place == .line(line))
+    #expect(error?.location == .line(line))
     #expect(error?.reason.contains(reason) == true, "\(error?.reason ?? "")")
   }
 

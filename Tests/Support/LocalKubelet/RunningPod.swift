@@ -208,7 +208,7 @@ package final class RunningPod: Sendable {
 
   /// Sends SIGSTOP to the sidecars only, and returns once they have stopped.
   package func freezeSidecars() async throws {
-    for process in state.current.sidecars.values { try await process.standStill() }
+    for process in state.current.sidecars.values { try await process.suspend() }
   }
 
   /// Kills the sidecars only (SIGKILL); the kubelet starts them again with the same arguments.

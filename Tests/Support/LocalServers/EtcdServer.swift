@@ -67,7 +67,7 @@ package final class EtcdServer: Sendable {
   }
 
   /// Suspends the member (SIGSTOP) and waits until it has stopped. Connections stay open.
-  package func pause() async throws { try await running().standStill() }
+  package func pause() async throws { try await running().suspend() }
 
   /// Lets a paused member go on.
   package func resume() throws { try running().signal(.resume) }

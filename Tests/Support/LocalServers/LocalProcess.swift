@@ -134,7 +134,7 @@ package final class LocalProcess: Sendable {
   // MARK: Suspending
 
   /// Suspends the process (SIGSTOP) and waits until it has stopped. Its sockets stay open.
-  package func standStill() async throws {
+  package func suspend() async throws {
     signal(.stop)
     try await withDeadline(.seconds(10), "\(command.name) is suspended") { [self] in
       while let identifier = processIdentifier, !Self.isStopped(identifier) {

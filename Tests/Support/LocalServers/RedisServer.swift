@@ -90,7 +90,7 @@ package final class RedisServer: Sendable {
 
   /// Suspends the server (SIGSTOP) and waits until it has stopped. Connections stay open.
   package func pause() async throws {
-    try await running.standStill()
+    try await running.suspend()
   }
 
   /// Lets a paused server go on.

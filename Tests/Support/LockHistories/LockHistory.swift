@@ -16,17 +16,17 @@ package struct LockHistory: Sendable {
   }
 
   /// A holder's report that it holds the lock, true at some instant between request and response.
-  package struct Statement: Sendable {
+  package struct HolderReport: Sendable {
     package let holder: String
     package let token: UInt64
-    package let asked: Duration
-    package let answered: Duration
+    package let requestedAt: Duration
+    package let respondedAt: Duration
 
-    package init(_ holder: String, token: UInt64, asked: Duration, answered: Duration) {
+    package init(_ holder: String, token: UInt64, requestedAt: Duration, respondedAt: Duration) {
       self.holder = holder
       self.token = token
-      self.asked = asked
-      self.answered = answered
+      self.requestedAt = requestedAt
+      self.respondedAt = respondedAt
     }
   }
 
@@ -55,25 +55,25 @@ package struct LockHistory: Sendable {
   }
 
   package var runs: [Run] = []
-  package var statements: [Statement] = []
+  package var reports: [HolderReport] = []
   /// The accepted writes, in order.
   package var writes: [Write] = []
   package var freezes: [Freeze] = []
   /// When the faults ended and a contender was requesting the lock.
-  package var quietFrom: Duration?
+  package var faultsEndedAt: Duration?
 
   package init() {}
 
   // MARK: - Checking
 
   /// Returns all violations in the history.
-  package func findings(_ bound: FreezeBound) -> [LockFinding] {
+  package func violations(_ bound: FreezeBound) -> [LockViolation] {
     overlaps(bound) + contradictions + staleWrites + losses
   }
 
-  private func overlaps(_ bound: FreezeBound) -> [LockFinding] {
+  private func overlaps(_ bound: FreezeBound) -> [LockViolation] {
     let runs = runs.sorted { $0.from < $1.from }
-    var findings: [LockFinding] = []
+    var findings: [LockViolation] = []
     for (place, run) in runs.enumerated() {
       for next in runs[(place + 1)...] {
         guard next.from < run.until else { break }
@@ -83,22 +83,22 @@ package struct LockHistory: Sendable {
         }
         if next.holder == run.holder || isAllowed { continue }
         findings.append(
-          LockFinding(.twoRan, "\(run.holder) and \(next.holder) from \(next.from) to \(end)"))
+          LockViolation(.twoRan, "\(run.holder) and \(next.holder) from \(next.from) to \(end)"))
       }
     }
     return findings
   }
 
   /// Compares each report with those that completed before it was requested.
-  private var contradictions: [LockFinding] {
-    let completed = statements.sorted { $0.answered < $1.answered }
+  private var contradictions: [LockViolation] {
+    let completed = reports.sorted { $0.respondedAt < $1.respondedAt }
     var next = completed.startIndex
     // For each holder the first statement of its greatest token.
-    var greatest: [String: Statement] = [:]
+    var greatest: [String: HolderReport] = [:]
     var seen: Set<Write> = []
-    var findings: [LockFinding] = []
-    for statement in statements.sorted(by: { $0.asked < $1.asked }) {
-      while next < completed.endIndex, completed[next].answered < statement.asked {
+    var findings: [LockViolation] = []
+    for statement in reports.sorted(by: { $0.requestedAt < $1.requestedAt }) {
+      while next < completed.endIndex, completed[next].respondedAt < statement.requestedAt {
         let earlier = completed[next]
         next += 1
         if let known = greatest[earlier.holder], known.token >= earlier.token { continue }
@@ -113,34 +113,34 @@ package struct LockHistory: Sendable {
       else { continue }
       // A previous holder must not report the lock again after its successor.
       let isOld = greatest[statement.holder].map {
-        $0.token == statement.token && $0.answered < other.asked
+        $0.token == statement.token && $0.respondedAt < other.requestedAt
       }
       findings.append(
-        LockFinding(
+        LockViolation(
           isOld == true ? .twoHeld : .tokenDidNotGrow,
-          "\(statement.holder) has \(statement.token) at \(statement.asked), "
-            + "\(other.holder) had \(other.token) at \(other.answered)"))
+          "\(statement.holder) has \(statement.token) at \(statement.requestedAt), "
+            + "\(other.holder) had \(other.token) at \(other.respondedAt)"))
     }
     return findings
   }
 
   /// A holder's writes with one token must be contiguous.
-  private var staleWrites: [LockFinding] {
-    var findings: [LockFinding] = []
+  private var staleWrites: [LockViolation] {
+    var findings: [LockViolation] = []
     var over: Set<Write> = []
     for (write, next) in zip(writes, writes.dropFirst()) where write != next {
       over.insert(write)
       guard over.contains(next) else { continue }
       findings.append(
-        LockFinding(
+        LockViolation(
           .staleWrite,
           "\(next.holder) wrote with \(next.token) after \(write.holder) with \(write.token)"))
     }
     return findings
   }
 
-  private var losses: [LockFinding] {
-    guard let quietFrom, !runs.contains(where: { $0.from >= quietFrom }) else { return [] }
-    return [LockFinding(.lostLock, "no holder has run since \(quietFrom)")]
+  private var losses: [LockViolation] {
+    guard let faultsEndedAt, !runs.contains(where: { $0.from >= faultsEndedAt }) else { return [] }
+    return [LockViolation(.lostLock, "no holder has run since \(faultsEndedAt)")]
   }
 }

@@ -267,7 +267,7 @@ final class Browser: Sendable {
       return nil
     } catch is CancellationError {
       return nil
-    } catch is DeadlinePassed {
+    } catch is DeadlineExceededError {
       return "the browser did not respond within \(launch.startTimeout.text)"
     } catch {
       // If the process has exited, its exit status is the better reason, and cancels this wait.

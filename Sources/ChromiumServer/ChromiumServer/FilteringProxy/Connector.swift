@@ -21,8 +21,8 @@ struct Connector {
     let reachable =
       switch destination.host {
       case .address(let address):
-        eventLoop.makeCompletedFuture { try lookup.reachable(among: [address]) }
-      case .name(let name): lookup.reachable(name, before: deadline, on: eventLoop)
+        eventLoop.makeCompletedFuture { try lookup.allowedAddresses(among: [address]) }
+      case .name(let name): lookup.resolve(name, deadline: deadline, on: eventLoop)
       }
     return reachable.flatMap { addresses in
       Self.connect(to: addresses[...], destination.port, deadline: deadline, on: eventLoop)
@@ -36,7 +36,7 @@ struct Connector {
     on eventLoop: any EventLoop
   ) -> EventLoopFuture<any Channel> {
     guard let address = addresses.first else {
-      return eventLoop.makeFailedFuture(UnknownName(reason: "the lookup returned nothing"))
+      return eventLoop.makeFailedFuture(NameResolutionError(reason: "the lookup returned nothing"))
     }
     let rest = addresses.dropFirst()
     let left = max(deadline - .now(), .milliseconds(1))
@@ -61,11 +61,12 @@ struct ConnectFailure {
   let isRefusal: Bool
 
   init(_ error: any Error) {
-    isRefusal = error is AddressGuard.Refusal
+    isRefusal = error is AddressGuard.BlockedAddressError
     switch error {
-    case let refusal as AddressGuard.Refusal:
+    case let refusal as AddressGuard.BlockedAddressError:
       (reply, reason) = (.notAllowed, refusal.description)
-    case let unknown as UnknownName: (reply, reason) = (.hostUnreachable, unknown.description)
+    case let unknown as NameResolutionError:
+      (reply, reason) = (.hostUnreachable, unknown.description)
     case let failure as NIOConnectionError:
       let first = failure.connectionErrors.first?.error
       (reply, reason) = Self.describe(first ?? failure)

@@ -13,7 +13,7 @@ import Synchronization
 package final class FilteringProxy: Service {
   package struct Configuration: Sendable {
     /// The resolver, and the rules for allowed addresses.
-    package var lookup = GuardedLookup()
+    package var lookup = GuardedResolver()
     /// The time limit for the SOCKS handshake, and again for connecting to the destination.
     package var timeout = TimeAmount.seconds(15)
     /// The limit on concurrent connections. Further ones are closed immediately.

@@ -40,7 +40,7 @@ struct ChromiumService: Sendable {
       let caller = try identify(
         exchange.request.headers, target,
         ip: address.forwardedClient ?? exchange.channel.remoteAddress?.ipAddress)
-      if WebSocketOffer.isAsked(exchange.request.headers) {
+      if WebSocketUpgradeRequest.isRequested(exchange.request.headers) {
         try await connect(exchange, target, caller)
       } else {
         let content = try await content(exchange.request, target, caller, address)
@@ -50,7 +50,7 @@ struct ChromiumService: Sendable {
       metrics.count(error)
       logger.debug(
         "Request rejected", metadata: ["status": "\(error.status.code)", "path": "\(target.path)"])
-      try await exchange.answer(error.head, ByteBuffer(string: error.reason + "\n"))
+      try await exchange.respond(error.head, ByteBuffer(string: error.reason + "\n"))
     }
   }
 
@@ -97,11 +97,11 @@ struct ChromiumService: Sendable {
   }
 
   private func send(_ content: Content, _ exchange: HTTPExchange) async throws(RequestError) {
-    var head = HTTPAnswerHead(.ok)
+    var head = HTTPServerResponseHead(.ok)
     head.add("content-type", content.type)
     head.add("cache-control", "no-cache")
     do {
-      try await exchange.answer(head, ByteBuffer(bytes: content.bytes))
+      try await exchange.respond(head, ByteBuffer(bytes: content.bytes))
     } catch {
       throw RequestError(.internalServerError, "\(error)")
     }
@@ -260,7 +260,7 @@ struct ChromiumService: Sendable {
     } catch {
       session.detach(destination.connectionID)
       if let refusal = error as? RequestError { throw refusal }
-      if error is HTTPFault { throw RequestError(.cancelled) }
+      if error is HTTPServerError { throw RequestError(.cancelled) }
       // The message alone: the description would reveal the browser's internal address.
       let reason = (error as? WebSocketError)?.message ?? "\(error)"
       throw RequestError(.serviceUnavailable, "the browser cannot be reached: \(reason)")
@@ -289,8 +289,8 @@ struct ChromiumService: Sendable {
     }
     let handlers = relay.handlers()
     do {
-      try browser.hand(to: handlers.browser)
-      var head = HTTPAnswerHead(.switchingProtocols)
+      try browser.handOver(to: handlers.browser)
+      var head = HTTPServerResponseHead(.switchingProtocols)
       head.add("upgrade", "websocket")
       head.add("sec-websocket-accept", WebSocketKey.accept(key))
       try exchange.upgrade(head, to: [handlers.client])
@@ -364,8 +364,8 @@ struct ChromiumService: Sendable {
 
   /// Validates the upgrade request and returns its `Sec-WebSocket-Key` (RFC 6455, section 4.2.1).
   private static func key(of request: HTTPRequestHead) throws(RequestError) -> String {
-    do throws(WebSocketOffer.Fault) {
-      return try WebSocketOffer(request).key
+    do throws(WebSocketUpgradeRequest.ValidationError) {
+      return try WebSocketUpgradeRequest(request).key
     } catch {
       throw RequestError(error.status == 426 ? .upgradeRequired : .badRequest, error.description)
     }

@@ -67,8 +67,8 @@ struct RequestError: Error {
     }
   }
 
-  var head: HTTPAnswerHead {
-    var head = HTTPAnswerHead(status)
+  var head: HTTPServerResponseHead {
+    var head = HTTPServerResponseHead(status)
     head.add("content-type", "text/plain; charset=utf-8")
     if status == .unauthorized { head.add("www-authenticate", "Bearer") }
     if status == .upgradeRequired { head.add("sec-websocket-version", "13") }

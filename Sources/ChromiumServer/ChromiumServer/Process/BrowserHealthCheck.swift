@@ -47,7 +47,7 @@ final class BrowserHealthCheck: Service, CustomStringConvertible {
         try await pool.withAnyBrowser { control in _ = try await control.version() }
       }
       return .healthy
-    } catch is DeadlinePassed {
+    } catch is DeadlineExceededError {
       return .unhealthy("no response within \(Self.timeout.text)")
     } catch {
       return .unhealthy("\(error)")

@@ -11,7 +11,7 @@ package struct ChromiumProcess: Sendable {
   /// The bound address, with the actual port if port 0 was requested.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
-  private let parts: [ServiceRunner.Part]
+  private let parts: [ServiceRunner.Entry]
   private let readiness: Readiness
   private let configuration: ChromiumConfiguration
   private let logger: Logger
@@ -71,14 +71,14 @@ package struct ChromiumProcess: Sendable {
       trustsForwarded: configuration.trustsForwarded,
       hasSessionPerIP: configuration.hasSessionPerIP, authority: "\(socket.address)",
       metrics: sessionMetrics, logger: logger)
-    guard let descriptor = socket.take() else {
+    guard let descriptor = socket.takeDescriptor() else {
       throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     let server = HTTPServer(
       descriptor: descriptor, limits: Self.serverLimits, eventLoopGroup: eventLoopGroup,
       logger: logger, respond: service.respond)
 
-    var parts: [ServiceRunner.Part] = [.init(reaper)]
+    var parts: [ServiceRunner.Entry] = [.init(reaper)]
     if let proxy { parts.append(.init(proxy, name: "filtering proxy")) }
     if let tokens { parts.append(.init(tokens)) }
     if let limitsFile { parts.append(.init(limitsFile)) }
@@ -148,8 +148,8 @@ package struct ChromiumProcess: Sendable {
     guard !configuration.allowsPrivateNetworks else { return nil }
     let refused = Counter(label: "chromium_refused_connections_total")
     var settings = FilteringProxy.Configuration()
-    settings.lookup = GuardedLookup(
-      rules: AddressGuard().refusing(
+    settings.lookup = GuardedResolver(
+      addressGuard: AddressGuard().refusing(
         configuration.blockedNetworks, as: "blocked by --block-networks"))
     return try await FilteringProxy(settings, eventLoopGroup: group, logger: logger) { event in
       switch event {

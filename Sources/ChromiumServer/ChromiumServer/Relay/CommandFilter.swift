@@ -26,7 +26,7 @@ struct CommandFilter {
 
   private let rules: CommandRules
   private let reservation: ByteBudget.Reservation
-  private var frame: WebSocketFrameHead?
+  private var frame: WebSocketFrameHeader?
   /// The current control frame, as received.
   private var control = ByteBuffer()
   /// The current command, unmasked.
@@ -44,12 +44,12 @@ struct CommandFilter {
   /// Processes the next chunk of a frame.
   ///
   /// - Throws: The error with which the connection must be closed.
-  mutating func take(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) -> Step? {
+  mutating func take(_ chunk: WebSocketFrameScanner.Chunk) throws(WebSocketProtocolError) -> Step? {
     switch chunk {
     case .head(let head, let bytes):
       frame = head
       if head.opcode == .binary {
-        throw WebSocketFault(closeCode: 1003, description: "commands must be text messages")
+        throw WebSocketProtocolError(closeCode: 1003, description: "commands must be text messages")
       }
       if head.opcode.isControl { control = bytes } else { reserveBudget(for: head) }
       return nil
@@ -75,7 +75,7 @@ struct CommandFilter {
     isSending = false
   }
 
-  private mutating func reserveBudget(for head: WebSocketFrameHead) {
+  private mutating func reserveBudget(for head: WebSocketFrameHeader) {
     let size = text.count + head.length
     guard discarded == nil, size > Self.smallCommandBytes else { return }
     isSending = false
@@ -123,7 +123,7 @@ extension ByteBuffer {
   /// A client's frame gets a mask of zeros: there is no proxy between the server and the browser.
   static func textFrame(_ message: [UInt8], sentBy sender: WebSocketSide) -> ByteBuffer {
     var frame = ByteBufferAllocator().buffer(capacity: message.count + 14)
-    WebSocketFrameHead(
+    WebSocketFrameHeader(
       opcode: .text, maskKey: sender == .client ? WebSocketMaskKey(0) : nil, length: message.count
     ).write(to: &frame)
     frame.writeBytes(message)

@@ -19,14 +19,15 @@ struct EventFilter {
 
   private let filter: MessageFilter
   private var message = Message.none
-  private var frame: WebSocketFrameHead?
+  private var frame: WebSocketFrameHeader?
 
   init(_ filter: MessageFilter) { self.filter = filter }
 
   /// Processes the next chunk of a frame.
   ///
   /// - Throws: The error with which the connection must be closed.
-  mutating func take(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) -> [Step] {
+  mutating func take(_ chunk: WebSocketFrameScanner.Chunk) throws(WebSocketProtocolError) -> [Step]
+  {
     switch chunk {
     case .head(let head, let bytes):
       frame = head
@@ -53,7 +54,7 @@ struct EventFilter {
 
   private mutating func add(
     _ bytes: ByteBuffer, isEnd: Bool
-  ) throws(WebSocketFault) -> [Step] {
+  ) throws(WebSocketProtocolError) -> [Step] {
     guard case .buffering(var raw, var text) = message else {
       if isEnd { message = .none }
       return [.pass(bytes)]
@@ -66,7 +67,7 @@ struct EventFilter {
       return [.pass(raw)]
     }
     guard text.count <= MessageFilter.maximumBytes else {
-      throw WebSocketFault(closeCode: 1011, description: "a list of targets is too long")
+      throw WebSocketProtocolError(closeCode: 1011, description: "a list of targets is too long")
     }
     guard isEnd else {
       message = .buffering(raw: raw, text: text)

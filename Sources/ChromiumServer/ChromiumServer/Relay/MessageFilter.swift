@@ -63,12 +63,12 @@ struct MessageFilter {
   /// Decides what the client gets of a whole message.
   ///
   /// - Throws: The error with which the connection must be closed.
-  func read(_ text: [UInt8]) throws(WebSocketFault) -> Outcome {
+  func read(_ text: [UInt8]) throws(WebSocketProtocolError) -> Outcome {
     guard view?.isTooLarge != true else {
-      throw WebSocketFault(closeCode: 1011, description: "there are too many targets")
+      throw WebSocketProtocolError(closeCode: 1011, description: "there are too many targets")
     }
     guard let root = try? JSONDocument(parsing: text, limits: Self.limits).root else {
-      throw WebSocketFault(
+      throw WebSocketProtocolError(
         closeCode: 1011, description: "a message about targets is not valid JSON")
     }
     let parentSession = (try? root.field("sessionId"))?.string
@@ -104,7 +104,7 @@ struct MessageFilter {
 
   private func readWrapped(
     _ parameters: JSONNode, _ text: [UInt8], onSession parentSession: String?
-  ) throws(WebSocketFault) -> Outcome {
+  ) throws(WebSocketProtocolError) -> Outcome {
     guard let session = (try? parameters.field("sessionId"))?.string,
       view?.isForeign(session: session) != true,
       let node = try? parameters.field("message"), let string = node.string

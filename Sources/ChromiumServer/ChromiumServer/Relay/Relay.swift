@@ -58,7 +58,7 @@ final class Relay: WebSocketRelay {
     return (client, browser)
   }
 
-  func mayRead(_ side: WebSocketSide) -> Bool {
+  func canRead(from side: WebSocketSide) -> Bool {
     switch side {
     // A command may also produce a reply from the server itself.
     case .client: browser?.isWritable == true && client?.isWritable == true
@@ -75,8 +75,8 @@ final class Relay: WebSocketRelay {
     } else {
       stallTimer.end()
     }
-    client?.readOn()
-    browser?.readOn()
+    client?.resumeReading()
+    browser?.resumeReading()
   }
 
   func read(_ bytes: ByteBuffer, at side: WebSocketSide) {
@@ -86,7 +86,7 @@ final class Relay: WebSocketRelay {
     }
   }
 
-  func ended(_ side: WebSocketSide) {
+  func peerDisconnected(_ side: WebSocketSide) {
     switch side {
     case .client: clientEnded()
     case .server: browserEnded()
@@ -104,8 +104,8 @@ final class Relay: WebSocketRelay {
   /// - Parameter detach: Called once, when the client's connection has ended.
   func start(detach: @escaping () -> Void) {
     self.detach = detach
-    client?.begin()
-    browser?.begin()
+    client?.start()
+    browser?.start()
   }
 
   // MARK: From the client
@@ -113,7 +113,7 @@ final class Relay: WebSocketRelay {
   private func readFromClient(_ bytes: ByteBuffer) {
     guard !isClosing else { return }
     unreadFromClient.append(bytes)
-    do throws(WebSocketFault) {
+    do throws(WebSocketProtocolError) {
       while let chunk = try fromClient.next(&unreadFromClient) {
         // Pings do not reset the idle timeout.
         if fromClient.opcode?.isControl == false { session.recordActivity() }
@@ -166,14 +166,14 @@ final class Relay: WebSocketRelay {
   private func readFromBrowser(_ bytes: ByteBuffer) {
     guard !isClosing else { return }
     unreadFromBrowser.append(bytes)
-    do throws(WebSocketFault) {
+    do throws(WebSocketProtocolError) {
       while let chunk = try fromBrowser.next(&unreadFromBrowser) { try forward(chunk) }
     } catch {
       close(1011, "the browser violated the protocol: \(error.description)")
     }
   }
 
-  private func forward(_ chunk: WebSocketFrameScanner.Piece) throws(WebSocketFault) {
+  private func forward(_ chunk: WebSocketFrameScanner.Chunk) throws(WebSocketProtocolError) {
     if fromBrowser.opcode?.isControl == false { session.recordActivity() }
     for step in try events.take(chunk) { handle(step) }
     guard fromBrowser.isBetweenMessages, !pendingReplies.isEmpty else { return }
@@ -212,7 +212,7 @@ final class Relay: WebSocketRelay {
   private func browserEnded() {
     guard !isClosing else { return }
     // A close frame has already been relayed in one direction.
-    if fromBrowser.isOver || fromClient.isOver {
+    if fromBrowser.hasSeenClose || fromClient.hasSeenClose {
       isClosing = true
       client?.closeWhenSent(within: Self.closeTimeout)
       return
@@ -230,7 +230,7 @@ final class Relay: WebSocketRelay {
 
   /// A closed page and a crashed browser look alike, so wait briefly for the process's exit status.
   private func pageEnded() {
-    client?.after(.milliseconds(100)) { [self] in
+    client?.schedule(in: .milliseconds(100)) { [self] in
       if case .failed(let reason) = session.lease.browser.end {
         close(1011, reason)
       } else {

@@ -13,7 +13,7 @@ struct StallTimer {
 
   /// Starts the timer unless it is already running.
   mutating func begin(on channel: RelayChannel?, _ overdue: @escaping () -> Void) {
-    if timer == nil { timer = channel?.after(Self.limit, overdue) }
+    if timer == nil { timer = channel?.schedule(in: Self.limit, overdue) }
   }
 
   mutating func end() {

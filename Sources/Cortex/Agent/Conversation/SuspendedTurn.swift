@@ -110,7 +110,7 @@ struct SuspendedTurn: Sendable {
     guard let store else { return [:] }
     var turns: [Int: SuspendedTurn] = [:]
     var secrets: Set<String> = []
-    var remaining = store.largest
+    var remaining = store.maximumValueBytes
     for index in messages.indices.reversed() where secrets.count < maximumRestoredTurns {
       guard let secret = messages[index].turnSecret, secrets.insert(secret).inserted,
         let bytes = await store.read(key(secret, of: owner))

@@ -9,8 +9,8 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   private let owner: String
   private let agent: Agent
   private var model: RetryingModel<Model>
-  private let spent: SpentTokens
-  private let tools: ToolBox
+  private let spent: TokenCounter
+  private let tools: ToolRegistry
   /// The names of the tools that the client runs.
   private let clientTools: Set<String>
   private let rounds: RoundRequest
@@ -21,7 +21,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
 
   init(
     _ request: ChatCompletionRequest, owner: String, name: String, agent: Agent, model: Model,
-    spent: SpentTokens
+    spent: TokenCounter
   ) async {
     self.request = request
     self.owner = owner
@@ -31,14 +31,14 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     clientTools = Set(
       (request.tools?.elements ?? []).compactMap { $0.member("function")?.member("name")?.string })
     let others = agent.tools.without(clientTools)
-    tools = others.first(agent.limits.tools - clientTools.count)
+    tools = others.first(agent.limits.maximumTools - clientTools.count)
     if let name = others.names.dropFirst(tools.names.count).first {
       agent.logger.notice(
-        "Some tools are not offered: the limit is \(agent.limits.tools)",
+        "Some tools are not offered: the limit is \(agent.limits.maximumTools)",
         metadata: ["first_left_out": "\(name)"])
     }
     rounds = RoundRequest(request, serverTools: tools.definitions)
-    deadline = .now + agent.limits.time
+    deadline = .now + agent.limits.timeout
     conversation = await SuspendedTurn.restore(
       request.messages.elements.map { AgentMessage($0) }, of: owner, from: agent.store)
     conversation.note(delimiter: delimiter)
@@ -52,12 +52,12 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   /// Whether server-side tools have been called, which may have had side effects.
   var hasUsedTools: Bool { model.deadline != nil }
 
-  mutating func run(to output: inout some AgentAudience) async throws {
+  mutating func run(to output: inout some AgentOutput) async throws {
     var round = 1
     while true {
       let canCall =
-        round < agent.limits.rounds && .now < deadline
-        && spent.reading.usage.total < agent.limits.tokens
+        round < agent.limits.maximumRounds && .now < deadline
+        && spent.reading.usage.total < agent.limits.tokenBudget
       let response = try await requestRound(isFirst: round == 1, canCall: canCall, &output)
       let calls = canCall ? response.toolCalls : []
       if calls.isEmpty { return try await end(response.finishReason, &output) }
@@ -67,7 +67,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   }
 
   private mutating func end(
-    _ reason: String?, _ output: inout some AgentAudience
+    _ reason: String?, _ output: inout some AgentOutput
   ) async throws {
     let reason = reason == "tool_calls" ? "stop" : reason ?? "stop"
     for data in writer.end(reason, usage: spent.reading.usage) { try await output.send(data) }
@@ -78,7 +78,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   /// Runs the server's tools. Returns false if the turn ended with calls for the client to run.
   private mutating func handleToolCalls(
     on response: AccumulatedChoice, _ calls: [AccumulatedChoice.ToolCall],
-    _ output: inout some AgentAudience
+    _ output: inout some AgentOutput
   ) async throws -> Bool {
     let secret = SuspendedTurn.newSecret()
     // Messages that the client does not see must be stored until it returns.
@@ -99,7 +99,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
     if hasServerHistory, let store = agent.store {
       var hidden = SuspendedTurn(
         messages: Array(conversation.turn), delimiters: conversation.delimiters)
-      hidden.dropImages(toFit: store.largest)
+      hidden.dropImages(toFit: store.maximumValueBytes)
       await store.write(
         hidden.encoded, under: SuspendedTurn.key(secret, of: owner),
         for: agent.limits.suspendedTurnTTL)
@@ -114,7 +114,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   }
 
   private mutating func run(
-    _ calls: [AccumulatedChoice.ToolCall], _ output: inout some AgentAudience
+    _ calls: [AccumulatedChoice.ToolCall], _ output: inout some AgentOutput
   ) async throws {
     guard !calls.isEmpty else { return }
     // A failure would now waste the tools' work, so allow retries.
@@ -137,7 +137,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   /// Runs one round and streams the model's text. If the client requested JSON, the text is
   /// buffered instead, and discarded if the round ends in tool calls.
   private mutating func requestRound(
-    isFirst: Bool, canCall: Bool, _ output: inout some AgentAudience
+    isFirst: Bool, canCall: Bool, _ output: inout some AgentOutput
   ) async throws -> AccumulatedChoice {
     try await compact(agent.limits.contextTokens, &output)
     var response: Model.Response
@@ -176,12 +176,12 @@ struct AgentTurn<Model: AgentModel>: Sendable {
 
   private func begin(isFirst: Bool, canCall: Bool) async throws -> Model.Response {
     let body = try body(isFirst: isFirst, canCall: canCall)
-    return try await spent.begin(promptTokens: conversation.tokens) { try await model.ask(body) }
+    return try await spent.begin(promptTokens: conversation.tokens) { try await model.send(body) }
   }
 
   /// Adapts the conversation so that a rejected request can be retried. Rethrows other errors.
   private mutating func recover(
-    from error: APIError, _ output: inout some AgentAudience
+    from error: APIError, _ output: inout some AgentOutput
   ) async throws {
     if error.error.code == "context_length_exceeded" {
       // The estimate was too low, or the context window is smaller than configured.
@@ -202,10 +202,10 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   }
 
   private mutating func compact(
-    _ tokens: Int, _ output: inout some AgentAudience
+    _ tokens: Int, _ output: inout some AgentOutput
   ) async throws {
     guard conversation.tokens > tokens else { return }
-    try await output.tell(progress: "summarizing the conversation")
+    try await output.report(progress: "summarizing the conversation")
     try await ConversationCompactor(
       model: model, modelName: request.model, spent: spent, delimiter: delimiter
     )
@@ -213,7 +213,7 @@ struct AgentTurn<Model: AgentModel>: Sendable {
   }
 
   private var wantsJSON: Bool {
-    let type = request.root.present("response_format")?.member("type")?.string
+    let type = request.root.nonNullMember("response_format")?.member("type")?.string
     return type != nil && type != "text"
   }
 }

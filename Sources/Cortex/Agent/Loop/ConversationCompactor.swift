@@ -12,7 +12,7 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
 
   let model: Model
   let modelName: String?
-  let spent: SpentTokens
+  let spent: TokenCounter
   /// The delimiter code for untrusted text.
   let delimiter: String
 
@@ -93,7 +93,7 @@ struct ConversationCompactor<Model: AgentModel>: Sendable {
     }
     let promptTokens = request.reduce(0) { $0 + $1.tokens }
     var response = try await spent.begin(promptTokens: promptTokens) {
-      try await model.ask(writer.bytes)
+      try await model.send(writer.bytes)
     }
     var meter = UsageMeter()
     defer { spent.add(meter.reading(promptTokens: promptTokens)) }

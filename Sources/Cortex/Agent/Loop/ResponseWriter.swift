@@ -21,7 +21,7 @@ struct ResponseWriter: Sendable {
         && !(value.isString && value.rawBytes.count == 2)
     }
     guard !members.isEmpty else { return nil }
-    return encoder.delta(logprobs: choice.node.present("logprobs")?.rawBytes) { output in
+    return encoder.delta(logprobs: choice.node.nonNullMember("logprobs")?.rawBytes) { output in
       addRole(to: &output)
       for (key, value) in members {
         output.key(key)

@@ -10,10 +10,10 @@ struct RetryingModel<Model: AgentModel>: AgentModel {
 
   init(_ model: Model) { self.model = model }
 
-  func ask(_ body: [UInt8]) async throws -> Model.Response {
+  func send(_ body: [UInt8]) async throws -> Model.Response {
     for _ in 1..<Self.attempts {
       do {
-        return try await model.ask(body)
+        return try await model.send(body)
       } catch let error as APIError {
         guard let pause = error.retryAfter, let deadline, .now + pause < deadline else {
           throw error
@@ -21,6 +21,6 @@ struct RetryingModel<Model: AgentModel>: AgentModel {
         try await Task.sleep(for: pause)
       }
     }
-    return try await model.ask(body)
+    return try await model.send(body)
   }
 }

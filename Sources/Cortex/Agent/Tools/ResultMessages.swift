@@ -22,7 +22,7 @@ enum ResultMessages {
 
   /// Returns a round's images, if any, as a user message. Tool messages cannot hold images.
   static func images(_ results: [ToolResult], limits: AgentLimits) -> AgentMessage? {
-    let images = results.flatMap(\.images).prefix(limits.images)
+    let images = results.flatMap(\.images).prefix(limits.maximumImages)
     guard !images.isEmpty else { return nil }
     var message = AgentMessage(role: "user") { message in
       message.array("content") { parts in

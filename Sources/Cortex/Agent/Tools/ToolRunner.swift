@@ -6,7 +6,7 @@ import Synchronization
 
 /// Runs the tool calls of one round concurrently, each with a timeout. Failures become results.
 struct ToolRunner: Sendable {
-  let tools: ToolBox
+  let tools: ToolRegistry
   let limits: AgentLimits
   let store: (any AgentStore)?
   let logger: Logger
@@ -22,7 +22,7 @@ struct ToolRunner: Sendable {
   /// Returns the results in call order. `output` receives the tools' progress messages.
   func run(
     _ calls: [AccumulatedChoice.ToolCall], before deadline: ContinuousClock.Instant,
-    to output: inout some AgentAudience
+    to output: inout some AgentOutput
   ) async throws -> [ToolResult] {
     var results = [ToolResult](
       repeating: ToolResult("This call was not made: too many at once. Call again."),
@@ -37,7 +37,7 @@ struct ToolRunner: Sendable {
       }
       for await next in events {
         switch next {
-        case .progress(let text): try await output.tell(progress: text)
+        case .progress(let text): try await output.report(progress: text)
         case .result(let index, let result): results[index] = result
         }
       }
@@ -113,7 +113,7 @@ struct ToolRunner: Sendable {
         ToolResult("The arguments are not a JSON object. Send one that fits the schema."), .refused
       )
     }
-    let isCacheable = tool.definition.isCacheable && limits.cacheTime > .zero
+    let isCacheable = tool.definition.isCacheable && limits.cacheTTL > .zero
     let key = isCacheable ? ToolResultCache.secret(call.name, arguments) : nil
     if let key, let bytes = await store?.read(key), let known = ToolResultCache.decode(bytes) {
       return (known, .cached)
@@ -124,12 +124,12 @@ struct ToolRunner: Sendable {
         try await tool.call(arguments, progress: progress)
       }
       if let key, result.isCacheable, result.images.isEmpty {
-        await store?.write(ToolResultCache.encode(result), under: key, for: limits.cacheTime)
+        await store?.write(ToolResultCache.encode(result), under: key, for: limits.cacheTTL)
       }
       return (result, .done)
     } catch let failure as ToolError {
       return (ToolResult("Failed: \(failure.description)", source: failure.source), .failed)
-    } catch is DeadlinePassed {
+    } catch is DeadlineExceededError {
       return (
         ToolResult("Failed: it took too long. Ask for less, or try another way."), .timedOut
       )

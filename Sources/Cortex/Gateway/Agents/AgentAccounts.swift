@@ -13,28 +13,28 @@ struct AgentAccounts: Sendable {
   var google: GoogleCredentials?
   var googleSite: WebAddress?
 
-  func connectors(_ client: some WebClient) -> [any Opener] {
-    var connectors: [any Opener] = []
+  func connectors(_ client: some WebClient) -> [any Connector] {
+    var connectors: [any Connector] = []
     if let token = github?.reveal {
       connectors.append(
         githubSite.map {
-          GitHubOpener(
+          GitHubConnector(
             client: client, token: token, api: $0.appending("/api/v3"), site: $0.origin)
-        } ?? GitHubOpener(client: client, token: token))
+        } ?? GitHubConnector(client: client, token: token))
     }
     if let token = slack?.reveal {
       connectors.append(
         slackSite.map {
-          SlackOpener(client: client, token: token, api: $0.appending("/api"), files: $0.origin)
-        } ?? SlackOpener(client: client, token: token))
+          SlackConnector(client: client, token: token, api: $0.appending("/api"), files: $0.origin)
+        } ?? SlackConnector(client: client, token: token))
     }
     if let google {
       connectors.append(
         googleSite.map {
-          GoogleOpener(
+          GoogleDriveConnector(
             client: client, credentials: google, drive: $0.appending("/drive/v3"),
             sheets: $0.appending("/v4"), tokens: $0.appending("/token"))
-        } ?? GoogleOpener(client: client, credentials: google))
+        } ?? GoogleDriveConnector(client: client, credentials: google))
     }
     return connectors
   }

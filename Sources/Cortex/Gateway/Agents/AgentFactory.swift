@@ -13,9 +13,9 @@ struct AgentFactory: Sendable {
   /// The agent with the tools that all requests share.
   private let agent: Agent
   private let browsers: BrowserEndpoint?
-  private let lookup: GuardedLookup
+  private let lookup: GuardedResolver
   /// Makes the tools that read pages, using the request's browser if there is one.
-  private let pageTools: @Sendable (BrowserVisit?) -> [any AgentTool]
+  private let pageTools: @Sendable (AgentBrowser?) -> [any AgentTool]
   private let eventLoopGroup: any EventLoopGroup
 
   /// - Parameter proxies: Applies to all of the agents' HTTPS requests.
@@ -26,22 +26,23 @@ struct AgentFactory: Sendable {
   ) throws(FatalError) {
     let metrics = AgentMetrics()
     agent = Agent(
-      tools: ToolBox(try Self.search(configuration, proxies, eventLoopGroup)),
+      tools: ToolRegistry(try Self.search(configuration, proxies, eventLoopGroup)),
       instructions: configuration.instructions, limits: configuration.limits,
       store: EncryptedAgentStore(blobs: blobs), logger: logger, report: { metrics.count($0) })
     browsers = configuration.browsers.map {
       BrowserEndpoint($0, token: configuration.browserToken?.reveal)
     }
-    lookup = GuardedLookup(rules: AddressGuard(allowed: configuration.networks))
+    lookup = GuardedResolver(addressGuard: AddressGuard(allowed: configuration.networks))
     var web = GuardedWebClient.Configuration()
     web.lookup = lookup
     web.proxies = proxies
     web.authorityFile = configuration.caFile
     let client = GuardedWebClient(web, eventLoopGroup: eventLoopGroup)
     let connectors = configuration.accounts.connectors(client)
-    let documents = DocumentTurns()
+    let documents = DocumentLimiter()
     pageTools = { browser in
-      let open = OpenTool(openers: connectors, client: client, documents: documents, visit: browser)
+      let open = OpenURLTool(
+        connectors: connectors, client: client, limiter: documents, browser: browser)
       return [open] + (browser.map { [BrowseTool($0)] } ?? [])
     }
     remoteTools = RemoteTools(
@@ -50,10 +51,10 @@ struct AgentFactory: Sendable {
   }
 
   /// Returns an agent for one request, with a browser session of its own.
-  func makeAgent() async -> (agent: Agent, browser: BrowserVisit?) {
-    let browser = browsers.map { BrowserVisit($0, lookup: lookup, eventLoopGroup: eventLoopGroup) }
+  func makeAgent() async -> (agent: Agent, browser: AgentBrowser?) {
+    let browser = browsers.map { AgentBrowser($0, lookup: lookup, eventLoopGroup: eventLoopGroup) }
     var agent = agent
-    agent.tools = ToolBox(pageTools(browser) + agent.tools.all + (await remoteTools.tools()))
+    agent.tools = ToolRegistry(pageTools(browser) + agent.tools.all + (await remoteTools.tools()))
     return (agent, browser)
   }
 
@@ -62,7 +63,7 @@ struct AgentFactory: Sendable {
   ) throws(FatalError) -> [any AgentTool] {
     guard let (origin, path) = configuration.search else { return [] }
     var settings = HTTPUpstreamConfiguration(
-      origin: origin, authorityFile: configuration.caFile)
+      origin: origin, caFile: configuration.caFile)
     settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
     do throws(HTTPUpstreamError) {
       let upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: group)

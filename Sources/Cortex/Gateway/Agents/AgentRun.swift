@@ -6,13 +6,13 @@ import WebTools
 /// One agent response, together with the browser session that lasts as long as it does.
 struct AgentRun: EventSource {
   let agent: Agent
-  let browser: BrowserVisit?
+  let browser: AgentBrowser?
   let request: ChatCompletionRequest
   /// Keeps the request counted in the byte budget, because every round sends it again.
   let bodyReservation: ByteBudget.Reservation?
   let owner: String
   let model: ProviderModel
-  let tokens = SpentTokens()
+  let tokens = TokenCounter()
 
   var usage: UsageMeter.Reading { tokens.reading }
 
@@ -40,18 +40,19 @@ struct AgentRun: EventSource {
     return output.completion.encoded
   }
 
-  private func generate(to output: inout some AgentAudience) async throws {
+  private func generate(to output: inout some AgentOutput) async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       if let browser { group.addTask { await browser.run() } }
       defer { group.cancelAll() }
-      try await agent.answer(
-        request, of: owner, by: model, called: model.call.model ?? "", to: &output, spent: tokens)
+      try await agent.respond(
+        request, for: owner, using: model, named: model.call.model ?? "", to: &output, spent: tokens
+      )
     }
   }
 }
 
 /// Forwards chunks as events, except `[DONE]`, which must wait until usage is settled.
-private struct StreamedOutput<Sink: EventSink>: AgentAudience {
+private struct StreamedOutput<Sink: EventSink>: AgentOutput {
   var sink: Sink
 
   mutating func send(_ data: [UInt8]) async throws {
@@ -59,11 +60,11 @@ private struct StreamedOutput<Sink: EventSink>: AgentAudience {
     try await sink.send([ServerSentEvent(data: data)])
   }
 
-  mutating func tell(progress: String) async throws { try await sink.send(comment: progress) }
+  mutating func report(progress: String) async throws { try await sink.send(comment: progress) }
 }
 
 /// Accumulates chunks into one chat completion.
-private struct CollectedOutput: AgentAudience {
+private struct CollectedOutput: AgentOutput {
   var completion = CompletionAccumulator()
 
   mutating func send(_ data: [UInt8]) async throws {
@@ -73,5 +74,5 @@ private struct CollectedOutput: AgentAudience {
     }
   }
 
-  mutating func tell(progress: String) async throws {}
+  mutating func report(progress: String) async throws {}
 }

@@ -7,7 +7,7 @@ import Synchronization
 /// Encrypts an agent's cached values with AES-GCM. Both the key and the storage name derive from a
 /// secret, without which a value can be neither read nor identified.
 struct EncryptedAgentStore: AgentStore {
-  let largest = 8 << 20
+  let maximumValueBytes = 8 << 20
   let blobs: any BlobStore
 
   func read(_ secret: String) async -> [UInt8]? {
@@ -19,7 +19,7 @@ struct EncryptedAgentStore: AgentStore {
   }
 
   func write(_ value: [UInt8], under secret: String, for time: Duration) async {
-    guard value.count <= largest,
+    guard value.count <= maximumValueBytes,
       let box = try? AES.GCM.seal(value, using: Self.key(secret)).combined
     else { return }
     await blobs.write(Array(box), under: Self.name(secret), for: time)

@@ -13,7 +13,7 @@ struct ProviderModel: AgentModel {
   /// The service tier that replaces the client's, if any.
   let tier: String?
 
-  func ask(_ body: [UInt8]) async throws -> ProviderChunkStream {
+  func send(_ body: [UInt8]) async throws -> ProviderChunkStream {
     let request = try ChatCompletionRequest(
       parsing: body, limits: RequestLimits(json: .init(bytes: 256 << 20, values: 1 << 22)))
     let reply: ProviderReply
@@ -40,7 +40,7 @@ struct ProviderModel: AgentModel {
 }
 
 /// The chunks of a provider's streamed chat completion.
-struct ProviderChunkStream: AgentModelAnswer {
+struct ProviderChunkStream: AgentModelResponse {
   private var reader: EventReader
   private var pending: ArraySlice<ServerSentEvent> = []
   private var sawFinishReason = false
@@ -63,7 +63,7 @@ struct ProviderChunkStream: AgentModelAnswer {
     case .chunk(let chunk):
       if chunk.choices.contains(where: { $0.finishReason != nil }) { sawFinishReason = true }
       return chunk
-    case .error(let error): throw APIError(status: error.blamesRequest ? 400 : 502, error)
+    case .error(let error): throw APIError(status: error.isClientError ? 400 : 502, error)
     case .done:
       reader.response.finish()
       return nil

@@ -52,13 +52,13 @@ final class RemoteTools: Service {
     do {
       let list = try await withDeadline(.now + Self.timeout) { try await client.tools() }
       lastFailures.withLock { $0[name] = nil }
-      logSkipped(list.leftOut, of: name)
+      logSkipped(list.skipped, of: name)
       return list.tools
     } catch {
       guard !Task.isCancelled else { return [] }
       lastFailures.withLock { $0[name] = .now }
       let reason =
-        error is DeadlinePassed ? "no response within \(Self.timeout)" : "\(error)"
+        error is DeadlineExceededError ? "no response within \(Self.timeout)" : "\(error)"
       logger.warning(
         "An MCP server is unavailable; its tools are not offered",
         metadata: ["server": "\(name)", "reason": "\(reason)"])
@@ -66,10 +66,10 @@ final class RemoteTools: Service {
     }
   }
 
-  private func logSkipped(_ leftOut: [String], of server: String) {
+  private func logSkipped(_ skipped: [String], of server: String) {
     let new = loggedWarnings.withLock { loggedWarnings in
       // Bound the set, because a server can produce new warnings on every call.
-      leftOut.filter {
+      skipped.filter {
         loggedWarnings.count < 1000 && loggedWarnings.insert("\(server): \($0)").inserted
       }
     }

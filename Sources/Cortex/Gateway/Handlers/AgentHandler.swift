@@ -29,7 +29,7 @@ struct AgentHandler: APIHandler {
       throw APIError.invalidRequest("n must be 1 with Cortex-Mode: true.", param: "n")
     }
     // Calls of legacy functions and custom tools have other formats, which the agent would drop.
-    guard request.root.present("functions") == nil else {
+    guard request.root.nonNullMember("functions") == nil else {
       throw APIError.invalidRequest(
         "functions cannot be used with Cortex-Mode: true: use tools.", param: "functions")
     }
@@ -50,7 +50,7 @@ struct AgentHandler: APIHandler {
       headers: client.providers.headers(forwarding: context.headers),
       tier: await client.tierOverride(for: request.serviceTier, kind: kind, usage: context.usage))
     var (agent, browser) = await agents.makeAgent()
-    agent.limits.tokens = min(agent.limits.tokens, context.availableTokens ?? .max)
+    agent.limits.tokenBudget = min(agent.limits.tokenBudget, context.availableTokens ?? .max)
     let run = AgentRun(
       agent: agent, browser: browser, request: request, bodyReservation: context.body.reservation,
       owner: context.caller.budgetKey, model: model)

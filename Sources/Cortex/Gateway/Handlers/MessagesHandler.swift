@@ -4,7 +4,7 @@ import NIOHTTP1
 
 /// Serves Anthropic's `POST /v1/messages` by translating to and from chat completions.
 struct MessagesHandler: APIHandler {
-  typealias Expectations = MessagesResponse.Expectations
+  typealias Expectations = MessagesResponse.Context
 
   let providers: ProviderPool
   let responder: ProviderResponder
@@ -15,7 +15,7 @@ struct MessagesHandler: APIHandler {
     let id = "msg_" + context.id.replacing("req_", with: "")
     return try await context.parseBody { bytes, limits throws(APIError) in
       let request = try MessagesRequest(parsing: bytes, limits: limits)
-      let expectations = request.expectations(id: id)
+      let expectations = request.responseContext(id: id)
       let tokens = expectations.estimatedPromptTokens
       return ((request, expectations), .metered(model: request.model, promptTokens: tokens))
     }

@@ -10,10 +10,12 @@ struct RealtimeHandler: APIHandler {
   let providers: ProviderPool
   let metrics: GatewayMetrics
 
-  func parse(_ context: RequestContext) throws -> ((WebSocketOffer, RealtimeQuery), RequestCost) {
-    let offer: WebSocketOffer
-    do throws(WebSocketOffer.Fault) {
-      offer = try WebSocketOffer(context.exchange.request)
+  func parse(_ context: RequestContext) throws -> (
+    (WebSocketUpgradeRequest, RealtimeQuery), RequestCost
+  ) {
+    let offer: WebSocketUpgradeRequest
+    do throws(WebSocketUpgradeRequest.ValidationError) {
+      offer = try WebSocketUpgradeRequest(context.exchange.request)
     } catch {
       throw APIError(
         status: error.status,
@@ -24,7 +26,7 @@ struct RealtimeHandler: APIHandler {
   }
 
   func execute(
-    _ request: (WebSocketOffer, RealtimeQuery), context: RequestContext
+    _ request: (WebSocketUpgradeRequest, RealtimeQuery), context: RequestContext
   ) async throws -> Response {
     let (offer, query) = request
     let provider = try providers.candidates(for: query.model)[0]
@@ -49,14 +51,14 @@ struct RealtimeHandler: APIHandler {
 
   /// Returns when both connections have closed. Cancellation closes them.
   private func relay(
-    to provider: WebSocketChannel, head: HTTPAnswerHead, _ context: RequestContext
+    to provider: WebSocketChannel, head: HTTPServerResponseHead, _ context: RequestContext
   ) async throws {
     // The request's task runs on this event loop, which both channels share.
     let eventLoop = context.exchange.channel.eventLoop
     let relay = RealtimeRelay(on: eventLoop)
     let handlers = relay.makeHandlers()
     do {
-      try provider.hand(to: handlers.provider)
+      try provider.handOver(to: handlers.provider)
       try context.exchange.upgrade(head, to: [handlers.client])
     } catch {
       relay.abandon()
@@ -90,7 +92,7 @@ struct RealtimeHandler: APIHandler {
 
   /// Forwards the provider's rejection of the handshake, and throws for any other failure.
   private func response(for error: WebSocketError, _ context: RequestContext) throws -> Response {
-    if let refusal = error.refusal, refusal.status >= 400 {
+    if let refusal = error.response, refusal.status >= 400 {
       return .providerError(
         status: refusal.status, headers: refusal.headers, body: ByteBuffer(string: refusal.body),
         context: context)

@@ -15,9 +15,9 @@ struct ErrorMiddleware: Middleware {
       context.body.release()
       guard let failure = apiError(for: error, context) else {
         context.log.clientDisconnected = true
-        throw HTTPFault.closed
+        throw HTTPServerError.closed
       }
-      guard context.exchange.takeBack() else {
+      guard context.exchange.discardUnsentResponse() else {
         context.log.failure = "truncated: \(failure.error.message)"
         throw error
       }
@@ -31,11 +31,11 @@ struct ErrorMiddleware: Middleware {
   private func apiError(for error: any Error, _ context: RequestContext) -> APIError? {
     switch error {
     case let error as APIError: return error
-    case is CancellationError, HTTPFault.closed: return nil
-    case HTTPFault.brokenOff, HTTPFault.malformed:
+    case is CancellationError, HTTPServerError.closed: return nil
+    case HTTPServerError.incompleteBody, HTTPServerError.malformed:
       return .invalidRequest("The request body is incomplete.", code: "incomplete_body")
-    case HTTPFault.timedOut: return .requestTimeout()
-    case HTTPFault.wrongLength: return .internal()
+    case HTTPServerError.timedOut: return .requestTimeout()
+    case HTTPServerError.lengthMismatch: return .internal()
     case let error as HTTPUpstreamError:
       if case .sourceFailed = error.kind, let cause = error.cause {
         return apiError(for: cause, context)
@@ -57,7 +57,7 @@ struct ErrorMiddleware: Middleware {
       headers.append(("retry-after", String(Int((delay / .seconds(1)).rounded(.up)))))
     }
     // The OpenAI and Anthropic SDKs obey this header.
-    if !error.mayBeRepeated { headers.append(("x-should-retry", "false")) }
+    if !error.allowsClientRetry { headers.append(("x-should-retry", "false")) }
     return headers
   }
 }

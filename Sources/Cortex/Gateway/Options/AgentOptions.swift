@@ -48,15 +48,15 @@ package struct AgentOptions: ParsableArguments {
 
   func resolve(_ reader: inout OptionReader, _ configuration: inout AgentConfiguration) {
     let limits = configuration.limits
-    configuration.limits.rounds = reader.integer(
-      "loop-budget", flag: loopBudget, default: limits.rounds, in: 1...1000)
-    configuration.limits.time = reader.duration(
-      "loop-time", flag: loopTime, default: limits.time, in: .seconds(1)...(.seconds(86_400)))
-    configuration.limits.tokens = reader.integer(
-      "loop-tokens", flag: loopTokens, default: limits.tokens, in: 1...1 << 40)
+    configuration.limits.maximumRounds = reader.integer(
+      "loop-budget", flag: loopBudget, default: limits.maximumRounds, in: 1...1000)
+    configuration.limits.timeout = reader.duration(
+      "loop-time", flag: loopTime, default: limits.timeout, in: .seconds(1)...(.seconds(86_400)))
+    configuration.limits.tokenBudget = reader.integer(
+      "loop-tokens", flag: loopTokens, default: limits.tokenBudget, in: 1...1 << 40)
     configuration.limits.contextTokens = reader.integer(
       "context-tokens", flag: contextTokens, default: limits.contextTokens, in: 2000...1 << 30)
-    configuration.limits.cacheTime = .seconds(
+    configuration.limits.cacheTTL = .seconds(
       reader.integer(
         "tool-cache-ttl-seconds", flag: toolCacheTTLSeconds, default: 600, in: 0...86_400))
     configuration.instructions = reader.string("system-prompt", flag: systemPrompt, default: "")

@@ -55,7 +55,7 @@ package struct StoreOptions: ParsableArguments {
     redis.clientName = "cortex-api"
     // Fail fast instead of making each request wait for an unresponsive server. The limit is below
     // the token store's timeout, so that a request does not wait twice.
-    redis.silenceLimit = .milliseconds(400)
+    redis.unresponsiveTimeout = .milliseconds(400)
     redis.reconnectDelays = .milliseconds(50) ... .seconds(1)
     configuration.redis = redis
   }

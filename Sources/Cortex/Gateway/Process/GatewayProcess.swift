@@ -12,7 +12,7 @@ package struct GatewayProcess: Sendable {
   package let address: ListenAddress
   /// The bound address of the metrics and health endpoints.
   package let monitorAddress: ListenAddress
-  private let parts: [ServiceRunner.Part]
+  private let parts: [ServiceRunner.Entry]
   private let readiness: Readiness
   private let configuration: GatewayConfiguration
   private let logger: Logger
@@ -59,7 +59,7 @@ package struct GatewayProcess: Sendable {
       name: "monitor", address: configuration.monitorAddress, option: "monitor-address",
       logger: logger, respond: routes.respond)
     let socket = try ListenSocket(configuration.address, option: "host")
-    guard let descriptor = socket.take() else {
+    guard let descriptor = socket.takeDescriptor() else {
       throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     let tracing = RequestTracing(
@@ -98,7 +98,7 @@ package struct GatewayProcess: Sendable {
       streamsAreShared: configuration.redis != nil, gracePeriod: configuration.gracePeriod,
       logger: logger)
     // Services stop in reverse order, so each comes after those it depends on.
-    var parts = telemetry.exporter.map { [ServiceRunner.Part($0)] } ?? []
+    var parts = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     parts += stores.clients.map { .init($0, name: "redis") }
     parts += [.init(settlements, name: "settlements"), .init(streams, name: "streams")]
     parts.append(.init(agents.remoteTools, name: "MCP servers"))
@@ -132,7 +132,7 @@ package struct GatewayProcess: Sendable {
     limits.connections = min(
       configuration.maximumConnections, max(16, (OpenFiles.raiseLimit() - 256) / 2))
     // Treat a half-close as a disconnect, because generating a response costs money.
-    limits.answersHalfClosed = false
+    limits.allowsHalfClosure = false
     return limits
   }
 }

@@ -35,7 +35,7 @@ struct GatewayStores: Sendable {
       )
     }
     clients = lanes.map(\.lane)
-    budgets = RedisTokenBudgetStore(clients: EventLoopLanes(lanes))
+    budgets = RedisTokenBudgetStore(clients: PerEventLoop(lanes))
     streams = RedisEntryStore(
       client: clients[0], connection: redis, limits: configuration.buffer,
       eventLoopGroup: eventLoopGroup, logger: logger)

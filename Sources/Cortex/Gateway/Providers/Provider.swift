@@ -27,15 +27,15 @@ final class Provider: Sendable {
     self.configuration = configuration
     basePath = path
     var settings = HTTPUpstreamConfiguration(
-      origin: origin, authorityFile: configuration.caFile)
+      origin: origin, caFile: configuration.caFile)
     settings.proxy = proxies?.proxy(forHost: origin.host, port: origin.port)
     // Responses take minutes, and each one occupies a connection.
     settings.maximumConnections = 4096
     settings.maximumWaiting = 4096
-    settings.answerTimeout = configuration.responseTimeout
+    settings.responseTimeout = configuration.responseTimeout
     settings.bodyIdleTimeout = configuration.idleTimeout
     // Some compatible servers use HTTP/1.0. Truncation is detected from the content instead.
-    settings.takesBodiesOfUnknownLength = true
+    settings.allowsCloseDelimitedBodies = true
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
     } catch {
@@ -46,7 +46,7 @@ final class Provider: Sendable {
   /// Sends a request and returns once the response head has arrived.
   func send(
     _ call: ProviderCall, headers: HTTPHeaders, body: HTTPUpstreamRequest.Body,
-    from source: (any HTTPUpstreamSource)? = nil
+    from source: (any HTTPBodySource)? = nil
   ) async throws(HTTPUpstreamError) -> HTTPUpstreamResponse {
     var headers = headers
     authorize(&headers)
@@ -117,7 +117,7 @@ final class Provider: Sendable {
     settings.tls = upstream.tls
     settings.proxy = upstream.configuration.proxy
     settings.connectTimeout = min(Self.handshakeTimeout, configuration.responseTimeout)
-    settings.maximumRefusalBytes = Self.maximumErrorBytes
+    settings.maximumErrorBodyBytes = Self.maximumErrorBytes
     let origin = upstream.configuration.origin
     let url = WebSocketURL(
       usesTLS: origin.usesTLS, host: origin.host, port: origin.port, target: target(of: query))

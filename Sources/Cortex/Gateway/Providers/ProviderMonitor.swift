@@ -77,7 +77,7 @@ final class ProviderMonitor: Sendable {
     case .timedOut: "timed_out"
     case .closed: "closed"
     case .malformed: "malformed"
-    case .gaveWay: "gave_way"
+    case .evicted: "gave_way"
     case .sourceFailed: "client_failed"
     case .cancelled: "cancelled"
     case .shutDown: "stopping"

@@ -84,7 +84,7 @@ final class ProviderPool: Sendable {
 
   /// Streams a body to the first candidate. There is no failover, because it can be read only once.
   func send(
-    _ call: ProviderCall, headers: HTTPHeaders, length: Int?, from source: any HTTPUpstreamSource
+    _ call: ProviderCall, headers: HTTPHeaders, length: Int?, from source: any HTTPBodySource
   ) async throws -> ProviderReply {
     try await send(
       call, to: candidates(for: call.model)[0], headers, .stream(length: length), source)
@@ -112,7 +112,7 @@ final class ProviderPool: Sendable {
         monitor.recordFailover(from: provider.name, reason: "\(reply.response.status)")
       } catch {
         attempt.record(error)
-        let isSafeToRepeat = !error.mayHaveRun || call.endpoint.isRepeatable
+        let isSafeToRepeat = !error.mayHaveBeenProcessed || call.endpoint.isRepeatable
         if isLast || error.kind == .cancelled || !isSafeToRepeat { break }
         monitor.recordFailover(from: provider.name, reason: "\(error.kind)", error: error)
       }
@@ -122,7 +122,7 @@ final class ProviderPool: Sendable {
 
   private func send(
     _ call: ProviderCall, to provider: Provider, _ headers: HTTPHeaders,
-    _ body: HTTPUpstreamRequest.Body, _ source: (any HTTPUpstreamSource)? = nil
+    _ body: HTTPUpstreamRequest.Body, _ source: (any HTTPBodySource)? = nil
   ) async throws(HTTPUpstreamError) -> ProviderReply {
     do throws(HTTPUpstreamError) {
       let response = try await provider.send(call, headers: headers, body: body, from: source)
@@ -170,7 +170,8 @@ private struct Attempt {
     case .success(let response)
     where endpoint.isRepeatable && [502, 503, 529].contains(response.status):
       response.retryAfter ?? .zero
-    case .failure(let error) where !error.mayHaveRun && error.kind == .notConnected: Duration.zero
+    case .failure(let error) where !error.mayHaveBeenProcessed && error.kind == .notConnected:
+      Duration.zero
     default: nil
     }
   }

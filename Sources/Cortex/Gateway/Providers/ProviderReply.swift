@@ -40,7 +40,7 @@ extension APIError {
     self =
       switch error.kind {
       case .notConnected, .configuration: .providerUnreachable
-      case .closed, .gaveWay: .badGateway("The provider closed the connection without a response.")
+      case .closed, .evicted: .badGateway("The provider closed the connection without a response.")
       case .malformed: .badGateway("The provider's response is malformed.")
       case .timedOut: .providerTimedOut
       case .busy: .unavailable("Too many requests are waiting for the provider.")

@@ -23,10 +23,10 @@ struct RealtimeMeter {
   /// The number of `response.done` events that were too large to parse.
   private(set) var skippedEvents = 0
   private var message = Message.none
-  private var frame: WebSocketFrameHead?
+  private var frame: WebSocketFrameHeader?
 
   /// Processes the next piece of a frame from the provider.
-  mutating func observe(_ piece: WebSocketFrameScanner.Piece) {
+  mutating func observe(_ piece: WebSocketFrameScanner.Chunk) {
     switch piece {
     case .head(let head, _):
       frame = head

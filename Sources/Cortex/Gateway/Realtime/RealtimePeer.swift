@@ -13,15 +13,15 @@ struct RealtimePeer {
   var blockedSince: NIODeadline?
 
   /// Whether the gateway can insert its own frame after those forwarded from this peer.
-  var canInsertFrame: Bool { scanner.isBetweenFrames && !scanner.isOver }
+  var canInsertFrame: Bool { scanner.isBetweenFrames && !scanner.hasSeenClose }
   /// Whether the peer's close frame has arrived in full.
-  var hasClosed: Bool { scanner.isBetweenFrames && scanner.isOver }
+  var hasClosed: Bool { scanner.isBetweenFrames && scanner.hasSeenClose }
 
   /// Returns the bytes that can be forwarded, and keeps an incomplete frame header for later.
   mutating func scan(
     _ bytes: ByteBuffer, at now: NIODeadline,
-    _ observe: (WebSocketFrameScanner.Piece) -> Void
-  ) throws(WebSocketFault) -> ByteBuffer {
+    _ observe: (WebSocketFrameScanner.Chunk) -> Void
+  ) throws(WebSocketProtocolError) -> ByteBuffer {
     (lastRead, awaitsPong) = (now, false)
     // Discard anything after a close frame.
     if hasClosed { return ByteBuffer() }

@@ -75,12 +75,12 @@ final class RealtimeRelay: WebSocketRelay {
     let done = eventLoop.makePromise(of: Void.self)
     self.done = done
     scheduleLivenessCheck()
-    client?.begin()
-    provider?.begin()
+    client?.start()
+    provider?.start()
     return done.futureResult
   }
 
-  func mayRead(_ side: WebSocketSide) -> Bool {
+  func canRead(from side: WebSocketSide) -> Bool {
     // Keep reading and discarding, because only a read detects the end of a connection.
     if isClosing { return true }
     return switch side {
@@ -91,8 +91,8 @@ final class RealtimeRelay: WebSocketRelay {
 
   func writabilityChanged() {
     updateBlocked()
-    client?.readOn()
-    provider?.readOn()
+    client?.resumeReading()
+    provider?.resumeReading()
   }
 
   func flush() {
@@ -104,7 +104,7 @@ final class RealtimeRelay: WebSocketRelay {
 
   func read(_ bytes: ByteBuffer, at side: WebSocketSide) {
     guard !isClosing else { return }
-    do throws(WebSocketFault) {
+    do throws(WebSocketProtocolError) {
       switch side {
       case .client: provider?.write(try clientPeer.scan(bytes, at: eventLoop.now) { _ in })
       case .server:
@@ -125,7 +125,7 @@ final class RealtimeRelay: WebSocketRelay {
 
   private func scheduleLivenessCheck() {
     let step = min(Timeouts.idle, Timeouts.stall)
-    timer = client?.after(.nanoseconds(step.nanoseconds / 2)) { [self] in
+    timer = client?.schedule(in: .nanoseconds(step.nanoseconds / 2)) { [self] in
       checkLiveness()
       if !isClosing, !isHandshakingClose { scheduleLivenessCheck() }
     }
@@ -145,10 +145,10 @@ final class RealtimeRelay: WebSocketRelay {
     if let since = providerPeer.blockedSince, since + Timeouts.stall <= now {
       return fail(.server, "does not read")
     }
-    if clientPeer.isDead(isReading: mayRead(.client), at: now) {
+    if clientPeer.isDead(isReading: canRead(from: .client), at: now) {
       return fail(.client, "does not respond to pings")
     }
-    if providerPeer.isDead(isReading: mayRead(.server), at: now) {
+    if providerPeer.isDead(isReading: canRead(from: .server), at: now) {
       return fail(.server, "does not respond to pings")
     }
     // The pong is forwarded to the other peer, which ignores unsolicited pongs.
@@ -168,7 +168,7 @@ final class RealtimeRelay: WebSocketRelay {
     if !isClosing, providerPeer.scanner.isBetweenMessages, !providerPeer.hasClosed {
       let event = RealtimeEvent.encodeError(error, eventID: eventID)
       var frame = ByteBuffer()
-      WebSocketFrameHead(opcode: .text, length: event.count).write(to: &frame)
+      WebSocketFrameHeader(opcode: .text, length: event.count).write(to: &frame)
       frame.writeBytes(event)
       client?.write(frame)
     }
@@ -192,8 +192,8 @@ final class RealtimeRelay: WebSocketRelay {
     isClosing = true
     provider?.close()
     client?.closeWhenSent(within: Timeouts.drain)
-    provider?.readOn()
-    client?.readOn()
+    provider?.resumeReading()
+    client?.resumeReading()
   }
 
   /// Gives the peers a short time to finish the close handshake themselves.
@@ -201,12 +201,12 @@ final class RealtimeRelay: WebSocketRelay {
     guard !isHandshakingClose else { return }
     isHandshakingClose = true
     timer?.cancel()
-    timer = client?.after(Timeouts.closeHandshake) { [self] in
+    timer = client?.schedule(in: Timeouts.closeHandshake) { [self] in
       if !isClosing { end() }
     }
   }
 
-  func ended(_ side: WebSocketSide) {
+  func peerDisconnected(_ side: WebSocketSide) {
     switch side {
     case .client:
       // If the client sent no close frame, the provider gets none either.

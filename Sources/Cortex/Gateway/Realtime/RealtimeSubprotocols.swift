@@ -16,7 +16,9 @@ enum RealtimeSubprotocols {
   /// Returns the headers to authenticate with. A key in a subprotocol overrides all others.
   static func credentials(_ headers: HTTPHeaders) -> HTTPHeaders {
     guard
-      let name = WebSocketOffer.subprotocols(headers).first(where: { $0.hasPrefix(keyPrefix) })
+      let name = WebSocketUpgradeRequest.subprotocols(headers).first(where: {
+        $0.hasPrefix(keyPrefix)
+      })
     else { return headers }
     var headers = headers
     for other in ["api-key", "x-api-key"] { headers.remove(name: other) }

@@ -22,7 +22,7 @@ struct RequestBodyLimits: Sendable {
 }
 
 /// Reads the body of one request: all at once with `collect(for:)`, or in chunks with `next()`.
-final class RequestBodyReader: HTTPUpstreamSource {
+final class RequestBodyReader: HTTPBodySource {
   /// The slowest upload allowed after the first 30 seconds, because it occupies the byte budget.
   private static let minimumBytesPerSecond = 64 << 10
 
@@ -50,7 +50,7 @@ final class RequestBodyReader: HTTPUpstreamSource {
 
   /// - Throws: `APIError` with status 413 once the body exceeds the limit.
   func next() async throws -> ByteBuffer? {
-    guard let bytes = try await exchange.nextBytes() else { return nil }
+    guard let bytes = try await exchange.nextBodyChunk() else { return nil }
     count += bytes.readableBytes
     if count > limits.maximumBytes { throw APIError.bodyTooLarge(limit: limits.maximumBytes) }
     return bytes

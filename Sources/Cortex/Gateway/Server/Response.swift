@@ -13,7 +13,7 @@ struct Response {
     /// Writes the body to the exchange and finishes it. `length` is `nil` if unknown.
     case stream(length: Int?, write: () async throws -> Void)
     /// Upgrades the connection with the given head, and returns when the new protocol has ended.
-    case upgrade((HTTPAnswerHead) async throws -> Void)
+    case upgrade((HTTPServerResponseHead) async throws -> Void)
   }
 
   var status = 200
@@ -70,11 +70,11 @@ final class ResponseWriter {
 
   func send(_ response: Response) async throws {
     status = response.status
-    var head = HTTPAnswerHead(HTTPResponseStatus(statusCode: response.status))
+    var head = HTTPServerResponseHead(HTTPResponseStatus(statusCode: response.status))
     for (name, value) in commonHeaders { head.add(name: name, value) }
     for (name, value) in response.headers { head.add(name: name, value) }
     switch response.body {
-    case .bytes(let bytes): try await exchange.answer(head, bytes)
+    case .bytes(let bytes): try await exchange.respond(head, bytes)
     case .stream(let length, let write):
       try exchange.begin(head, length: length)
       try await write()

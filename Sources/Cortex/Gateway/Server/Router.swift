@@ -51,7 +51,7 @@ struct Router: Sendable {
       throw APIError.methodNotAllowed("/v1/\(call.path) takes POST, not \(call.method.rawValue).")
     case (.models, .GET) where context.usesAnthropicFormat:
       return try await models.respond(to: context)
-    case (.realtime, _) where WebSocketOffer.isAsked(context.headers):
+    case (.realtime, _) where WebSocketUpgradeRequest.isRequested(context.headers):
       return try await run(realtime, context)
     default: return try await run(passthrough, context)
     }

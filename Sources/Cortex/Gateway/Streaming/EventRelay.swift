@@ -44,7 +44,7 @@ struct EventRelay<Translator: EventTranslator>: EventSource {
     }
     await willFinish(usage)
     // Use fixed texts instead of the provider's, because they end up in logs and metric labels.
-    let reported: ErrorObject? = translator.failure.map { $0.blamesRequest ? .refused : .reported }
+    let reported: ErrorObject? = translator.failure.map { $0.isClientError ? .refused : .reported }
     guard let failure = failure ?? reported else {
       if !events.isEmpty { try await sink.send(events) }
       return nil
@@ -61,7 +61,7 @@ extension APIError {
       switch failure.code {
       case APIError.stopping.error.code: APIError.stopping.status
       case ErrorObject.stalledStream.code: 504
-      default: failure.blamesRequest ? 400 : 502
+      default: failure.isClientError ? 400 : 502
       }
     self.init(status: status, failure)
   }

@@ -25,7 +25,7 @@ extension EventSink {
 struct ConnectionSink: EventSink {
   let exchange: HTTPExchange
 
-  var isUnsent: Bool { exchange.isUnsent }
+  var isUnsent: Bool { exchange.isResponseUnsent }
 
   mutating func send(_ events: [ServerSentEvent]) async throws {
     var bytes: [UInt8] = []

@@ -103,7 +103,7 @@ struct EventStreamer: Sendable {
       let part: LiveFeed.Part
       do {
         part = try await feed.next()
-      } catch let error as APIError where !context.exchange.isUnsent {
+      } catch let error as APIError where !context.exchange.isResponseUnsent {
         // A keep-alive comment has sent the head, so the error can no longer become the status.
         return try await sendErrorEvent(error, context)
       }

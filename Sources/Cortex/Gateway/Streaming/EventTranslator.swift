@@ -190,7 +190,7 @@ extension ErrorObject {
 struct MessagesEventTranslator: EventTranslator {
   private var translator: MessagesStreamTranslator
 
-  init(_ expectations: MessagesResponse.Expectations) {
+  init(_ expectations: MessagesResponse.Context) {
     translator = MessagesStreamTranslator(for: expectations)
   }
 

@@ -30,7 +30,7 @@ enum StreamFailureCause: String, CaseIterable, Sendable {
   init(_ error: any Error) {
     self =
       switch error {
-      case is CancellationError, HTTPFault.closed: .clientDisconnected
+      case is CancellationError, HTTPServerError.closed: .clientDisconnected
       case let error as APIError: StreamFailureCause(error.error)
       default: .other
       }

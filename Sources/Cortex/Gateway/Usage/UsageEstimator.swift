@@ -15,7 +15,7 @@ enum UsageEstimator {
     case .audio where path.hasSuffix("/speech"):
       // The prompt was estimated at four bytes per token.
       usage = TokenUsage(
-        input: promptTokens, output: MediaEstimate.spoken(utf8Bytes: promptTokens * 4))
+        input: promptTokens, output: MediaEstimate.outputAudioTokens(utf8Bytes: promptTokens * 4))
     case .audio: usage = transcription(response, promptTokens)
     default: usage = TokenUsage(input: promptTokens, output: text(in: response))
     }
@@ -40,7 +40,7 @@ enum UsageEstimator {
     let seconds = (length?.number ?? length?.string).flatMap { Double($0) }
     let text = root.member("text")?.rawContents.count ?? 0
     return TokenUsage(
-      input: seconds.map { MediaEstimate.heard(seconds: $0) } ?? promptTokens,
+      input: seconds.map { MediaEstimate.inputAudioTokens(seconds: $0) } ?? promptTokens,
       output: TokenEstimate.tokens(utf8Bytes: text))
   }
 }

@@ -44,10 +44,10 @@ struct UsageRecord: Sendable {
     case let error as HTTPUpstreamError:
       isAbandoned = true
       // The provider may have processed the prompt, so disconnecting early is not free.
-      if usage == nil, error.mayHaveRun {
+      if usage == nil, error.mayHaveBeenProcessed {
         usage = UsageMeter.Reading(usage: TokenUsage(input: promptTokens), isEstimate: true)
       }
-    case is CancellationError, HTTPFault.closed: isAbandoned = true
+    case is CancellationError, HTTPServerError.closed: isAbandoned = true
     default: break
     }
   }

@@ -39,7 +39,7 @@ package struct MessagesError: Sendable, Hashable {
         "timeout_error"
       } else if labels.contains(where: { $0 == "insufficient_quota" }) {
         "billing_error"
-      } else if error.blamesRequest {
+      } else if error.isClientError {
         "invalid_request_error"
       } else {
         "api_error"

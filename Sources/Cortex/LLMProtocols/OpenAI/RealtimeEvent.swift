@@ -26,7 +26,7 @@ package enum RealtimeEvent {
     let start = Array(event.prefix(256))
     guard start.contains(text: "\"response."), start.contains(text: ".delta\"") else { return 0 }
     return start.contains(text: "audio.delta\"")
-      ? MediaEstimate.spoken(base64Bytes: event.count) : 1
+      ? MediaEstimate.outputAudioTokens(base64Bytes: event.count) : 1
   }
 
   /// Encodes a gateway error as an `error` event.

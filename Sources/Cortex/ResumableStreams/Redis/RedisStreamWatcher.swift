@@ -42,8 +42,8 @@ final class RedisStreamWatcher: Sendable {
   ) {
     var connection = connection
     connection.clientName += "-watch"
-    connection.stallLimit = max(connection.stallLimit, Self.block * 3)
-    connection.silenceLimit = nil
+    connection.stallTimeout = max(connection.stallTimeout, Self.block * 3)
+    connection.unresponsiveTimeout = nil
     client = RedisClient(
       configuration: connection, eventLoopGroup: eventLoopGroup, logger: logger)
     self.sharedClient = sharedClient

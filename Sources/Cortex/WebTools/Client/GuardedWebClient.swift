@@ -8,7 +8,7 @@ import NIOHTTP1
 package struct GuardedWebClient: WebClient {
   package struct Configuration: Sendable {
     /// Resolves host names and rejects blocked IP addresses.
-    package var lookup = GuardedLookup()
+    package var lookup = GuardedResolver()
     /// Proxies for `https` URLs. A proxy receives the checked IP address, not the host name.
     package var proxies: ProxyRules?
     /// A PEM file of trusted CA certificates. Nil uses the system's.
@@ -59,10 +59,10 @@ package struct GuardedWebClient: WebClient {
     of host: String, before deadline: NIODeadline
   ) async throws(WebError) -> [IPAddress] {
     do {
-      return try await configuration.lookup.reachable(
-        host, before: deadline, on: eventLoopGroup.next()
+      return try await configuration.lookup.resolve(
+        host, deadline: deadline, on: eventLoopGroup.next()
       ).get()
-    } catch let refusal as AddressGuard.Refusal {
+    } catch let refusal as AddressGuard.BlockedAddressError {
       throw WebError(.refused, "Requests to \(host) are blocked: \(refusal).")
     } catch {
       throw WebError(.notConnected, "\(host) cannot be resolved: \(error).")
@@ -74,14 +74,14 @@ package struct GuardedWebClient: WebClient {
   ) async throws(HTTPUpstreamError) -> WebResponse {
     let remaining = Duration(deadline - .now())
     var settings = HTTPUpstreamConfiguration(
-      origin: request.address.origin, authorityFile: configuration.authorityFile)
+      origin: request.address.origin, caFile: configuration.authorityFile)
     settings.address = "\(address)"
     settings.proxy = configuration.proxies?.proxy(
       forHost: request.address.origin.host, port: request.address.origin.port)
-    settings.takesBodiesOfUnknownLength = true
+    settings.allowsCloseDelimitedBodies = true
     settings.waitTimeout = remaining
     settings.connectTimeout = min(remaining, .seconds(5))
-    settings.answerTimeout = remaining
+    settings.responseTimeout = remaining
     // Pick an event loop here. Otherwise all tasks that run outside one would share the first.
     let upstream = try HTTPUpstream(
       configuration: settings, eventLoopGroup: eventLoopGroup.next())
@@ -111,7 +111,7 @@ extension WebError {
     let kind: Kind =
       switch error.kind {
       case .cancelled: .cancelled
-      case .timedOut, .busy, .gaveWay: .timedOut
+      case .timedOut, .busy, .evicted: .timedOut
       case .notConnected, .configuration, .shutDown, .sourceFailed: .notConnected
       case .closed, .malformed: .malformed
       }

@@ -29,13 +29,13 @@ package final class MCPClient: Sendable {
   ) throws(HTTPUpstreamError) {
     self.server = server
     var configuration = HTTPUpstreamConfiguration(
-      origin: server.address.origin, authorityFile: server.authorityFile)
+      origin: server.address.origin, caFile: server.authorityFile)
     configuration.proxy = proxy
     configuration.connectTimeout = .seconds(10)
     // A running tool may send nothing, so only the overall timeout should end its call.
     configuration.bodyIdleTimeout = max(server.timeout, server.controlTimeout) + .seconds(1)
     // A truncated message is invalid JSON, so truncation is detected without a length.
-    configuration.takesBodiesOfUnknownLength = true
+    configuration.allowsCloseDelimitedBodies = true
     transport = MCPTransport(
       server: server,
       upstream: try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup),
@@ -234,7 +234,7 @@ package final class MCPClient: Sendable {
   /// (https://modelcontextprotocol.io/specification/2025-11-25/server/utilities/pagination).
   private func readTools() async throws(MCPError) -> MCPToolList {
     guard try await session().offersTools else {
-      return MCPToolList(leftOut: ["all tools: the server does not declare the tools capability"])
+      return MCPToolList(skipped: ["all tools: the server does not declare the tools capability"])
     }
     var reader = ToolListReader(server)
     var cursor: String?
@@ -261,7 +261,7 @@ package final class MCPClient: Sendable {
 package struct MCPToolList: Sendable {
   package var tools: [MCPTool] = []
   /// Log messages that explain why other tools were skipped.
-  package var leftOut: [String] = []
+  package var skipped: [String] = []
 }
 
 /// The most recently fetched tool list.

@@ -49,7 +49,7 @@ package struct MCPError: Error, Sendable, CustomStringConvertible {
       case .configuration, .notConnected, .busy: .notConnected
       case .malformed: .malformed
       case .cancelled: .cancelled
-      case .closed, .gaveWay, .sourceFailed: .interrupted
+      case .closed, .evicted, .sourceFailed: .interrupted
       case .shutDown: .closed
       }
     switch kind {

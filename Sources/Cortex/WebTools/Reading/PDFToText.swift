@@ -20,7 +20,7 @@ package struct PDFToText: Sendable {
     let end: End
     do {
       end = try await withDeadline(.now + timeout) { try await read(document, limit: limit) }
-    } catch is DeadlinePassed {
+    } catch is DeadlineExceededError {
       end = .timedOut
     } catch let error as SubprocessError where error.code == .executableNotFound {
       end = .missing

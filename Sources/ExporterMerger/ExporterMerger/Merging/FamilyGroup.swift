@@ -17,16 +17,16 @@ struct FamilyMember {
 /// A family while it is assembled.
 struct FamilyGroup {
   /// Its name is already escaped.
-  private(set) var head: FamilyHead
+  private(set) var head: FamilyMetadata
   private(set) var members: [FamilyMember] = []
   /// Whether no single type describes all members.
   private(set) var hasConflict = false
   /// The name of the family and the names of its samples.
-  private(set) var names: Set<ExactText>
+  private(set) var names: Set<ByteExactString>
 
   init(name: String, kind: FamilyKind) {
-    head = FamilyHead(name: name, kind: kind)
-    names = [ExactText(name)]
+    head = FamilyMetadata(name: name, kind: kind)
+    names = [ByteExactString(name)]
   }
 
   /// Adds samples. The first help text and the first unit are used.
@@ -41,16 +41,18 @@ struct FamilyGroup {
     if head.unit.isEmpty { head.unit = member.part.unit }
     let suffixed = member.suffixes.subtracting([.none, .total, .info])
     if !suffixed.isEmpty {
-      for suffix in suffixed.each { names.insert(ExactText(output.name(of: member.part, suffix))) }
+      for suffix in suffixed.members {
+        names.insert(ByteExactString(output.name(of: member.part, suffix)))
+      }
     }
     members.append(member)
   }
 
   /// The sample names that a text parser attributes to this family.
-  var reservedNames: Set<ExactText> {
+  var reservedNames: Set<ByteExactString> {
     guard !head.kind.isSimple else { return names }
-    let suffixes = head.kind.suffixes.subtracting(.created).each
-    return names.union(suffixes.map { ExactText(head.name + $0.text) })
+    let suffixes = head.kind.suffixes.subtracting(.created).members
+    return names.union(suffixes.map { ByteExactString(head.name + $0.text) })
   }
 
   private static func commonKind(_ one: FamilyKind, _ other: FamilyKind) -> FamilyKind? {
@@ -59,7 +61,7 @@ struct FamilyGroup {
     if one == .unknown { return other }
     if other == .unknown { return one }
     // One library calls a metric info in OpenMetrics and gauge in the formats without that type.
-    return one.isSortOfGauge && other.isSortOfGauge ? FamilyKind.gauge : nil
+    return one.isGaugeLike && other.isGaugeLike ? FamilyKind.gauge : nil
   }
 
   /// Whether the scraper would normalize bounds that it leaves alone in the source, where they are

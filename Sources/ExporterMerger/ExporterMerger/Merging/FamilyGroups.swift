@@ -5,7 +5,7 @@ import Prometheus
 struct FamilyGroups {
   private struct Key: Hashable {
     /// Escaped.
-    let name: ExactText
+    let name: ByteExactString
     /// Separates protobuf families of one name; 0 in the text formats. See `variant(of:)`.
     var variant = 0
   }
@@ -21,11 +21,11 @@ struct FamilyGroups {
     if part.kind == .gaugeHistogram, format != output.format {
       // Text 0.0.4 has no such type, and Prometheus names the sum and count of the other two
       // formats differently.
-      for suffix in part.suffixes.each { add(member, only: suffix, as: .gauge) }
+      for suffix in part.suffixes.members { add(member, only: suffix, as: .gauge) }
       return
     }
     if output.format != .openMetrics {
-      if part.kind.isSortOfGauge { member.kind = .gauge }
+      if part.kind.isGaugeLike { member.kind = .gauge }
       if part.suffixes.contains(SampleSuffixes.created) {
         add(member, only: .created, as: .gauge)
         member.suffixes.remove(.created)
@@ -41,7 +41,7 @@ struct FamilyGroups {
   }
 
   private mutating func add(_ member: FamilyMember, name: String) {
-    let key = Key(name: ExactText(name), variant: variant(of: member))
+    let key = Key(name: ByteExactString(name), variant: variant(of: member))
     let output = output
     // Mutate in place, because a source may split one family into very many parts.
     groups[key, default: FamilyGroup(name: name, kind: member.kind)].add(member, for: output)
@@ -67,7 +67,7 @@ struct FamilyGroups {
     var conflicting = Set(groups.filter { $0.value.hasConflict }.keys)
     var unnamed: Set<Key> = []
     if output.format != .protobuf {
-      var users: [ExactText: Int] = [:]
+      var users: [ByteExactString: Int] = [:]
       for group in groups.values {
         for name in group.names { users[name, default: 0] += 1 }
       }
@@ -86,7 +86,7 @@ struct FamilyGroups {
     }
     // A family that has one of these names is simple, or it would have been removed as well.
     for member in members {
-      for suffix in member.suffixes.each { add(member, only: suffix, as: .unknown) }
+      for suffix in member.suffixes.members { add(member, only: suffix, as: .unknown) }
     }
     return counted
   }
@@ -94,7 +94,7 @@ struct FamilyGroups {
   /// Whether another family uses a name that `group` reserves.
   ///
   /// - Parameter users: How many families use each name.
-  private static func isShared(_ group: FamilyGroup, _ users: [ExactText: Int]) -> Bool {
+  private static func isShared(_ group: FamilyGroup, _ users: [ByteExactString: Int]) -> Bool {
     group.reservedNames.contains { name in
       let ownMetrics = group.names.contains(name) ? 1 : 0
       return users[name, default: 0] > ownMetrics
@@ -105,12 +105,12 @@ struct FamilyGroups {
   ///
   /// - Returns: The families for which that name, or that of their `_created` samples, is taken. Of
   ///   two families with one stem, the one from the earlier source keeps it.
-  private func withoutStem(_ users: [ExactText: Int]) -> Set<Key> {
-    var candidates: [(input: Int, key: Key, stem: ExactText)] = []
+  private func withoutStem(_ users: [ByteExactString: Int]) -> Set<Key> {
+    var candidates: [(input: Int, key: Key, stem: ByteExactString)] = []
     var unnamed: Set<Key> = []
     for (key, group) in groups {
       guard let text = group.head.kind.stem(of: group.head.name) else { continue }
-      let stem = ExactText(text)
+      let stem = ByteExactString(text)
       if users[stem] != nil || Self.isShared(group, users) {
         unnamed.insert(key)
       } else {
@@ -118,7 +118,7 @@ struct FamilyGroups {
       }
     }
     candidates.sort { ($0.input, $0.key.name) < ($1.input, $1.key.name) }
-    var claimed: Set<ExactText> = []
+    var claimed: Set<ByteExactString> = []
     for candidate in candidates where !claimed.insert(candidate.stem).inserted {
       unnamed.insert(candidate.key)
     }
@@ -127,9 +127,9 @@ struct FamilyGroups {
 
   /// The families, sorted by their names in the response.
   func ordered() -> [FamilyGroup] {
-    var named: [(name: ExactText, variant: Int, group: FamilyGroup)] = []
+    var named: [(name: ByteExactString, variant: Int, group: FamilyGroup)] = []
     for (key, group) in groups {
-      named.append((ExactText(group.head.name(in: output)), key.variant, group))
+      named.append((ByteExactString(group.head.name(in: output)), key.variant, group))
     }
     named.sort { ($0.name, $0.variant) < ($1.name, $1.variant) }
     return named.map { $0.group }

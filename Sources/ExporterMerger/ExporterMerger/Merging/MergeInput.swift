@@ -20,6 +20,6 @@ package struct MergeInput: Sendable {
 
 /// A metric family of the response: its metadata and the samples selected from each input.
 package struct MergedFamily: Sendable {
-  package var head: FamilyHead
+  package var head: FamilyMetadata
   package var selections: [SampleSelection]
 }

@@ -90,9 +90,9 @@ struct DefaultSourceReader: SourceReader {
     configuration.unixSocketPath = socket
     configuration.connectTimeout = .seconds(10)
     configuration.waitTimeout = timeout
-    configuration.answerTimeout = timeout
+    configuration.responseTimeout = timeout
     configuration.bodyIdleTimeout = timeout
-    configuration.takesBodiesOfUnknownLength = true
+    configuration.allowsCloseDelimitedBodies = true
     return try HTTPUpstream(
       configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton.next())
   }

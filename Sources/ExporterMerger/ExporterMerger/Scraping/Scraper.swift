@@ -58,7 +58,7 @@ struct Scraper: Sendable {
             parsing: response.bytes, format: response.format, reservedLabel: sourceLabel,
             limits: limits))
       } catch {
-        throw ScrapeFailure(error == .late ? .timeout : .syntax, "\(error)")
+        throw ScrapeFailure(error == .deadlineExceeded ? .timeout : .syntax, "\(error)")
       }
     } catch {
       result = .failure(error)

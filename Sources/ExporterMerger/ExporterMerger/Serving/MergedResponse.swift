@@ -26,7 +26,7 @@ actor MergedResponse {
     while !isFinished {
       fill()
       let bytes = writer.sink.withBytes { bytes in
-        gzip.map { ByteBuffer(bytes: $0.pack(bytes, isLast: isFinished)) }
+        gzip.map { ByteBuffer(bytes: $0.compress(bytes, isLast: isFinished)) }
           ?? ByteBuffer(bytes: bytes)
       }
       writer.sink.removeAll()

@@ -79,7 +79,8 @@ package struct Merger: Sendable {
       let ownMetrics = inputs[0].exposition
       for index in counts.indices {
         let label = inputs[first + index].label
-        counts[index] = inputs[first + index].exposition.markSeries(of: ownMetrics, label: label)
+        counts[index] = inputs[first + index].exposition.markDuplicates(
+          of: ownMetrics, label: label)
       }
     }
     guard sourceLabel.isEmpty else { return counts }
@@ -104,7 +105,9 @@ package struct Merger: Sendable {
     do throws(ExpositionError) {
       return try Exposition(parsing: bytes, format: .text)
     } catch {
-      if error != .late { logger.error("Own metrics left out", metadata: ["error": "\(error)"]) }
+      if error != .deadlineExceeded {
+        logger.error("Own metrics left out", metadata: ["error": "\(error)"])
+      }
       return nil
     }
   }

@@ -37,10 +37,10 @@ package final class MergerEndpoint: Sendable {
   private func text(
     _ text: String, _ status: HTTPResponseStatus, _ exchange: HTTPExchange
   ) async throws {
-    var head = HTTPAnswerHead(status)
+    var head = HTTPServerResponseHead(status)
     head.add("content-type", "text/plain; charset=utf-8")
     if status == .methodNotAllowed { head.add("allow", "GET, HEAD") }
-    try await exchange.answer(head, ByteBuffer(string: text))
+    try await exchange.respond(head, ByteBuffer(string: text))
   }
 
   private func metrics(_ exchange: HTTPExchange) async throws {
@@ -53,7 +53,7 @@ package final class MergerEndpoint: Sendable {
     let output = NegotiatedFormat(
       accept: Self.all("accept", headers), userAgent: headers.first(name: "user-agent"))
     let usesGzip = Self.acceptsGzip(Self.all("accept-encoding", headers))
-    var head = HTTPAnswerHead(.ok)
+    var head = HTTPServerResponseHead(.ok)
     head.add("content-type", output.contentType)
     head.add("vary", "accept, accept-encoding")
     if usesGzip { head.add("content-encoding", "gzip") }

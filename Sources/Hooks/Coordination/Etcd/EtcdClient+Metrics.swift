@@ -6,7 +6,7 @@ package import NIOCore
 extension EtcdClient {
   /// Creates a client that reports `lock_store_errors_total` and `lock_store_duration_seconds` for
   /// each member.
-  package static func measured(
+  package static func withMetrics(
     configuration: EtcdConfiguration, eventLoopGroup: any EventLoopGroup, logger: Logger
   ) -> EtcdClient {
     var meters: [EtcdAddress: (errors: Counter, duration: Metrics.Timer)] = [:]

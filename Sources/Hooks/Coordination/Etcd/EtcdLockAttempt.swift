@@ -3,7 +3,7 @@ import EtcdClient
 /// One attempt to acquire a lock in etcd.
 struct EtcdLockAttempt: Sendable {
   /// The etcd key and the position of a waiter that is first in the wait queue.
-  typealias QueueEntry = (name: String, position: Place)
+  typealias QueueEntry = (name: String, position: QueuePosition)
 
   let keys: EtcdLockKeys
   let lease: GrantedLease

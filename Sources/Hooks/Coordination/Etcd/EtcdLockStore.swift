@@ -72,7 +72,7 @@ package final class EtcdLockStore: LockStore {
           return .taken(await ownership(owner, position: position, deadline: deadline))
         }
         if position.ahead > 0 {
-          return .taken(.waiting(result.keyValues(at: 1).first?.holder, place: position))
+          return .taken(.waiting(result.keyValues(at: 1).first?.holder, position: position))
         }
         entry = (keys.waiter(waiter), position)
       }
@@ -113,7 +113,7 @@ package final class EtcdLockStore: LockStore {
     guard let owner = result.keyValues(at: 0).first else {
       if !result.mayHaveRunBefore, let waiter = result.keyValues(at: 1).first {
         discard(attempt, mayHaveRun: false, ttl: ttl)
-        return .taken(.waiting(waiter.holder, place: queueEntry?.position))
+        return .taken(.waiting(waiter.holder, position: queueEntry?.position))
       }
       // The attempt is void, or the owner left between the requests to two members.
       discard(attempt, mayHaveRun: true, ttl: ttl)
@@ -179,7 +179,7 @@ package final class EtcdLockStore: LockStore {
 
   // MARK: Wait queue
 
-  package func leaveLine(
+  package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     try await etcd.withStoreError(for: key) { () throws(EtcdError) in
@@ -187,23 +187,23 @@ package final class EtcdLockStore: LockStore {
     }
   }
 
-  package func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await waitQueue.watch(keys(of: key).contenders, for: \.isDeletion, onWakeup: onTurn)
+    await waitQueue.watch(keys(of: key).contenders, for: \.isDeletion, onWakeup: onWakeup)
   }
 
   // MARK: Extending
 
   package func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     let keys = keys(of: key)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> LockExtension in
       if let podUID = holder.podUID, keys.mayOwn(lease.token) {
         if let extended = try await extend(lease.token, as: holder, ttl: ttl, deadline: deadline) {
-          if lease.isOpened {
+          if lease.hasStartRecord {
             await renewStartRecord(keys, token: lease.token, podUID: podUID, deadline: deadline)
           }
           return .extended(extended)
@@ -318,7 +318,7 @@ package final class EtcdLockStore: LockStore {
 
   // MARK: Start records
 
-  package func recordOpened(
+  package func writeStartRecord(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool {
     try await etcd.withStoreError(for: key) { () throws(EtcdError) in
@@ -375,7 +375,7 @@ package final class EtcdLockStore: LockStore {
     }
   }
 
-  package func forgetOpened(
+  package func deleteStartRecord(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
     let name = keys(of: key).startRecord(of: podUID)
@@ -420,7 +420,7 @@ package final class EtcdLockStore: LockStore {
     }
   }
 
-  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
     etcd.inBackground {
       _ = try await self.release(key, token: token, podUID: podUID, deadline: $0)
     }
@@ -442,8 +442,8 @@ package final class EtcdLockStore: LockStore {
     if let entry { owner = await ownership(entry, deadline: deadline) }
     return LockSnapshot(
       owner: owner, fencingToken: UInt64(clamping: entry?.createRevision ?? 0),
-      isOpened: !result.keyValues(at: 2).isEmpty,
-      line: result.keyValues(at: 1).compactMap(\.holder))
+      hasStartRecord: !result.keyValues(at: 2).isEmpty,
+      waiters: result.keyValues(at: 1).compactMap(\.holder))
   }
 
   package func keys(deadline: Duration) async throws(StoreError) -> [NamespacedKey] {
@@ -462,13 +462,14 @@ package final class EtcdLockStore: LockStore {
 
   /// Describes the owner of a lock, with the remaining TTL if that can be read.
   private func ownership(
-    _ owner: EtcdKeyValue, position: Place? = nil, deadline: Duration
+    _ owner: EtcdKeyValue, position: QueuePosition? = nil, deadline: Duration
   ) async -> LockOwnership {
     var timeLeft: Duration?
     if let lease = owner.lease {
       timeLeft = try? await etcd.timeToLive(of: lease, deadline: deadline).timeLeft
     }
-    return LockOwnership(record: EtcdLockEntry(owner).record, timeLeft: timeLeft, place: position)
+    return LockOwnership(
+      record: EtcdLockEntry(owner).record, timeLeft: timeLeft, position: position)
   }
 
   // MARK: Health

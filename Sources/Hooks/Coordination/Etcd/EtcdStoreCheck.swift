@@ -30,7 +30,7 @@ struct EtcdStoreCheck {
         case false?: "it has no leader"
         case nil: "no response"
         }
-      return StoreMember(name: address.description, fault: failure)
+      return StoreMember(name: address.description, failure: failure)
     }
   }
 

@@ -19,19 +19,19 @@ package protocol LockStore: CoordinationStore {
   ) async throws(StoreError) -> LockAcquisition
 
   /// Removes a waiter from the wait queue.
-  func leaveLine(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
+  func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
     async throws(StoreError)
 
   /// Calls `onWakeup` when the lock may be available to this waiter, until the task is cancelled.
   /// Notifications can be lost, so waiters must also poll.
-  func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void) async
+  func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 
   /// Renews a lock and, if it is an unbound claim, binds it to `holder.podUID`, atomically.
   ///
   /// After a restart `lease` has only the token. Later it also has the last fencing token.
   func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension
 
@@ -42,12 +42,12 @@ package protocol LockStore: CoordinationStore {
   /// the application kept running.
   ///
   /// - Returns: False if the lock is not held by this token and Pod.
-  func recordOpened(
+  func writeStartRecord(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool
 
   /// Deletes a Pod's start record.
-  func forgetOpened(_ key: NamespacedKey, podUID: String, deadline: Duration)
+  func deleteStartRecord(_ key: NamespacedKey, podUID: String, deadline: Duration)
     async throws(StoreError)
 
   /// Releases the lock if it has this token and is unbound or bound to this Pod.
@@ -58,7 +58,7 @@ package protocol LockStore: CoordinationStore {
   ) async throws(StoreError) -> Bool
 
   /// Schedules ``release(_:token:podUID:deadline:)`` and returns at once, even in a cancelled task.
-  func giveBack(_ key: NamespacedKey, token: Token, podUID: String?)
+  func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
 
   /// Reads a lock, and the start record of `podUID` if given, without changing anything.
   func inspect(
@@ -108,18 +108,18 @@ package struct LockLease: Sendable, Hashable {
   }
 
   /// Identifies the lock to extend.
-  package struct Known: Sendable {
+  package struct Reference: Sendable {
     package let token: Token
     /// Nil if only the token is known. The extension then reads the fencing token.
     package let fencingToken: UInt64?
     /// Whether the application was started, in which case the extension also renews the start
     /// record.
-    package let isOpened: Bool
+    package let hasStartRecord: Bool
 
-    package init(token: Token, fencingToken: UInt64? = nil, isOpened: Bool = false) {
+    package init(token: Token, fencingToken: UInt64? = nil, hasStartRecord: Bool = false) {
       self.token = token
       self.fencingToken = fencingToken
-      self.isOpened = isOpened
+      self.hasStartRecord = hasStartRecord
     }
   }
 }
@@ -132,22 +132,22 @@ package struct LockOwnership: Sendable, Hashable {
   /// Whether the lock is free and `record` describes the first waiter instead of an owner.
   package let isWaiting: Bool
   /// The caller's position in the wait queue, or nil if it is not queued.
-  package let place: Place?
+  package let position: QueuePosition?
 
   package init(
-    record: LockRecord, timeLeft: Duration?, isWaiting: Bool = false, place: Place? = nil
+    record: LockRecord, timeLeft: Duration?, isWaiting: Bool = false, position: QueuePosition? = nil
   ) {
     self.record = record
     self.timeLeft = timeLeft
     self.isWaiting = isWaiting
-    self.place = place
+    self.position = position
   }
 
   /// Describes the first waiter of a free lock.
-  package static func waiting(_ holder: Holder?, place: Place?) -> LockOwnership {
+  package static func waiting(_ holder: Holder?, position: QueuePosition?) -> LockOwnership {
     LockOwnership(
       record: LockRecord(token: Token(""), holder: holder), timeLeft: nil, isWaiting: true,
-      place: place)
+      position: position)
   }
 }
 
@@ -158,16 +158,16 @@ package struct LockSnapshot: Sendable {
   /// The greatest fencing token issued so far, or 0 if none is known.
   package let fencingToken: UInt64
   /// Whether the Pod named in the request has a start record.
-  package let isOpened: Bool
+  package let hasStartRecord: Bool
   /// The waiters in arrival order. A long queue is truncated.
-  package let line: [Holder]
+  package let waiters: [Holder]
 
   package init(
-    owner: LockOwnership?, fencingToken: UInt64, isOpened: Bool, line: [Holder] = []
+    owner: LockOwnership?, fencingToken: UInt64, hasStartRecord: Bool, waiters: [Holder] = []
   ) {
     self.owner = owner
     self.fencingToken = fencingToken
-    self.isOpened = isOpened
-    self.line = line
+    self.hasStartRecord = hasStartRecord
+    self.waiters = waiters
   }
 }

@@ -47,7 +47,7 @@ package final class MemoryLockStore: LockStore {
         return .taken(ownership(entry, position: position, at: now))
       }
       let first = state.waitQueues[key]?.holders(now: now).first
-      if let first, position?.ahead != 0 { return .taken(.waiting(first, place: position)) }
+      if let first, position?.ahead != 0 { return .taken(.waiting(first, position: position)) }
       if let waiter { state.waitQueues[key]?.leave(waiter) }
       let token = Token.random()
       let fencingToken = (state.counters[key] ?? 0) + 1
@@ -60,21 +60,21 @@ package final class MemoryLockStore: LockStore {
     }
   }
 
-  package func leaveLine(
+  package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     state.withLock { $0.waitQueues[key]?.leave(waiter) }
     wakeups.signal()
   }
 
-  package func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await wakeups.watch(onTurn)
+    await wakeups.watch(onWakeup)
   }
 
   package func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     let now = time.now
@@ -90,7 +90,7 @@ package final class MemoryLockStore: LockStore {
     }
   }
 
-  package func recordOpened(
+  package func writeStartRecord(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool {
     let now = time.now
@@ -103,7 +103,7 @@ package final class MemoryLockStore: LockStore {
     }
   }
 
-  package func forgetOpened(
+  package func deleteStartRecord(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
     state.withLock { _ = $0.startRecords[key]?.remove(podUID) }
@@ -115,7 +115,7 @@ package final class MemoryLockStore: LockStore {
     releaseNow(key, token: token, podUID: podUID)
   }
 
-  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
     _ = releaseNow(key, token: token, podUID: podUID)
   }
 
@@ -127,8 +127,8 @@ package final class MemoryLockStore: LockStore {
       LockSnapshot(
         owner: state.live(key, at: now).map { ownership($0, at: now) },
         fencingToken: state.counters[key] ?? 0,
-        isOpened: podUID.map { state.startRecords[key]?.contains($0) ?? false } ?? false,
-        line: state.waitQueues[key]?.holders(now: now) ?? [])
+        hasStartRecord: podUID.map { state.startRecords[key]?.contains($0) ?? false } ?? false,
+        waiters: state.waitQueues[key]?.holders(now: now) ?? [])
     }
   }
 
@@ -155,8 +155,8 @@ package final class MemoryLockStore: LockStore {
   }
 
   private func ownership(
-    _ entry: Entry, position: Place? = nil, at now: Duration
+    _ entry: Entry, position: QueuePosition? = nil, at now: Duration
   ) -> LockOwnership {
-    LockOwnership(record: entry.record, timeLeft: entry.expiresAt - now, place: position)
+    LockOwnership(record: entry.record, timeLeft: entry.expiresAt - now, position: position)
   }
 }

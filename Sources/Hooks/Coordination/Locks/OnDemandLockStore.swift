@@ -33,35 +33,35 @@ package final class OnDemandLockStore: LockStore {
     try await started.acquire(key, as: holder, ttl: ttl, waiter: waiter, deadline: deadline)
   }
 
-  package func leaveLine(
+  package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
-    try await started.leaveLine(key, waiter, deadline: deadline)
+    try await started.leaveWaitQueue(key, waiter, deadline: deadline)
   }
 
-  package func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await started.watchLine(key, waiter, onTurn: onTurn)
+    await started.watchWaitQueue(key, waiter, onWakeup: onWakeup)
   }
 
   package func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     try await started.extend(key, lease, as: holder, ttl: ttl, deadline: deadline)
   }
 
-  package func recordOpened(
+  package func writeStartRecord(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool {
-    try await started.recordOpened(key, token: token, podUID: podUID, deadline: deadline)
+    try await started.writeStartRecord(key, token: token, podUID: podUID, deadline: deadline)
   }
 
-  package func forgetOpened(
+  package func deleteStartRecord(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
-    try await started.forgetOpened(key, podUID: podUID, deadline: deadline)
+    try await started.deleteStartRecord(key, podUID: podUID, deadline: deadline)
   }
 
   package func release(
@@ -70,8 +70,8 @@ package final class OnDemandLockStore: LockStore {
     try await started.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
-  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
-    started.giveBack(key, token: token, podUID: podUID)
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
+    started.releaseInBackground(key, token: token, podUID: podUID)
   }
 
   package func inspect(

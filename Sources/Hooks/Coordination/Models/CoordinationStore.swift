@@ -26,7 +26,7 @@ extension CoordinationStore {
   ///
   /// - Returns: A failure if only this key cannot be read.
   /// - Throws: ``StoreError`` if the whole store is unavailable or the task was cancelled.
-  package func reading<Value: Sendable>(
+  package func isolatingKeyFailure<Value: Sendable>(
     deadline: Duration, _ body: () async throws(StoreError) -> Value
   ) async throws(StoreError) -> Result<Value, StoreError> {
     do throws(StoreError) {
@@ -43,10 +43,10 @@ extension CoordinationStore {
 package struct StoreMember: Sendable, Hashable {
   package let name: String
   /// Nil if the server is healthy.
-  package let fault: String?
+  package let failure: String?
 
-  package init(name: String, fault: String?) {
+  package init(name: String, failure: String?) {
     self.name = name
-    self.fault = fault
+    self.failure = failure
   }
 }

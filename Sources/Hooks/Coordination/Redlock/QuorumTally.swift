@@ -52,13 +52,13 @@ struct QuorumTally {
   var isCertainlyNotOurs: Bool { members - free.count - others.count < quorum }
 
   /// The caller's position in the wait queue: the worst one that any server reported.
-  var position: Place? {
-    let positions = others.compactMap(\.owner.place)
+  var position: QueuePosition? {
+    let positions = others.compactMap(\.owner.position)
     guard let ahead = positions.map(\.ahead).max(), let arrival = positions.map(\.arrival).max()
     else {
       return nil
     }
-    return Place(ahead: ahead, arrival: arrival)
+    return QueuePosition(ahead: ahead, arrival: arrival)
   }
 
   /// The other client that has a quorum, with the longest TTL that its servers reported.

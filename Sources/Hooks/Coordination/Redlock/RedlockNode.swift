@@ -36,9 +36,10 @@ struct RedlockNode: Sendable {
     let reply = try await server.run(
       RedlockScripts.acquire, [keys.lock, keys.fence] + keys.waitQueue.all, arguments, timeout)
     guard let parts = reply.array, parts.count >= 4 else { return vote(reply) }
-    let position = waiter == nil ? nil : Place(ahead: parts[parts.count - 2], arrival: parts.last)
+    let position =
+      waiter == nil ? nil : QueuePosition(ahead: parts[parts.count - 2], arrival: parts.last)
     if parts[0].integer == 2 {
-      return .others(.waiting(parts[1].string.flatMap(Holder.init(parsing:)), place: position))
+      return .others(.waiting(parts[1].string.flatMap(Holder.init(parsing:)), position: position))
     }
     return .others(ownership(parts[1].string ?? "", parts[2], position: position))
   }
@@ -147,12 +148,12 @@ struct RedlockNode: Sendable {
   }
 
   private func ownership(
-    _ value: String, _ ttl: RESPValue, position: Place? = nil
+    _ value: String, _ ttl: RESPValue, position: QueuePosition? = nil
   ) -> LockOwnership {
     let milliseconds = ttl.integer ?? -1
     return LockOwnership(
       record: LockRecord(parsing: value),
-      timeLeft: milliseconds < 0 ? nil : .milliseconds(milliseconds), place: position)
+      timeLeft: milliseconds < 0 ? nil : .milliseconds(milliseconds), position: position)
   }
 }
 

@@ -33,7 +33,7 @@ package final class RedlockStore: LockStore {
 
   private let configuration: Configuration
   /// One set of connections for each event loop.
-  private let connections: EventLoopLanes<[RedlockNode]>
+  private let connections: PerEventLoop<[RedlockNode]>
   private let time: any MonotonicTime
   private let logger: Logger
   private let strayTokens = Mutex(StrayTokens())
@@ -45,7 +45,7 @@ package final class RedlockStore: LockStore {
   private var quorum: Int { nodes.count / 2 + 1 }
 
   /// The connections of one event loop. Tasks on that loop use them without a thread hop.
-  package struct Lane: Sendable {
+  package struct EventLoopClients: Sendable {
     let eventLoop: any EventLoop
     let clients: [RedisClient]
 
@@ -58,13 +58,13 @@ package final class RedlockStore: LockStore {
 
   /// Creates a store with clients on at least one event loop. ``run()`` runs them.
   package init(
-    lanes perEventLoop: [Lane], configuration: Configuration = Configuration(),
+    clients perEventLoop: [EventLoopClients], configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
     self.time = time
     self.logger = logger
-    self.connections = EventLoopLanes(
+    self.connections = PerEventLoop(
       perEventLoop.map { ($0.eventLoop, $0.clients.map(RedlockNode.init)) })
   }
 
@@ -121,7 +121,7 @@ package final class RedlockStore: LockStore {
     let keys = keys(of: key)
     let start = time.now
     let timeout = timeout(until: deadline)
-    let loop = connections.current
+    let loop = connections.currentIndex
     let tally = await vote(
       on: loop,
       { node throws(RedisError) in
@@ -149,7 +149,7 @@ package final class RedlockStore: LockStore {
     case .others(let owner):
       let owner = LockOwnership(
         record: owner.record, timeLeft: owner.timeLeft, isWaiting: owner.isWaiting,
-        place: tally.position)
+        position: tally.position)
       return (.taken(owner), tally)
     case .split: return (.split, tally)
     case .ours, .unavailable, nil: return (.unavailable, tally)
@@ -186,7 +186,7 @@ package final class RedlockStore: LockStore {
 
   // MARK: Wait queue
 
-  package func leaveLine(
+  package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     let keys = keys(of: key)
@@ -198,13 +198,13 @@ package final class RedlockStore: LockStore {
     if tally.free.count < quorum { throw unavailable(tally, key) }
   }
 
-  package func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
     let list = keys(of: key).waitQueue.wake(waiter)
     await withDiscardingTaskGroup { group in
       for node in nodes {
-        group.addTask { await node.server.client.takeAll(from: list, onTurn) }
+        group.addTask { await node.server.client.consume(list: list, onWakeup) }
       }
     }
   }
@@ -219,12 +219,12 @@ package final class RedlockStore: LockStore {
   /// been seen for longer than an attempt takes, and only if the server still has exactly that
   /// token.
   package func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     if abandonedTokens.contains(lease.token, now: time.now) {
       // The token's release was lost or is still in flight.
-      giveBack(key, token: lease.token, podUID: holder.podUID)
+      releaseInBackground(key, token: lease.token, podUID: holder.podUID)
       return .notHeld(nil)
     }
     let record = LockRecord(token: lease.token, holder: holder)
@@ -236,7 +236,7 @@ package final class RedlockStore: LockStore {
     let tally = await vote { node throws(RedisError) in
       try await node.extend(
         keys, record: record, podUID: podUID, fencingToken: lease.fencingToken,
-        hasStartRecord: lease.isOpened, ttl: ttl, timeout: timeout)
+        hasStartRecord: lease.hasStartRecord, ttl: ttl, timeout: timeout)
     }
     guard tally.ours.count >= quorum else {
       if tally.isCertainlyNotOurs || tally.majorityOwner != nil {
@@ -253,7 +253,8 @@ package final class RedlockStore: LockStore {
     guard let fencingToken, validUntil > time.now else { throw unavailable(tally, key) }
     let stale = staleTokens(tally, key, since: start)
     await restore(
-      keys, record, podUID: podUID, counter: fencingToken, hasStartRecord: lease.isOpened, ttl: ttl,
+      keys, record, podUID: podUID, counter: fencingToken, hasStartRecord: lease.hasStartRecord,
+      ttl: ttl,
       on: tally.free.map { ($0, nil) } + stale, deadline: deadline)
     return .extended(
       LockLease(token: lease.token, fencingToken: fencingToken, validUntil: validUntil))
@@ -280,7 +281,7 @@ package final class RedlockStore: LockStore {
     deadline: Duration
   ) async {
     if targets.isEmpty { return }
-    let (nodes, timeout) = (connections[connections.current], timeout(until: deadline))
+    let (nodes, timeout) = (connections[connections.currentIndex], timeout(until: deadline))
     await withDiscardingTaskGroup { group in
       for (node, stale) in targets {
         group.addTask {
@@ -304,7 +305,7 @@ package final class RedlockStore: LockStore {
     }
   }
 
-  package func recordOpened(
+  package func writeStartRecord(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool {
     let keys = keys(of: key)
@@ -319,7 +320,7 @@ package final class RedlockStore: LockStore {
     throw unavailable(tally, key)
   }
 
-  package func forgetOpened(
+  package func deleteStartRecord(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
     let keys = keys(of: key)
@@ -337,7 +338,7 @@ package final class RedlockStore: LockStore {
   ) async throws(StoreError) -> Bool {
     let keys = keys(of: key)
     let timeout = timeout(until: deadline)
-    let loop = connections.current
+    let loop = connections.currentIndex
     strayTokens.withLock { $0.forget(key) }
     // Send to all servers, even failing ones. The lock is free once a quorum has deleted it.
     let tally = await vote(on: loop) { node throws(RedisError) in
@@ -351,9 +352,9 @@ package final class RedlockStore: LockStore {
     return !tally.ours.isEmpty
   }
 
-  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
     scheduleRelease(
-      key, token: token, podUID: podUID, on: Array(nodes.indices), loop: connections.current)
+      key, token: token, podUID: podUID, on: Array(nodes.indices), loop: connections.currentIndex)
   }
 
   /// - Parameter loop: The event loop that sent the original request. A connection preserves
@@ -389,9 +390,9 @@ package final class RedlockStore: LockStore {
     return LockSnapshot(
       owner: owners.majorityOwner,
       fencingToken: snapshots.map(\.value.counter).max() ?? 0,
-      isOpened: snapshots.contains { $0.value.hasStartRecord },
+      hasStartRecord: snapshots.contains { $0.value.hasStartRecord },
       // The newest waiters may not have reached every server yet.
-      line: snapshots.map(\.value.waiters).max { $0.count < $1.count } ?? [])
+      waiters: snapshots.map(\.value.waiters).max { $0.count < $1.count } ?? [])
   }
 
   package func check(deadline: Duration) async throws(StoreError) {
@@ -431,7 +432,7 @@ package final class RedlockStore: LockStore {
       try await node.ping(timeout: timeout)
     }
     return nodes.enumerated().map { index, node in
-      StoreMember(name: node.name, fault: tally.failures.first { $0.node == index }?.reason)
+      StoreMember(name: node.name, failure: tally.failures.first { $0.node == index }?.reason)
     }
   }
 
@@ -467,7 +468,7 @@ package final class RedlockStore: LockStore {
     _ request: @escaping @Sendable (RedlockNode) async throws(RedisError) -> RedlockNode.Vote,
     until isDecided: (QuorumTally) -> Bool = { _ in false }
   ) async -> QuorumTally {
-    let nodes = connections[loop ?? connections.current]
+    let nodes = connections[loop ?? connections.currentIndex]
     var tally = QuorumTally(members: nodes.count)
     if nodes.count == 1 {
       tally.add(await Self.result(of: request, from: nodes[0]), from: 0)

@@ -73,7 +73,7 @@ struct MemorySemaphore: Sendable {
     return token
   }
 
-  mutating func heartbeat(_ token: Token, as holder: Holder, now: Duration) -> Heartbeat {
+  mutating func heartbeat(_ token: Token, as holder: Holder, now: Duration) -> HeartbeatResult {
     guard var entry = entries[token] else { return .lost(overLength: recordLoss(token, now: now)) }
     guard entry.holder.isAvailable(to: holder.podUID) else { return .lost(overLength: .zero) }
     entry.holder = holder
@@ -109,7 +109,7 @@ struct MemorySemaphore: Sendable {
   func counts(staleAfter: Duration, now: Duration) -> SemaphoreCounts {
     let oldest = entries.min { $0.value.lastHeartbeat < $1.value.lastHeartbeat }
     return SemaphoreCounts(
-      length: length, queue: available, inFlight: entries.count,
+      length: length, free: available, inFlight: entries.count,
       stale: entries.values.count { $0.lastHeartbeat < now - staleAfter },
       waiting: waitQueue.holders(now: now).count,
       oldest: oldest.map { permit($0.key, $0.value, now: now) }, reclaimed: reclaimed, lost: lost,
@@ -127,6 +127,6 @@ struct MemorySemaphore: Sendable {
   }
 
   private func permit(_ token: Token, _ entry: Entry, now: Duration) -> Permit {
-    Permit(token: token, holder: entry.holder, silence: max(.zero, now - entry.lastHeartbeat))
+    Permit(token: token, holder: entry.holder, heartbeatAge: max(.zero, now - entry.lastHeartbeat))
   }
 }

@@ -14,7 +14,7 @@ package final class MemorySemaphoreStore: SemaphoreStore {
     self.time = time
   }
 
-  package func settle(
+  package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     let now = time.now
@@ -36,29 +36,29 @@ package final class MemorySemaphoreStore: SemaphoreStore {
     }
   }
 
-  package func joinLine(
+  package func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
+  ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
     let now = time.now
     return update(key) {
       ($0.waitQueue.join(waiter, holder, now: now), $0.counts(staleAfter: staleAfter, now: now))
     }
   }
 
-  package func leaveLine(
+  package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     update(key) { $0.waitQueue.leave(waiter) }
     wakeups.signal()
   }
 
-  package func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await wakeups.watch(onTurn)
+    await wakeups.watch(onWakeup)
   }
 
-  package func line(
+  package func waiters(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Holder] {
     snapshot(key).waitQueue.holders(now: time.now)
@@ -66,7 +66,7 @@ package final class MemorySemaphoreStore: SemaphoreStore {
 
   package func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> Heartbeat {
+  ) async throws(StoreError) -> HeartbeatResult {
     let now = time.now
     return update(key) { $0.heartbeat(token, as: holder, now: now) }
   }
@@ -77,7 +77,7 @@ package final class MemorySemaphoreStore: SemaphoreStore {
     releaseNow(key, token: token, podUID: podUID)
   }
 
-  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
     _ = releaseNow(key, token: token, podUID: podUID)
   }
 

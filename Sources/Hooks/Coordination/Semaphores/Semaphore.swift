@@ -8,7 +8,7 @@ import Glibc
 /// reconciliation, so a burst of a hundred Pods takes the lock only a few times.
 package final class Semaphore: Sendable {
   /// The result of an attempt to acquire a permit.
-  package enum Take: Sendable {
+  package enum Acquisition: Sendable {
     case granted(Token)
     /// No permit is available. The payload is the most recent counts.
     case exhausted(SemaphoreCounts)
@@ -57,11 +57,11 @@ package final class Semaphore: Sendable {
   ///   - lifetime: How long the permit lives without a heartbeat.
   ///   - ahead: The number of waiters ahead of the caller, or nil to rank behind all of them.
   ///   - deadline: When the call fails at the latest.
-  package func take(
-    _ key: NamespacedKey, length: Int, lockTime: Duration, as holder: Holder, lifetime: Duration,
+  package func acquire(
+    _ key: NamespacedKey, length: Int, lockTTL: Duration, as holder: Holder, lifetime: Duration,
     ahead: Int? = nil, deadline: Duration
-  ) async throws(SemaphoreError) -> Take {
-    let batch = try await reconcile(key, length: length, lockTTL: lockTime, deadline: deadline)
+  ) async throws(SemaphoreError) -> Acquisition {
+    let batch = try await reconcile(key, length: length, lockTTL: lockTTL, deadline: deadline)
     // Release the lock concurrently with taking the permit.
     async let unlocked: Void = unlock(
       key, batch.lock, until: min(deadline, time.now + Self.unlockTimeout))
@@ -79,9 +79,9 @@ package final class Semaphore: Sendable {
 
   /// Changes the number of permits without acquiring one. The next Pod's length overrides it.
   package func resize(
-    _ key: NamespacedKey, to length: Int, lockTime: Duration, deadline: Duration
+    _ key: NamespacedKey, to length: Int, lockTTL: Duration, deadline: Duration
   ) async throws(SemaphoreError) -> SemaphoreCounts {
-    let batch = try await reconcile(key, length: length, lockTTL: lockTime, deadline: deadline)
+    let batch = try await reconcile(key, length: length, lockTTL: lockTTL, deadline: deadline)
     await unlock(key, batch.lock, until: deadline)
     return batch.counts
   }
@@ -89,9 +89,9 @@ package final class Semaphore: Sendable {
   private func popPermit(
     _ key: NamespacedKey, length: Int, after counts: SemaphoreCounts, ahead: Int?,
     as holder: Holder, lifetime: Duration, deadline: Duration
-  ) async throws(SemaphoreError) -> Take {
+  ) async throws(SemaphoreError) -> Acquisition {
     let length = counts.length ?? length
-    if counts.queue <= ahead ?? counts.waiting || counts.inFlight >= length {
+    if counts.free <= ahead ?? counts.waiting || counts.inFlight >= length {
       return .exhausted(counts)
     }
     do throws(StoreError) {
@@ -102,7 +102,7 @@ package final class Semaphore: Sendable {
         return .exhausted(try await store.counts(key, deadline: deadline))
       }
       if Task.isCancelled {
-        store.giveBack(key, token: token, podUID: holder.podUID)
+        store.releaseInBackground(key, token: token, podUID: holder.podUID)
         throw .cancelled(key)
       }
       return .granted(token)
@@ -124,12 +124,12 @@ package final class Semaphore: Sendable {
     do throws(SemaphoreError) {
       let lock = try await lock(key, for: lockTTL, deadline: deadline)
       do throws(StoreError) {
-        let counts = try await store.settle(
+        let counts = try await store.reconcile(
           key, length: coalescer.closeBatch(key) ?? length, deadline: deadline)
         coalescer.completeBatch(key, counts)
         return (counts, lock)
       } catch {
-        locks.giveBack(key, token: lock, podUID: nil)
+        locks.releaseInBackground(key, token: lock, podUID: nil)
         throw SemaphoreError.store(error)
       }
     } catch {
@@ -144,7 +144,7 @@ package final class Semaphore: Sendable {
     do throws(StoreError) {
       _ = try await locks.release(key, token: lock, podUID: nil, deadline: deadline)
     } catch {
-      locks.giveBack(key, token: lock, podUID: nil)
+      locks.releaseInBackground(key, token: lock, podUID: nil)
     }
     coalescer.finish(key)
   }

@@ -13,7 +13,7 @@ package protocol SemaphoreStore: CoordinationStore {
   /// Reclaims stale permits, then fills or trims the queue so that `length` permits exist, and
   /// stores the length. Live holders are never evicted, so a lowered length takes effect as they
   /// finish.
-  func settle(
+  func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts
 
@@ -35,26 +35,26 @@ package protocol SemaphoreStore: CoordinationStore {
 
   /// Joins the wait queue, or renews the waiter's entry for ``Waiter/lifetime``. Taking a permit
   /// does not remove the entry.
-  func joinLine(
+  func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts)
+  ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts)
 
   /// Removes a waiter from the wait queue.
-  func leaveLine(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
+  func leaveWaitQueue(_ key: NamespacedKey, _ waiter: Waiter, deadline: Duration)
     async throws(StoreError)
 
   /// Calls `onWakeup` when a permit may be available to this waiter, until the task is cancelled.
   /// Notifications can be lost, so waiters must also poll.
-  func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void) async
+  func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void) async
 
   /// Returns the waiters in arrival order. A long queue is truncated.
-  func line(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder]
+  func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder]
 
   /// Renews a permit and, if it is an unbound claim, binds it to `holder.podUID`, atomically.
   func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> Heartbeat
+  ) async throws(StoreError) -> HeartbeatResult
 
   /// Releases the permit if it is unbound or bound to this Pod. A second call does nothing.
   ///
@@ -64,7 +64,7 @@ package protocol SemaphoreStore: CoordinationStore {
   ) async throws(StoreError) -> Bool
 
   /// Schedules ``release(_:token:podUID:deadline:)`` and returns at once, even in a cancelled task.
-  func giveBack(_ key: NamespacedKey, token: Token, podUID: String?)
+  func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?)
 
   /// Reads a semaphore's counts without changing anything, and without listing its permits.
   func counts(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> SemaphoreCounts
@@ -83,7 +83,7 @@ package protocol SemaphoreStore: CoordinationStore {
 }
 
 /// The result of a heartbeat.
-package enum Heartbeat: Sendable, Hashable {
+package enum HeartbeatResult: Sendable, Hashable {
   /// The caller holds the permit for ``SemaphoreStore/staleAfter``, counted from before the call.
   case alive
   /// The permit was reclaimed or was never the caller's. The token will never be valid again.
@@ -99,12 +99,12 @@ package struct Permit: Sendable, Hashable {
   /// Nil if another implementation took the permit.
   package let holder: Holder?
   /// The time since the last heartbeat, or since the permit was taken.
-  package let silence: Duration
+  package let heartbeatAge: Duration
 
-  package init(token: Token, holder: Holder?, silence: Duration) {
+  package init(token: Token, holder: Holder?, heartbeatAge: Duration) {
     self.token = token
     self.holder = holder
-    self.silence = silence
+    self.heartbeatAge = heartbeatAge
   }
 }
 
@@ -113,7 +113,7 @@ package struct SemaphoreCounts: Sendable, Hashable {
   /// The most recently requested length, or nil if there has been none.
   package let length: Int?
   /// The number of free permits.
-  package let queue: Int
+  package let free: Int
   /// The number of permits that have a holder, whether alive or stale.
   package let inFlight: Int
   /// The number of in-flight permits that the next reconciliation will reclaim.
@@ -130,11 +130,11 @@ package struct SemaphoreCounts: Sendable, Hashable {
   package let overLength: Duration
 
   package init(
-    length: Int?, queue: Int, inFlight: Int, stale: Int, waiting: Int = 0, oldest: Permit?,
+    length: Int?, free: Int, inFlight: Int, stale: Int, waiting: Int = 0, oldest: Permit?,
     reclaimed: Int, lost: Int, overLength: Duration
   ) {
     self.length = length
-    self.queue = queue
+    self.free = free
     self.inFlight = inFlight
     self.stale = stale
     self.waiting = waiting

@@ -23,7 +23,7 @@ final class EtcdWaitQueue: Sendable {
   func join(
     _ prefix: String, _ waiter: Waiter, as holder: Holder,
     reading reads: [EtcdTransaction.Operation], deadline: Duration
-  ) async throws(EtcdError) -> (position: Place, result: EtcdTransactionResult) {
+  ) async throws(EtcdError) -> (position: QueuePosition, result: EtcdTransactionResult) {
     let name = prefix + waiter.id
     let queue = EtcdRange(.prefix(prefix), order: .createRevision, keysOnly: true)
     while true {
@@ -32,7 +32,7 @@ final class EtcdWaitQueue: Sendable {
       let entries = result.keyValues(at: reads.count)
       if let ahead = entries.firstIndex(where: { $0.key.elementsEqual(name.utf8) }) {
         let arrival = UInt64(clamping: entries[ahead].createRevision)
-        return (Place(ahead: ahead, arrival: arrival), result)
+        return (QueuePosition(ahead: ahead, arrival: arrival), result)
       }
       // The lease expired between the two requests.
       forget(name)

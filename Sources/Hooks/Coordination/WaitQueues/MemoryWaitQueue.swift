@@ -17,18 +17,18 @@ struct MemoryWaitQueue: Sendable {
     members.filter { $0.lastSeen + Waiter.lifetime > now }.map(\.holder)
   }
 
-  mutating func join(_ waiter: Waiter, _ holder: Holder, now: Duration) -> Place {
+  mutating func join(_ waiter: Waiter, _ holder: Holder, now: Duration) -> QueuePosition {
     prune(now: now)
     if let index = members.firstIndex(where: { $0.id == waiter.id }) {
       members[index].lastSeen = now
-      return Place(ahead: index, arrival: members[index].arrival)
+      return QueuePosition(ahead: index, arrival: members[index].arrival)
     }
     let next = (members.last?.arrival ?? 0) + 1
     let member = Member(
       id: waiter.id, arrival: waiter.arrival ?? next, holder: holder, lastSeen: now)
     let index = members.firstIndex { $0.arrival > member.arrival } ?? members.endIndex
     members.insert(member, at: index)
-    return Place(ahead: index, arrival: member.arrival)
+    return QueuePosition(ahead: index, arrival: member.arrival)
   }
 
   mutating func leave(_ waiter: Waiter) { members.removeAll { $0.id == waiter.id } }

@@ -109,7 +109,7 @@ enum RedisWaitQueueScripts {
     """
 }
 
-extension Place {
+extension QueuePosition {
   /// Decodes the position that a script returned.
   init(ahead: RESPValue, arrival: RESPValue?) {
     self.init(

@@ -16,7 +16,7 @@ package struct Waiter: Sendable, Hashable {
 }
 
 /// A waiter's position in a wait queue.
-package struct Place: Sendable, Hashable {
+package struct QueuePosition: Sendable, Hashable {
   /// The number of waiters ahead.
   package let ahead: Int
   /// The sort key. The waiter sends it with its next request, so that independent servers agree on

@@ -10,7 +10,7 @@ import Synchronization
 final class EtcdCluster: Sendable {
   private let configuration: EtcdConfiguration
   /// One set of connections for each event loop, so that calls need no thread hop.
-  private let connections: EventLoopLanes<[EtcdEndpoint]>
+  private let connections: PerEventLoop<[EtcdEndpoint]>
   private let tokenCache = EtcdTokenCache()
   /// The index of the member that calls try first.
   private let preferred: Atomic<Int>
@@ -20,7 +20,7 @@ final class EtcdCluster: Sendable {
   ) {
     precondition(!configuration.addresses.isEmpty, "at least one address is required")
     self.configuration = configuration
-    connections = EventLoopLanes(
+    connections = PerEventLoop(
       eventLoopGroup.makeIterator().map { eventLoop in
         let deadlines = CallDeadlines(eventLoop: eventLoop)
         return (
@@ -42,7 +42,7 @@ final class EtcdCluster: Sendable {
   }
 
   /// The current event loop's connections.
-  var endpoints: [EtcdEndpoint] { connections[connections.current] }
+  var endpoints: [EtcdEndpoint] { connections[connections.currentIndex] }
 
   var failingMembers: [EtcdAddress] {
     configuration.addresses.indices.filter { index in

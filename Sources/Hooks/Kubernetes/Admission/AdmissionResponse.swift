@@ -4,7 +4,7 @@ import JSON
 /// The response to an ``AdmissionRequest``.
 package struct AdmissionResponse: Sendable {
   /// The reason that a request was denied, which kubectl shows to the user.
-  package struct Refusal: Sendable, Hashable {
+  package struct Denial: Sendable, Hashable {
     /// The HTTP status: 403 for a policy decision, or 500 for an internal failure.
     package var code: Int
     package var message: String
@@ -16,14 +16,14 @@ package struct AdmissionResponse: Sendable {
   }
 
   /// Nil if the request is allowed.
-  package var refusal: Refusal?
+  package var denial: Denial?
   /// An RFC 6902 patch as JSON text.
   package var patch: [UInt8]?
   /// Warnings that kubectl shows to the user. The API server may truncate each at 256 characters.
   package var warnings: [String]
 
-  package init(refusal: Refusal? = nil, patch: [UInt8]? = nil, warnings: [String] = []) {
-    self.refusal = refusal
+  package init(denial: Denial? = nil, patch: [UInt8]? = nil, warnings: [String] = []) {
+    self.denial = denial
     self.patch = patch
     self.warnings = warnings
   }
@@ -31,11 +31,11 @@ package struct AdmissionResponse: Sendable {
   package static let allowed = AdmissionResponse()
 
   package static func denied(_ message: String) -> Self {
-    AdmissionResponse(refusal: Refusal(code: 403, message: message))
+    AdmissionResponse(denial: Denial(code: 403, message: message))
   }
 
   package static func failed(_ message: String) -> Self {
-    AdmissionResponse(refusal: Refusal(code: 500, message: message))
+    AdmissionResponse(denial: Denial(code: 500, message: message))
   }
 
   /// Encodes the AdmissionReview that responds to the request `uid`.
@@ -46,13 +46,13 @@ package struct AdmissionResponse: Sendable {
       review.field("kind", "AdmissionReview")
       review.object("response") { response in
         response.field("uid", uid)
-        response.field("allowed", refusal == nil)
+        response.field("allowed", denial == nil)
         if let patch {
           response.field("patchType", "JSONPatch")
           response.key("patch")
           response.ascii(Data(patch).base64EncodedData())
         }
-        if let refusal { Self.write(refusal, to: &response) }
+        if let denial { Self.write(denial, to: &response) }
         if !warnings.isEmpty {
           response.array("warnings") { list in
             for warning in warnings { list.string(warning) }
@@ -63,7 +63,7 @@ package struct AdmissionResponse: Sendable {
     return writer.bytes
   }
 
-  private static func write(_ refusal: Refusal, to response: inout JSONWriter) {
+  private static func write(_ refusal: Denial, to response: inout JSONWriter) {
     response.object("status") { status in
       status.field("status", "Failure")
       status.field("code", refusal.code)

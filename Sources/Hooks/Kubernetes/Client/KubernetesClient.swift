@@ -15,12 +15,12 @@ package final class KubernetesClient: Sendable {
   /// The default timeout for a request that is not a watch.
   private static let requestTimeout = Duration.seconds(30)
 
-  private let configuration: KubernetesAccess
+  private let configuration: KubernetesConfiguration
   private let connections: KubernetesConnectionPool
 
   /// Creates a client. It calls `readFile` for each request, to pick up rotated credentials.
   package init(
-    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup,
+    _ configuration: KubernetesConfiguration, eventLoopGroup: any EventLoopGroup,
     readFile: @escaping FileReader
   ) {
     self.configuration = configuration
@@ -39,7 +39,7 @@ package final class KubernetesClient: Sendable {
   // MARK: Pods
 
   /// Whether any Pod matches the selector. This is a consistent read.
-  package func hasPod(_ selection: PodSelection) async throws(KubernetesError) -> Bool {
+  package func hasPod(_ selection: PodSelector) async throws(KubernetesError) -> Bool {
     let body = try await perform(
       Request(
         target: selection.target(("limit", "1")),
@@ -67,7 +67,7 @@ package final class KubernetesClient: Sendable {
     do throws(KubernetesError) {
       let body = try await perform(
         Request(
-          target: PodSelection.path(pod.namespace, pod: pod.name), accept: accept, limit: 8 << 20,
+          target: PodSelector.path(pod.namespace, pod: pod.name), accept: accept, limit: 8 << 20,
           timeout: .seconds(5)))
       guard let root = try? JSONDocument(parsing: body).root,
         let uid = (try? root.field("metadata", "uid"))?.string
@@ -98,7 +98,7 @@ package final class KubernetesClient: Sendable {
     do throws(KubernetesError) {
       _ = try await perform(
         Request(
-          method: .DELETE, target: PodSelection.path(pod.namespace, pod: pod.name),
+          method: .DELETE, target: PodSelector.path(pod.namespace, pod: pod.name),
           body: options.bytes, limit: 8 << 20, timeout: .seconds(10)))
       return true
     } catch {
@@ -113,7 +113,7 @@ package final class KubernetesClient: Sendable {
   /// - Parameter receive: Called with the JSON of each Pod.
   /// - Returns: The list's resource version.
   func list(
-    _ selection: PodSelection, _ receive: (JSONNode) async throws(KubernetesError) -> Void
+    _ selection: PodSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
   ) async throws(KubernetesError) -> String {
     var size = Self.pageSize
     var next: String?
@@ -215,7 +215,7 @@ package final class KubernetesClient: Sendable {
         let response = try await self.open(request)
         return try await Self.collect(response, upTo: request.limit)
       }
-    } catch is DeadlinePassed {
+    } catch is DeadlineExceededError {
       throw KubernetesError(
         .unreachable,
         "\(configuration) did not respond to \(request.method) within \(request.timeout)")

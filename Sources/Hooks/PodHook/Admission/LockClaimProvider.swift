@@ -44,7 +44,7 @@ package struct LockClaimProvider: ClaimProvider {
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
     let snapshot = try await store.inspect(key, podUID: nil, deadline: deadline)
-    let owner = snapshot.owner ?? snapshot.line.first.map { .waiting($0, place: nil) }
+    let owner = snapshot.owner ?? snapshot.waiters.first.map { .waiting($0, position: nil) }
     if let owner { return taken(owner, holder) }
     return .granted(ClaimResult.placeholder, fencingToken: snapshot.fencingToken + 1)
   }
@@ -63,7 +63,7 @@ package struct LockClaimProvider: ClaimProvider {
   }
 
   package func releaseInBackground(_ key: NamespacedKey, token: Token) {
-    store.giveBack(key, token: token, podUID: nil)
+    store.releaseInBackground(key, token: token, podUID: nil)
   }
 
   package func sidecarArguments(

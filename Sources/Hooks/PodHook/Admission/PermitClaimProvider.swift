@@ -35,8 +35,8 @@ package struct PermitClaimProvider: ClaimProvider {
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
     gauges.track(key)
-    let result = try await semaphore.take(
-      key, length: annotations.length, lockTime: .seconds(annotations.expiration), as: holder,
+    let result = try await semaphore.acquire(
+      key, length: annotations.length, lockTTL: .seconds(annotations.expiration), as: holder,
       lifetime: min(claimTime, semaphore.store.staleAfter), deadline: deadline)
     switch result {
     case .granted(let token): return .granted(token, fencingToken: nil)
@@ -67,7 +67,7 @@ package struct PermitClaimProvider: ClaimProvider {
   }
 
   package func releaseInBackground(_ key: NamespacedKey, token: Token) {
-    semaphore.store.giveBack(key, token: token, podUID: nil)
+    semaphore.store.releaseInBackground(key, token: token, podUID: nil)
   }
 
   package func sidecarArguments(

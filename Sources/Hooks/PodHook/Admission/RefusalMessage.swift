@@ -46,7 +46,7 @@ enum RefusalMessage {
     } else {
       text += "unnamed"
     }
-    return text + ", \(max(oldest.silence.components.seconds, 0)) s ago"
+    return text + ", \(max(oldest.heartbeatAge.components.seconds, 0)) s ago"
   }
 
   /// The name of the Deployment, if both owners are ReplicaSets of the same one.

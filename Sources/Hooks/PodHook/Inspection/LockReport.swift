@@ -16,7 +16,7 @@ package struct LockReport: StatusReport {
   let snapshot: LockSnapshot
 
   /// The waiting Pods, in queue order.
-  var waiters: [Holder] { snapshot.line }
+  var waiters: [Holder] { snapshot.waiters }
   /// `nil` if no fencing token has been issued.
   var fencingToken: UInt64? { snapshot.fencingToken == 0 ? nil : snapshot.fencingToken }
 

@@ -34,7 +34,7 @@ package struct SemaphoreInspection: Sendable {
     let permits = try await store.permits(key, deadline: deadline)
     return SemaphoreReport(
       key: key, counts: try await store.counts(key, deadline: deadline), permits: permits,
-      waiters: try await store.line(key, deadline: deadline))
+      waiters: try await store.waiters(key, deadline: deadline))
   }
 
   /// The result of a manual release.
@@ -74,6 +74,6 @@ package struct SemaphoreInspection: Sendable {
   /// Sets the number of permits. The next admitted Pod overwrites it with its annotation.
   package func resize(_ key: NamespacedKey, to length: Int) async throws -> SemaphoreCounts {
     try await semaphore.resize(
-      key, to: length, lockTime: Self.lockTime, deadline: time.now + Self.timeout)
+      key, to: length, lockTTL: Self.lockTime, deadline: time.now + Self.timeout)
   }
 }

@@ -25,7 +25,7 @@ package struct SemaphoreReport: StatusReport {
     State(
       key: key,
       numbers: [
-        counts.length, counts.queue, counts.inFlight, counts.stale, counts.reclaimed, counts.lost,
+        counts.length, counts.free, counts.inFlight, counts.stale, counts.reclaimed, counts.lost,
       ],
       holders: Dictionary(permits.map { ($0.token, $0.holder) }, uniquingKeysWith: { $1 }),
       waiters: waiters)
@@ -38,14 +38,14 @@ package struct SemaphoreReport: StatusReport {
     let semaphores = reports.map { report in
       let counts = report.counts
       return [
-        report.key.description, counts.length.map { String($0) } ?? "-", String(counts.queue),
+        report.key.description, counts.length.map { String($0) } ?? "-", String(counts.free),
         String(counts.inFlight), String(counts.stale), String(counts.reclaimed),
       ] + (style.isWide ? [String(counts.lost), counts.overLength.age] : [])
     }
     let holders = reports.flatMap { report in
       report.permits.map { permit -> [String] in
         var row = [report.key.description] + HolderFormat.cells(permit.holder, now: now)
-        row.append(permit.silence.age + " ago")
+        row.append(permit.heartbeatAge.age + " ago")
         return style.isWide ? row + HolderFormat.wideCells(permit.holder) : row
       }
     }
@@ -63,7 +63,7 @@ package struct SemaphoreReport: StatusReport {
   package func write(to object: inout JSONWriter, now: Int) {
     object.field("key", key.description)
     if let length = counts.length { object.field("length", length) }
-    object.field("queue", counts.queue)
+    object.field("queue", counts.free)
     object.field("inFlight", counts.inFlight)
     object.field("stale", counts.stale)
     object.field("reclaimed", counts.reclaimed)
@@ -74,7 +74,7 @@ package struct SemaphoreReport: StatusReport {
     object.array("holders") { list in
       for permit in permits {
         list.object { entry in
-          entry.field("silenceMilliseconds", permit.silence.inMilliseconds)
+          entry.field("silenceMilliseconds", permit.heartbeatAge.inMilliseconds)
           if let holder = permit.holder { HolderFormat.write(holder, to: &entry, now: now) }
         }
       }

@@ -38,7 +38,8 @@ package struct StatusResult<Report: Sendable>: Sendable {
           results[done] = result
         }
         group.addTask {
-          let result = try await store.reading(deadline: deadline) { () throws(StoreError) in
+          let result = try await store.isolatingKeyFailure(deadline: deadline) {
+            () throws(StoreError) in
             try await report(element)
           }
           return (index, result)

@@ -30,7 +30,7 @@ extension SemaphoreReport: KeyReport {
   var fencingToken: UInt64? { nil }
 
   func leases(permitLifetime: Duration) -> [(holder: Holder?, timeLeft: Duration?)] {
-    permits.map { ($0.holder, permitLifetime - $0.silence) }
+    permits.map { ($0.holder, permitLifetime - $0.heartbeatAge) }
   }
 
   func usage(_ history: PermitHistory?, at now: Duration) -> OperatorPage.Usage? {

@@ -128,7 +128,7 @@ private struct OperatorView<Report: KeyReport>: OperatorViewService {
     for store in stores {
       for member in await store.members(deadline: deadline) {
         let isListed = servers.contains { $0.name == member.name }
-        if !isListed { servers.append(.init(name: member.name, error: member.fault)) }
+        if !isListed { servers.append(.init(name: member.name, error: member.failure)) }
       }
     }
     return servers

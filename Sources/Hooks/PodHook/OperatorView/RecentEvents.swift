@@ -43,6 +43,6 @@ final class RecentEvents: Sendable {
     add(
       OperatorPage.Event(
         kind: kind, time: time, pod: verdict.pod, key: verdict.key?.description ?? "",
-        reason: verdict.response.refusal?.message))
+        reason: verdict.response.denial?.message))
   }
 }

@@ -55,7 +55,7 @@ extension StoreReader<SemaphoreReport> {
         guard known.listsHolders else { return known.report }
         return SemaphoreReport(
           key: key, counts: counts, permits: try await store.permits(key, deadline: deadline),
-          waiters: counts.waiting == 0 ? [] : try await store.line(key, deadline: deadline))
+          waiters: counts.waiting == 0 ? [] : try await store.waiters(key, deadline: deadline))
       }
       result.errors += counted.errors
       return (result, keys.count)

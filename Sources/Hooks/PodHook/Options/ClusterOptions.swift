@@ -38,7 +38,7 @@ package struct ClusterOptions: ParsableArguments {
     do throws(KubernetesError) {
       // As with kubectl, only the KUBECONFIG variable can list several files.
       let paths = kubeconfig == nil ? path.split(separator: ":").map(String.init) : [path]
-      configuration.access = try KubernetesAccess(
+      configuration.access = try KubernetesConfiguration(
         kubeconfigs: paths, readFile: ClusterConfiguration.readFile)
     } catch {
       configuration.accessError = error.message
@@ -54,7 +54,7 @@ package struct ClusterOptions: ParsableArguments {
 /// How the webhook reaches the API server, and which features use it.
 package struct ClusterConfiguration: Sendable {
   /// `nil` if the webhook runs without the API server.
-  var access: KubernetesAccess?
+  var access: KubernetesConfiguration?
   /// Why `access` is `nil` although it was requested.
   var accessError: String?
   let isReaperEnabled: Bool

@@ -52,7 +52,7 @@ struct ClusterServices: Sendable {
         election: LeaderElection(
           store.lockStore, of: identity.name("reaper"), candidate: replica,
           now: WallClock.now.seconds, time: time, logger: logger),
-        events: PodEvents(
+        events: PodEventRecorder(
           client, as: EventReporter(controller: identity.name("webhook"), instance: replica),
           time: .init(time), wallClock: { Self.eventTime() }, logger: logger),
         metrics: metrics, time: time, logger: logger))
@@ -63,7 +63,7 @@ struct ClusterServices: Sendable {
       claims, lifetime: claimTime,
       hasPod: { key, token in
         try await client.hasPod(
-          PodSelection(namespace: key.namespace, label: "\(label)=\(token.publicID)"))
+          PodSelector(namespace: key.namespace, label: "\(label)=\(token.publicID)"))
       }, metrics: metrics, time: time, logger: logger)
     claimCollector = collector
     services.append(collector)

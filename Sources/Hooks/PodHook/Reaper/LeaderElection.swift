@@ -40,7 +40,7 @@ struct LeaderElection: Sendable {
       if let lease = await acquire() {
         logger.notice("elected as the reaper's leader")
         let token = lease.token
-        defer { store.giveBack(key, token: token, podUID: holder.podUID) }
+        defer { store.releaseInBackground(key, token: token, podUID: holder.podUID) }
         await withTaskGroup(of: Void.self) { group in
           group.addTask {
             do {

@@ -20,7 +20,7 @@ struct PodReaper: Service {
   /// deletion.
   let usurpedLocks: (any LockStore)?
   let election: LeaderElection
-  let events: PodEvents
+  let events: PodEventRecorder
   let metrics: ReaperMetrics
   let time: any MonotonicTime
   let logger: Logger
@@ -115,7 +115,7 @@ private final class LeaderTerm: Sendable {
   func watch() async throws {
     let time = reaper.time
     let watch = PodWatch(
-      reaper.client, PodSelection(label: "\(reaper.identity.managedLabel)=true"),
+      reaper.client, PodSelector(label: "\(reaper.identity.managedLabel)=true"),
       time: .init(time), logger: reaper.logger,
       onFailure: { [metrics = reaper.metrics] in metrics.watchFailures.increment() })
     try await watch.run { change in

@@ -41,16 +41,16 @@ struct PodTracker: Sendable {
   /// Applies one watch event and returns the actions to perform.
   mutating func apply(_ change: PodWatch.Change, now: Duration) throws(JSONError) -> [Action] {
     switch change {
-    case .listing:
+    case .listStarted:
       missing = Set(entries.keys)
       return []
-    case .listed:
+    case .listFinished:
       // Their deletion was not observed, so they may have been scheduled and still be running. Let
       // their leases expire.
       for uid in missing ?? [] { entries[uid] = nil }
       missing = nil
       return []
-    case .present(let pod):
+    case .upserted(let pod):
       missing?.remove(pod.reference.uid)
       guard let pod = try ManagedPod(pod, of: identity) else { return [] }
       return update(pod, now: now)

@@ -47,8 +47,8 @@ package final class LockSidecar: PodSidecar {
   ) {
     let key = configuration.key
     let waitQueue = SidecarRuntime.WaitQueue(
-      watch: { await store.watchLine(key, $0, onTurn: $1) },
-      leave: { try await store.leaveLine(key, $0, deadline: $1) })
+      watch: { await store.watchWaitQueue(key, $0, onWakeup: $1) },
+      leave: { try await store.leaveWaitQueue(key, $0, deadline: $1) })
     runtime = SidecarRuntime(
       .lock, configuration: configuration, waitQueue: waitQueue, time: time, effects: effects,
       logger: logger)
@@ -112,7 +112,7 @@ package final class LockSidecar: PodSidecar {
     let giveUpAt = timing.giveUpTime(lease)
     let isRecorded = try await runtime.retrier.retry(
       "application start could not be recorded", until: giveUpAt
-    ) { try await store.recordOpened(key, token: lease.token, podUID: podUID, deadline: $0) }
+    ) { try await store.writeStartRecord(key, token: lease.token, podUID: podUID, deadline: $0) }
     guard isRecorded == true, time.now < giveUpAt else {
       status.clear()
       return false
@@ -130,8 +130,8 @@ package final class LockSidecar: PodSidecar {
       let now = time.now
       if now >= giveUpAt { return .expiring }
       do throws(StoreError) {
-        let known = LockLease.Known(
-          token: lease.token, fencingToken: lease.fencingToken, isOpened: status.isGateOpen)
+        let known = LockLease.Reference(
+          token: lease.token, fencingToken: lease.fencingToken, hasStartRecord: status.isGateOpen)
         let result = try await store.extend(
           key, known, as: holder, ttl: timing.expiration,
           deadline: min(giveUpAt, now + StoreRetrier.attemptTimeout))
@@ -198,20 +198,21 @@ package final class LockSidecar: PodSidecar {
         holder.since = record.holder?.since ?? holder.since
         holder.owner = record.holder?.owner
       }
-      guard configuration.usesNativeSidecar, snapshot.isOpened || giveUpAt != nil else {
+      guard configuration.usesNativeSidecar, snapshot.hasStartRecord || giveUpAt != nil else {
         return nil
       }
       runtime.restarts.increment()
       let result = try await runtime.retrier.retry("lock could not be resumed", until: giveUpAt) {
         try await store.extend(
-          key, .init(token: token, isOpened: true), as: holder, ttl: timing.expiration, deadline: $0
+          key, .init(token: token, hasStartRecord: true), as: holder, ttl: timing.expiration,
+          deadline: $0
         )
       }
       if case .extended(let lease) = result { return didAcquire(lease, "lock resumed") }
     }
     // The application ran without the lock, so it must stop before the lock is acquired again.
     // Errors are ignored: a leftover record only causes one more restart.
-    try? await store.forgetOpened(key, podUID: podUID, deadline: time.now + .seconds(1))
+    try? await store.deleteStartRecord(key, podUID: podUID, deadline: time.now + .seconds(1))
     try handleLoss(.absent)
     return nil
   }
@@ -250,14 +251,14 @@ package final class LockSidecar: PodSidecar {
         return .acquired(didAcquire(lease, "lock acquired"))
       }
       let name = owner.record.holder?.displayName ?? "(no name)"
-      let ahead = owner.place?.ahead ?? 0
+      let ahead = owner.position?.ahead ?? 0
       runtime.reportWaiting(
         owner.isWaiting
           ? "\(key): Pod \(name) is first in the wait queue" : "\(key): held by Pod \(name)",
         ahead: ahead, metadata: [owner.isWaiting ? "first" : "holder": "\(name)"])
       // Each server orders a new waiter on its own, so send them the agreed arrival time at once.
-      let hasJustJoined = waiter.arrival == nil && owner.place != nil
-      waiter.arrival = owner.place?.arrival ?? waiter.arrival
+      let hasJustJoined = waiter.arrival == nil && owner.position != nil
+      waiter.arrival = owner.position?.arrival ?? waiter.arrival
       if hasJustJoined { return .queued(retryAfter: .zero, isNearFront: false) }
       guard ahead == 0 else {
         return .queued(retryAfter: Self.waiterInterval, isNearFront: ahead == 1)
@@ -287,7 +288,7 @@ package final class LockSidecar: PodSidecar {
     let result = try await store.extend(
       key, .init(token: token), as: configuration.holder,
       ttl: min(timing.releaseDelay, timing.expiration), deadline: deadline)
-    try await store.forgetOpened(key, podUID: podUID, deadline: deadline)
+    try await store.deleteStartRecord(key, podUID: podUID, deadline: deadline)
     if case .extended = result { return true }
     return false
   }

@@ -45,8 +45,8 @@ package final class PermitSidecar: PodSidecar {
   ) {
     let (key, store) = (configuration.key, semaphore.store)
     let waitQueue = SidecarRuntime.WaitQueue(
-      watch: { await store.watchLine(key, $0, onTurn: $1) },
-      leave: { try await store.leaveLine(key, $0, deadline: $1) })
+      watch: { await store.watchWaitQueue(key, $0, onWakeup: $1) },
+      leave: { try await store.leaveWaitQueue(key, $0, deadline: $1) })
     runtime = SidecarRuntime(
       .permit, configuration: configuration, waitQueue: waitQueue, time: time, effects: effects,
       logger: logger)
@@ -229,7 +229,7 @@ package final class PermitSidecar: PodSidecar {
   ) async throws -> SidecarRuntime.PollResult<Token> {
     let sentAt = time.now
     let (position, counts) = try await runtime.retrier.retry("semaphore could not be read") {
-      try await store.joinLine(key, waiter, as: holder, deadline: $0)
+      try await store.joinWaitQueue(key, waiter, as: holder, deadline: $0)
     }
     waiter.arrival = position.arrival
     // Limit the retries, because the position in the wait queue becomes outdated.
@@ -257,11 +257,11 @@ package final class PermitSidecar: PodSidecar {
     _ counts: SemaphoreCounts, ahead: Int, _ holder: Holder, sentAt: Duration,
     until limit: Duration? = nil
   ) async throws -> (token: Token?, counts: SemaphoreCounts) {
-    let free = max(counts.queue, length(counts) - (counts.inFlight - counts.stale))
+    let free = max(counts.free, length(counts) - (counts.inFlight - counts.stale))
     guard free > ahead else { return (nil, counts) }
     let result = try await runtime.retrier.retry("permit could not be requested", until: limit) {
-      try await semaphore.take(
-        key, length: length(counts), lockTime: settings.lockTime, as: holder,
+      try await semaphore.acquire(
+        key, length: length(counts), lockTTL: settings.lockTime, as: holder,
         lifetime: store.staleAfter, ahead: ahead, deadline: $0)
     }
     switch result {

@@ -127,7 +127,7 @@ private struct SemaphoreInstruments: Sendable {
 
   /// - Parameter last: The previous counts. If `nil`, the counters start from `counts`.
   func record(_ counts: SemaphoreCounts, since last: SemaphoreCounts?) {
-    queue.record(counts.queue)
+    queue.record(counts.free)
     inFlight.record(counts.inFlight)
     if let number = counts.length { length.record(number) }
     guard let last else { return }

@@ -223,7 +223,7 @@ struct WebhookEndpoint: Sendable {
       "pod": "\(verdict.pod)", "uid": "\(review.uid)",
     ]
     if let key = verdict.key { metadata["key"] = "\(key)" }
-    if let refusal = verdict.response.refusal { metadata["reason"] = "\(refusal.message)" }
+    if let refusal = verdict.response.denial { metadata["reason"] = "\(refusal.message)" }
     logger.log(
       level: level, verdict.outcome.isAllowed ? "pod admitted" : "pod refused",
       metadata: metadata)

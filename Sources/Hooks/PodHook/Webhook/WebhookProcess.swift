@@ -8,7 +8,7 @@ import TLS
 /// Assembles and runs the `webhook` command: the admission server, metrics, probes, the operator
 /// view, the reaper and the stores.
 package struct WebhookProcess: Sendable {
-  private let parts: [ServiceRunner.Part]
+  private let parts: [ServiceRunner.Entry]
   private let readiness: Readiness
   private let lameDuck: Duration
   private let logger: Logger
@@ -63,7 +63,7 @@ package struct WebhookProcess: Sendable {
       configuration: configuration, certificates: certificates, endpoint: endpoint,
       logger: logger)
     readiness.require(server.healthCheck)
-    let exporter = telemetry.exporter.map { [ServiceRunner.Part($0)] } ?? []
+    let exporter = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     let background = services + cluster.services
     parts =
       exporter + stores.map { .init(StoreService(store: $0), name: "store") }
@@ -71,7 +71,7 @@ package struct WebhookProcess: Sendable {
       + [
         .init(
           StoreMonitor(stores: stores, time: time, logger: logger), name: "store monitor",
-          whenFinished: .goOn),
+          whenFinished: .keepRunning),
         .init(certificates),
         .init(metrics), .init(probes),
         .init(server, name: "admission"),

@@ -19,7 +19,7 @@ struct CORSPolicy: Sendable, Hashable {
   private var isEnabled: Bool { allowsAll || !origins.isEmpty }
 
   /// Adds the headers that let a page from `origin` read the response.
-  func add(to head: inout HTTPAnswerHead, origin: String?) {
+  func add(to head: inout HTTPServerResponseHead, origin: String?) {
     guard isEnabled else { return }
     if !allowsAll { head.add("vary", "origin") }
     guard let allowed = allowed(origin) else { return }
@@ -28,7 +28,7 @@ struct CORSPolicy: Sendable, Hashable {
   }
 
   /// Adds the headers of a preflight response.
-  func addPreflight(to head: inout HTTPAnswerHead, origin: String?) {
+  func addPreflight(to head: inout HTTPServerResponseHead, origin: String?) {
     guard isEnabled, allowed(origin) != nil else { return }
     head.add("access-control-allow-methods", Self.methods)
     head.add("access-control-allow-headers", Self.requestHeaders)

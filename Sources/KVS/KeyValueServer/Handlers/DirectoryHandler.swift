@@ -21,7 +21,7 @@ struct DirectoryHandler {
   func makeCollection(_ path: String, _ context: inout RequestContext) async throws {
     try access.check(.write, Self.isDirectory(path) ? path : path + "/", for: context)
     let head = context.makeHead(.created)
-    try await context.exchange.answer(head)
+    try await context.exchange.respond(head)
   }
 
   /// Serves `PROPFIND`. The response has the same properties regardless of which were requested.
@@ -66,7 +66,7 @@ struct DirectoryHandler {
     let name = PercentEncoding.encode(path, keepsSlash: true).split(separator: "/").last ?? ""
     var head = context.makeHead(.found)
     head.add("location", "\(name)/")
-    try await context.exchange.answer(head)
+    try await context.exchange.respond(head)
   }
 
   /// Returns the value of a key, or else the directory of that name.

@@ -48,6 +48,6 @@ struct ListHandler {
 
   /// Formats a time as RFC 3339, without fractional seconds.
   private static func time(_ seconds: Int64) -> String {
-    LogTimestamp.text(seconds: Int(seconds), milliseconds: 0).prefix(19) + "Z"
+    RFC3339Timestamp.text(seconds: Int(seconds), milliseconds: 0).prefix(19) + "Z"
   }
 }

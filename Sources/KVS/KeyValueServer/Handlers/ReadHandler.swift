@@ -44,8 +44,8 @@ struct ReadHandler {
   /// Returns the response head for a value, and the byte range that the body contains.
   private func makeHead(
     _ info: ObjectInfo, _ part: ReadPart, _ context: inout RequestContext
-  ) -> (HTTPAnswerHead, Range<Int>) {
-    var head: HTTPAnswerHead
+  ) -> (HTTPServerResponseHead, Range<Int>) {
+    var head: HTTPServerResponseHead
     let range = part.range(of: info)
     switch part {
     case .whole: head = context.makeHead(.ok)
@@ -63,7 +63,7 @@ struct ReadHandler {
     return (head, range)
   }
 
-  private func addValidators(of info: ObjectInfo, to head: inout HTTPAnswerHead) {
+  private func addValidators(of info: ObjectInfo, to head: inout HTTPServerResponseHead) {
     head.add("etag", info.etag.description)
     head.add("last-modified", HTTPDate.text(info.modified))
     if let expires = info.expires { head.add("x-kvs-ttl", Int(max(0, expires - clock.now))) }
@@ -76,7 +76,7 @@ struct ReadHandler {
     case .notModified(let info):
       var head = context.makeHead(.notModified)
       addValidators(of: info, to: &head)
-      try await context.exchange.answer(head)
+      try await context.exchange.respond(head)
     case .conditionFailed: try await context.send(.preconditionFailed)
     case .unsatisfiable(let info):
       var response = ErrorResponse(.rangeNotSatisfiable, "the value has \(info.size) bytes")

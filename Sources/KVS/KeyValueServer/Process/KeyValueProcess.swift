@@ -13,7 +13,7 @@ package struct KeyValueProcess: Sendable {
   /// The bound address. A configured port 0 is replaced by the port that the kernel chose.
   package let address: ListenAddress
   package let monitorAddress: ListenAddress
-  private let parts: [ServiceRunner.Part]
+  private let parts: [ServiceRunner.Entry]
   private let readiness: Readiness
   private let configuration: KeyValueConfiguration
   private let logger: Logger
@@ -58,7 +58,7 @@ package struct KeyValueProcess: Sendable {
           try await service.respond(to: exchange).map { Int($0.code) }
         }
       })
-    var parts = telemetry.exporter.map { [ServiceRunner.Part($0)] } ?? []
+    var parts = telemetry.exporter.map { [ServiceRunner.Entry($0)] } ?? []
     parts.append(.init(store, name: "store"))
     if let tokens { parts.append(.init(tokens)) }
     parts += [.init(monitor), .init(server, name: "server")]
@@ -86,7 +86,7 @@ package struct KeyValueProcess: Sendable {
   }
 
   private static func descriptor(of socket: ListenSocket) throws(FatalError) -> Int32 {
-    guard let descriptor = socket.take() else {
+    guard let descriptor = socket.takeDescriptor() else {
       throw FatalError("\(socket.address) is already being served", code: .serviceFailed)
     }
     return descriptor

@@ -36,7 +36,7 @@ final class RequestBody: ObjectSource {
   }
 
   private func receive() async throws -> ByteBuffer? {
-    let bytes = try await exchange.nextBytes()
+    let bytes = try await exchange.nextBodyChunk()
     received += bytes?.readableBytes ?? 0
     return bytes
   }

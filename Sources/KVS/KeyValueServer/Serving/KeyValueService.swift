@@ -98,7 +98,7 @@ final class KeyValueService: Sendable {
       try await context.send(response)
     } catch let error as ObjectStoreError {
       try await handle(error, &context)
-    } catch let error as HTTPFault {
+    } catch let error as HTTPServerError {
       try await handle(error, &context)
     }
   }
@@ -110,7 +110,7 @@ final class KeyValueService: Sendable {
     case .health, .readiness: head.add("allow", Self.readMethods)
     }
     cors.addPreflight(to: &head, origin: context.headers.origin)
-    try await context.exchange.answer(head)
+    try await context.exchange.respond(head)
   }
 
   private func ready(_ context: inout RequestContext) async throws {
@@ -123,23 +123,23 @@ final class KeyValueService: Sendable {
   /// Responds to a store error. If the response head is already sent, it rethrows to abort the
   /// connection, so that the client cannot mistake a truncated body for the whole value.
   private func handle(_ error: ObjectStoreError, _ context: inout RequestContext) async throws {
-    if case .sourceFailed = error.kind, let cause = error.cause as? HTTPFault {
+    if case .sourceFailed = error.kind, let cause = error.cause as? HTTPServerError {
       return try await handle(cause, &context)
     }
     metrics.count(error.kind)
     accessLog.log(error, context)
-    guard context.exchange.takeBack() else { throw error }
+    guard context.exchange.discardUnsentResponse() else { throw error }
     context.bytesSent = 0
     try await context.send(ErrorResponse(error, maximumValueBytes: writes.maximumValueBytes))
   }
 
   /// Responds to an incomplete request body. Rethrows if no response can be sent.
-  private func handle(_ error: HTTPFault, _ context: inout RequestContext) async throws {
-    guard context.exchange.takeBack() else { throw error }
+  private func handle(_ error: HTTPServerError, _ context: inout RequestContext) async throws {
+    guard context.exchange.discardUnsentResponse() else { throw error }
     let response: ErrorResponse =
       switch error {
-      case .closed, .wrongLength: throw error
-      case .brokenOff, .malformed: .badRequest("the body is incomplete: nothing was stored")
+      case .closed, .lengthMismatch: throw error
+      case .incompleteBody, .malformed: .badRequest("the body is incomplete: nothing was stored")
       case .timedOut:
         ErrorResponse(.requestTimeout, "timed out waiting for the body: nothing was stored")
       }

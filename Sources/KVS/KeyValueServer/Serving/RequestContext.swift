@@ -23,9 +23,9 @@ struct RequestContext {
   }
 
   /// Returns a response head with the CORS headers, and records the status.
-  mutating func makeHead(_ status: HTTPResponseStatus) -> HTTPAnswerHead {
+  mutating func makeHead(_ status: HTTPResponseStatus) -> HTTPServerResponseHead {
     self.status = status
-    var head = HTTPAnswerHead(status)
+    var head = HTTPServerResponseHead(status)
     cors.add(to: &head, origin: headers.origin)
     return head
   }
@@ -39,8 +39,8 @@ struct RequestContext {
     try await send(head, ByteBuffer(string: text))
   }
 
-  mutating func send(_ head: HTTPAnswerHead, _ content: ByteBuffer) async throws {
-    try await exchange.answer(head, content)
+  mutating func send(_ head: HTTPServerResponseHead, _ content: ByteBuffer) async throws {
+    try await exchange.respond(head, content)
     if exchange.request.method != .HEAD { bytesSent += content.readableBytes }
   }
 

@@ -252,7 +252,7 @@ package struct ProxyOptions: ParsableArguments {
         allowed: "a certificate together with --remote-tls-key-file, or neither")
     }
     let tls = RedisTLS(
-      authorityFile: authorities, certificateFile: certificate, keyFile: key, serverName: name)
+      caFile: authorities, certificateFile: certificate, keyFile: key, serverName: name)
     configuration.sentinel?.tls = tls
     let sentinelsUseTLS = configuration.sentinel?.addresses.contains(where: \.usesTLS) ?? false
     if reader.bool("remote-tls", flag: remoteTLS ? true : nil, default: false) {

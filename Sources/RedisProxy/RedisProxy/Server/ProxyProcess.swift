@@ -16,7 +16,7 @@ package struct ProxyProcess: Sendable {
     lameDuck: Duration, grace: Duration, registry: PrometheusRegistry, handlesSignals: Bool = true,
     logger: Logger
   ) async throws {
-    var parts: [ServiceRunner.Part] = []
+    var parts: [ServiceRunner.Entry] = []
     var certificates: ServingCertificates?
     if let directory = configuration.certificateDirectory {
       let loaded = try ServingCertificates(directory: directory, metrics: registry, logger: logger)

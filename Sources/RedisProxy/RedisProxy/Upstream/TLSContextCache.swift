@@ -18,7 +18,7 @@ final class TLSContextCache {
   func settings(for address: RedisAddress?, tls configured: RedisTLS?) throws -> UpstreamTLS? {
     guard let address, let tls = configured ?? (address.usesTLS ? RedisTLS() : nil)
     else { return nil }
-    let stamps = [tls.authorityFile, tls.certificateFile, tls.keyFile].map { path in
+    let stamps = [tls.caFile, tls.certificateFile, tls.keyFile].map { path in
       path.flatMap { FileStamp($0) }
     }
     if cached?.tls != tls || cached?.stamps != stamps {

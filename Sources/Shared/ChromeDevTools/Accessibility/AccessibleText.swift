@@ -20,12 +20,12 @@ package struct AccessibleText: Sendable, Hashable {
     /// Whether interactive elements show an ID (`[button "Save" #12]`) for
     /// ``Page/click(_:timeout:)`` and ``Page/fill(_:with:timeout:)``. IDs are valid for the current
     /// document.
-    package var showsNumbers = false
+    package var includesElementIDs = false
 
     package init() {}
   }
 
   package let text: String
   /// Whether the text was truncated at the size limit.
-  package let isCut: Bool
+  package let isTruncated: Bool
 }

@@ -42,17 +42,19 @@ struct AccessibleTextWriter {
     lines.endLine()
     var text = lines.text
     while text.last == "\n" { text.removeLast() }
-    return AccessibleText(text: text, isCut: lines.isCut)
+    return AccessibleText(text: text, isTruncated: lines.isTruncated)
   }
 
   private mutating func write(_ tree: AccessibilityTree, depth: Int) {
     visits.limit += 1000 + 8 * tree.nodes.count
-    for node in tree.nodes.values where node.isControl { labels.insert(node.name.onOneLine) }
+    for node in tree.nodes.values where node.isControl {
+      labels.insert(node.name.collapsingWhitespace)
+    }
     if let root = tree.root { write(root, tree, depth) }
   }
 
   private mutating func write(_ id: String, _ tree: AccessibilityTree, _ depth: Int) {
-    guard let node = tree.nodes[id], depth < Self.maximumDepth, !lines.isCut, visits.begin()
+    guard let node = tree.nodes[id], depth < Self.maximumDepth, !lines.isTruncated, visits.begin()
     else { return }
     if node.isControl {
       lines.append(control(node, tree), .item)
@@ -67,7 +69,7 @@ struct AccessibleTextWriter {
     case "heading": writeHeading(node, tree, depth)
     case "link": writeLink(node, tree, depth)
     case "image", "img", "Canvas", "Video", "Audio", "graphics-document", "graphics-symbol":
-      let name = node.name.onOneLine
+      let name = node.name.collapsingWhitespace
       if !name.isEmpty { lines.append("[\(node.kind) \"\(name)\"]", .item) }
     case "list", "directory", "menu", "menubar", "tablist", "listbox", "tree", "radiogroup",
       "DescriptionList":
@@ -88,7 +90,7 @@ struct AccessibleTextWriter {
     case "LabelText": writeLabel(node, tree, depth)
     case "dialog", "alertdialog":
       lines.endLine()
-      lines.append("[\(node.role) \"\(node.name.onOneLine)\"]", .item)
+      lines.append("[\(node.role) \"\(node.name.collapsingWhitespace)\"]", .item)
       writeBlock(node.children, tree, depth)
     case "Iframe", "IframePresentational": writeFrame(node, depth)
     case _ where Self.inline.contains(node.role): writeChildren(node.children, tree, depth)
@@ -130,15 +132,15 @@ struct AccessibleTextWriter {
   }
 
   private mutating func setMarker(_ name: String) {
-    let text = name.onOneLine
+    let text = name.collapsingWhitespace
     if text.contains(where: { $0.isNumber || $0.isLetter }) { lines.setMarker(text + " ") }
   }
 
   private mutating func writeHeading(_ node: Node, _ tree: AccessibilityTree, _ depth: Int) {
     lines.endLine()
     lines.requestBlankLine()
-    let text = plainText(of: node.children, tree, depth).onOneLine
-    let title = text.isEmpty ? node.name.onOneLine : text
+    let text = plainText(of: node.children, tree, depth).collapsingWhitespace
+    let title = text.isEmpty ? node.name.collapsingWhitespace : text
     if !title.isEmpty {
       lines.append(String(repeating: "#", count: min(max(node.level, 1), 6)) + " " + title)
     }
@@ -147,7 +149,7 @@ struct AccessibleTextWriter {
 
   private mutating func writeRow(_ node: Node, _ tree: AccessibilityTree, _ depth: Int) {
     lines.endLine()
-    let cells = node.children.map { plainText(of: [$0], tree, depth).onOneLine }
+    let cells = node.children.map { plainText(of: [$0], tree, depth).collapsingWhitespace }
     guard cells.contains(where: { !$0.isEmpty }) else { return }
     lines.append("| " + cells.joined(separator: " | ") + " |")
     lines.endLine()
@@ -161,7 +163,7 @@ struct AccessibleTextWriter {
     let controls = node.children.filter { hasControl($0, tree, depth + 1) }
     if !controls.isEmpty { return writeChildren(controls, tree, depth) }
     let text = plainText(of: node.children, tree, depth)
-    if !labels.contains(text.onOneLine) { lines.append(text) }
+    if !labels.contains(text.collapsingWhitespace) { lines.append(text) }
   }
 
   private func hasControl(_ id: String, _ tree: AccessibilityTree, _ depth: Int) -> Bool {
@@ -176,7 +178,7 @@ struct AccessibleTextWriter {
     if let element = node.element, let tree = frames[element] {
       write(tree, depth: depth + 1)
     } else if !node.name.isEmpty {
-      lines.append("[frame \"\(node.name.onOneLine)\"]", .item)
+      lines.append("[frame \"\(node.name.collapsingWhitespace)\"]", .item)
     }
     lines.endLine()
   }
@@ -199,7 +201,7 @@ struct AccessibleTextWriter {
 
   private func control(_ node: Node, _ tree: AccessibilityTree) -> String {
     var text = "[\(node.kind)"
-    let name = node.name.onOneLine.prefix(bytes: Self.maximumNameBytes)
+    let name = node.name.collapsingWhitespace.prefix(bytes: Self.maximumNameBytes)
     if !name.isEmpty { text += " \"\(name)\"" }
     let value = node.value.prefix(bytes: Self.maximumValueBytes)
     if !value.isEmpty, value != name {
@@ -210,7 +212,7 @@ struct AccessibleTextWriter {
     // A list box renders the same whether it is open or closed.
     let hidden = choices.isEmpty ? [] : ["expanded", "collapsed"]
     for state in node.states where !hidden.contains(state) { text += " \(state)" }
-    if options.showsNumbers, let element = node.element { text += " #\(element)" }
+    if options.includesElementIDs, let element = node.element { text += " #\(element)" }
     return text + "]"
   }
 
@@ -226,15 +228,15 @@ struct AccessibleTextWriter {
         continue
       }
       let isSelected = child.states.contains("selected") && node.role == "listbox"
-      choices.append("\"\(child.name.onOneLine)\"" + (isSelected ? " selected" : ""))
+      choices.append("\"\(child.name.collapsingWhitespace)\"" + (isSelected ? " selected" : ""))
     }
     if choices.count > Self.maximumOptions { choices[choices.count - 1] = "…" }
     return choices
   }
 
   private mutating func writeLink(_ node: Node, _ tree: AccessibilityTree, _ depth: Int) {
-    let name = node.name.onOneLine
-    let text = name.isEmpty ? plainText(of: node.children, tree, depth).onOneLine : name
+    let name = node.name.collapsingWhitespace
+    let text = name.isEmpty ? plainText(of: node.children, tree, depth).collapsingWhitespace : name
     let address = address(of: node)
     guard !text.isEmpty || address != nil else { return }
     // The link contains a heading.
@@ -242,7 +244,7 @@ struct AccessibleTextWriter {
       lines.requestBlankLine()
       lines.append(String(repeating: "#", count: min(max(level, 1), 6)) + " ")
     }
-    let number = options.showsNumbers ? node.element.map { " #\($0)" } ?? "" : ""
+    let number = options.includesElementIDs ? node.element.map { " #\($0)" } ?? "" : ""
     if let address {
       lines.append("[\(text)\(number)](\(address))", .item)
     } else {

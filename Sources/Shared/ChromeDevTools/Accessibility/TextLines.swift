@@ -10,7 +10,7 @@ struct TextLines {
   }
 
   private(set) var text = ""
-  private(set) var isCut = false
+  private(set) var isTruncated = false
   private let limit: Int
   private var line = ""
   private var lastPiece = Piece.text
@@ -27,9 +27,9 @@ struct TextLines {
   var isAtLineStart: Bool { line.isEmpty }
 
   mutating func append(_ piece: String, _ kind: Piece = .text) {
-    guard !piece.isEmpty, !isCut else { return }
+    guard !piece.isEmpty, !isTruncated else { return }
     if line.utf8.count > limit {
-      isCut = true
+      isTruncated = true
       return
     }
     let isJoined = line.last.map { $0 != " " && $0 != "(" } ?? false
@@ -63,7 +63,7 @@ struct TextLines {
     }
     while line.last == " " { line.removeLast() }
     if !keepsSpaces { line = String(line.drop { $0 == " " }) }
-    guard line.contains(where: { $0 != " " }), !isCut else { return }
+    guard line.contains(where: { $0 != " " }), !isTruncated else { return }
     var start = prefixes.dropLast(marker == nil ? 0 : 1).joined()
     start += marker ?? ""
     marker = nil
@@ -71,7 +71,7 @@ struct TextLines {
     wantsBlankLine = false
     let remaining = limit - text.utf8.count - blank.utf8.count - start.utf8.count - 1
     guard remaining >= line.utf8.count else {
-      isCut = true
+      isTruncated = true
       if remaining > 80 { text += blank + start + line.prefix(bytes: remaining) + "\n" }
       return
     }

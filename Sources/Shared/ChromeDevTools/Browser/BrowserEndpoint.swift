@@ -105,10 +105,10 @@ package struct BrowserEndpoint: Sendable, CustomStringConvertible {
   ) -> HTTPUpstreamConfiguration {
     var configuration = HTTPUpstreamConfiguration(
       origin: HTTPOrigin(usesTLS: base.usesTLS, host: base.host, port: base.port),
-      authorityFile: authorityFile)
+      caFile: authorityFile)
     configuration.connectTimeout = timeout
     configuration.waitTimeout = timeout
-    configuration.answerTimeout = timeout
+    configuration.responseTimeout = timeout
     configuration.bodyIdleTimeout = timeout
     return configuration
   }

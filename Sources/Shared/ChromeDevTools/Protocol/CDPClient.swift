@@ -115,14 +115,14 @@ package final class CDPClient: Sendable {
       while let message = try await socket.receive() {
         receive(try CDPMessage(parsing: Array(message.bytes.readableBytesView), limits: limits))
       }
-      let closure = socket.closure
+      let closure = socket.closeStatus
       return CDPError(
         .closed(code: closure?.code),
         closure.map { "the browser closed the connection: \($0)" } ?? "the connection was closed")
     } catch let error as CDPError {
       return error
     } catch {
-      return CDPError(ending: error, socket.closure)
+      return CDPError(ending: error, socket.closeStatus)
     }
   }
 

@@ -75,7 +75,7 @@ extension CDPError {
   }
 
   /// Converts the error that ended the receive loop.
-  init(ending error: any Error, _ closure: WebSocketClosure?) {
+  init(ending error: any Error, _ closure: WebSocketCloseStatus?) {
     let kind: Kind =
       switch (error as? WebSocketError)?.kind {
       case .malformed, .tooLarge: .malformed

@@ -4,7 +4,7 @@
 /// tools. Check the resolved address just before connecting, because DNS records can change.
 package struct AddressGuard: Sendable {
   /// A blocked address and the reason.
-  package struct Refusal: Error, Hashable, Sendable, CustomStringConvertible {
+  package struct BlockedAddressError: Error, Hashable, Sendable, CustomStringConvertible {
     package let address: IPAddress
     /// A description of the address range, such as `a private network`.
     package let purpose: String
@@ -33,22 +33,22 @@ package struct AddressGuard: Sendable {
   }
 
   /// Throws if the address is blocked.
-  package func check(_ address: IPAddress) throws(Refusal) {
+  package func check(_ address: IPAddress) throws(BlockedAddressError) {
     if allowsAll || allowed.contains(where: { $0.contains(address) }) { return }
     // An IPv6 address that embeds an IPv4 address is judged by the latter.
     if let inner = address.embeddedIPv4 {
       do {
         return try check(inner)
       } catch {
-        throw Refusal(address: address, purpose: error.purpose)
+        throw BlockedAddressError(address: address, purpose: error.purpose)
       }
     }
     if let blocked = (refused + Self.specialPurpose).first(where: { $0.range.contains(address) }) {
-      throw Refusal(address: address, purpose: blocked.purpose)
+      throw BlockedAddressError(address: address, purpose: blocked.purpose)
     }
     // Only 2000::/3 is allocated for global unicast.
     guard address.isIPv4 || address.bytes[0] >> 5 == 1 else {
-      throw Refusal(address: address, purpose: "no public address")
+      throw BlockedAddressError(address: address, purpose: "no public address")
     }
   }
 

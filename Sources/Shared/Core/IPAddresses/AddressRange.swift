@@ -2,7 +2,7 @@
 package struct AddressRange: Hashable, Sendable, CustomStringConvertible {
   package let start: IPAddress
   /// The prefix length in bits.
-  package let bits: Int
+  package let prefixLength: Int
 
   /// Parses CIDR notation or a single address.
   package init?(_ text: some StringProtocol) {
@@ -14,24 +14,24 @@ package struct AddressRange: Hashable, Sendable, CustomStringConvertible {
       bits = number
     }
     self.start = start
-    self.bits = bits
+    self.prefixLength = bits
   }
 
   /// Creates a range that contains one address.
   package init(_ address: IPAddress) {
     start = address
-    bits = address.bytes.count * 8
+    prefixLength = address.bytes.count * 8
   }
 
   /// Returns whether the address is in the range. An address of the other IP version never is.
   package func contains(_ address: IPAddress) -> Bool {
     guard address.bytes.count == start.bytes.count else { return false }
-    let whole = bits / 8
+    let whole = prefixLength / 8
     guard address.bytes[..<whole] == start.bytes[..<whole] else { return false }
-    guard bits % 8 > 0 else { return true }
-    let mask = UInt8(truncatingIfNeeded: 0xff00 >> (bits % 8))
+    guard prefixLength % 8 > 0 else { return true }
+    let mask = UInt8(truncatingIfNeeded: 0xff00 >> (prefixLength % 8))
     return address.bytes[whole] & mask == start.bytes[whole] & mask
   }
 
-  package var description: String { "\(start)/\(bits)" }
+  package var description: String { "\(start)/\(prefixLength)" }
 }

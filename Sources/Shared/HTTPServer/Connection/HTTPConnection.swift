@@ -34,13 +34,14 @@ struct HTTPConnection: Sendable {
     while let head = await handler.nextRequest() {
       do {
         try await respond(HTTPExchange(request: head, connection: handler))
-        if handler.state.isResponding { throw HTTPFault.wrongLength }
+        if handler.state.isResponding { throw HTTPServerError.lengthMismatch }
       } catch {
         let wasClosed = handler.state.isClosed
         // Closing lets the client see that the response is incomplete.
         handler.close()
         switch error {
-        case HTTPFault.closed, HTTPFault.brokenOff, HTTPFault.malformed, HTTPFault.timedOut:
+        case HTTPServerError.closed, HTTPServerError.incompleteBody, HTTPServerError.malformed,
+          HTTPServerError.timedOut:
           logger.debug("connection ended early", error: error)
         default: logger.log(level: wasClosed ? .debug : .error, "response aborted", error: error)
         }

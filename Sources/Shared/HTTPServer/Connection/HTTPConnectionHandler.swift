@@ -122,8 +122,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     stopHeartbeat()
     if state.isResponding { task?.cancel() }
     requestWaiter.take()?.resume(returning: nil)
-    bodyWaiter.take()?.resume(throwing: HTTPFault.closed)
-    writeWaiter.take()?.resume(throwing: HTTPFault.closed)
+    bodyWaiter.take()?.resume(throwing: HTTPServerError.closed)
+    writeWaiter.take()?.resume(throwing: HTTPServerError.closed)
   }
 
   // MARK: Reading requests
@@ -210,7 +210,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
 
   // MARK: Writing responses
 
-  func beginResponse(_ head: HTTPAnswerHead, length: Int?) throws {
+  func beginResponse(_ head: HTTPServerResponseHead, length: Int?) throws {
     try state.beginResponse(head, length: length)
   }
 
@@ -241,8 +241,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   }
 
   /// Responds with 101 and replaces the HTTP handlers with `handlers`.
-  func upgrade(_ head: HTTPAnswerHead, to handlers: [any ChannelHandler]) throws {
-    guard let context else { throw HTTPFault.closed }
+  func upgrade(_ head: HTTPServerResponseHead, to handlers: [any ChannelHandler]) throws {
+    guard let context else { throw HTTPServerError.closed }
     writeAndFlush(try state.upgrade(head))
     timer.take()?.cancel()
     let pipeline = context.pipeline.syncOperations
@@ -272,9 +272,9 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   private func closingOnLengthMismatch<Action>(_ body: () throws -> Action) throws -> Action {
     do {
       return try body()
-    } catch HTTPFault.wrongLength {
+    } catch HTTPServerError.lengthMismatch {
       close()
-      throw HTTPFault.wrongLength
+      throw HTTPServerError.lengthMismatch
     }
   }
 
@@ -392,7 +392,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     case .rejectRequest:
       reject(.requestTimeout, includesBody: true)
       resumeReader()
-    case .failBodyRead: bodyWaiter.take()?.resume(throwing: HTTPFault.timedOut)
+    case .failBodyRead: bodyWaiter.take()?.resume(throwing: HTTPServerError.timedOut)
     case .close: close()
     }
     if timer == nil, !state.isClosed { scheduleTimeoutCheck(at: .now() + timeouts.checkInterval) }

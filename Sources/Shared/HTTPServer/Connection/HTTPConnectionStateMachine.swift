@@ -98,7 +98,7 @@ struct HTTPConnectionStateMachine {
     if lingerStart != nil { return .close }
     // A client that wants another protocol does not close its side first.
     if case .awaitingResponse = output, request?.isUpgrade == true { return .close }
-    if !limits.answersHalfClosed, isRequestComplete, isResponding { return .close }
+    if !limits.allowsHalfClosure, isRequestComplete, isResponding { return .close }
     if isInputOpen { input = .ended }
     return .resumeReader
   }
@@ -135,7 +135,7 @@ struct HTTPConnectionStateMachine {
     if let part = buffer.popFirst() {
       guard case .head(let head) = part else { return .closeAfterFlush }
       // The client left before its request was started.
-      if isInputClosed, !limits.answersHalfClosed, buffer.containsRequestEnd { return .close }
+      if isInputClosed, !limits.allowsHalfClosure, buffer.containsRequestEnd { return .close }
       return beginRequest(head)
     }
     switch input {
@@ -181,7 +181,7 @@ struct HTTPConnectionStateMachine {
   enum BodyAction {
     /// The next chunk, or `nil` at the end of the body.
     case deliver(ByteBuffer?)
-    case fail(HTTPFault)
+    case fail(HTTPServerError)
     case wait
   }
 
@@ -195,7 +195,7 @@ struct HTTPConnectionStateMachine {
     if isClosed { return .fail(.closed) }
     switch input {
     case .open: return .wait
-    case .ended: return .fail(.brokenOff)
+    case .ended: return .fail(.incompleteBody)
     case .failed: return .fail(.malformed)
     }
   }
@@ -223,7 +223,8 @@ struct HTTPConnectionStateMachine {
     }
   }
 
-  mutating func beginResponse(_ head: HTTPAnswerHead, length: Int?) throws(HTTPFault) {
+  mutating func beginResponse(_ head: HTTPServerResponseHead, length: Int?) throws(HTTPServerError)
+  {
     guard case .awaitingResponse = output, let request else { throw .closed }
     // The server does not wait for the rest of a body that the responder did not read.
     if !isRequestComplete || isQuiescing { isLastRequest = true }
@@ -240,9 +241,9 @@ struct HTTPConnectionStateMachine {
     return true
   }
 
-  mutating func write(_ chunk: ByteBuffer) throws(HTTPFault) -> ResponseEncoder.Output {
+  mutating func write(_ chunk: ByteBuffer) throws(HTTPServerError) -> ResponseEncoder.Output {
     guard isStreaming else { throw .closed }
-    guard let encoded = encoder.encode(chunk) else { throw .wrongLength }
+    guard let encoded = encoder.encode(chunk) else { throw .lengthMismatch }
     return encoded
   }
 
@@ -254,9 +255,9 @@ struct HTTPConnectionStateMachine {
     case writeAndLinger(ByteBuffer?)
   }
 
-  mutating func finishResponse() throws(HTTPFault) -> FinishAction {
+  mutating func finishResponse() throws(HTTPServerError) -> FinishAction {
     guard isStreaming else { throw .closed }
-    if encoder.isBodyIncomplete { throw .wrongLength }
+    if encoder.isBodyIncomplete { throw .lengthMismatch }
     let bytes = encoder.finish()
     let wasRequestComplete = discardBody()
     if wasRequestComplete, !isLastRequest {
@@ -275,7 +276,7 @@ struct HTTPConnectionStateMachine {
   }
 
   /// Returns the bytes of the 101 response, after which the connection no longer carries HTTP.
-  mutating func upgrade(_ head: HTTPAnswerHead) throws(HTTPFault) -> ByteBuffer {
+  mutating func upgrade(_ head: HTTPServerResponseHead) throws(HTTPServerError) -> ByteBuffer {
     guard case .awaitingResponse = output, isInputOpen, request?.isUpgrade == true, discardBody(),
       !isClosed
     else { throw .closed }

@@ -18,10 +18,10 @@ package struct HTTPExchange {
   /// The first call sends `100 Continue` if the client expects it, so reject a body before that.
   ///
   /// - Throws: `HTTPServerError` if the rest of the body does not arrive.
-  package func nextBytes() async throws -> ByteBuffer? { try await connection.nextBodyChunk() }
+  package func nextBodyChunk() async throws -> ByteBuffer? { try await connection.nextBodyChunk() }
 
   /// Sends a complete response.
-  package func answer(_ head: HTTPAnswerHead, _ body: ByteBuffer? = nil) async throws {
+  package func respond(_ head: HTTPServerResponseHead, _ body: ByteBuffer? = nil) async throws {
     try connection.beginResponse(head, length: body?.readableBytes ?? 0)
     if let body { try await connection.write(body) }
     try await connection.finishResponse()
@@ -32,7 +32,7 @@ package struct HTTPExchange {
   /// - Parameters:
   ///   - head: The status and headers. They are sent with the first chunk.
   ///   - length: The length of the body in bytes, or `nil` if it is unknown.
-  package func begin(_ head: HTTPAnswerHead, length: Int?) throws {
+  package func begin(_ head: HTTPServerResponseHead, length: Int?) throws {
     try connection.beginResponse(head, length: length)
   }
 
@@ -58,15 +58,15 @@ package struct HTTPExchange {
   ///   - head: The response, with its `upgrade` header.
   ///   - handlers: Receive the bytes that follow the request, as `ByteBuffer`.
   /// - Throws: `HTTPServerError` if the request is not an upgrade or the connection is closed.
-  package func upgrade(_ head: HTTPAnswerHead, to handlers: [any ChannelHandler]) throws {
+  package func upgrade(_ head: HTTPServerResponseHead, to handlers: [any ChannelHandler]) throws {
     try connection.upgrade(head, to: handlers)
   }
 
   /// Whether no byte of the response has been sent.
-  package var isUnsent: Bool { connection.state.isResponseUnsent }
+  package var isResponseUnsent: Bool { connection.state.isResponseUnsent }
 
   /// Discards the response so that another can replace it.
   ///
   /// - Returns: `false` if part of it has been sent.
-  package func takeBack() -> Bool { connection.discardUnsentResponse() }
+  package func discardUnsentResponse() -> Bool { connection.discardUnsentResponse() }
 }

@@ -38,7 +38,7 @@ struct ResponseEncoder {
   ///   - length: The length of the body, or `nil` if it is unknown.
   ///   - closesConnection: Whether this is the last response. Set if the framing requires that.
   mutating func begin(
-    _ head: HTTPAnswerHead, length: Int?, method: HTTPMethod, version: HTTPVersion,
+    _ head: HTTPServerResponseHead, length: Int?, method: HTTPMethod, version: HTTPVersion,
     closesConnection: inout Bool
   ) {
     var bytes = head.bytes
@@ -110,7 +110,7 @@ struct ResponseEncoder {
     _ status: HTTPResponseStatus, allowedMethods: String?, includesBody: Bool
   ) -> ByteBuffer {
     let body = status.reasonPhrase + "\n"
-    var head = HTTPAnswerHead(status)
+    var head = HTTPServerResponseHead(status)
     head.add("content-type", "text/plain; charset=utf-8")
     head.add("content-length", body.utf8.count)
     if status == .methodNotAllowed, let allowedMethods { head.add("allow", allowedMethods) }

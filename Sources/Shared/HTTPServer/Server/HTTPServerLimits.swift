@@ -20,7 +20,7 @@ package struct HTTPServerLimits: Sendable {
   /// Whether a client that closes its side after the request still gets the response (RFC 9112,
   /// section 9.6). If `false`, the responder is cancelled: a half-close is rare, and looks the same
   /// as a client that has left.
-  package var answersHalfClosed = true
+  package var allowsHalfClosure = true
   /// The bytes buffered in each direction before backpressure applies; one chunk may exceed it.
   package var bufferedBytes = 256 * 1024
   /// The `Allow` header of the 405 response to an unknown method. If `nil`, the response is 400.

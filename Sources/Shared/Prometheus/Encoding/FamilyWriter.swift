@@ -23,7 +23,7 @@ package struct FamilyWriter {
   /// Whether the sink holds a full chunk.
   package var isFull: Bool { sink.count >= chunk }
 
-  package mutating func begin(_ head: FamilyHead) {
+  package mutating func begin(_ head: FamilyMetadata) {
     if output.format == .protobuf { messages.begin(head) } else { text.head(head) }
   }
 

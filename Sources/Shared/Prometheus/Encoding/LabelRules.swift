@@ -10,22 +10,22 @@ struct LabelRules {
     if own.allSatisfy({ isUnchanged($0.name, source: source) }) {
       return source.map { [$0] + own } ?? own
     }
-    var names: Set<ExactText> = []
+    var names: Set<ByteExactString> = []
     var result: [SeriesLabel] = []
     result.reserveCapacity(own.count + 1)
     if let source {
-      names.insert(ExactText(source.name))
+      names.insert(ByteExactString(source.name))
       result.append(source)
     }
-    let taken = Set(own.map { ExactText($0.name) })
+    let taken = Set(own.map { ByteExactString($0.name) })
     // Counting collisions per name avoids quadratic time when many names escape to the same one.
-    var collisions: [ExactText: Int] = [:]
+    var collisions: [ByteExactString: Int] = [:]
     for label in own {
-      var name = ExactText(label.name)
-      if let source, name == ExactText(source.name) {
-        repeat { name = ExactText("exported_" + name.text) } while taken.contains(name)
+      var name = ByteExactString(label.name)
+      if let source, name == ByteExactString(source.name) {
+        repeat { name = ByteExactString("exported_" + name.text) } while taken.contains(name)
       }
-      let escaped = ExactText(escaping.escape(label: name.text))
+      let escaped = ByteExactString(escaping.escape(label: name.text))
       name = escaped
       // Different names can escape to the same name.
       while !names.insert(name).inserted {
@@ -39,13 +39,13 @@ struct LabelRules {
 
   private func isUnchanged(_ name: String, source: SeriesLabel?) -> Bool {
     (escaping == .allowUTF8 || LegacyName.accepts(name.utf8, allowsColon: false))
-      && source.map { ExactText($0.name) != ExactText(name) } ?? true
+      && source.map { ByteExactString($0.name) != ByteExactString(name) } ?? true
   }
 
-  private static func exported(_ name: ExactText, _ collision: Int) -> ExactText {
+  private static func exported(_ name: ByteExactString, _ collision: Int) -> ByteExactString {
     let prefix =
       collision < 3 ? String(repeating: "exported_", count: collision) : "exported_\(collision)_"
-    return ExactText(prefix + name.text)
+    return ByteExactString(prefix + name.text)
   }
 
   /// The escaped sample name that a scraper expects for this family and suffix.

@@ -4,7 +4,7 @@ struct ProtobufFamilyWriter {
   private let normalizesBounds: Bool
   private let sink: ByteSink
   /// The current family, its encoded fields and its number of metrics.
-  private var head = FamilyHead(name: "", kind: .unknown)
+  private var head = FamilyMetadata(name: "", kind: .unknown)
   private let family = ByteSink()
   private var metrics = 0
   /// Collects the family's text samples from all sources.
@@ -16,12 +16,12 @@ struct ProtobufFamilyWriter {
     self.sink = sink
   }
 
-  mutating func begin(_ head: FamilyHead) {
+  mutating func begin(_ head: FamilyMetadata) {
     assembler = PointAssembler(head.kind)
     open(head, name: rules.escaping.escape(metric: head.name))
   }
 
-  private mutating func open(_ head: FamilyHead, name: String) {
+  private mutating func open(_ head: FamilyMetadata, name: String) {
     self.head = head
     if !head.hasUnit(atEndOf: head.kind == .counter ? head.kind.stem(of: name) ?? name : name) {
       self.head.unit = ""
@@ -56,7 +56,7 @@ struct ProtobufFamilyWriter {
     for suffix in SampleSuffix.allCases {
       guard let points = ungrouped[suffix] else { continue }
       let name = rules.escaping.escape(metric: base) + suffix.text
-      open(FamilyHead(name: name, kind: .unknown), name: name)
+      open(FamilyMetadata(name: name, kind: .unknown), name: name)
       for point in points { append(point) }
       close()
     }

@@ -15,7 +15,7 @@ struct TextWriter {
   private var format: ExpositionFormat { output.format }
   private var isOpenMetrics: Bool { format == .openMetrics }
 
-  mutating func head(_ head: FamilyHead) {
+  mutating func head(_ head: FamilyMetadata) {
     kind = head.kind
     let name = head.name(in: output)
     if !head.help.isEmpty {

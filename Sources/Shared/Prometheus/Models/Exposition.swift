@@ -79,9 +79,9 @@ package struct Exposition: Sendable {
   /// `label` is added to this exposition's samples on output, but not to those of `other`.
   ///
   /// - Returns: The number of marked samples.
-  package mutating func markSeries(of other: Exposition, label: SeriesLabel?) -> Int {
-    let names = Set(other.parts.map { ExactText($0.name) })
-    let overlapping = parts.filter { names.contains(ExactText($0.name)) }
+  package mutating func markDuplicates(of other: Exposition, label: SeriesLabel?) -> Int {
+    let names = Set(other.parts.map { ByteExactString($0.name) })
+    let overlapping = parts.filter { names.contains(ByteExactString($0.name)) }
     if overlapping.isEmpty { return 0 }
     let taken = Set(other.records.indices.map { other.series($0) })
     let rules = LabelRules(escaping: .allowUTF8)

@@ -1,6 +1,6 @@
 /// Why and where a scrape response could not be parsed.
 package struct ExpositionError: Error, Hashable, CustomStringConvertible {
-  package enum Place: Hashable, Sendable {
+  package enum Location: Hashable, Sendable {
     /// A line of a text format, counted from 1.
     case line(Int)
     /// A protobuf message, counted from 1.
@@ -8,16 +8,16 @@ package struct ExpositionError: Error, Hashable, CustomStringConvertible {
     case whole
   }
 
-  package let place: Place
+  package let location: Location
   /// The reason. It never quotes the input, which is untrusted.
   package let reason: String
 
   /// Parsing passed its deadline or was cancelled.
-  package static let late = ExpositionError(
-    place: .whole, reason: "it could not be read in time")
+  package static let deadlineExceeded = ExpositionError(
+    location: .whole, reason: "it could not be read in time")
 
   package var description: String {
-    switch place {
+    switch location {
     case .line(let number): "line \(number): \(reason)"
     case .family(let number): "metric family \(number): \(reason)"
     case .whole: reason

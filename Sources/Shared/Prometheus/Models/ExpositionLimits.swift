@@ -13,7 +13,7 @@ package struct ExpositionLimits: Hashable, Sendable {
 
   /// Throws if the deadline has passed or the task is cancelled. Parsers call this periodically.
   func checkDeadline() throws(ExpositionError) {
-    if Task.isCancelled { throw .late }
-    if let deadline, ContinuousClock.now > deadline { throw .late }
+    if Task.isCancelled { throw .deadlineExceeded }
+    if let deadline, ContinuousClock.now > deadline { throw .deadlineExceeded }
   }
 }

@@ -61,7 +61,7 @@ package enum FamilyKind: UInt8, Hashable, Sendable, CaseIterable {
   }
 
   /// The type to declare when a family's name lacks the suffix that this type requires.
-  package var withoutStem: FamilyKind {
+  package var fallbackKind: FamilyKind {
     switch self {
     case .counter: .unknown
     case .info: .gauge
@@ -90,7 +90,7 @@ package enum FamilyKind: UInt8, Hashable, Sendable, CaseIterable {
   }
 
   /// Whether this is a gauge, or is written as one in formats that lack the type.
-  package var isSortOfGauge: Bool { self == .gauge || self == .info || self == .stateSet }
+  package var isGaugeLike: Bool { self == .gauge || self == .info || self == .stateSet }
 
   /// Converts a protobuf `MetricType`.
   init?(protobuf type: UInt64) {

@@ -39,5 +39,5 @@ package struct SampleSuffixes: OptionSet, Hashable, Sendable {
   func contains(_ suffix: SampleSuffix) -> Bool { contains(SampleSuffixes(suffix)) }
 
   /// The members of the set, in a fixed order.
-  package var each: [SampleSuffix] { SampleSuffix.allCases.filter(contains) }
+  package var members: [SampleSuffix] { SampleSuffix.allCases.filter(contains) }
 }

@@ -9,16 +9,18 @@ package struct SeriesLabel: Hashable, Sendable, Comparable {
   }
 
   package static func == (one: SeriesLabel, other: SeriesLabel) -> Bool {
-    ExactText(one.name) == ExactText(other.name) && ExactText(one.value) == ExactText(other.value)
+    ByteExactString(one.name) == ByteExactString(other.name)
+      && ByteExactString(one.value) == ByteExactString(other.value)
   }
 
   package func hash(into hasher: inout Hasher) {
-    hasher.combine(ExactText(name))
-    hasher.combine(ExactText(value))
+    hasher.combine(ByteExactString(name))
+    hasher.combine(ByteExactString(value))
   }
 
   package static func < (one: SeriesLabel, other: SeriesLabel) -> Bool {
-    let names = (ExactText(one.name), ExactText(other.name))
-    return names.0 == names.1 ? ExactText(one.value) < ExactText(other.value) : names.0 < names.1
+    let names = (ByteExactString(one.name), ByteExactString(other.name))
+    return names.0 == names.1
+      ? ByteExactString(one.value) < ByteExactString(other.value) : names.0 < names.1
   }
 }

@@ -114,7 +114,7 @@ package struct SeriesTable {
 
 /// The identity of a sample: two samples with equal values of this type are duplicates.
 struct Series: Hashable {
-  let name: ExactText
+  let name: ByteExactString
   /// The labels in sorted order, without those that have an empty value.
   let labels: [SeriesLabel]
   let timestamp: String?
@@ -122,7 +122,7 @@ struct Series: Hashable {
   var compositeKind: FamilyKind?
 
   init(_ name: String, _ labels: [SeriesLabel], timestamp: String? = nil) {
-    self.name = ExactText(name)
+    self.name = ByteExactString(name)
     self.labels = labels.filter { !$0.value.isEmpty }.sorted()
     self.timestamp = timestamp
   }

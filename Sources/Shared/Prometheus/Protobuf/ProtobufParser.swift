@@ -43,7 +43,7 @@ struct ProtobufParser {
       do throws(ProtobufError) {
         family = try self.family(try reader.lengthDelimited())
       } catch {
-        throw ExpositionError(place: .family(number), reason: error.reason)
+        throw ExpositionError(location: .family(number), reason: error.reason)
       }
       if !family.metrics.isEmpty { try add(family) }
     }
@@ -96,7 +96,7 @@ struct ProtobufParser {
         }
         try add(point, range, of: family, nameHash: nameHash)
       } catch {
-        throw ExpositionError(place: .family(number), reason: error.reason)
+        throw ExpositionError(location: .family(number), reason: error.reason)
       }
       let last = result.parts.count - 1
       let records = result.parts[last].records.lowerBound..<result.records.count
@@ -154,12 +154,12 @@ struct ProtobufParser {
   private func check(
     _ labels: [SeriesLabel], _ flags: inout SampleRecord.Flags
   ) throws(ProtobufError) {
-    var names: Set<ExactText> = []
+    var names: Set<ByteExactString> = []
     for label in labels {
       guard !label.name.isEmpty, label.name.utf8.count <= limits.nameBytes,
         label.name != "__name__"
       else { throw ProtobufError(reason: "a label name is empty, too long or __name__") }
-      guard names.insert(ExactText(label.name)).inserted else {
+      guard names.insert(ByteExactString(label.name)).inserted else {
         throw ProtobufError(reason: "a label name is repeated")
       }
       if !LegacyName.accepts(label.name.utf8, allowsColon: false) { flags.insert(.quotedNames) }

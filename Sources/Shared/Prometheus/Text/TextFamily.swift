@@ -35,7 +35,7 @@ struct TextFamily {
   func suffix(of sample: String) -> SampleSuffix? {
     guard sample.hasBytePrefix(base) else { return nil }
     let rest = sample.utf8.dropFirst(base.utf8.count)
-    return suffixes.each.first { rest.elementsEqual($0.text.utf8) }
+    return suffixes.members.first { rest.elementsEqual($0.text.utf8) }
   }
 }
 
@@ -48,25 +48,25 @@ struct TextDeclarations {
   }
 
   let format: ExpositionFormat
-  private var byName: [ExactText: Declaration] = [:]
+  private var byName: [ByteExactString: Declaration] = [:]
 
   init(format: ExpositionFormat) { self.format = format }
 
   var count: Int { byName.count }
 
-  subscript(_ name: String) -> Declaration? { byName[ExactText(name)] }
+  subscript(_ name: String) -> Declaration? { byName[ByteExactString(name)] }
 
   /// Sets the help text. For help and unit the first declaration wins; for the type, the last.
   mutating func set(help: String, of name: String) {
-    byName[ExactText(name), default: Declaration()].help = self[name]?.help ?? help
+    byName[ByteExactString(name), default: Declaration()].help = self[name]?.help ?? help
   }
 
   mutating func set(unit: String, of name: String) {
-    byName[ExactText(name), default: Declaration()].unit = self[name]?.unit ?? unit
+    byName[ByteExactString(name), default: Declaration()].unit = self[name]?.unit ?? unit
   }
 
   mutating func set(kind: FamilyKind, of name: String) {
-    byName[ExactText(name), default: Declaration()].kind = kind
+    byName[ByteExactString(name), default: Declaration()].kind = kind
   }
 
   func family(declared name: String) -> TextFamily {

@@ -268,7 +268,7 @@ struct TextParser {
       }
     if let last = result.parts.last, last.kind == family.kind,
       last.normalizedLabel == lastType.normalizedLabel,
-      ExactText(last.declared) == ExactText(family.declared)
+      ByteExactString(last.declared) == ByteExactString(family.declared)
     {
       // The declaration was repeated, so the last part continues.
     } else {

@@ -155,7 +155,7 @@ struct TextScanner {
   func error(_ reason: String) -> ExpositionError {
     let before = UnsafeBufferPointer(start: bytes, count: min(position, end))
     let line = before.reduce(1) { $1 == UInt8(ascii: "\n") ? $0 + 1 : $0 }
-    return ExpositionError(place: .line(line), reason: reason)
+    return ExpositionError(location: .line(line), reason: reason)
   }
 }
 

@@ -192,23 +192,24 @@ final class RedisChannelHandler: ChannelInboundHandler {
   /// Fails the commands whose deadline has passed, and closes the connection if it has stalled.
   func checkDeadlines(at now: NIODeadline) {
     // Do this first, because a caller that times out below may retry immediately.
-    if !isUnresponsive, let limit = configuration.silenceLimit,
+    if !isUnresponsive, let limit = configuration.unresponsiveTimeout,
       inFlight.age(at: now) >= TimeAmount(limit)
     {
       isUnresponsive = true
       dispatcher.markUnresponsive(RedisError(.timedOut, address: address, "no reply for \(limit)"))
     }
     for pending in inFlight.expired(at: now) { pending.expire() }
-    guard inFlight.age(at: now) > TimeAmount(configuration.stallLimit) else { return }
+    guard inFlight.age(at: now) > TimeAmount(configuration.stallTimeout) else { return }
     fail(
       RedisError(
         .timedOut, address: address,
-        "no reply for \(configuration.stallLimit), the connection was closed"))
+        "no reply for \(configuration.stallTimeout), the connection was closed"))
   }
 
   /// Accepts commands again once no reply is overdue.
   private func checkResponsive() {
-    guard isUnresponsive, case .ready = state, let context, let limit = configuration.silenceLimit,
+    guard isUnresponsive, case .ready = state, let context,
+      let limit = configuration.unresponsiveTimeout,
       inFlight.age(at: context.eventLoop.now) < TimeAmount(limit)
     else { return }
     isUnresponsive = false

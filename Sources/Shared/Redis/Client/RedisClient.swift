@@ -195,9 +195,9 @@ package final class RedisClient: Service, Sendable {
   ///
   /// It uses a separate connection, because `BLPOP` blocks. Elements pushed while that connection
   /// is down stay in the list. After an error reply it retries every few seconds.
-  package func takeAll(from list: String, _ body: @escaping @Sendable () -> Void) async {
+  package func consume(list: String, _ body: @escaping @Sendable () -> Void) async {
     var configuration = configuration
-    configuration.silenceLimit = nil
+    configuration.unresponsiveTimeout = nil
     let listener = RedisClient(
       configuration: configuration, eventLoopGroup: dispatcher.eventLoop, logger: logger)
     await withDiscardingTaskGroup { group in

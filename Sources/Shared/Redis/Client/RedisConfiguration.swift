@@ -13,10 +13,10 @@ package struct RedisConfiguration: Sendable {
   /// half.
   package var reconnectDelays: ClosedRange<Duration> = .milliseconds(50) ... .seconds(2)
   /// The connection is replaced when its oldest command has waited this long for a reply.
-  package var stallLimit: Duration = .seconds(10)
+  package var stallTimeout: Duration = .seconds(10)
   /// New commands fail immediately while the oldest command has waited this long for a reply. This
   /// suits callers that would rather fail open than wait. If it is nil, commands wait.
-  package var silenceLimit: Duration?
+  package var unresponsiveTimeout: Duration?
   /// The limit on commands without a reply, sent or not.
   package var maximumPendingCommands = 4096
   /// The limit on the total size of those commands.

@@ -5,7 +5,7 @@ package import NIOSSL
 /// certificates take effect.
 package struct RedisTLS: Sendable, Hashable {
   /// The PEM bundle of trusted CAs; nil for the system's.
-  package var authorityFile: String?
+  package var caFile: String?
   /// The client's PEM certificate chain, leaf first. It requires ``keyFile``.
   package var certificateFile: String?
   /// The client's PEM private key.
@@ -14,10 +14,10 @@ package struct RedisTLS: Sendable, Hashable {
   package var serverName: String?
 
   package init(
-    authorityFile: String? = nil, certificateFile: String? = nil, keyFile: String? = nil,
+    caFile: String? = nil, certificateFile: String? = nil, keyFile: String? = nil,
     serverName: String? = nil
   ) {
-    self.authorityFile = authorityFile
+    self.caFile = caFile
     self.certificateFile = certificateFile
     self.keyFile = keyFile
     self.serverName = serverName
@@ -27,10 +27,10 @@ package struct RedisTLS: Sendable, Hashable {
   package func makeContext(address: RedisAddress) throws(RedisError) -> NIOSSLContext {
     var configuration = TLSConfiguration.makeClientConfiguration()
     configuration.minimumTLSVersion = .tlsv12
-    if let authorityFile {
+    if let caFile {
       configuration.trustRoots = .certificates(
-        try load("certificate authorities", authorityFile, address) {
-          try NIOSSLCertificate.fromPEMFile(authorityFile)
+        try load("certificate authorities", caFile, address) {
+          try NIOSSLCertificate.fromPEMFile(caFile)
         })
     }
     switch (certificateFile, keyFile) {

@@ -27,10 +27,10 @@ package final class ListenSocket: Sendable {
     }
   }
 
-  deinit { if let descriptor = take() { close(descriptor) } }
+  deinit { if let descriptor = takeDescriptor() { close(descriptor) } }
 
   /// Transfers ownership of the descriptor to the caller. Returns `nil` after the first call.
-  package func take() -> Int32? {
+  package func takeDescriptor() -> Int32? {
     descriptor.withLock { descriptor in
       defer { descriptor = nil }
       return descriptor

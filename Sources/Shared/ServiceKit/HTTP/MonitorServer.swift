@@ -76,7 +76,7 @@ package final class MonitorServer: Service, CustomStringConvertible {
 
   /// Serves until graceful shutdown or cancellation. Call it only once.
   package func run() async throws {
-    guard let descriptor = socket.take() else {
+    guard let descriptor = socket.takeDescriptor() else {
       throw FatalError("the \(name) server is already running", code: .serviceFailed)
     }
     defer { socket.removeFile() }
@@ -101,7 +101,7 @@ package final class MonitorServer: Service, CustomStringConvertible {
     var timer = channel.close(after: limits.bodyTimeout)
     defer { timer.cancel() }
     var bodyBytes = 0
-    while let chunk = try await exchange.nextBytes() {
+    while let chunk = try await exchange.nextBodyChunk() {
       bodyBytes += chunk.readableBytes
       guard bodyBytes <= limits.bodyBytes else {
         exchange.closeAfterResponse()
@@ -123,9 +123,9 @@ package final class MonitorServer: Service, CustomStringConvertible {
   }
 
   private func send(_ response: MonitorResponse, _ exchange: HTTPExchange) async throws {
-    var head = HTTPAnswerHead(response.status)
+    var head = HTTPServerResponseHead(response.status)
     for (name, value) in response.headers { head.add(name: name, value) }
-    try await exchange.answer(head, ByteBuffer(bytes: response.body))
+    try await exchange.respond(head, ByteBuffer(bytes: response.body))
   }
 }
 

@@ -20,13 +20,13 @@ package struct ServiceRunner: Sendable {
     /// The process exits successfully.
     case stop
     /// The other services continue.
-    case goOn
+    case keepRunning
     /// The process exits with a failure.
     case fail
   }
 
   /// A service and how to treat its end.
-  package struct Part: Sendable {
+  package struct Entry: Sendable {
     let name: String
     let service: any Service
     let whenFinished: WhenFinished
@@ -41,7 +41,7 @@ package struct ServiceRunner: Sendable {
     }
   }
 
-  private let parts: [Part]
+  private let parts: [Entry]
   private let readiness: Readiness
   private let lameDuck: Duration
   private let grace: Duration
@@ -62,7 +62,7 @@ package struct ServiceRunner: Sendable {
   ///   - logger: Receives the progress of the shutdown.
   ///   - abandon: Exits the process without waiting for the services.
   package init(
-    _ parts: [Part], readiness: Readiness = Readiness(), lameDuck: Duration = .zero,
+    _ parts: [Entry], readiness: Readiness = Readiness(), lameDuck: Duration = .zero,
     grace: Duration = .seconds(20), handlesSignals: Bool = true, logger: Logger,
     abandon: @escaping @Sendable () -> Void = { _exit(1) }
   ) {

@@ -5,7 +5,7 @@ import ServiceLifecycle
 /// `ServiceGroup` cancels everything if a service returns while others are shutting down, but
 /// tolerates one that throws. A service that ends on its own therefore throws.
 struct SupervisedService: Service {
-  let part: ServiceRunner.Part
+  let part: ServiceRunner.Entry
   let outcome: ServiceOutcome
 
   /// Called when the service's end must stop the process.
@@ -27,7 +27,7 @@ struct SupervisedService: Service {
     if isStopping { return }
     switch part.whenFinished {
     case .stop: try end(.finished, throwing: Ended())
-    case .goOn: try? await gracefulShutdown()
+    case .keepRunning: try? await gracefulShutdown()
     case .fail:
       let error = FatalError("the service '\(part.name)' ended unexpectedly", code: .serviceFailed)
       try end(.failed(service: part.name, error), throwing: error)

@@ -40,7 +40,7 @@ package struct JSONLogHandler: LogHandler {
   package func log(event: LogEvent) {
     sink.write(
       LogLine.encode(
-        event, label: label, metadata: merged(with: event.metadata), time: LogTimestamp.now()))
+        event, label: label, metadata: merged(with: event.metadata), time: RFC3339Timestamp.now()))
   }
 
   package subscript(metadataKey key: String) -> Logger.Metadata.Value? {

@@ -49,7 +49,7 @@ package enum CommandLineProgram {
     } catch let error as ExitWithCode {
       return error.code
     } catch let error as UsageError {
-      for optionError in error.faults { errors("error: \(optionError)\n") }
+      for optionError in error.errors { errors("error: \(optionError)\n") }
       return ExitCode.validationFailure.rawValue
     } catch let error as FatalError {
       errors("error: \(OneLine.text(of: error.message, limit: 4000))\n")

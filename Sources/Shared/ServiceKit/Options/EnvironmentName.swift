@@ -2,7 +2,7 @@
 package enum EnvironmentName {
   /// Converts an option name without its leading dashes: `redis-addresses` and `redisAddresses`
   /// both become `REDIS_ADDRESSES`.
-  package static func twin(of option: String) -> String {
+  package static func variable(for option: String) -> String {
     var result = ""
     let characters = Array(option)
     for (index, character) in characters.enumerated() {

@@ -14,7 +14,7 @@ import Core
 /// An environment variable that is set but empty counts as not set; an empty flag is a value.
 package struct OptionReader: Sendable {
   private let environment: [String: String]
-  private var faults: [OptionFault] = []
+  private var errors: [OptionError] = []
   /// The options whose value came from an environment variable.
   private var fromEnvironment: Set<String> = []
 
@@ -24,7 +24,7 @@ package struct OptionReader: Sendable {
 
   /// Throws if any option was invalid.
   package func finish() throws(UsageError) {
-    if !faults.isEmpty { throw UsageError(faults: faults) }
+    if !errors.isEmpty { throw UsageError(errors: errors) }
   }
 
   /// Reads an option of any type.
@@ -55,25 +55,25 @@ package struct OptionReader: Sendable {
   /// Records an error found by validating several options together. Pass `nil` for a secret or
   /// missing value.
   package mutating func reject(_ name: String, value: String?, allowed: String) {
-    let variable = fromEnvironment.contains(name) ? EnvironmentName.twin(of: name) : nil
+    let variable = fromEnvironment.contains(name) ? EnvironmentName.variable(for: name) : nil
     recordError(name, variable: variable, value: value, allowed: allowed)
   }
 
   private mutating func recordError(
     _ name: String, variable: String?, value: String?, allowed: String
   ) {
-    faults.append(
-      OptionFault(option: "--" + name, variable: variable, value: value, allowed: allowed))
+    errors.append(
+      OptionError(option: "--" + name, variable: variable, value: value, allowed: allowed))
   }
 
   /// Records an invalid positional argument. `name` is in capitals, as in the help.
   package mutating func rejectArgument(_ name: String, value: String?, allowed: String) {
-    faults.append(OptionFault(option: name, variable: nil, value: value, allowed: allowed))
+    errors.append(OptionError(option: name, variable: nil, value: value, allowed: allowed))
   }
 
   /// Records an invalid environment variable that has no command-line option.
   package mutating func rejectVariable(_ name: String, value: String?, allowed: String) {
-    faults.append(OptionFault(option: nil, variable: name, value: value, allowed: allowed))
+    errors.append(OptionError(option: nil, variable: name, value: value, allowed: allowed))
   }
 
   /// The value of an environment variable that is set and not empty.
@@ -84,7 +84,7 @@ package struct OptionReader: Sendable {
 
   private mutating func text(of name: String, flag: String?) -> (text: String, variable: String?)? {
     if let flag { return (flag, nil) }
-    let variableName = EnvironmentName.twin(of: name)
+    let variableName = EnvironmentName.variable(for: name)
     guard let text = variable(variableName) else { return nil }
     fromEnvironment.insert(name)
     return (text, variableName)
@@ -212,7 +212,7 @@ package struct OptionReader: Sendable {
   ///   - name: The option's name without `-file`, such as `redis-password`.
   ///   - file: The value of `--<name>-file`.
   package mutating func secret(_ name: String, file: String?) -> Secret? {
-    let variableName = EnvironmentName.twin(of: name)
+    let variableName = EnvironmentName.variable(for: name)
     let fileVariable = variableName + "_FILE"
     if let file { return secret(inFile: file, of: name, variable: nil) }
     switch (variable(variableName), variable(fileVariable)) {

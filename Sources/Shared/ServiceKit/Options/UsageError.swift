@@ -1,5 +1,5 @@
 /// An invalid option.
-package struct OptionFault: Hashable, Sendable, CustomStringConvertible {
+package struct OptionError: Hashable, Sendable, CustomStringConvertible {
   /// The option including `--`, or `nil` if there is only an environment variable.
   package let option: String?
 
@@ -27,10 +27,10 @@ package struct OptionFault: Hashable, Sendable, CustomStringConvertible {
 /// All invalid options of a command. The process exits with code 64.
 package struct UsageError: Error, Hashable, Sendable, CustomStringConvertible {
   /// Never empty.
-  package let faults: [OptionFault]
+  package let errors: [OptionError]
 
   /// One line for each invalid option.
-  package var description: String { faults.map(\.description).joined(separator: "\n") }
+  package var description: String { errors.map(\.description).joined(separator: "\n") }
 }
 
 /// Sanitizes untrusted text for a single-line message.

@@ -31,7 +31,7 @@ package struct WebSocketChannel: Sendable {
   /// Must be called on the channel's event loop.
   ///
   /// - Throws: `ChannelError.ioOnClosedChannel` if the connection has already ended.
-  package func hand(to handler: any ChannelHandler) throws { try install([handler]) }
+  package func handOver(to handler: any ChannelHandler) throws { try install([handler]) }
 
   func install(_ handlers: [any ChannelHandler]) throws {
     guard channel.isActive else { throw ChannelError.ioOnClosedChannel }

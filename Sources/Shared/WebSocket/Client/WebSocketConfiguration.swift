@@ -21,7 +21,7 @@ package struct WebSocketConfiguration: Sendable {
   /// The largest head of the handshake response.
   package var maximumHeadBytes = 16 << 10
   /// How much of an error response's body is kept.
-  package var maximumRefusalBytes = 2 << 10
+  package var maximumErrorBodyBytes = 2 << 10
   /// Reading pauses when this many bytes of messages are waiting to be received.
   package var receiveBufferBytes = 1 << 20
   package var receiveBufferMessages = 256

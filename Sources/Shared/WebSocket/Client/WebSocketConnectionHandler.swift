@@ -17,7 +17,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
 
   private enum Outgoing {
     case message(WebSocketMessage, EventLoopPromise<Void>)
-    case close(WebSocketClosure)
+    case close(WebSocketCloseStatus)
 
     var promise: EventLoopPromise<Void>? {
       if case .message(_, let promise) = self { promise } else { nil }
@@ -88,9 +88,10 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
     switch error {
-    case let violation as WebSocketFault: reject(violation)
+    case let violation as WebSocketProtocolError: reject(violation)
     case is NIOWebSocketFrameAggregator.Error:
-      reject(WebSocketFault(closeCode: 1009, description: "a message has too many fragments"))
+      reject(
+        WebSocketProtocolError(closeCode: 1009, description: "a message has too many fragments"))
     default:
       failure = failure ?? WebSocketError(error, kind: .lost, url: url)
       context.close(promise: nil)
@@ -104,7 +105,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   }
 
   /// Completes all pending sends and receives. Only the first call has an effect.
-  private func finish(_ error: WebSocketError, closure: WebSocketClosure? = nil) {
+  private func finish(_ error: WebSocketError, closure: WebSocketCloseStatus? = nil) {
     guard state != .closed else { return }
     // A close that this side started counts as clean, even if the peer never confirms it.
     let isClean = state == .closing || closure?.isNormal == true
@@ -129,8 +130,8 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     case (.open, .binary): inbox.put(.binary(frame.data))
     case (.open, .ping): pendingPong = frame.data
     case (.open, .connectionClose), (.closing, .connectionClose):
-      do throws(WebSocketFault) {
-        receiveClose(try WebSocketClosure(payload: frame.data))
+      do throws(WebSocketProtocolError) {
+        receiveClose(try WebSocketCloseStatus(payload: frame.data))
       } catch {
         reject(error)
       }
@@ -152,7 +153,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     context.read()
   }
 
-  private func receiveClose(_ closure: WebSocketClosure) {
+  private func receiveClose(_ closure: WebSocketCloseStatus) {
     guard state == .open else {
       finish(makeError(.ended, "closed"), closure: closure)
       context?.close(promise: nil)
@@ -160,20 +161,21 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     }
     let kind: WebSocketError.Kind = closure.isNormal ? .ended : .closed(code: closure.code ?? 1005)
     finish(makeError(kind, "the peer closed the connection: \(closure)"), closure: closure)
-    disconnect(sending: WebSocketClosure(code: closure.code))
+    disconnect(sending: WebSocketCloseStatus(code: closure.code))
   }
 
-  private func reject(_ violation: WebSocketFault) {
+  private func reject(_ violation: WebSocketProtocolError) {
     guard state == .open else {
       if state == .closing { context?.close(promise: nil) }
       return
     }
     finish(makeError(violation.closeCode == 1009 ? .tooLarge : .malformed, violation.description))
-    disconnect(sending: WebSocketClosure(code: violation.closeCode, reason: violation.description))
+    disconnect(
+      sending: WebSocketCloseStatus(code: violation.closeCode, reason: violation.description))
   }
 
   /// Closes the channel, after a last close frame if the peer is still reading.
-  private func disconnect(sending closure: WebSocketClosure) {
+  private func disconnect(sending closure: WebSocketCloseStatus) {
     guard let context else { return }
     let channel = context.channel
     guard channel.isWritable else { return channel.close(promise: nil) }
@@ -204,7 +206,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   }
 
   /// Starts the closing handshake after the queued messages.
-  func close(_ closure: WebSocketClosure) {
+  func close(_ closure: WebSocketCloseStatus) {
     guard state == .open, closeTimer == nil else { return }
     queue.append(.close(closure))
     closeTimer = schedule(in: TimeAmount(configuration.closeTimeout)) {

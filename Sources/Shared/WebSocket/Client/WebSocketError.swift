@@ -30,7 +30,7 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
   }
 
   /// An HTTP response that refused the upgrade.
-  package struct Refusal: Sendable {
+  package struct ErrorResponse: Sendable {
     package let status: Int
     package let headers: HTTPHeaders
     /// The start of the body.
@@ -41,27 +41,27 @@ package struct WebSocketError: Error, Sendable, CustomStringConvertible {
   /// The URL without its query.
   package let address: String
   package let message: String
-  package let refusal: Refusal?
+  package let response: ErrorResponse?
   package let cause: (any Error)?
 
   package init(
-    _ kind: Kind, address: String, _ message: String, refusal: Refusal? = nil,
+    _ kind: Kind, address: String, _ message: String, response: ErrorResponse? = nil,
     cause: (any Error)? = nil
   ) {
     self.kind = kind
     self.address = address
     self.message = message
-    self.refusal = refusal
+    self.response = response
     self.cause = cause
   }
 
   /// Creates the error for a refused upgrade.
-  init(_ refusal: Refusal, address: String) {
+  init(_ refusal: ErrorResponse, address: String) {
     let text = refusal.body.prefix(200).split(whereSeparator: \.isWhitespace).joined(separator: " ")
     self.init(
       .refused(status: refusal.status), address: address,
       "responded with status \(refusal.status)\(text.isEmpty ? "" : ": \(text)")",
-      refusal: refusal)
+      response: refusal)
   }
 
   package var description: String {

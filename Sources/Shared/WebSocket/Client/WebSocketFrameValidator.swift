@@ -23,8 +23,8 @@ final class WebSocketFrameValidator: ChannelInboundHandler {
     if unread.readableBytes == 0 { unread = bytes } else { unread.writeImmutableBuffer(bytes) }
     var input = unread
     var validBytes = 0
-    var violation: WebSocketFault?
-    do throws(WebSocketFault) {
+    var violation: WebSocketProtocolError?
+    do throws(WebSocketProtocolError) {
       while let chunk = try scanner.next(&unread) { validBytes += chunk.bytes.readableBytes }
     } catch {
       (violation, hasFailed) = (error, true)

@@ -127,7 +127,7 @@ final class WebSocketHandshakeHandler: ChannelInboundHandler, RemovableChannelHa
     case (.readingErrorBody(let head, var body), .success(.body(let bytes))):
       body.writeImmutableBuffer(bytes)
       state = .readingErrorBody(head, body)
-      if body.readableBytes >= configuration.maximumRefusalBytes { outcome = refusal }
+      if body.readableBytes >= configuration.maximumErrorBodyBytes { outcome = refusal }
     default: outcome = refusal ?? malformed("the handshake response is not HTTP/1.1")
     }
   }
@@ -168,8 +168,8 @@ final class WebSocketHandshakeHandler: ChannelInboundHandler, RemovableChannelHa
   /// The failure for an error response, with the body received so far. Nil if there is none.
   private var refusal: Result<HTTPResponseHead, WebSocketError>? {
     guard case .readingErrorBody(let head, let body) = state else { return nil }
-    let bytes = body.readableBytesView.prefix(configuration.maximumRefusalBytes)
-    let response = WebSocketError.Refusal(
+    let bytes = body.readableBytesView.prefix(configuration.maximumErrorBodyBytes)
+    let response = WebSocketError.ErrorResponse(
       status: Int(head.status.code), headers: head.headers,
       body: String(decoding: bytes, as: UTF8.self))
     return .failure(WebSocketError(response, address: url.description))

@@ -15,7 +15,7 @@ final class WebSocketInbox: Sendable {
     /// Whether the connection has stopped reading because the buffer is full.
     var isPaused = false
     var end: Result<Void, WebSocketError>?
-    var closure: WebSocketClosure?
+    var closure: WebSocketCloseStatus?
     var resume: (@Sendable () -> Void)?
   }
 
@@ -29,7 +29,7 @@ final class WebSocketInbox: Sendable {
   }
 
   /// The code and reason of the peer's close frame.
-  var closure: WebSocketClosure? { state.withLock { $0.closure } }
+  var closure: WebSocketCloseStatus? { state.withLock { $0.closure } }
 
   // MARK: Producing
 
@@ -63,7 +63,7 @@ final class WebSocketInbox: Sendable {
   }
 
   /// Ends the stream. Buffered messages can still be taken.
-  func end(_ end: Result<Void, WebSocketError>, closure: WebSocketClosure? = nil) {
+  func end(_ end: Result<Void, WebSocketError>, closure: WebSocketCloseStatus? = nil) {
     let waiters = state.withLock { state -> CircularBuffer<(UInt64, Continuation)> in
       state.resume = nil
       guard state.end == nil else { return [] }

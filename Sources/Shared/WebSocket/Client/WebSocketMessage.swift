@@ -18,7 +18,7 @@ package enum WebSocketMessage: Hashable, Sendable {
 }
 
 /// The status code and reason of a close frame (RFC 6455, section 7.1.5).
-package struct WebSocketClosure: Hashable, Sendable, CustomStringConvertible {
+package struct WebSocketCloseStatus: Hashable, Sendable, CustomStringConvertible {
   /// Nil if the frame has no status code.
   package let code: UInt16?
   package let reason: String
@@ -28,7 +28,7 @@ package struct WebSocketClosure: Hashable, Sendable, CustomStringConvertible {
     self.reason = reason
   }
 
-  package static let normal = WebSocketClosure(code: 1000)
+  package static let normal = WebSocketCloseStatus(code: 1000)
 
   /// Whether the code indicates no error.
   package var isNormal: Bool { code == nil || code == 1000 || code == 1001 }
@@ -39,11 +39,11 @@ package struct WebSocketClosure: Hashable, Sendable, CustomStringConvertible {
   }
 }
 
-extension WebSocketClosure {
+extension WebSocketCloseStatus {
   /// Longer reasons are truncated: a control frame holds 125 bytes, two of them for the code.
   private static let maximumReasonBytes = 123
 
-  init(payload: ByteBuffer) throws(WebSocketFault) {
+  init(payload: ByteBuffer) throws(WebSocketProtocolError) {
     var payload = payload
     guard payload.readableBytes > 0 else {
       self.init(code: nil)

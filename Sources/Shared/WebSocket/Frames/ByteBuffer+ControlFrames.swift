@@ -28,8 +28,8 @@ extension ByteBuffer {
 
   private static func head(
     _ opcode: WebSocketOpcode, length: Int, sentBy sender: WebSocketSide
-  ) -> WebSocketFrameHead {
-    WebSocketFrameHead(
+  ) -> WebSocketFrameHeader {
+    WebSocketFrameHeader(
       opcode: opcode, maskKey: sender == .client ? WebSocketMaskKey(0) : nil, length: length)
   }
 }

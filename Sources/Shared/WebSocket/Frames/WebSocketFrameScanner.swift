@@ -4,8 +4,8 @@ package import NIOCore
 /// nothing, so a relay can forward frames of any size as they arrive.
 package struct WebSocketFrameScanner: Sendable {
   /// A part of a frame, with its bytes as received.
-  package enum Piece: Hashable, Sendable {
-    case head(WebSocketFrameHead, ByteBuffer)
+  package enum Chunk: Hashable, Sendable {
+    case head(WebSocketFrameHeader, ByteBuffer)
     /// A part of the current frame's payload, with its offset. An empty frame yields one empty
     /// chunk.
     case payload(ByteBuffer, offset: Int, isLast: Bool)
@@ -19,7 +19,7 @@ package struct WebSocketFrameScanner: Sendable {
 
   private let sender: WebSocketSide
   private let maximumMessageBytes: Int
-  private var current: WebSocketFrameHead?
+  private var current: WebSocketFrameHeader?
   private var offset = 0
   /// Whether a fragmented message is in progress.
   private var isInMessage = false
@@ -41,11 +41,11 @@ package struct WebSocketFrameScanner: Sendable {
   package private(set) var opcode: WebSocketOpcode?
 
   /// Whether a close frame has been seen.
-  package private(set) var isOver = false
+  package private(set) var hasSeenClose = false
 
   /// Consumes and returns the next chunk, or nil if more input is needed. At most 13 bytes of an
   /// incomplete header then remain in `bytes`.
-  package mutating func next(_ bytes: inout ByteBuffer) throws(WebSocketFault) -> Piece? {
+  package mutating func next(_ bytes: inout ByteBuffer) throws(WebSocketProtocolError) -> Chunk? {
     if let head = current {
       let count = min(head.length - offset, bytes.readableBytes)
       let isLast = offset + count == head.length
@@ -56,7 +56,7 @@ package struct WebSocketFrameScanner: Sendable {
       return .payload(part, offset: start, isLast: isLast)
     }
     let start = bytes
-    guard let head = try WebSocketFrameHead.read(from: &bytes, sentBy: sender) else { return nil }
+    guard let head = try WebSocketFrameHeader.read(from: &bytes, sentBy: sender) else { return nil }
     try validate(head)
     opcode = head.opcode
     (current, offset) = (head, 0)
@@ -64,10 +64,10 @@ package struct WebSocketFrameScanner: Sendable {
     return start.getSlice(at: start.readerIndex, length: size).map { .head(head, $0) }
   }
 
-  private mutating func validate(_ head: WebSocketFrameHead) throws(WebSocketFault) {
+  private mutating func validate(_ head: WebSocketFrameHeader) throws(WebSocketProtocolError) {
     // Control frames may appear between the fragments of a message.
     if head.opcode.isControl {
-      isOver = isOver || head.opcode == .close
+      hasSeenClose = hasSeenClose || head.opcode == .close
       return
     }
     guard (head.opcode == .continuation) == isInMessage else {

@@ -26,15 +26,15 @@ package final class RelayChannel: ChannelDuplexHandler {
   // MARK: For the relay
 
   /// Starts to deliver data to the relay.
-  package func begin() {
+  package func start() {
     hasStarted = true
     for bytes in earlyData { relay?.read(bytes, at: side) }
     earlyData = []
     relay?.flush()
-    if hasEnded { relay?.ended(side) }
+    if hasEnded { relay?.peerDisconnected(side) }
     // The channel to the server has `autoRead` off until now.
     context?.channel.setOption(.autoRead, value: true).whenFailure { _ in }
-    readOn()
+    resumeReading()
   }
 
   package var isWritable: Bool { context?.channel.isWritable ?? true }
@@ -65,12 +65,12 @@ package final class RelayChannel: ChannelDuplexHandler {
   }
 
   @discardableResult
-  package func after(_ time: TimeAmount, _ body: @escaping () -> Void) -> Scheduled<Void>? {
+  package func schedule(in time: TimeAmount, _ body: @escaping () -> Void) -> Scheduled<Void>? {
     context?.eventLoop.assumeIsolated().scheduleTask(in: time, body)
   }
 
-  package func readOn() {
-    guard hasPendingRead, hasStarted, relay?.mayRead(side) == true else { return }
+  package func resumeReading() {
+    guard hasPendingRead, hasStarted, relay?.canRead(from: side) == true else { return }
     hasPendingRead = false
     context?.read()
   }
@@ -96,7 +96,7 @@ package final class RelayChannel: ChannelDuplexHandler {
   }
 
   package func read(context: ChannelHandlerContext) {
-    if hasStarted, relay?.mayRead(side) == true {
+    if hasStarted, relay?.canRead(from: side) == true {
       context.read()
     } else {
       hasPendingRead = true
@@ -127,7 +127,7 @@ package final class RelayChannel: ChannelDuplexHandler {
   private func end() {
     guard !hasEnded else { return }
     hasEnded = true
-    if hasStarted { relay?.ended(side) }
+    if hasStarted { relay?.peerDisconnected(side) }
     if side == .client { context?.close(promise: nil) }
   }
 }

@@ -5,7 +5,7 @@ package import NIOCore
 /// All methods are called on the event loop that both channels share.
 package protocol WebSocketRelay: AnyObject {
   /// Whether data read from a side could be forwarded immediately.
-  func mayRead(_ side: WebSocketSide) -> Bool
+  func canRead(from side: WebSocketSide) -> Bool
 
   /// Called when the writability of either channel changes.
   func writabilityChanged()
@@ -13,7 +13,7 @@ package protocol WebSocketRelay: AnyObject {
   func read(_ bytes: ByteBuffer, at side: WebSocketSide)
 
   /// Called once per side, when its peer has disconnected or stopped sending.
-  func ended(_ side: WebSocketSide)
+  func peerDisconnected(_ side: WebSocketSide)
 
   /// Flushes both channels.
   func flush()

@@ -26,7 +26,7 @@ import Testing
           #expect(String(decoding: try await client.rest(), as: UTF8.self) == "bye")
           try await client.close()
         }
-        #expect(resolver.asked.current == ["echo.test"])
+        #expect(resolver.queriedNames.current == ["echo.test"])
         #expect(events.current.count == 3)
         #expect(events.current.first == .connected("echo.test:\(port)"))
       }
@@ -78,7 +78,7 @@ import Testing
           try await client.close()
         }
         // One lookup per connection, which then uses the address that was checked.
-        #expect(resolver.asked.current.count == 3)
+        #expect(resolver.queriedNames.current.count == 3)
         #expect(
           events.current.last
             == .refused("rebind.test:\(port)", reason: "127.0.0.1 is this host"))

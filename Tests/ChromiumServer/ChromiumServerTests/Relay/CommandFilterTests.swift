@@ -17,7 +17,7 @@ import WebSocket
   ) -> ByteBuffer {
     var frame = ByteBuffer()
     let mask = WebSocketMaskKey(key)
-    WebSocketFrameHead(isFinal: isFinal, opcode: opcode, maskKey: mask, length: text.count)
+    WebSocketFrameHeader(isFinal: isFinal, opcode: opcode, maskKey: mask, length: text.count)
       .write(to: &frame)
     var payload = ByteBuffer(bytes: text)
     mask.apply(to: &payload, at: 0)
@@ -29,7 +29,7 @@ import WebSocket
     var passed = ByteBuffer()
     var replies: [CommandError] = []
     var hasEnded = false
-    var violation: WebSocketFault?
+    var violation: WebSocketProtocolError?
   }
 
   /// Passes bytes through the filter in chunks of `size`.
@@ -38,7 +38,7 @@ import WebSocket
     var filter = CommandFilter(rules, budget: budget)
     var outcome = Outcome()
     var (rest, unread) = (bytes, ByteBuffer())
-    do throws(WebSocketFault) {
+    do throws(WebSocketProtocolError) {
       while let part = rest.readSlice(length: min(size, rest.readableBytes)),
         part.readableBytes > 0
       {
@@ -105,7 +105,7 @@ import WebSocket
     let outcome = run(
       frame(command("Page.setDownloadBehavior", #"{"downloadPath":"/etc"}"#)), size: 9)
     var passed = outcome.passed
-    let head = try #require(try WebSocketFrameHead.read(from: &passed, sentBy: .client))
+    let head = try #require(try WebSocketFrameHeader.read(from: &passed, sentBy: .client))
     head.maskKey?.apply(to: &passed, at: 0)
     #expect(
       Array(passed.readableBytesView)

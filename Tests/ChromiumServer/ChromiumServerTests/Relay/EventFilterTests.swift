@@ -10,7 +10,7 @@ import WebSocket
 
   private func frame(_ text: String) -> ByteBuffer {
     var frame = ByteBuffer()
-    WebSocketFrameHead(opcode: .text, length: text.utf8.count).write(to: &frame)
+    WebSocketFrameHeader(opcode: .text, length: text.utf8.count).write(to: &frame)
     frame.writeString(text)
     return frame
   }
@@ -41,7 +41,7 @@ import WebSocket
         }
       }
     }
-    while let head = try WebSocketFrameHead.read(from: &passed, sentBy: .server) {
+    while let head = try WebSocketFrameHeader.read(from: &passed, sentBy: .server) {
       outcome.passed.append(passed.readString(length: head.length) ?? "")
     }
     return outcome

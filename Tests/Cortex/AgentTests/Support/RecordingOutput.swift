@@ -3,12 +3,12 @@ import JSON
 import LLMProtocols
 
 /// Records an agent's output and assembles it as a client does.
-struct RecordingOutput: AgentAudience {
+struct RecordingOutput: AgentOutput {
   var data: [[UInt8]] = []
   var progress: [String] = []
 
   mutating func send(_ data: [UInt8]) async throws { self.data.append(data) }
-  mutating func tell(progress: String) async throws { self.progress.append(progress) }
+  mutating func report(progress: String) async throws { self.progress.append(progress) }
 
   /// Throws unless the stream is the chunks of one response followed by `[DONE]`.
   func choice() throws -> AccumulatedChoice {
@@ -41,11 +41,11 @@ struct RecordingOutput: AgentAudience {
 
 /// An unencrypted store without expiry.
 actor MemoryStore: AgentStore {
-  nonisolated let largest: Int
+  nonisolated let maximumValueBytes: Int
   private(set) var values: [String: [UInt8]] = [:]
   private(set) var reads = 0
 
-  init(largest: Int = 1 << 20) { self.largest = largest }
+  init(maximumValueBytes: Int = 1 << 20) { self.maximumValueBytes = maximumValueBytes }
 
   func read(_ secret: String) -> [UInt8]? {
     reads += 1

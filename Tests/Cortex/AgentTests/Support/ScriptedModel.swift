@@ -23,7 +23,7 @@ final class ScriptedModel: AgentModel {
   /// The bodies of all requests.
   var requests: [JSONValue] { bodies.withLock { $0 } }
 
-  func ask(_ body: [UInt8]) async throws -> Response {
+  func send(_ body: [UInt8]) async throws -> Response {
     let value = try JSONValue(parsing: body)
     bodies.withLock { $0.append(value) }
     let round = sequences.withLock { $0.isEmpty ? [.text("(no more)")] : $0.removeFirst() }
@@ -32,7 +32,7 @@ final class ScriptedModel: AgentModel {
     return Response(chunks: Self.chunks(round))
   }
 
-  struct Response: AgentModelAnswer {
+  struct Response: AgentModelResponse {
     var chunks: [String]
 
     mutating func next() async throws -> ChatCompletionChunk? {

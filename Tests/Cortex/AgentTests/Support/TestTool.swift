@@ -30,7 +30,7 @@ func agent(
   _ change: (inout Agent) -> Void = { _ in }
 ) -> Agent {
   var agent = Agent(
-    tools: ToolBox(tools), store: store,
+    tools: ToolRegistry(tools), store: store,
     logger: Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() }))
   change(&agent)
   return agent
@@ -40,11 +40,11 @@ extension Agent {
   /// Runs the agent and returns the client's output.
   func answer(
     _ body: JSONValue, of owner: String = "ann", by model: ScriptedModel,
-    spent: SpentTokens = SpentTokens()
+    spent: TokenCounter = TokenCounter()
   ) async throws -> RecordingOutput {
     var output = RecordingOutput()
-    try await answer(
-      try ChatCompletionRequest(parsing: body.encoded), of: owner, by: model, called: "m",
+    try await respond(
+      try ChatCompletionRequest(parsing: body.encoded), for: owner, using: model, named: "m",
       to: &output, spent: spent)
     return output
   }

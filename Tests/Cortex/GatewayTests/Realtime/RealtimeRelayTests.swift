@@ -34,7 +34,7 @@ import WebSocket
         bytes.writeImmutableBuffer(part)
       }
       var frames: [(WebSocketOpcode, ByteBuffer)] = []
-      while let head = try WebSocketFrameHead.read(from: &bytes, sentBy: sender) {
+      while let head = try WebSocketFrameHeader.read(from: &bytes, sentBy: sender) {
         let part = bytes.readSlice(length: head.length)
         var payload = try #require(part)
         head.maskKey?.apply(to: &payload, at: 0)
@@ -60,7 +60,7 @@ import WebSocket
     var frame = ByteBuffer()
     var payload = payload
     let key = mask.map { WebSocketMaskKey($0) }
-    WebSocketFrameHead(opcode: opcode, maskKey: key, length: payload.readableBytes)
+    WebSocketFrameHeader(opcode: opcode, maskKey: key, length: payload.readableBytes)
       .write(to: &frame)
     key?.apply(to: &payload, at: 0)
     frame.writeImmutableBuffer(payload)
@@ -155,12 +155,12 @@ import WebSocket
     let session = try Session()
     session.client.isWritable = false
     session.client.pipeline.fireChannelWritabilityChanged()
-    #expect(!session.relay.mayRead(.server))
-    #expect(session.relay.mayRead(.client))
+    #expect(!session.relay.canRead(from: .server))
+    #expect(session.relay.canRead(from: .client))
     session.eventLoop.advanceTime(by: .seconds(50))
     session.client.isWritable = true
     session.client.pipeline.fireChannelWritabilityChanged()
-    #expect(session.relay.mayRead(.server))
+    #expect(session.relay.canRead(from: .server))
     // Blocking for too long ends the session.
     session.client.isWritable = false
     session.client.pipeline.fireChannelWritabilityChanged()

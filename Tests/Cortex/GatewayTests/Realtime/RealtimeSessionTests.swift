@@ -41,7 +41,9 @@ import WebSocket
     #expect(credentials["authorization"] == ["Bearer sk-1"])
     #expect(!credentials.contains(name: "x-api-key"))
     #expect(
-      RealtimeSubprotocols.forwarded(WebSocketOffer.subprotocols(headers)) == ["realtime", "v1"])
+      RealtimeSubprotocols.forwarded(WebSocketUpgradeRequest.subprotocols(headers)) == [
+        "realtime", "v1",
+      ])
     let plain: HTTPHeaders = ["Authorization": "Bearer a", "Sec-WebSocket-Protocol": "realtime"]
     #expect(RealtimeSubprotocols.credentials(plain) == plain)
   }
@@ -125,7 +127,7 @@ extension ByteBuffer {
   ) {
     var payload = ByteBuffer(string: text)
     let key = mask.map { WebSocketMaskKey($0) }
-    WebSocketFrameHead(
+    WebSocketFrameHeader(
       isFinal: isFinal, opcode: opcode, maskKey: key, length: payload.readableBytes
     ).write(to: &self)
     key?.apply(to: &payload, at: 0)

@@ -98,7 +98,7 @@ import Testing
     #expect(String(decoding: output[1].data, as: UTF8.self).contains(#""sequence_number":5"#))
   }
 
-  private static let message = MessagesResponse.Expectations(
+  private static let message = MessagesResponse.Context(
     id: "msg_1", model: "m", showsThinking: false, stopSequences: [], estimatedPromptTokens: 9,
     toolNames: ToolNames())
 
@@ -117,7 +117,7 @@ import Testing
     for var events in all {
       var output: [ServerSentEvent] = []
       _ = events.translate(event, into: &output)
-      #expect(events.failure?.blamesRequest == isRequest, "\(type(of: events))")
+      #expect(events.failure?.isClientError == isRequest, "\(type(of: events))")
     }
   }
 

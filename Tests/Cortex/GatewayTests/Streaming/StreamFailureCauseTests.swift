@@ -18,8 +18,8 @@ import Testing
 
   @Test func clientDisconnectIsNotAProviderFailure() {
     #expect(StreamFailureCause(CancellationError()) == .clientDisconnected)
-    #expect(StreamFailureCause(HTTPFault.closed) == .clientDisconnected)
-    #expect(StreamFailureCause(HTTPFault.wrongLength) == .other)
+    #expect(StreamFailureCause(HTTPServerError.closed) == .clientDisconnected)
+    #expect(StreamFailureCause(HTTPServerError.lengthMismatch) == .other)
   }
 
   /// The errors that an agent throws when its provider is unavailable.

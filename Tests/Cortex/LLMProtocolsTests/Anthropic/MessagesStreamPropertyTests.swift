@@ -82,7 +82,7 @@ import Testing
     }
   }
 
-  private static let expectations = MessagesResponse.Expectations(
+  private static let expectations = MessagesResponse.Context(
     id: "msg_1", model: "claude", showsThinking: true, estimatedPromptTokens: 50)
 
   /// Empty arguments become an empty object, and white space around an object may get lost.

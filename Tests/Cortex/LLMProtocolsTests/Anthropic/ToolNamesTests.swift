@@ -38,7 +38,7 @@ import Testing
 
   @Test func responsesRestoreOriginalNames() throws {
     let names = try upstreamNames()
-    let expectations = try request().expectations(id: "msg_1")
+    let expectations = try request().responseContext(id: "msg_1")
     let calls = names.enumerated().map { index, name in
       #"{"index":\#(index),"id":"i\#(index)","function":{"name":"\#(name)","arguments":"{}"}}"#
     }.joined(separator: ",")

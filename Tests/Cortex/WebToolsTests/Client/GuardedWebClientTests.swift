@@ -16,8 +16,9 @@ struct GuardedWebClientTests {
   ) -> (client: GuardedWebClient, resolver: ScriptedResolver) {
     let resolver = ScriptedResolver(names)
     var configuration = GuardedWebClient.Configuration()
-    configuration.lookup = GuardedLookup(
-      rules: AddressGuard(allowed: allowed.compactMap { AddressRange($0) }), resolver: resolver)
+    configuration.lookup = GuardedResolver(
+      addressGuard: AddressGuard(allowed: allowed.compactMap { AddressRange($0) }),
+      resolver: resolver)
     return (
       GuardedWebClient(configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton),
       resolver
@@ -45,7 +46,7 @@ struct GuardedWebClientTests {
       #expect(sent.contains("Host: site.test:\(port)"))
       #expect(sent.contains("X-Key: secret\r\n"))
     }
-    #expect(resolver.asked.current == ["site.test"])
+    #expect(resolver.queriedNames.current == ["site.test"])
   }
 
   @Test(arguments: [
@@ -102,7 +103,7 @@ struct GuardedWebClientTests {
       }
       #expect(failure?.kind == .refused)
     }
-    #expect(resolver.asked.current.count == 2)
+    #expect(resolver.queriedNames.current.count == 2)
   }
 
   @Test func credentialsNeverFollowToAnotherServer() async throws {
@@ -168,7 +169,7 @@ struct GuardedWebClientTests {
   @Test func decompressesGzipWithinTheLimit() async throws {
     let (client, _) = client(["packed.test": [["127.0.0.1"]]])
     let plain = [UInt8](repeating: UInt8(ascii: "a"), count: 5 << 20)
-    let packed = try plain.withUnsafeBytes { try GzipWriter().pack($0, isLast: true) }
+    let packed = try plain.withUnsafeBytes { try GzipWriter().compress($0, isLast: true) }
     try await withScriptedServer { connection in
       _ = try await connection.readHead()
       try await connection.write(
@@ -207,7 +208,7 @@ struct GuardedWebClientTests {
   /// Otherwise the proxy would resolve the name again, possibly to another address.
   @Test func sendsTheCheckedAddressToTheProxy() async throws {
     let resolver = ScriptedResolver(["secure.test": [["93.184.215.14"]]])
-    try await ConnectProxy.with(answer: "HTTP/1.1 403 Forbidden\r\n\r\n") { proxy in
+    try await ConnectProxy.with(response: "HTTP/1.1 403 Forbidden\r\n\r\n") { proxy in
       var configuration = GuardedWebClient.Configuration()
       configuration.lookup.resolver = resolver
       configuration.proxies = ProxyRules(

@@ -18,10 +18,10 @@ struct HostLookupTests {
         _ = read(readEnd, &byte, 1)
       }
     }
-    let found = GuardedLookup(
-      rules: AddressGuard(allowed: [AddressRange("127.0.0.1/32")].compactMap { $0 })
+    let found = GuardedResolver(
+      addressGuard: AddressGuard(allowed: [AddressRange("127.0.0.1/32")].compactMap { $0 })
     )
-    .reachable("127.0.0.1", before: .now() + .seconds(120), on: eventLoop)
+    .resolve("127.0.0.1", deadline: .now() + .seconds(120), on: eventLoop)
     let addresses = try? await found.get()
     close(writeEnd)
     for work in rateLimited { try await work.get() }

@@ -20,8 +20,8 @@ struct FakeGitHub: Sendable {
 
   var client: FakeWebClient { FakeWebClient(payload: payload) }
 
-  func connector(_ client: FakeWebClient, now: Int64 = 1_800_000_000) -> GitHubOpener {
-    GitHubOpener(client: client, token: Self.token, now: { now })
+  func connector(_ client: FakeWebClient, now: Int64 = 1_800_000_000) -> GitHubConnector {
+    GitHubConnector(client: client, token: Self.token, now: { now })
   }
 
   func open(_ text: String) async throws -> String {

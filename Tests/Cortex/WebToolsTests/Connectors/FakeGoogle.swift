@@ -56,10 +56,10 @@ final class FakeGoogle: Sendable {
   var client: FakeWebClient { FakeWebClient { self.payload($0) } }
 
   func connector(_ client: FakeWebClient, _ credentials: GoogleCredentials? = nil) throws
-    -> GoogleOpener
+    -> GoogleDriveConnector
   {
     let account = try GoogleServiceAccount(parsing: keyFile())
-    return GoogleOpener(
+    return GoogleDriveConnector(
       client: client, credentials: credentials ?? .serviceAccount(account),
       now: { self.state.current.now })
   }

@@ -25,8 +25,8 @@ struct FakeSlack: Sendable {
 
   var client: FakeWebClient { FakeWebClient(payload: payload) }
 
-  func connector(_ client: FakeWebClient) -> SlackOpener {
-    SlackOpener(client: client, token: Self.token)
+  func connector(_ client: FakeWebClient) -> SlackConnector {
+    SlackConnector(client: client, token: Self.token)
   }
 
   func open(_ text: String) async throws -> ToolResult { try await connector(client).open(text) }

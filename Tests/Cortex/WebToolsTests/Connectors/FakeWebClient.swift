@@ -61,7 +61,7 @@ extension WebRequest {
   var fields: [String: String] { Self.fields(address.query) }
 }
 
-extension Opener {
+extension Connector {
   /// Opens a URL.
   func open(_ text: String) async throws -> ToolResult {
     let link = try #require(WebLink(text))

@@ -208,7 +208,7 @@ import WebTools
   @Test func supportsGitHubEnterprise() async throws {
     let client = FakeWebClient { $0.payload(#"{"title": "x"}"#) }
     let api = try #require(WebAddress("https://git.example.org/api/v3/"))
-    let connector = GitHubOpener(client: client, token: "t", api: api, site: api.origin)
+    let connector = GitHubConnector(client: client, token: "t", api: api, site: api.origin)
     _ = try? await connector.open("https://git.example.org/o/r/issues/7")
     #expect(client.paths.first == "/api/v3/repos/o/r/issues/7")
     #expect(try !connector.canOpen(#require(WebAddress("https://github.com/o/r"))))
@@ -219,7 +219,7 @@ import WebTools
   @Test func reportsAnUnresponsiveService() async throws {
     let api = try #require(WebAddress("https://api.github.com/unreachable"))
     let client = FakeWebClient { $0.payload("{}") }
-    let connector = GitHubOpener(client: client, token: "t", api: api)
+    let connector = GitHubConnector(client: client, token: "t", api: api)
     let link = try #require(WebLink("https://github.com/o/unreachable"))
     await #expect(throws: ToolError("The request to GitHub failed: nobody answered in time")) {
       try await connector.open(link) { _ in }

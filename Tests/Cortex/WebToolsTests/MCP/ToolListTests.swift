@@ -56,6 +56,6 @@ import Testing
       list.tools.first?.definition.parameters == [
         "type": "object", "properties": ["a": ["type": "string"]],
       ])
-    #expect(list.leftOut.map { $0.hasPrefix("draw: ") } == [true])
+    #expect(list.skipped.map { $0.hasPrefix("draw: ") } == [true])
   }
 }

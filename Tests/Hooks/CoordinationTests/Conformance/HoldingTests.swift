@@ -81,7 +81,7 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "expires")
     let first = try await store.take(key, as: .pod("a", uid: "u1"))
     #expect(
-      try await store.recordOpened(key, token: first.token, podUID: "u1", deadline: later))
+      try await store.writeStartRecord(key, token: first.token, podUID: "u1", deadline: later))
     // Only this step runs under the short lease. If that ends first, the call fails or finds the
     // lock free.
     let shortened = try await eventually("the lease is shortened") {
@@ -104,8 +104,8 @@ import Testing
     let late = try await store.extend(key, first.token, as: .pod("a", uid: "u1"))
     #expect(late.owner?.record.holder?.pod == "b")
     #expect(
-      try await !store.recordOpened(key, token: first.token, podUID: "u1", deadline: later))
-    #expect(try await store.inspect(key, podUID: "u1", deadline: later).isOpened)
+      try await !store.writeStartRecord(key, token: first.token, podUID: "u1", deadline: later))
+    #expect(try await store.inspect(key, podUID: "u1", deadline: later).hasStartRecord)
     // One server may still have the first token. The second holder is unaffected.
     _ = try await store.release(key, token: first.token, podUID: "u1", deadline: later)
     #expect(try await store.isHeld(key, by: #require(second).token))

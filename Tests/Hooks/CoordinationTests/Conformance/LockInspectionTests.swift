@@ -38,7 +38,7 @@ import Testing
       NamespacedKey(namespace: "team", key: "never"), podUID: "u1", deadline: later)
     #expect(snapshot.owner == nil)
     #expect(snapshot.fencingToken == 0)
-    #expect(!snapshot.isOpened)
+    #expect(!snapshot.hasStartRecord)
   }
 
   @Test(arguments: StoreKind.allCases)
@@ -53,7 +53,7 @@ import Testing
       let snapshot = try await store.inspect(key, podUID: "u1", deadline: later)
       #expect(snapshot.owner?.record == LockRecord(token: lease.token, holder: holder))
       #expect(snapshot.fencingToken == lease.fencingToken)
-      #expect(!snapshot.isOpened)
+      #expect(!snapshot.hasStartRecord)
     }
     #expect(try await store.keys(deadline: later).contains(key))
     #expect(try await store.release(key, token: lease.token, podUID: "u1", deadline: later))

@@ -21,7 +21,7 @@ import Testing
       waiters[index] = try await store.enqueue(key, waiters[index], expecting: index)
       if kind == .threeServers { try await spread(waiters[index], key) }
     }
-    let line = try await store.inspect(key, podUID: nil, deadline: later).line
+    let line = try await store.inspect(key, podUID: nil, deadline: later).waiters
     #expect(line.map(\.pod) == ["a1", "b1", "c1"])
 
     var holder = Holder.pod("holder", uid: "u0")
@@ -46,11 +46,11 @@ import Testing
       if kind == .threeServers {
         // The third server may have missed the request and would keep the entry for a few seconds.
         #expect(try await servers(knowing: waiters[index], key) <= 1)
-        try await store.leaveLine(key, waiters[index], deadline: later)
+        try await store.leaveWaitQueue(key, waiters[index], deadline: later)
       }
     }
     try await waitUntil("the wait queue is empty") {
-      try await store.inspect(key, podUID: nil, deadline: later).line.isEmpty
+      try await store.inspect(key, podUID: nil, deadline: later).waiters.isEmpty
     }
   }
 
@@ -80,7 +80,9 @@ import Testing
     let turns = Observed(0)
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
-      group.addTask { await store.watchLine(key, Waiter(id: "a1")) { turns.update { $0 += 1 } } }
+      group.addTask {
+        await store.watchWaitQueue(key, Waiter(id: "a1")) { turns.update { $0 += 1 } }
+      }
       try await withDeadline(.seconds(60), "the first in line is told") {
         // A release before the watch has started may be missed, so repeat it.
         while turns.current == 0 {
@@ -90,7 +92,7 @@ import Testing
           try? await withDeadline(.seconds(1), "a turn") {
             try await turns.first { $0 > 0 ? () : nil }
           }
-          try await store.leaveLine(key, waiter, deadline: later)
+          try await store.leaveWaitQueue(key, waiter, deadline: later)
         }
       }
     }
@@ -104,7 +106,7 @@ import Testing
     let first = try await store.enqueue(key, Waiter(id: "a1"), expecting: 0)
     let lastSeen = time.now
     let second = try await store.enqueue(key, Waiter(id: "b1"), expecting: 1)
-    try await store.leaveLine(key, first, deadline: later)
+    try await store.leaveWaitQueue(key, first, deadline: later)
     _ = try await store.enqueue(key, second, expecting: 0)
     _ = try await store.release(key, token: lease.token, podUID: "u0", deadline: later)
     // An entry that is not renewed expires after a few seconds, and not earlier.
@@ -127,7 +129,7 @@ extension LockStore {
     let result = try await acquire(
       key, as: .pod(waiter.id, uid: waiter.id), ttl: .seconds(300), waiter: waiter,
       deadline: later)
-    let position = try #require(result.owner?.place, sourceLocation: sourceLocation)
+    let position = try #require(result.owner?.position, sourceLocation: sourceLocation)
     if let ahead { #expect(position.ahead == ahead, sourceLocation: sourceLocation) }
     return Waiter(id: waiter.id, arrival: position.arrival)
   }

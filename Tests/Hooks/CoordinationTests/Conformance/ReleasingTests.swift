@@ -36,10 +36,10 @@ import Testing
     let other = NamespacedKey(namespace: "team", key: "not-given-back")
     let lease = try await store.take(key, as: .pod("a", uid: "u1"))
     let kept = try await store.take(other, as: .pod("a", uid: "u1"))
-    store.giveBack(other, token: kept.token, podUID: nil)
-    store.giveBack(other, token: kept.token, podUID: "u2")
-    store.giveBack(other, token: lease.token, podUID: "u1")
-    store.giveBack(key, token: lease.token, podUID: "u1")
+    store.releaseInBackground(other, token: kept.token, podUID: nil)
+    store.releaseInBackground(other, token: kept.token, podUID: "u2")
+    store.releaseInBackground(other, token: lease.token, podUID: "u1")
+    store.releaseInBackground(key, token: lease.token, podUID: "u1")
     try await waitUntil("the lock is free") { try await store.isFree(key) }
     #expect(try await store.isHeld(other, by: kept.token))
   }
@@ -51,9 +51,9 @@ import Testing
     for _ in 0..<Soak.size(10, soaking: 50) {
       let first = try await store.take(key)
       _ = try await store.release(key, token: first.token, podUID: nil, deadline: later)
-      store.giveBack(key, token: first.token, podUID: nil)
+      store.releaseInBackground(key, token: first.token, podUID: nil)
       let second = try await store.take(key)
-      store.giveBack(key, token: first.token, podUID: nil)
+      store.releaseInBackground(key, token: first.token, podUID: nil)
       #expect(try await store.isHeld(key, by: second.token))
       #expect(try await store.release(key, token: second.token, podUID: nil, deadline: later))
     }
@@ -64,10 +64,10 @@ import Testing
     let store = try store(kind)
     let key = NamespacedKey(namespace: "team", key: "opened")
     func hasStartRecord(_ uid: String?) async throws -> Bool {
-      try await store.inspect(key, podUID: uid, deadline: later).isOpened
+      try await store.inspect(key, podUID: uid, deadline: later).hasStartRecord
     }
     func writeStartRecord(_ token: Token, _ uid: String) async throws -> Bool {
-      try await store.recordOpened(key, token: token, podUID: uid, deadline: later)
+      try await store.writeStartRecord(key, token: token, podUID: uid, deadline: later)
     }
     #expect(try await !writeStartRecord(.random(), "u1"))
     let claim = try await store.take(key)
@@ -82,9 +82,9 @@ import Testing
     #expect(try await !hasStartRecord("u2"))
     #expect(try await !hasStartRecord(nil))
 
-    try await store.forgetOpened(key, podUID: "u2", deadline: later)
+    try await store.deleteStartRecord(key, podUID: "u2", deadline: later)
     #expect(try await hasStartRecord("u1"))
-    try await store.forgetOpened(key, podUID: "u1", deadline: later)
+    try await store.deleteStartRecord(key, podUID: "u1", deadline: later)
     #expect(try await !hasStartRecord("u1"))
 
     // A release also deletes the start record.

@@ -48,7 +48,7 @@ import Testing
         #expect(lease.token.text.hasPrefix("hooks/team/a%2Fb/"))
         _ = try await store.extend(key, lease.token, as: .pod("pod", uid: "u1"))
         #expect(
-          try await store.recordOpened(key, token: lease.token, podUID: "u1", deadline: later))
+          try await store.writeStartRecord(key, token: lease.token, podUID: "u1", deadline: later))
         let lines = try await servers[0].etcdctl("get", "--prefix", "")
         #expect(lines.count == 4)
         #expect(lines[0] == "hooks/_opened/team/a%2Fb/u1")

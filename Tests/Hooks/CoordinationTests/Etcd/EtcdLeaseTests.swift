@@ -79,14 +79,15 @@ import Testing
   @Test func aStartRecordOutlivesItsLock() async throws {
     try await withEtcdStore(1) { servers, store in
       let lease = try await store.take(key, as: .pod("a", uid: "u1"))
-      #expect(try await store.recordOpened(key, token: lease.token, podUID: "u1", deadline: later))
+      #expect(
+        try await store.writeStartRecord(key, token: lease.token, podUID: "u1", deadline: later))
       _ = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"), isOpened: true)
       try await servers[0].etcdctl("del", lease.token.text)
       let late = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"), isOpened: true)
       #expect(late.isNotHeld && late.owner == nil)
-      #expect(try await store.inspect(key, podUID: "u1", deadline: later).isOpened)
-      try await store.forgetOpened(key, podUID: "u1", deadline: later)
-      #expect(try await !store.inspect(key, podUID: "u1", deadline: later).isOpened)
+      #expect(try await store.inspect(key, podUID: "u1", deadline: later).hasStartRecord)
+      try await store.deleteStartRecord(key, podUID: "u1", deadline: later)
+      #expect(try await !store.inspect(key, podUID: "u1", deadline: later).hasStartRecord)
       try await waitUntil("nothing is left") {
         try await servers[0].etcdctl("get", "--prefix", "").isEmpty
       }

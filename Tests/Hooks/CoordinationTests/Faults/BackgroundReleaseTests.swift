@@ -51,7 +51,7 @@ import Testing
         case .success(let acquisition):
           // It was granted before the cancellation, so the caller has to release it.
           let lease = try #require(acquisition.lease)
-          store.giveBack(key, token: lease.token, podUID: nil)
+          store.releaseInBackground(key, token: lease.token, podUID: nil)
         case .failure(let error):
           #expect((error as? StoreError)?.kind == .cancelled)
         }
@@ -67,7 +67,7 @@ import Testing
       try await waitUntil("the connection is gone") {
         (try? await cluster.store.check(deadline: later)) == nil
       }
-      cluster.store.giveBack(key, token: lease.token, podUID: nil)
+      cluster.store.releaseInBackground(key, token: lease.token, podUID: nil)
       try await cluster.servers[0].restart()
       try await cluster.waitUntilConnected()
       try await cluster.waitUntilNothingIsLeft(of: key)
@@ -103,7 +103,7 @@ import Testing
           let lease = try await cluster.store.take(key)
           async let script = try? blocking.command("EVAL", "while true do end", "0")
           try await waitUntil("the server refuses") { (try? await redis.command("PING")) == nil }
-          cluster.store.giveBack(key, token: lease.token, podUID: nil)
+          cluster.store.releaseInBackground(key, token: lease.token, podUID: nil)
           for _ in 0..<50 { _ = try? await cluster.store.check(deadline: later) }
           try await redis.command("SCRIPT", "KILL")
           _ = await script
@@ -121,7 +121,8 @@ import Testing
   @Test func gracefulShutdownRunsQueuedReleases() async throws {
     try await withCluster(3) { cluster in
       let store = RedlockStore(
-        lanes: [lane(cluster.servers.map(client))], configuration: .withoutTimeout, logger: .silent)
+        clients: [lane(cluster.servers.map(client))], configuration: .withoutTimeout,
+        logger: .silent)
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       let keys = (0..<Soak.size(50, soaking: 300)).map {
         NamespacedKey(namespace: "team", key: "queued-\($0)")
@@ -131,7 +132,7 @@ import Testing
         var leases: [LockLease] = []
         for key in keys { leases.append(try await store.take(key)) }
         for (key, lease) in zip(keys, leases) {
-          store.giveBack(key, token: lease.token, podUID: nil)
+          store.releaseInBackground(key, token: lease.token, podUID: nil)
         }
         await services.triggerGracefulShutdown()
         try await group.waitForAll()
@@ -143,10 +144,11 @@ import Testing
   @Test func shutdownCompletesWhenNoServerIsReachable() async throws {
     try await withCluster(3) { cluster in
       let store = RedlockStore(
-        lanes: [lane(cluster.servers.map(client))], configuration: .withoutTimeout, logger: .silent)
+        clients: [lane(cluster.servers.map(client))], configuration: .withoutTimeout,
+        logger: .silent)
       for server in cluster.servers { try await server.kill() }
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
-      for _ in 0..<20 { store.giveBack(key, token: .random(), podUID: nil) }
+      for _ in 0..<20 { store.releaseInBackground(key, token: .random(), podUID: nil) }
       try await withDeadline(.seconds(60), "the store ends") {
         try await withThrowingTaskGroup(of: Void.self) { group in
           group.addTask { try await services.run() }

@@ -31,7 +31,7 @@ struct FlawedStore: Sendable {
 
   /// - Returns: nil if the lock is lost.
   func extend(_ lease: LockLease, as holder: Holder) async throws -> LockLease? {
-    let known = LockLease.Known(token: lease.token, fencingToken: lease.fencingToken)
+    let known = LockLease.Reference(token: lease.token, fencingToken: lease.fencingToken)
     let result = try await store.extend(
       key, known, as: holder, ttl: ttl, deadline: time.now + .seconds(1))
     guard flaw == .renewalWithoutDeadline, result.isNotHeld else { return result.lease }

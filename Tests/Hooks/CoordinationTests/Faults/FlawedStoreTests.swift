@@ -12,7 +12,7 @@ import Testing
   func aFlawedStoreIsReported(flaw: FlawedStore.Flaw) async throws {
     try await withWorkers(flaw) { register in
       try await waitUntil("two holders at once are reported") {
-        let kinds = Set(register.history.findings(Self.bound).map(\.kind))
+        let kinds = Set(register.history.violations(Self.bound).map(\.kind))
         // Independent servers keep separate counters. Once one is ahead, every holder on the other
         // starts with a token that is too small, so none is overtaken while it holds the lock.
         return kinds.isSuperset(of: [.twoRan, flaw == .noQuorumCheck ? .tokenDidNotGrow : .twoHeld])
@@ -25,15 +25,15 @@ import Testing
       try await waitUntil("many have held the lock, and some wrote too late") {
         register.history.runs.count >= Soak.size(10, soaking: 30) && register.refused > 0
       }
-      #expect(register.history.findings(Self.bound).isEmpty)
+      #expect(register.history.violations(Self.bound).isEmpty)
     }
   }
 
   /// Runs `body` while four workers take the lock from each other.
   private func withWorkers(
-    _ flaw: FlawedStore.Flaw?, _ body: (GuardedRegister) async throws -> Void
+    _ flaw: FlawedStore.Flaw?, _ body: (FencedRegister) async throws -> Void
   ) async throws {
-    let register = GuardedRegister()
+    let register = FencedRegister()
     try await withRedisServers(count: 3) { servers in
       let known = flaw == .noQuorumCheck ? [[servers[0]], [servers[1]]] : [servers, servers]
       try await withStores(on: known[0]) { one in
@@ -61,7 +61,7 @@ import Testing
   private struct Worker: Sendable {
     let name: String
     let store: FlawedStore
-    let register: GuardedRegister
+    let register: FencedRegister
 
     func live(using random: inout SeededRandom) async throws {
       try await Task.sleep(for: .milliseconds(Int.random(in: 1...40, using: &random)))
@@ -74,7 +74,7 @@ import Testing
       // The holder stops when its lease ends.
       defer {
         let end = max(start, end ?? min(time.now, lease.validUntil))
-        register.note { $0.runs.append(.init(name, from: start, until: end)) }
+        register.record { $0.runs.append(.init(name, from: start, until: end)) }
       }
       for _ in 0..<Int.random(in: 1...5, using: &random) {
         work(lease)
@@ -92,8 +92,9 @@ import Testing
     private func work(_ lease: LockLease) {
       let now = time.now
       if now < lease.validUntil {
-        register.note {
-          $0.statements.append(.init(name, token: lease.fencingToken, asked: now, answered: now))
+        register.record {
+          $0.reports.append(
+            .init(name, token: lease.fencingToken, requestedAt: now, respondedAt: now))
         }
       }
       // Do not check the clock again. The fenced register has to reject late writes.

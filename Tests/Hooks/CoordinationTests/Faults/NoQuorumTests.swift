@@ -39,10 +39,12 @@ import Testing
             held, .init(token: lease.token), as: holder, ttl: ttl, deadline: deadline)
         },
         Call(key: held) {
-          _ = try await store.recordOpened(
+          _ = try await store.writeStartRecord(
             held, token: lease.token, podUID: "u1", deadline: deadline)
         },
-        Call(key: held) { try await store.forgetOpened(held, podUID: "u1", deadline: deadline) },
+        Call(key: held) {
+          try await store.deleteStartRecord(held, podUID: "u1", deadline: deadline)
+        },
         Call(key: held) { _ = try await store.inspect(held, podUID: nil, deadline: deadline) },
         Call(key: nil) { _ = try await store.keys(deadline: deadline) },
         Call(key: nil) { try await store.check(deadline: deadline) },

@@ -26,7 +26,8 @@ import Testing
             free, as: .pod("c"), ttl: .seconds(90), deadline: later)
           #expect(mine.owner?.record.token == lease.token)
           #expect(
-            try await store.recordOpened(held, token: before.token, podUID: "u1", deadline: later))
+            try await store.writeStartRecord(
+              held, token: before.token, podUID: "u1", deadline: later))
           try await store.check(deadline: later)
         }
       }
@@ -47,7 +48,8 @@ import Testing
       let holder = Holder.pod("a", uid: "u1")
       let lease = try await cluster.store.take(key, as: holder)
       try await cluster.spread(lease, key)
-      #expect(try await store.recordOpened(key, token: lease.token, podUID: "u1", deadline: later))
+      #expect(
+        try await store.writeStartRecord(key, token: lease.token, podUID: "u1", deadline: later))
       try await cluster.with(fault, at: node) {
         async let found = store.extend(key, lease.token, as: holder)
         async let kept = store.extend(key, lease.token, as: holder, knowing: lease.fencingToken)
@@ -60,7 +62,7 @@ import Testing
         let (refused, snapshot, keys) = try await (copy, inspected, listed)
         #expect(refused.owner?.record.holder == holder)
         #expect(snapshot.owner?.record.token == lease.token)
-        #expect(snapshot.isOpened)
+        #expect(snapshot.hasStartRecord)
         #expect(keys == [key])
         #expect(try await store.release(key, token: lease.token, podUID: "u1", deadline: later))
         let next = try await store.take(key, as: .pod("b", uid: "u3"))

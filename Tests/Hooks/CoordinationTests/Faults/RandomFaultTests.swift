@@ -121,7 +121,7 @@ import Testing
         key, token: lease.token, podUID: bound.podUID, deadline: time.now + .seconds(1))
     case 1:
       diary.update { $0.ended(lease.token) }
-      store.giveBack(key, token: lease.token, podUID: bound.podUID)
+      store.releaseInBackground(key, token: lease.token, podUID: bound.podUID)
     default: break  // It crashes: the lease runs out.
     }
   }

@@ -13,7 +13,7 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "layout")
     let lease = try await cluster.store.take(
       key, as: .pod("a", uid: "u1"), ttl: .seconds(1000))
-    _ = try await cluster.store.recordOpened(
+    _ = try await cluster.store.writeStartRecord(
       key, token: lease.token, podUID: "u1", deadline: later)
     let redis = cluster.direct[0]
     let value = try await redis.command("GET", "team/layout").string

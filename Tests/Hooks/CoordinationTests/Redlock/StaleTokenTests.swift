@@ -14,7 +14,7 @@ import Testing
     _ cluster: Cluster, _ lease: LockLease, isOpened: Bool = false
   ) async throws -> LockLease? {
     try await cluster.store.extend(
-      key, .init(token: lease.token, fencingToken: lease.fencingToken, isOpened: isOpened),
+      key, .init(token: lease.token, fencingToken: lease.fencingToken, hasStartRecord: isOpened),
       as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: clock.now + .seconds(60)
     ).lease
   }

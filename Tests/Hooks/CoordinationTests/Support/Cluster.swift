@@ -38,7 +38,7 @@ func withStores<Result: Sendable>(
     servers.indices.map { client(of: servers[($0 + turn) % servers.count]) }
   }
   let stores = zip(sets, configurations).map {
-    RedlockStore(lanes: [lane($0)], configuration: $1, time: clock, logger: .silent)
+    RedlockStore(clients: [lane($0)], configuration: $1, time: clock, logger: .silent)
   }
   return try await withThrowingTaskGroup(of: Void.self) { group in
     defer { group.cancelAll() }
@@ -53,8 +53,9 @@ func withStores<Result: Sendable>(
 }
 
 /// All connections on one event loop.
-func lane(_ clients: [RedisClient]) -> RedlockStore.Lane {
-  RedlockStore.Lane(eventLoop: MultiThreadedEventLoopGroup.singleton.any(), clients: clients)
+func lane(_ clients: [RedisClient]) -> RedlockStore.EventLoopClients {
+  RedlockStore.EventLoopClients(
+    eventLoop: MultiThreadedEventLoopGroup.singleton.any(), clients: clients)
 }
 
 /// A client that reconnects quickly and never closes a connection by itself.
@@ -62,7 +63,7 @@ func client(of server: RedisServer) -> RedisClient {
   var configuration = RedisConfiguration(
     address: RedisAddress(host: "127.0.0.1", port: server.port))
   configuration.connectTimeout = .seconds(60)
-  configuration.stallLimit = .seconds(3600)
+  configuration.stallTimeout = .seconds(3600)
   configuration.reconnectDelays = .milliseconds(5) ... .milliseconds(50)
   return RedisClient(
     configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,

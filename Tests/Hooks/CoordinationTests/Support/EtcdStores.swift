@@ -84,7 +84,7 @@ func withEtcdClient<Result: Sendable>(
   configuration.keepaliveInterval = .seconds(3600)
   configuration.reconnectDelays = .milliseconds(20) ... .milliseconds(100)
   configure(&configuration)
-  let client = EtcdClient.measured(
+  let client = EtcdClient.withMetrics(
     configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
     logger: .silent)
   return try await body(client)

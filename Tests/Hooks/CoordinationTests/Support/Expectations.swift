@@ -40,7 +40,7 @@ extension LockStore {
     isOpened: Bool = false, ttl: Duration = .seconds(300)
   ) async throws -> LockExtension {
     try await extend(
-      key, .init(token: token, fencingToken: fencingToken, isOpened: isOpened), as: holder,
+      key, .init(token: token, fencingToken: fencingToken, hasStartRecord: isOpened), as: holder,
       ttl: ttl, deadline: later)
   }
 

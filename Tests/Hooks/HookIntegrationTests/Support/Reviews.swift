@@ -21,7 +21,7 @@ func review(_ pod: JSONValue, uid: String = "705ab4f5-6393-11e8-b7cc-42010a80000
   ]
 }
 
-extension Reply {
+extension CollectedResponse {
   /// The `response` of an AdmissionReview.
   var response: JSONValue? { (try? JSONValue(parsing: body))?["response"] }
 }

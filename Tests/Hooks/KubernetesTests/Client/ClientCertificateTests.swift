@@ -29,7 +29,7 @@ struct ClientCertificateTests {
         _ = try await connection.readHead()
         try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
       } _: { port in
-        var access = KubernetesAccess(
+        var access = KubernetesConfiguration(
           server: HTTPOrigin(usesTLS: true, host: "127.0.0.1", port: port))
         access.authorities = .bytes(Array(files.authority.utf8))
         let refusal = await response(access)
@@ -41,7 +41,7 @@ struct ClientCertificateTests {
     }
   }
 
-  private func response(_ access: KubernetesAccess) async -> [UInt8]? {
+  private func response(_ access: KubernetesConfiguration) async -> [UInt8]? {
     let client = KubernetesClient(
       access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, readFile: { _ in [] })
     return try? await client.perform(.init(target: "/"))

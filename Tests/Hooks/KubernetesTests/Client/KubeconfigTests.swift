@@ -6,7 +6,7 @@ import Testing
 
 @Suite("Kubernetes: client configuration")
 struct KubeconfigTests {
-  private func read(cluster: String, user: String) throws -> KubernetesAccess {
+  private func read(cluster: String, user: String) throws -> KubernetesConfiguration {
     let text = """
       {"apiVersion":"v1","kind":"Config","current-context":"here",
        "contexts":[{"name":"other","context":{}},
@@ -14,7 +14,7 @@ struct KubeconfigTests {
        "clusters":[{"name":"c","cluster":\(cluster)}],
        "users":[{"name":"u","user":\(user)}]}
       """
-    return try KubernetesAccess(kubeconfig: "/etc/kube/config") { path in
+    return try KubernetesConfiguration(kubeconfig: "/etc/kube/config") { path in
       #expect(path == "/etc/kube/config")
       return Array(text.utf8)
     }
@@ -94,7 +94,8 @@ struct KubeconfigTests {
   @Test("YAML files are merged, and relative paths are resolved against their own file")
   func files() throws {
     let files = ["/a/config": Self.cluster, "/b/config": Self.user]
-    let access = try KubernetesAccess(kubeconfigs: ["/a/config", "/gone", "/b/config"]) { path in
+    let access = try KubernetesConfiguration(kubeconfigs: ["/a/config", "/gone", "/b/config"]) {
+      path in
       guard let text = files[path] else { throw CancellationError() }
       return Array(text.utf8)
     }
@@ -106,7 +107,7 @@ struct KubeconfigTests {
   @Test("An error mentions the missing file")
   func missingFile() {
     let error = #expect(throws: KubernetesError.self) {
-      try KubernetesAccess(kubeconfigs: ["/a/config", "/gone"]) { path in
+      try KubernetesConfiguration(kubeconfigs: ["/a/config", "/gone"]) { path in
         guard path == "/a/config" else { throw CancellationError() }
         return Array(Self.cluster.utf8)
       }
@@ -117,7 +118,9 @@ struct KubeconfigTests {
   @Test("Unsupported YAML is rejected with its line and a workaround")
   func unreadable() {
     let error = #expect(throws: KubernetesError.self) {
-      try KubernetesAccess(kubeconfig: "config") { _ in Array("kind: Config\nusers: *all\n".utf8) }
+      try KubernetesConfiguration(kubeconfig: "config") { _ in
+        Array("kind: Config\nusers: *all\n".utf8)
+      }
     }
     #expect(error?.message.hasPrefix("kubeconfig config: line 2 cannot be read") == true)
     #expect(error?.message.contains("-o json") == true)
@@ -126,13 +129,14 @@ struct KubeconfigTests {
   @Test func loadsTheInClusterConfiguration() throws {
     let variables = ["KUBERNETES_SERVICE_HOST": "fd00::1", "KUBERNETES_SERVICE_PORT": "443"]
     let access = try #require(
-      KubernetesAccess.inCluster(environment: variables, directory: "/sa") { _ in [] })
+      KubernetesConfiguration.inCluster(environment: variables, directory: "/sa") { _ in [] })
     #expect("\(access)" == "https://[fd00::1]")
     #expect(access.token == .file("/sa/token"))
     #expect(access.authorities == .file("/sa/ca.crt"))
-    #expect(KubernetesAccess.inCluster(environment: [:]) { _ in [] } == nil)
+    #expect(KubernetesConfiguration.inCluster(environment: [:]) { _ in [] } == nil)
     // A Pod that gets no token (`automountServiceAccountToken: false`).
     #expect(
-      KubernetesAccess.inCluster(environment: variables) { _ in throw CancellationError() } == nil)
+      KubernetesConfiguration.inCluster(environment: variables) { _ in throw CancellationError() }
+        == nil)
   }
 }

@@ -25,7 +25,7 @@ struct PodEventTests {
   func wire() async throws {
     let time = FakeTime()
     try await StubAPIServer.with([.json(201, "{}"), .json("{}")]) { client, api in
-      let events = PodEvents(
+      let events = PodEventRecorder(
         client, as: EventReporter(controller: "example.com/hook", instance: "hook-1"),
         time: time.time, wallClock: { "2026-01-02T03:04:05.006000Z" },
         logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })

@@ -17,7 +17,7 @@ struct PodWatchTests {
       let changes = Observed<[String]>([])
       let time = time
       let watch = PodWatch(
-        client, PodSelection(label: "managed=true"), time: time.time,
+        client, PodSelector(label: "managed=true"), time: time.time,
         logger: Logger(label: "test") { _ in SwiftLogNoOpLogHandler() })
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask {
@@ -37,9 +37,9 @@ struct PodWatchTests {
 
   private static func text(_ change: PodWatch.Change) -> String {
     switch change {
-    case .listing: "listing"
-    case .listed: "listed"
-    case .present(let pod): "+\(pod.reference.name)"
+    case .listStarted: "listing"
+    case .listFinished: "listed"
+    case .upserted(let pod): "+\(pod.reference.name)"
     case .deleted(let pod): "-\(pod.reference.name)"
     }
   }

@@ -94,7 +94,7 @@ struct RequestTests {
     try await StubAPIServer.with(
       [.json(Pods.list([Pods.pod("a")], version: 1)), .json(Pods.list([], version: 1))]
     ) { client, api in
-      let selection = PodSelection(namespace: "shop", label: "x/lock-id=1f")
+      let selection = PodSelector(namespace: "shop", label: "x/lock-id=1f")
       let found = [try await client.hasPod(selection), try await client.hasPod(selection)]
       #expect(found == [true, false])
       #expect(

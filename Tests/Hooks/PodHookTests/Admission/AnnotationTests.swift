@@ -11,7 +11,7 @@ import Testing
   ) async throws {
     let webhookFixture = AdmissionFixture()
     let verdict = try await webhookFixture.create(pod)
-    #expect(verdict.response.refusal == .init(code: 403, message: message))
+    #expect(verdict.response.denial == .init(code: 403, message: message))
     #expect(verdict.response.patch == nil)
     #expect(verdict.outcome == outcome && verdict.claim == nil)
     #expect(webhookFixture.store.calls == [])
@@ -20,7 +20,7 @@ import Testing
   @Test func aRecordedPodWithoutKey() async throws {
     let verdict = try await AdmissionFixture().review(
       Reviews.recorded("bare-pod-missing-key-bad-expiration"))
-    #expect(verdict.response.refusal == .init(code: 403, message: "valid key is not set"))
+    #expect(verdict.response.denial == .init(code: 403, message: "valid key is not set"))
     #expect(verdict.pod == "missing-key")
   }
 

@@ -44,7 +44,7 @@ import Testing
     let dry = try await webhookFixture.create(Pods.pod(), Self.dry)
     let real = try await webhookFixture.create(Pods.pod())
     #expect(dry.outcome == .taken)
-    #expect(dry.response.refusal == real.response.refusal)
+    #expect(dry.response.denial == real.response.denial)
   }
 
   @Test func podThatWouldWaitIsAdmitted() async throws {
@@ -67,7 +67,7 @@ import Testing
 
   @Test func invalidAnnotationsAreAlsoDenied() async throws {
     let verdict = try await AdmissionFixture().create(Pods.pod(expiration: "0"), Self.dry)
-    #expect(verdict.response.refusal?.message == "valid expiration is not set")
+    #expect(verdict.response.denial?.message == "valid expiration is not set")
   }
 
   @Test func aReinvocationInTheSameDryRunAddsNothing() async throws {

@@ -24,7 +24,7 @@ import Testing
     pod["spec"]?["initContainers"] = [Pods.container("istio-init"), first.sidecar]
     let second = try await webhookFixture.create(pod, ["uid": "another"])
     #expect(second.outcome == .reinvoked)
-    #expect(second.response.refusal == nil && second.response.patch == nil)
+    #expect(second.response.denial == nil && second.response.patch == nil)
     #expect(second.claim == nil && second.key == AdmissionFixture.key)
     #expect(try await webhookFixture.store.owner(AdmissionFixture.key)?.record.token == first.token)
     #expect(webhookFixture.store.calls == [.acquire, .inspect])
@@ -38,7 +38,7 @@ import Testing
     copy["metadata"]?["name"] = "copy"
     let verdict = try await webhookFixture.create(copy)
     #expect(verdict.outcome == .taken)
-    #expect(verdict.response.refusal?.message.contains("Pod app-0 on node node-1") == true)
+    #expect(verdict.response.denial?.message.contains("Pod app-0 on node node-1") == true)
   }
 
   @Test func aCopyUnderTheSameNameIsDeniedToo() async throws {
@@ -117,7 +117,8 @@ import Testing
     #expect(admitted.verdict.outcome == .granted)
     #expect(admitted.sidecar["image"] == "hook:1" && admitted.sidecar["command"] == nil)
     #expect(admitted.pod.names(of: "initContainers") == ["exactly-one-pod-sidecar"])
-    webhookFixture.store.giveBack(AdmissionFixture.key, token: admitted.token, podUID: nil)
+    webhookFixture.store.releaseInBackground(
+      AdmissionFixture.key, token: admitted.token, podUID: nil)
     try await webhookFixture.occupy()
     #expect(try await webhookFixture.create(pod).outcome == .taken)
   }

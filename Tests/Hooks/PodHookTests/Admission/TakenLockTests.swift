@@ -11,9 +11,9 @@ import Testing
     try await webhookFixture.occupy()
     let verdict = try await webhookFixture.create(Pods.pod())
     #expect(verdict.outcome == .taken && verdict.response.patch == nil && verdict.claim == nil)
-    #expect(verdict.response.refusal?.code == 403)
+    #expect(verdict.response.denial?.code == 403)
     #expect(
-      verdict.response.refusal?.message
+      verdict.response.denial?.message
         == "lock already taken by Pod other-1 on node node-7 since 2026-11-21T08:58:30.000Z "
         + "(90 s ago); without renewal it expires in 45 s")
     #expect(
@@ -23,7 +23,7 @@ import Testing
   @Test func aHolderThatHasOnlyBeenAdmittedIsStarting() async throws {
     let webhookFixture = AdmissionFixture()
     _ = try await webhookFixture.admit(Pods.pod(name: nil))
-    let message = try await webhookFixture.create(Pods.pod(name: nil)).response.refusal?.message
+    let message = try await webhookFixture.create(Pods.pod(name: nil)).response.denial?.message
     #expect(message?.hasPrefix("lock already taken by Pod app-… since ") == true)
     #expect(message?.contains(", which is starting; ") == true)
     #expect(message?.hasSuffix("expires in 120 s") == true)
@@ -40,7 +40,7 @@ import Testing
   ) async throws {
     let webhookFixture = AdmissionFixture()
     try await webhookFixture.occupy(owner: holder)
-    let message = try await webhookFixture.create(Pods.pod(owner: newcomer)).response.refusal?
+    let message = try await webhookFixture.create(Pods.pod(owner: newcomer)).response.denial?
       .message
     #expect(message?.contains("strategy: Recreate") == isHinted)
     #expect(message?.contains("belong to web:") == isHinted)
@@ -49,7 +49,7 @@ import Testing
   @Test func refusalDoesNotContainTheToken() async throws {
     let webhookFixture = AdmissionFixture()
     let token = try await webhookFixture.occupy()
-    let message = try await webhookFixture.create(Pods.pod()).response.refusal?.message ?? ""
+    let message = try await webhookFixture.create(Pods.pod()).response.denial?.message ?? ""
     #expect(!message.contains(token.text))
   }
 

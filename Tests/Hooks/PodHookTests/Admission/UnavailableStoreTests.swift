@@ -9,7 +9,7 @@ import Testing
 @Suite struct UnavailableStoreTests {
   private func expectFailure(_ verdict: PodAdmission.Verdict) throws {
     #expect(verdict.outcome == .storeUnavailable && !verdict.outcome.isAllowed)
-    let refusal = try #require(verdict.response.refusal)
+    let refusal = try #require(verdict.response.denial)
     #expect(refusal.code == 500)
     #expect(refusal.message.contains("2 of 3 members of the store must answer"))
     #expect(refusal.message.contains("redis-1:6379: connection refused"))
@@ -73,9 +73,9 @@ import Testing
       """
     let verdict = await webhookFixture.hook.review(
       try .init(parsing: Array(text.utf8)), deadline: .seconds(2000))
-    #expect(verdict.outcome == .ambiguous && verdict.response.refusal?.code == 403)
+    #expect(verdict.outcome == .ambiguous && verdict.response.denial?.code == 403)
     #expect(
-      verdict.response.refusal?.message.contains("terminationGracePeriodSeconds") == true)
+      verdict.response.denial?.message.contains("terminationGracePeriodSeconds") == true)
     #expect(webhookFixture.store.calls == [.acquire, .giveBack])
     #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
   }

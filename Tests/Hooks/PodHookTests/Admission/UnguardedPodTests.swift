@@ -10,7 +10,7 @@ import Testing
     let webhookFixture = AdmissionFixture()
     webhookFixture.store.fail(.acquire, .inspect)
     let verdict = try await webhookFixture.review(review)
-    #expect(verdict.response.refusal == nil)
+    #expect(verdict.response.denial == nil)
     #expect(verdict.response.patch == nil)
     #expect(verdict.response.warnings == [])
     #expect(verdict.outcome == .notGuarded)

@@ -85,8 +85,8 @@ import Testing
   ) async throws {
     let (verdict, webhookFixture) = await review(try review(metadata: metadata, spec: spec))
     #expect(verdict.outcome == .ambiguous)
-    #expect(verdict.response.refusal?.code == 403)
-    #expect(verdict.response.refusal?.message.contains(field) == true)
+    #expect(verdict.response.denial?.code == 403)
+    #expect(verdict.response.denial?.message.contains(field) == true)
     #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
   }
 

@@ -40,7 +40,7 @@ import Testing
     try await queue.occupy(length: 3)
     let reports = try await inspection.status(.all).reports
     #expect(reports.map(\.key) == [other, key])
-    #expect(reports.map(\.counts.inFlight) == [0, 3] && reports.map(\.counts.queue) == [2, 0])
+    #expect(reports.map(\.counts.inFlight) == [0, 3] && reports.map(\.counts.free) == [2, 0])
     #expect(reports[0].permits == [] && reports[1].permits.count == 3)
     #expect(locks.calls == [])
   }
@@ -58,7 +58,7 @@ import Testing
     let second = try await claim("b")
     let report = try #require(try await inspection.status(.one(key)).reports.first)
     #expect(report.permits.map(\.token) == [first, second])
-    #expect(report.permits.map(\.silence) == [.seconds(10), .zero])
+    #expect(report.permits.map(\.heartbeatAge) == [.seconds(10), .zero])
   }
 
   // MARK: - release
@@ -69,9 +69,9 @@ import Testing
     let (token, other) = (try await claim("a", uid: uid), try await claim("b", uid: "b"))
     #expect(released([try await inspection.release(key, token: token)]) == [token])
     #expect(try await queue.inFlight().map(\.token) == [other])
-    #expect(try await queue.numbers().queue == 1)
+    #expect(try await queue.numbers().free == 1)
     #expect(released([try await inspection.release(key, token: token)]) == [])
-    #expect(try await queue.numbers().queue == 1)
+    #expect(try await queue.numbers().free == 1)
   }
 
   @Test func aPermitOfAnotherKeyIsUnknown() async throws {
@@ -124,7 +124,7 @@ import Testing
   @Test func raisedLengthAppliesImmediately() async throws {
     try await queue.occupy(length: 2)
     let counts = try await inspection.resize(key, to: 5)
-    #expect(counts.length == 5 && counts.inFlight == 2 && counts.queue == 3)
+    #expect(counts.length == 5 && counts.inFlight == 2 && counts.free == 3)
     #expect(try await queue.numbers() == counts)
     #expect(locks.calls == [.acquire, .release])
     #expect(try await locks.owner(key) == nil)
@@ -133,7 +133,7 @@ import Testing
   @Test func loweredLengthEvictsNoPod() async throws {
     try await queue.occupy(length: 3)
     let counts = try await inspection.resize(key, to: 1)
-    #expect(counts.length == 1 && counts.inFlight == 3 && counts.queue == 0)
+    #expect(counts.length == 1 && counts.inFlight == 3 && counts.free == 0)
     #expect(try await queue.inFlight().count == 3)
   }
 

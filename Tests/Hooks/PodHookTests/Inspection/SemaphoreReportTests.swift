@@ -14,7 +14,7 @@ import Testing
     SemaphoreReport(
       key: NamespacedKey(namespace: "demo", key: key),
       counts: SemaphoreCounts(
-        length: length, queue: queue, inFlight: permits.count, stale: stale,
+        length: length, free: queue, inFlight: permits.count, stale: stale,
         oldest: permits.first, reclaimed: reclaimed, lost: lost, overLength: overLength),
       permits: permits)
   }
@@ -31,11 +31,11 @@ import Testing
           holder: Holder(
             pod: "web-1", podUID: "uid", node: "node-1", owner: "ReplicaSet/web",
             since: now - 3725),
-          silence: .milliseconds(121_900)),
+          heartbeatAge: .milliseconds(121_900)),
         Permit(
           token: token, holder: Holder(pod: "web-", isGeneratedName: true, since: now + 5),
-          silence: .zero),
-        Permit(token: token, holder: nil, silence: .seconds(7)),
+          heartbeatAge: .zero),
+        Permit(token: token, holder: nil, heartbeatAge: .seconds(7)),
       ]),
     report("unused", length: nil, queue: 0),
   ]

@@ -115,7 +115,7 @@ import Testing
     try await watch { fetch in
       #expect(!text(await fetch(page)).contains("class=\"released\""))
       await time.settle()
-      store.memory.giveBack(AdmissionFixture.key, token: token, podUID: "other-uid")
+      store.memory.releaseInBackground(AdmissionFixture.key, token: token, podUID: "other-uid")
       time.advance(by: .seconds(2))
       let next = text(await fetch(page))
       #expect(next.contains("No lock is held.") && next.contains("<b class=\"released\">"))

@@ -27,7 +27,7 @@ import Testing
 
     let webhookFixture = AdmissionFixture()
     _ = try await webhookFixture.create(Pods.pod(name: name))
-    let refusal = try await webhookFixture.create(Pods.pod(name: "second")).response.refusal
+    let refusal = try await webhookFixture.create(Pods.pod(name: "second")).response.denial
     #expect(try #require(refusal).message.utf8.count < 1000)
   }
 

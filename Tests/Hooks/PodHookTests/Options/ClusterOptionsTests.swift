@@ -12,7 +12,7 @@ import Testing
 
   private func read(
     _ arguments: [String], _ environment: [String: String] = [:]
-  ) throws -> (configuration: ClusterConfiguration, faults: [OptionFault]) {
+  ) throws -> (configuration: ClusterConfiguration, faults: [OptionError]) {
     let command = try Command.parse(arguments)
     var reader = OptionReader(environment: environment)
     var configuration = command.cluster.resolve(&reader, environment: environment)

@@ -34,7 +34,7 @@ struct InvalidOption: Sendable, CustomStringConvertible {
 
   /// Expects one error per invalid value, which names the value and what is allowed.
   static func expect(
-    _ faults: [OptionFault], _ batch: [InvalidOption], areVariables: Bool = false,
+    _ faults: [OptionError], _ batch: [InvalidOption], areVariables: Bool = false,
     at location: SourceLocation = #_sourceLocation
   ) {
     #expect(faults.count == batch.count, "\(faults)", sourceLocation: location)

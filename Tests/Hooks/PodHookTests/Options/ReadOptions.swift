@@ -19,7 +19,7 @@ struct WebhookCommand: ParsableArguments {
     let releaseDelay: Duration
     let store: StoreConfiguration
     let variant: String?
-    let faults: [OptionFault]
+    let faults: [OptionError]
   }
 
   static func read(_ arguments: [String], _ environment: [String: String] = [:]) throws -> Read {
@@ -53,7 +53,7 @@ struct SidecarCommand: ParsableArguments {
     let terms: LeaseTiming
     let address: ListenAddress
     let store: StoreConfiguration
-    let faults: [OptionFault]
+    let faults: [OptionError]
   }
 
   static func read(
@@ -76,12 +76,12 @@ struct SidecarCommand: ParsableArguments {
 
 extension OptionReader {
   /// The errors that `finish()` throws.
-  var faults: [OptionFault] {
+  var faults: [OptionError] {
     do throws(UsageError) {
       try finish()
       return []
     } catch {
-      return error.faults
+      return error.errors
     }
   }
 }

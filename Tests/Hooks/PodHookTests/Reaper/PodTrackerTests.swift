@@ -20,13 +20,13 @@ struct PodTrackerTests {
     var tracker = tracker
     let (running, stopped) = (try WatchedPods.pod(), try WatchedPods.stopped())
     let release = PodTracker.Action.release(try WatchedPods.managed(stopped))
-    #expect(try follow(&tracker, .present(running)) == [])
+    #expect(try follow(&tracker, .upserted(running)) == [])
     #expect(
-      try follow(&tracker, .present(stopped), .present(stopped), .deleted(stopped)) == [release])
+      try follow(&tracker, .upserted(stopped), .upserted(stopped), .deleted(stopped)) == [release])
     #expect(tracker.count == 0)
     // The deletion may be the only event for the Pod.
     #expect(try follow(&tracker, .deleted(stopped)) == [release])
-    #expect(try follow(&tracker, .listing, .present(stopped), .listed) == [release])
+    #expect(try follow(&tracker, .listStarted, .upserted(stopped), .listFinished) == [release])
   }
 
   @Test("A Pod that is deleted before scheduling is released")
@@ -34,7 +34,7 @@ struct PodTrackerTests {
     var tracker = tracker
     let pod = try WatchedPods.unscheduled()
     let release = PodTracker.Action.release(try WatchedPods.managed(pod))
-    #expect(try follow(&tracker, .present(pod), .deleted(pod)) == [release])
+    #expect(try follow(&tracker, .upserted(pod), .deleted(pod)) == [release])
   }
 
   @Test("A Pod that the kubelet rejected is released")
@@ -42,11 +42,11 @@ struct PodTrackerTests {
     var tracker = tracker
     let (refused, stopped) = (try WatchedPods.refused(), try WatchedPods.stopped())
     #expect(
-      try follow(&tracker, .present(refused), .present(refused), .deleted(refused))
+      try follow(&tracker, .upserted(refused), .upserted(refused), .deleted(refused))
         == [.release(try WatchedPods.managed(refused))])
     // It ran, and is ended only now.
     #expect(
-      try follow(&tracker, .present(refused), .present(stopped))
+      try follow(&tracker, .upserted(refused), .upserted(stopped))
         == [refused, stopped].map { .release(try WatchedPods.managed($0)) })
   }
 
@@ -56,7 +56,7 @@ struct PodTrackerTests {
     for last in [try WatchedPods.pod(), lost, try WatchedPods.pod(sidecar: nil, application: nil)] {
       var tracker = tracker
       let steps = try follow(
-        &tracker, .present(try WatchedPods.pod()), .present(last), .deleted(last))
+        &tracker, .upserted(try WatchedPods.pod()), .upserted(last), .deleted(last))
       #expect(steps == [])
       #expect(tracker.count == 0)
     }
@@ -66,8 +66,8 @@ struct PodTrackerTests {
   func vanished() throws {
     var tracker = tracker
     let (kept, gone) = (try WatchedPods.pod("a"), try WatchedPods.unscheduled("b"))
-    #expect(try follow(&tracker, .present(kept), .present(gone)) == [])
-    #expect(try follow(&tracker, .listing, .present(kept), .listed) == [])
+    #expect(try follow(&tracker, .upserted(kept), .upserted(gone)) == [])
+    #expect(try follow(&tracker, .listStarted, .upserted(kept), .listFinished) == [])
     #expect(tracker.count == 1)
   }
 
@@ -78,15 +78,15 @@ struct PodTrackerTests {
     let open = try WatchedPods.pod()
     let fenced = try WatchedPods.pod(
       sidecar: .running(started: false), application: .unstarted, restarts: 1)
-    #expect(try follow(&tracker, .present(closed)) == [])
+    #expect(try follow(&tracker, .upserted(closed)) == [])
     #expect(
-      try follow(&tracker, .present(open), .present(open))
+      try follow(&tracker, .upserted(open), .upserted(open))
         == [.report(try WatchedPods.managed(open), .acquired)])
     #expect(
-      try follow(&tracker, .present(fenced), .present(fenced))
+      try follow(&tracker, .upserted(fenced), .upserted(fenced))
         == [.report(try WatchedPods.managed(fenced), .lost)])
     var other = self.tracker
-    #expect(try follow(&other, .listing, .present(open), .listed) == [])
+    #expect(try follow(&other, .listStarted, .upserted(open), .listFinished) == [])
   }
 
   @Test("A waiting Pod is reported once")
@@ -94,10 +94,10 @@ struct PodTrackerTests {
     var tracker = tracker
     let closed = try WatchedPods.pod(sidecar: .running(started: false), application: .unstarted)
     let ungated = try WatchedPods.pod("b", usesNativeSidecar: false)
-    _ = try follow(&tracker, .present(closed), .present(ungated))
+    _ = try follow(&tracker, .upserted(closed), .upserted(ungated))
     #expect(tracker.waiting(now: .seconds(4)) == [])
     #expect(tracker.waiting(now: .seconds(5)) == [try WatchedPods.managed(closed)])
-    _ = try follow(&tracker, .present(closed), at: .seconds(6))
+    _ = try follow(&tracker, .upserted(closed), at: .seconds(6))
     #expect(tracker.waiting(now: .seconds(20)) == [])
   }
 
@@ -106,13 +106,13 @@ struct PodTrackerTests {
     var tracker = tracker
     let standby = try WatchedPods.pod(
       "b", sidecar: .running(started: false), application: .unstarted)
-    _ = try follow(&tracker, .present(try WatchedPods.pod("a")), .present(standby))
+    _ = try follow(&tracker, .upserted(try WatchedPods.pod("a")), .upserted(standby))
     #expect(tracker.contenders().isEmpty)
-    _ = try follow(&tracker, .present(try WatchedPods.pod("b", application: .unstarted)))
+    _ = try follow(&tracker, .upserted(try WatchedPods.pod("b", application: .unstarted)))
     let names = tracker.contenders().mapValues { $0.map(\.reference.name) }
     #expect(names == [AdmissionFixture.key: ["a"]])
     // Without a gate an application may run before its Pod has the lock.
-    _ = try follow(&tracker, .present(try WatchedPods.pod("a", usesNativeSidecar: false)))
+    _ = try follow(&tracker, .upserted(try WatchedPods.pod("a", usesNativeSidecar: false)))
     #expect(tracker.contenders().isEmpty)
   }
 

@@ -49,7 +49,7 @@ struct ResourceReleaserTests {
       #expect(released == (isBound ? [] : [pod]))
 
       let permits = MemorySemaphoreStore(time: time)
-      _ = try await permits.settle(key, length: 1, deadline: deadline)
+      _ = try await permits.reconcile(key, length: 1, deadline: deadline)
       let token = try await permits.pop(
         key, length: 1, ahead: nil, as: holder, lifetime: .seconds(60), deadline: deadline)
       pod = try WatchedPods.managed(
@@ -71,7 +71,7 @@ struct ResourceReleaserTests {
   @Test("Permits of several Pods are freed at once, those of others stay")
   func permits() async throws {
     let store = MemorySemaphoreStore(time: time)
-    _ = try await store.settle(key, length: 4, deadline: deadline)
+    _ = try await store.reconcile(key, length: 4, deadline: deadline)
     var tokens: [Token] = []
     for (name, isBound) in [("a", true), ("b", false), ("c", true)] {
       let token = try await store.pop(

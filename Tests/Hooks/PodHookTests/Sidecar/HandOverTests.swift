@@ -106,7 +106,7 @@ import Testing
     let (key, token, store) = (LockSidecarFixture.key, fixture.configuration.token, fixture.store)
     store.before { operation in
       guard operation == .recordOpened else { return }
-      store.memory.giveBack(key, token: token, podUID: LockSidecarFixture.uid)
+      store.memory.releaseInBackground(key, token: token, podUID: LockSidecarFixture.uid)
     }
     _ = try await fixture.run { group async throws in
       await fixture.time.settle()

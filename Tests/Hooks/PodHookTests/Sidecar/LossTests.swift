@@ -58,7 +58,7 @@ import Testing
     let fixture = try await LockSidecarFixture.claimed()
     let ending = try await fixture.run { _ async throws in
       await fixture.time.settle()
-      fixture.store.memory.giveBack(
+      fixture.store.memory.releaseInBackground(
         LockSidecarFixture.key, token: fixture.configuration.token, podUID: LockSidecarFixture.uid)
       fixture.time.advance(by: .seconds(11))
     }

@@ -16,11 +16,12 @@ import Testing
         await first.time.settle(2)
         let line = try await first.store.inspect(
           LockSidecarFixture.key, podUID: nil, deadline: .zero
-        ).line
+        ).waiters
         #expect(line.map(\.podUID) == ["uid-1", "uid-2"])
         #expect(second.logs.lines.contains { $0.contains("ahead=1") })
 
-        first.store.memory.giveBack(LockSidecarFixture.key, token: other, podUID: "other-uid")
+        first.store.memory.releaseInBackground(
+          LockSidecarFixture.key, token: other, podUID: "other-uid")
         while !first.isReady { await Task.yield() }
         #expect(!second.isHeld)
         await firstGroup.triggerGracefulShutdown()
@@ -40,6 +41,6 @@ import Testing
     }
     let snapshot = try await fixture.store.inspect(
       LockSidecarFixture.key, podUID: nil, deadline: .zero)
-    #expect(snapshot.line.isEmpty && snapshot.owner != nil)
+    #expect(snapshot.waiters.isEmpty && snapshot.owner != nil)
   }
 }

@@ -85,7 +85,7 @@ struct LockSidecarFixture {
   @discardableResult
   func occupy(ttl: Duration = .seconds(30)) async throws -> Token {
     if let record = try await owner()?.record {
-      store.memory.giveBack(Self.key, token: record.token, podUID: record.holder?.podUID)
+      store.memory.releaseInBackground(Self.key, token: record.token, podUID: record.holder?.podUID)
     }
     let holder = Holder(pod: "other-1", podUID: "other-uid", since: Self.today)
     let result = try await store.memory.acquire(Self.key, as: holder, ttl: ttl, deadline: .zero)

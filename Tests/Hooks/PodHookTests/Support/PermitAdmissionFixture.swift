@@ -51,7 +51,7 @@ struct PermitAdmissionFixture {
   /// Creates a Pod and expects it to be admitted.
   func admit(_ pod: JSONValue, _ fields: [String: JSONValue] = [:]) async throws -> Admitted {
     let verdict = try await create(pod, fields)
-    #expect(verdict.response.refusal == nil)
+    #expect(verdict.response.denial == nil)
     return try Admitted(verdict, pod, identity)
   }
 

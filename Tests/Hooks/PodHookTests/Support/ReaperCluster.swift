@@ -21,7 +21,7 @@ struct ReaperCluster {
       let server = try await processes.startKubernetesServer()
       let cluster = ReaperCluster(
         client: KubernetesClient(
-          try KubernetesAccess(
+          try KubernetesConfiguration(
             kubeconfig: server.kubeconfig, readFile: ClusterConfiguration.readFile),
           eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
           readFile: ClusterConfiguration.readFile))

@@ -25,11 +25,11 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
     present.withLock { $0 = MemorySemaphoreStore(staleAfter: staleAfter, time: time) }
   }
 
-  func settle(
+  func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     try await script.pass(.settle)
-    return try await memory.settle(key, length: length, deadline: deadline)
+    return try await memory.reconcile(key, length: length, deadline: deadline)
   }
 
   func pop(
@@ -43,38 +43,38 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
       try script.finish(.pop)
     } catch {
       // Real stores also release what a failed call may have acquired.
-      if let token { memory.giveBack(key, token: token, podUID: holder.podUID) }
+      if let token { memory.releaseInBackground(key, token: token, podUID: holder.podUID) }
       throw error
     }
     return token
   }
 
-  func joinLine(
+  func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
+  ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
     try script.enter(.counts)
-    return try await memory.joinLine(key, waiter, as: holder, deadline: deadline)
+    return try await memory.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
   }
 
-  func leaveLine(
+  func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
-    try await memory.leaveLine(key, waiter, deadline: deadline)
+    try await memory.leaveWaitQueue(key, waiter, deadline: deadline)
   }
 
-  func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await memory.watchLine(key, waiter, onTurn: onTurn)
+    await memory.watchWaitQueue(key, waiter, onWakeup: onWakeup)
   }
 
-  func line(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
-    try await memory.line(key, deadline: deadline)
+  func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
+    try await memory.waiters(key, deadline: deadline)
   }
 
   func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> Heartbeat {
+  ) async throws(StoreError) -> HeartbeatResult {
     try await script.pass(.heartbeat)
     let result = try await memory.heartbeat(key, token: token, as: holder, deadline: deadline)
     try script.finish(.heartbeat)
@@ -90,9 +90,9 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
     return result
   }
 
-  func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+  func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
     try? script.enter(.giveBack)
-    memory.giveBack(key, token: token, podUID: podUID)
+    memory.releaseInBackground(key, token: token, podUID: podUID)
   }
 
   func counts(
@@ -142,7 +142,7 @@ extension ScriptedQueue {
   func settleNow(
     _ key: NamespacedKey = AdmissionFixture.key, length: Int
   ) async throws -> SemaphoreCounts {
-    try await memory.settle(key, length: length, deadline: .zero)
+    try await memory.reconcile(key, length: length, deadline: .zero)
   }
 
   /// Other Pods, `other-1` and so on, take all permits that are free.
@@ -165,6 +165,6 @@ extension ScriptedQueue {
   /// Releases the permit of one of those Pods.
   func releaseOccupied(_ token: Token, of number: Int, _ key: NamespacedKey = AdmissionFixture.key)
   {
-    memory.giveBack(key, token: token, podUID: "other-uid-\(number)")
+    memory.releaseInBackground(key, token: token, podUID: "other-uid-\(number)")
   }
 }

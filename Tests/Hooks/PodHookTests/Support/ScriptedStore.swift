@@ -28,20 +28,20 @@ final class ScriptedStore: LockStore, Scripted {
     return result
   }
 
-  func leaveLine(
+  func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
-    try await memory.leaveLine(key, waiter, deadline: deadline)
+    try await memory.leaveWaitQueue(key, waiter, deadline: deadline)
   }
 
-  func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await memory.watchLine(key, waiter, onTurn: onTurn)
+    await memory.watchWaitQueue(key, waiter, onWakeup: onWakeup)
   }
 
   func extend(
-    _ key: NamespacedKey, _ lease: LockLease.Known, as holder: Holder, ttl: Duration,
+    _ key: NamespacedKey, _ lease: LockLease.Reference, as holder: Holder, ttl: Duration,
     deadline: Duration
   ) async throws(StoreError) -> LockExtension {
     try script.enter(.extend)
@@ -50,18 +50,18 @@ final class ScriptedStore: LockStore, Scripted {
     return result
   }
 
-  func recordOpened(
+  func writeStartRecord(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool {
     try script.enter(.recordOpened)
-    return try await memory.recordOpened(key, token: token, podUID: podUID, deadline: deadline)
+    return try await memory.writeStartRecord(key, token: token, podUID: podUID, deadline: deadline)
   }
 
-  func forgetOpened(
+  func deleteStartRecord(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
     try script.enter(.forgetOpened)
-    try await memory.forgetOpened(key, podUID: podUID, deadline: deadline)
+    try await memory.deleteStartRecord(key, podUID: podUID, deadline: deadline)
   }
 
   func release(
@@ -71,9 +71,9 @@ final class ScriptedStore: LockStore, Scripted {
     return try await memory.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
-  func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+  func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
     try? script.enter(.giveBack)
-    memory.giveBack(key, token: token, podUID: podUID)
+    memory.releaseInBackground(key, token: token, podUID: podUID)
   }
 
   func inspect(
@@ -101,6 +101,6 @@ final class ScriptedStore: LockStore, Scripted {
   }
 
   func isOpened(_ key: NamespacedKey, _ podUID: String) async throws -> Bool {
-    try await memory.inspect(key, podUID: podUID, deadline: .zero).isOpened
+    try await memory.inspect(key, podUID: podUID, deadline: .zero).hasStartRecord
   }
 }

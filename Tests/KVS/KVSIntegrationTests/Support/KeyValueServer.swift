@@ -40,7 +40,7 @@ struct KeyValueServer: Sendable {
   /// Sends a request with the shared client.
   func send(
     _ method: HTTPMethod, _ path: String, _ body: String? = nil, _ headers: HTTPHeaders = [:]
-  ) async throws -> Reply {
+  ) async throws -> CollectedResponse {
     var request = HTTPClientRequest(url: url + path)
     request.method = method
     request.headers = headers

@@ -125,7 +125,7 @@ import Testing
         "--address", "x", "--store", "y", "--lameduck", "z", "--max-value-bytes", "0",
         "--trust-header", "a b", "--cors-origins", "example.com", "--max-connections", "none")
     } throws: { error in
-      (error as? UsageError)?.faults.count == 7
+      (error as? UsageError)?.errors.count == 7
     }
   }
 

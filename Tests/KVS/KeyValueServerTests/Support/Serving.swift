@@ -20,7 +20,7 @@ func response(
     configuration: configuration, store: store, tokens: tokens, readiness: Readiness(),
     clock: .system, metrics: KeyValueMetrics(), logger: logger)
   let socket = try ListenSocket(.tcp(host: "127.0.0.1", port: 0), option: nil)
-  guard let port = socket.address.port, let descriptor = socket.take() else { return "" }
+  guard let port = socket.address.port, let descriptor = socket.takeDescriptor() else { return "" }
   let group = MultiThreadedEventLoopGroup.singleton
   var limits = HTTPServerLimits()
   limits.headTimeout = .seconds(120)

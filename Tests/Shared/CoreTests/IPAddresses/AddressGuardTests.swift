@@ -4,9 +4,9 @@ import Testing
 @Suite struct AddressGuardTests {
   private func refusal(
     _ text: String, _ rules: AddressGuard = AddressGuard()
-  ) throws -> AddressGuard.Refusal? {
+  ) throws -> AddressGuard.BlockedAddressError? {
     let address = try #require(IPAddress(text))
-    do throws(AddressGuard.Refusal) {
+    do throws(AddressGuard.BlockedAddressError) {
       try rules.check(address)
       return nil
     } catch {
@@ -27,7 +27,7 @@ import Testing
 
   @Test func listsInterfaceAddresses() throws {
     let loopback = try #require(IPAddress("127.0.0.1"))
-    #expect(OwnAddresses.current().contains { $0.contains(loopback) })
+    #expect(InterfaceAddresses.current().contains { $0.contains(loopback) })
   }
 
   @Test(arguments: [

@@ -17,7 +17,7 @@ func withUpstream<Result>(
     origin: HTTPOrigin(usesTLS: tls, host: host, port: port))
   // Long timeouts, so that a busy machine does not fail tests.
   configuration.connectTimeout = .seconds(120)
-  configuration.answerTimeout = .seconds(120)
+  configuration.responseTimeout = .seconds(120)
   configuration.bodyIdleTimeout = .seconds(120)
   configuration.waitTimeout = .seconds(120)
   configuration.idleTimeout = .seconds(120)
@@ -38,7 +38,7 @@ extension HTTPUpstream {
 
   /// Returns the request's error, or `nil` if it succeeds.
   func failure(
-    _ request: HTTPUpstreamRequest, from source: (any HTTPUpstreamSource)? = nil
+    _ request: HTTPUpstreamRequest, from source: (any HTTPBodySource)? = nil
   ) async -> HTTPUpstreamError? {
     do throws(HTTPUpstreamError) {
       let response = try await send(request, from: source)
@@ -51,7 +51,7 @@ extension HTTPUpstream {
 }
 
 /// A request body made of fixed chunks.
-final class ChunkedSource: HTTPUpstreamSource {
+final class ChunkedSource: HTTPBodySource {
   private var pieces: [String]
   private(set) var given = 0
 
@@ -65,7 +65,7 @@ final class ChunkedSource: HTTPUpstreamSource {
 }
 
 /// A body that never ends.
-final class EndlessSource: HTTPUpstreamSource {
+final class EndlessSource: HTTPBodySource {
   private(set) var given = 0
   private let piece = ByteBuffer(repeating: 0x61, count: 64 << 10)
 

@@ -85,5 +85,5 @@ struct TestServer: Sendable {
 }
 
 @Sendable func respondOK(_ exchange: HTTPExchange) async throws {
-  try await exchange.answer(HTTPAnswerHead(.ok), ByteBuffer(string: "OK"))
+  try await exchange.respond(HTTPServerResponseHead(.ok), ByteBuffer(string: "OK"))
 }

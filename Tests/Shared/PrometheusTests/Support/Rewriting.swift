@@ -19,7 +19,7 @@ func rewrite(
     let parts = exposition.parts.filter { $0.name == name }
     guard let first = parts.first else { continue }
     writer.begin(
-      FamilyHead(name: name, kind: first.kind, help: first.help, unit: first.unit))
+      FamilyMetadata(name: name, kind: first.kind, help: first.help, unit: first.unit))
     for part in parts {
       let selection = SampleSelection(part, of: exposition, sourceLabel: label)
       var record: Int?

@@ -43,7 +43,7 @@ extension RedisConfiguration {
     var configuration = RedisConfiguration(
       address: RedisAddress(host: "127.0.0.1", port: server.port))
     configuration.connectTimeout = .seconds(120)
-    configuration.stallLimit = .seconds(3600)
+    configuration.stallTimeout = .seconds(3600)
     return configuration
   }
 }

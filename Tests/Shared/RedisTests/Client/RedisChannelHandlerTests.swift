@@ -169,7 +169,7 @@ import Testing
   }
 
   @Test func aConnectionThatStallsIsClosed() async throws {
-    let connection = try await FakeConnection.connected { $0.stallLimit = .seconds(10) }
+    let connection = try await FakeConnection.connected { $0.stallTimeout = .seconds(10) }
     let outcomes = ReplyRecorder()
     await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
@@ -187,7 +187,9 @@ import Testing
   }
 
   @Test func newCommandsFailFastWhileAReplyIsOverdue() async throws {
-    let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
+    let connection = try await FakeConnection.connected {
+      $0.unresponsiveTimeout = .milliseconds(100)
+    }
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       await connection.start(
@@ -214,7 +216,9 @@ import Testing
   }
 
   @Test func theServerStaysUnresponsiveWhileAnyReplyIsOverdue() async throws {
-    let connection = try await FakeConnection.connected { $0.silenceLimit = .milliseconds(100) }
+    let connection = try await FakeConnection.connected {
+      $0.unresponsiveTimeout = .milliseconds(100)
+    }
     let outcomes = ReplyRecorder()
     try await withThrowingTaskGroup(of: Void.self) { group in
       for name in ["A", "B"] {
@@ -236,8 +240,8 @@ import Testing
 
   @Test func theUnresponsiveStateOutlivesTheConnection() async throws {
     let connection = try await FakeConnection.connected {
-      $0.silenceLimit = .milliseconds(100)
-      $0.stallLimit = .seconds(1)
+      $0.unresponsiveTimeout = .milliseconds(100)
+      $0.stallTimeout = .seconds(1)
     }
     let outcomes = ReplyRecorder()
     await withThrowingTaskGroup(of: Void.self) { group in

@@ -111,7 +111,7 @@ import Testing
   }
 
   @Test func aStalledConnectionIsReplaced() async throws {
-    try await withServer(configure: { $0.stallLimit = .milliseconds(300) }) { server, client in
+    try await withServer(configure: { $0.stallTimeout = .milliseconds(300) }) { server, client in
       try await client.waitUntilAnswered()
       try await server.pause()
       let error = await #expect(throws: RedisError.self) {
@@ -125,7 +125,8 @@ import Testing
   }
 
   @Test func commandsFailFastForAnUnresponsiveServer() async throws {
-    try await withServer(configure: { $0.silenceLimit = .milliseconds(100) }) { server, client in
+    try await withServer(configure: { $0.unresponsiveTimeout = .milliseconds(100) }) {
+      server, client in
       #expect(try await client.send(RESPCommand("INCR", "counter")).integer == 1)
       try await server.pause()
       // Commands sent before the server counts as unresponsive wait for their own timeout.
@@ -159,8 +160,8 @@ import Testing
 
   @Test func commandsFailFastWhileAStalledConnectionIsReplaced() async throws {
     try await withServer(configure: {
-      $0.silenceLimit = .milliseconds(100)
-      $0.stallLimit = .milliseconds(300)
+      $0.unresponsiveTimeout = .milliseconds(100)
+      $0.stallTimeout = .milliseconds(300)
       $0.connectTimeout = .milliseconds(300)
     }) { server, client in
       try await client.waitUntilAnswered()

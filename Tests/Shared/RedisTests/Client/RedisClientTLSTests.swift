@@ -8,7 +8,7 @@ import Testing
     try await withTLSServer { server, certificates in
       var configuration = RedisConfiguration.patient(server)
       configuration.address.host = host
-      configuration.tls = RedisTLS(authorityFile: certificates.authorityPath)
+      configuration.tls = RedisTLS(caFile: certificates.authorityPath)
       try await withClient(configuration) { client in
         let reply = try await client.send(RESPCommand("PING"))
         #expect(reply.string == "PONG")
@@ -41,7 +41,7 @@ import Testing
       let server = try await RedisServer.start(
         RedisServer.Settings(certificates: certificates), in: processes)
       var configuration = RedisConfiguration.patient(server)
-      configuration.tls = RedisTLS(authorityFile: certificates.certificatePath)
+      configuration.tls = RedisTLS(caFile: certificates.certificatePath)
       try await expectFailure(configuration, "failedToValidateHostname")
       configuration.tls?.serverName = "other.example"
       try await withClient(configuration) { client in
@@ -59,7 +59,7 @@ import Testing
   @Test func aServerMayAskForTheClientsCertificate() async throws {
     try await withTLSServer(["--tls-auth-clients", "yes"]) { server, certificates in
       var configuration = RedisConfiguration.patient(server)
-      configuration.tls = RedisTLS(authorityFile: certificates.authorityPath)
+      configuration.tls = RedisTLS(caFile: certificates.authorityPath)
       try await withClient(configuration) { client in
         let error = await #expect(throws: RedisError.self) {
           try await client.send(RESPCommand("PING"))
@@ -78,10 +78,10 @@ import Testing
   @Test func errorsNameTheInvalidFile() async throws {
     try await withTLSServer { server, certificates in
       var configuration = RedisConfiguration.patient(server)
-      configuration.tls = RedisTLS(authorityFile: "/no/such/ca.crt")
+      configuration.tls = RedisTLS(caFile: "/no/such/ca.crt")
       try await expectFailure(configuration, "certificate authorities from /no/such/ca.crt")
       configuration.tls = RedisTLS(
-        authorityFile: certificates.authorityPath, certificateFile: certificates.certificatePath)
+        caFile: certificates.authorityPath, certificateFile: certificates.certificatePath)
       try await expectFailure(configuration, "certificate and its key together")
       configuration.tls?.keyFile = certificates.certificatePath
       try await expectFailure(configuration, "client key from \(certificates.certificatePath)")

@@ -25,12 +25,12 @@ import Testing
   private func part(
     _ name: String, _ finish: ServiceRunner.WhenFinished = .fail,
     body: @escaping @Sendable () async throws -> Void = { try? await gracefulShutdown() }
-  ) -> ServiceRunner.Part {
+  ) -> ServiceRunner.Entry {
     .init(Part(description: name, log: log, body: body), whenFinished: finish)
   }
 
   private func runner(
-    _ parts: [ServiceRunner.Part], readiness: Readiness = Readiness(),
+    _ parts: [ServiceRunner.Entry], readiness: Readiness = Readiness(),
     lameDuck: Duration = .zero, grace: Duration = .seconds(3600),
     abandon: @escaping @Sendable () -> Void = { Issue.record("abandoned") }
   ) -> ServiceRunner {
@@ -77,7 +77,7 @@ import Testing
 
   @Test func aServiceMayEndWhileOthersContinue() async throws {
     let runner = runner([
-      part("a", .goOn) {},
+      part("a", .keepRunning) {},
       part("b", .stop) { [log] in while !log.all.contains("a ends") { await Task.yield() } },
     ])
     try await runner.run()

@@ -74,6 +74,6 @@ import Testing
     (4_107_542_399, 5, "2100-02-28T23:59:59.005Z"), (-1, 0, "1969-12-31T23:59:59.000Z"),
   ])
   func timesAreUTC(seconds: Int, milliseconds: Int, wanted: String) {
-    #expect(LogTimestamp.text(seconds: seconds, milliseconds: milliseconds) == wanted)
+    #expect(RFC3339Timestamp.text(seconds: seconds, milliseconds: milliseconds) == wanted)
   }
 }

@@ -17,7 +17,7 @@ import Testing
       try reader.finish()
       return []
     } catch {
-      return error.faults.map(\.description)
+      return error.errors.map(\.description)
     }
   }
 
@@ -51,7 +51,7 @@ import Testing
     ("http2Port", "HTTP2_PORT"),
   ])
   func derivesEnvironmentVariableNames(option: String, variable: String) {
-    #expect(EnvironmentName.twin(of: option) == variable)
+    #expect(EnvironmentName.variable(for: option) == variable)
   }
 
   @Test func readsEveryType() throws {

@@ -44,7 +44,7 @@ import Testing
     configuration.subprotocols = ["a", "b"]
     try await open(configuration) { peer in
       let head = try await peer.readHead()
-      let key = ScriptedConnection.field("Sec-WebSocket-Key", of: head) ?? ""
+      let key = ScriptedConnection.header("Sec-WebSocket-Key", of: head) ?? ""
       // Data arrives in the same write as the response.
       try await peer.write(
         "HTTP/1.1 101 X\r\nUpgrade: websocket\r\nConnection: Upgrade\r\n"
@@ -56,7 +56,7 @@ import Testing
       #expect(opened.subprotocol == "b")
       let all = try await opened.channel.eventLoop.submit {
         let all = opened.channel.eventLoop.makePromise(of: ByteBuffer.self)
-        try opened.hand(to: Collector(all))
+        try opened.handOver(to: Collector(all))
         return all.futureResult
       }.get()
       try await opened.channel.setOption(.autoRead, value: true).get()
@@ -79,7 +79,7 @@ import Testing
       }
     }
     #expect(error?.kind == .refused(status: 429))
-    #expect(error?.refusal?.body == "busy!")
-    #expect(error?.refusal?.headers.first(name: "retry-after") == "3")
+    #expect(error?.response?.body == "busy!")
+    #expect(error?.response?.headers.first(name: "retry-after") == "3")
   }
 }

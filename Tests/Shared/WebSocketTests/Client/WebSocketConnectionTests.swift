@@ -77,10 +77,10 @@ import Testing
       #expect(connection.subprotocol == "other")
       let head = String(buffer: try #require(try await connection.receive()).bytes)
       #expect(head.hasPrefix("GET / HTTP/1.1\r\n"))
-      #expect(ScriptedConnection.field("Authorization", of: head) == "Bearer secret")
-      #expect(ScriptedConnection.field("X-Two", of: head) == "2")
-      #expect(ScriptedConnection.field("Sec-WebSocket-Protocol", of: head) == "realtime, other")
-      #expect(ScriptedConnection.field("Sec-WebSocket-Version", of: head) == "13")
+      #expect(ScriptedConnection.header("Authorization", of: head) == "Bearer secret")
+      #expect(ScriptedConnection.header("X-Two", of: head) == "2")
+      #expect(ScriptedConnection.header("Sec-WebSocket-Protocol", of: head) == "realtime, other")
+      #expect(ScriptedConnection.header("Sec-WebSocket-Version", of: head) == "13")
     }
   }
 
@@ -96,7 +96,7 @@ import Testing
         texts.append(String(buffer: message.bytes))
       }
       #expect(texts == ["1", "2", "3"])
-      #expect(connection.closure == WebSocketClosure(code: 1000, reason: "done"))
+      #expect(connection.closeStatus == WebSocketCloseStatus(code: 1000, reason: "done"))
       #expect(await webSocketError { try await connection.send(.text("late")) }?.kind == .ended)
     }
   }

@@ -52,7 +52,7 @@ import Testing
       try await peer.waitForEnd()
     }
     #expect(error?.kind == .refused(status: 429))
-    #expect(error?.refusal?.headers.first(name: "Retry-After") == "7")
+    #expect(error?.response?.headers.first(name: "Retry-After") == "7")
     #expect(error?.description.contains("full") == true)
   }
 
@@ -111,7 +111,7 @@ import Testing
         }
         // Send only the header of the last frame.
         var head = ByteBuffer()
-        WebSocketFrameHead(
+        WebSocketFrameHeader(
           isFinal: false, opcode: parts.count == 1 ? .text : .continuation,
           length: parts.last ?? 0
         ).write(to: &head)
@@ -135,7 +135,7 @@ import Testing
       let first = try await connection.receive()
       #expect(first == .text("whole"))
       #expect(await webSocketError { _ = try await connection.receive() }?.kind == .lost)
-      #expect(connection.closure == nil)
+      #expect(connection.closeStatus == nil)
       let error = await webSocketError { try await connection.send(.text("late")) }
       #expect(error != nil)
     }
@@ -156,7 +156,7 @@ import Testing
       let error = await webSocketError { _ = try await connection.receive() }
       #expect(error?.kind == .closed(code: 1011))
       #expect(error?.description.contains("the browser has crashed") == true)
-      #expect(connection.closure?.reason == "the browser has crashed")
+      #expect(connection.closeStatus?.reason == "the browser has crashed")
     }
   }
 
@@ -172,7 +172,7 @@ import Testing
         try await peer.send(.close, frame.payload)
       }
     } _: { connection in
-      await connection.close(WebSocketClosure(code: 4001, reason: "enough"))
+      await connection.close(WebSocketCloseStatus(code: 4001, reason: "enough"))
       var payload = try #require(sentPayload.current)
       #expect(payload.readInteger(as: UInt16.self) == 4001)
       #expect(String(buffer: payload) == "enough")

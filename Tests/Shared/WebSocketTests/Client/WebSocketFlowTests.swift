@@ -173,7 +173,7 @@ import Testing
         let connection = try await WebSocketConnection.connect(
           to: WebSocketURL(host: "127.0.0.1", port: port), configuration: .longTimeouts,
           on: MultiThreadedEventLoopGroup.singleton)
-        #expect(connection.closure == nil)
+        #expect(connection.closeStatus == nil)
       }
       try await withDeadline(.seconds(120), "the server sees the end") {
         try await ended.first { $0 ? () : nil }

@@ -44,7 +44,7 @@ import Testing
     channel.embeddedEventLoop.run()
     guard let upgraded = try result?.get() else { return nil }
     #expect(upgraded.subprotocol == nil)
-    try upgraded.hand(to: Forwarder())
+    try upgraded.handOver(to: Forwarder())
     return try channel.readInbound(as: ByteBuffer.self).map { String(buffer: $0) } ?? ""
   }
 
@@ -65,14 +65,14 @@ import Testing
     let head = ["HTTP/1.1 429 Too Many Requests", "Retry-After: 3"]
     let whole = failure(response(head + ["Content-Length: 5"]) + "busy!")
     let ended = failure(response(head) + "busy!", isEnd: true)
-    for refusal in [whole?.refusal, ended?.refusal] {
+    for refusal in [whole?.response, ended?.response] {
       #expect(refusal?.status == 429)
       #expect(refusal?.headers.first(name: "retry-after") == "3")
       #expect(refusal?.body == "busy!")
     }
     // The client waits only for the part of a long body that it keeps.
     let long = String(repeating: "x", count: 2 << 10)
-    #expect(failure(response(head + ["Content-Length: 9999999"]) + long)?.refusal?.body == long)
+    #expect(failure(response(head + ["Content-Length: 9999999"]) + long)?.response?.body == long)
   }
 
   @Test(

@@ -10,7 +10,7 @@ import Testing
     _ opcode: WebSocketOpcode, _ payload: ByteBuffer, isFinal: Bool = true
   ) -> ByteBuffer {
     var bytes = ByteBuffer()
-    WebSocketFrameHead(isFinal: isFinal, opcode: opcode, length: payload.readableBytes)
+    WebSocketFrameHeader(isFinal: isFinal, opcode: opcode, length: payload.readableBytes)
       .write(to: &bytes)
     bytes.writeImmutableBuffer(payload)
     return bytes
@@ -91,7 +91,7 @@ import Testing
 
   @Test func anOversizedMessageIsRejectedByItsHeader() async {
     var bytes = ByteBuffer()
-    WebSocketFrameHead(opcode: .binary, length: 101).write(to: &bytes)
+    WebSocketFrameHeader(opcode: .binary, length: 101).write(to: &bytes)
     #expect(await webSocketError { _ = try await firstMessage(bytes) }?.kind == .tooLarge)
   }
 
@@ -104,21 +104,21 @@ import Testing
   }
 
   @Test func closesAreRead() throws {
-    func close(_ payload: [UInt8]) throws -> WebSocketClosure {
-      try WebSocketClosure(payload: ByteBuffer(bytes: payload))
+    func close(_ payload: [UInt8]) throws -> WebSocketCloseStatus {
+      try WebSocketCloseStatus(payload: ByteBuffer(bytes: payload))
     }
-    #expect(try close([]) == WebSocketClosure(code: nil))
+    #expect(try close([]) == WebSocketCloseStatus(code: nil))
     #expect(try close([3, 232]) == .normal)
-    #expect(try close([3, 243, 0x68, 0x69]) == WebSocketClosure(code: 1011, reason: "hi"))
-    #expect(try close([0x0f, 0xa0]) == WebSocketClosure(code: 4000))
+    #expect(try close([3, 243, 0x68, 0x69]) == WebSocketCloseStatus(code: 1011, reason: "hi"))
+    #expect(try close([0x0f, 0xa0]) == WebSocketCloseStatus(code: 4000))
     for payload: [UInt8] in [
       [3], [0, 1], [3, 237], [3, 238], [3, 247], [7, 208], [3, 232, 0xff],
     ] {
-      #expect(throws: WebSocketFault.self) { try close(payload) }
+      #expect(throws: WebSocketProtocolError.self) { try close(payload) }
     }
     // A reason that is too long is cut between characters.
-    let long = WebSocketClosure(code: 1000, reason: String(repeating: "€", count: 60)).payload
-    #expect(try WebSocketClosure(payload: long).reason == String(repeating: "€", count: 41))
+    let long = WebSocketCloseStatus(code: 1000, reason: String(repeating: "€", count: 60)).payload
+    #expect(try WebSocketCloseStatus(payload: long).reason == String(repeating: "€", count: 41))
   }
 
   @Test func textValidationAgreesWithTheStandardLibrary() async {

@@ -44,7 +44,7 @@ import Testing
 
   @Test func aProxyAuthenticationFailureIsReported() async throws {
     let response = "HTTP/1.1 407 Proxy Authentication Required\r\nContent-Length: 0\r\n\r\n"
-    try await ConnectProxy.with(answer: response) { proxy in
+    try await ConnectProxy.with(response: response) { proxy in
       var configuration = WebSocketConfiguration.longTimeouts
       configuration.proxy = HTTPProxy("http://user:secret@127.0.0.1:\(proxy.port)")
       let used = configuration

@@ -8,13 +8,13 @@ import Testing
 
 @Suite struct WebSocketFrameScannerTests {
   private typealias Opcode = WebSocket.WebSocketOpcode
-  private typealias Frame = (head: WebSocketFrameHead, payload: [UInt8])
+  private typealias Frame = (head: WebSocketFrameHeader, payload: [UInt8])
 
   /// Scans bytes in random chunks. Returns the frames with unmasked payloads, and the raw bytes.
   private func scan(
     _ bytes: [UInt8], sentBy sender: WebSocketSide, limit: Int = 1 << 30,
     using random: inout some RandomNumberGenerator
-  ) throws(WebSocketFault) -> (frames: [Frame], raw: [UInt8]) {
+  ) throws(WebSocketProtocolError) -> (frames: [Frame], raw: [UInt8]) {
     var scanner = WebSocketFrameScanner(sentBy: sender, maximumMessageBytes: limit)
     var frames: [Frame] = []
     var raw: [UInt8] = []
@@ -99,7 +99,7 @@ import Testing
     ] as [([UInt8], UInt16)])
   func invalidMessagesAreRejected(_ bytes: [UInt8], _ code: UInt16) {
     var random = SeededRandom(seed: 1)
-    let violation = #expect(throws: WebSocketFault.self) {
+    let violation = #expect(throws: WebSocketProtocolError.self) {
       try scan(bytes, sentBy: .server, limit: 10, using: &random)
     }
     #expect(violation?.closeCode == code)

@@ -10,26 +10,26 @@ import Testing
   /// The examples of RFC 6455, section 5.7.
   @Test(
     arguments: [
-      ([0x81, 0x05], WebSocketFrameHead(opcode: .text, length: 5)),
+      ([0x81, 0x05], WebSocketFrameHeader(opcode: .text, length: 5)),
       (
         [0x81, 0x85, 0x37, 0xfa, 0x21, 0x3d],
-        WebSocketFrameHead(opcode: .text, maskKey: key, length: 5)
+        WebSocketFrameHeader(opcode: .text, maskKey: key, length: 5)
       ),
-      ([0x01, 0x03], WebSocketFrameHead(isFinal: false, opcode: .text, length: 3)),
-      ([0x80, 0x02], WebSocketFrameHead(opcode: .continuation, length: 2)),
-      ([0x89, 0x05], WebSocketFrameHead(opcode: .ping, length: 5)),
-      ([0x82, 0x7e, 0x01, 0x00], WebSocketFrameHead(opcode: .binary, length: 256)),
-      ([0x82, 0x7f, 0, 0, 0, 0, 0, 1, 0, 0], WebSocketFrameHead(opcode: .binary, length: 65536)),
-    ] as [([UInt8], WebSocketFrameHead)])
-  func headersAreParsedAcrossReads(_ bytes: [UInt8], _ head: WebSocketFrameHead) throws {
+      ([0x01, 0x03], WebSocketFrameHeader(isFinal: false, opcode: .text, length: 3)),
+      ([0x80, 0x02], WebSocketFrameHeader(opcode: .continuation, length: 2)),
+      ([0x89, 0x05], WebSocketFrameHeader(opcode: .ping, length: 5)),
+      ([0x82, 0x7e, 0x01, 0x00], WebSocketFrameHeader(opcode: .binary, length: 256)),
+      ([0x82, 0x7f, 0, 0, 0, 0, 0, 1, 0, 0], WebSocketFrameHeader(opcode: .binary, length: 65536)),
+    ] as [([UInt8], WebSocketFrameHeader)])
+  func headersAreParsedAcrossReads(_ bytes: [UInt8], _ head: WebSocketFrameHeader) throws {
     let sender: WebSocketSide = head.maskKey == nil ? .server : .client
     for count in 0..<bytes.count {
       var buffer = ByteBuffer(bytes: bytes[..<count])
-      #expect(try WebSocketFrameHead.read(from: &buffer, sentBy: sender) == nil)
+      #expect(try WebSocketFrameHeader.read(from: &buffer, sentBy: sender) == nil)
       #expect(buffer.readableBytes == count)
     }
     var buffer = ByteBuffer(bytes: bytes + [9])
-    #expect(try WebSocketFrameHead.read(from: &buffer, sentBy: sender) == head)
+    #expect(try WebSocketFrameHeader.read(from: &buffer, sentBy: sender) == head)
     #expect(Array(buffer.readableBytesView) == [9])
     var written = ByteBuffer()
     head.write(to: &written)
@@ -46,8 +46,8 @@ import Testing
     ] as [([UInt8], WebSocketSide)])
   func invalidHeadersAreRejected(_ bytes: [UInt8], _ sender: WebSocketSide) {
     var buffer = ByteBuffer(bytes: bytes)
-    let violation = #expect(throws: WebSocketFault.self) {
-      try WebSocketFrameHead.read(from: &buffer, sentBy: sender)
+    let violation = #expect(throws: WebSocketProtocolError.self) {
+      try WebSocketFrameHeader.read(from: &buffer, sentBy: sender)
     }
     #expect(violation?.closeCode == 1002)
   }

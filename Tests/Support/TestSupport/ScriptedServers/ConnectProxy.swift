@@ -24,17 +24,17 @@ package final class ConnectProxy: Sendable {
   /// - Parameters:
   ///   - answer: what it says before it relays; it ends the connection unless that is a success.
   package static func with<Result: Sendable>(
-    answer: String = "HTTP/1.1 200 Connection established\r\n\r\n",
+    response: String = "HTTP/1.1 200 Connection established\r\n\r\n",
     _ body: (ConnectProxy) async throws -> Result
   ) async throws -> Result {
     let heads = Heads()
     return try await withScriptedServer { peer in
       let head = try await peer.readHead()
       heads.all.withLock { $0.append(head) }
-      try await peer.write(answer)
+      try await peer.write(response)
       let port = head.prefix { $0 != "\r" }.split(separator: " ").dropFirst().first?
         .split(separator: ":").last.flatMap { Int($0) }
-      guard answer.hasPrefix("HTTP/1.1 2"), let port else { return }
+      guard response.hasPrefix("HTTP/1.1 2"), let port else { return }
       try await relay(peer, to: port)
     } _: { port in
       try await body(ConnectProxy(port, heads))

@@ -5,7 +5,7 @@ import NIOPosix
 /// A TCP proxy that injects network faults between clients and a local server.
 package final class ConnectionRelay: Sendable {
   package enum Link: Sendable, Hashable {
-    case whole
+    case healthy
     /// Existing and new connections are closed.
     case cut
     /// Requests are delivered; responses are held until the link is healthy again.
@@ -15,7 +15,7 @@ package final class ConnectionRelay: Sendable {
   }
 
   private struct State {
-    var link = Link.whole
+    var link = Link.healthy
     var server: Int?
   }
 
@@ -29,7 +29,7 @@ package final class ConnectionRelay: Sendable {
   /// Relays to the server at `port` from now on.
   ///
   /// - Returns: false if it leads to another already.
-  package func lead(to port: Int) -> Bool {
+  package func forward(to port: Int) -> Bool {
     state.update { state in
       guard state.server == nil else { return false }
       state.server = port

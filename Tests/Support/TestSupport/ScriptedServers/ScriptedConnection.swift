@@ -66,7 +66,7 @@ package final class ScriptedConnection {
   }
 
   /// Returns the value of a header in a request head.
-  package static func field(_ name: String, of head: String) -> String? {
+  package static func header(_ name: String, of head: String) -> String? {
     for line in head.split(separator: "\r\n").dropFirst() {
       guard let colon = line.firstIndex(of: ":") else { continue }
       if line[..<colon].lowercased() == name.lowercased() {
@@ -80,7 +80,7 @@ package final class ScriptedConnection {
   @discardableResult
   package func acceptWebSocket(_ lines: [String] = []) async throws -> String {
     let head = try await readHead()
-    let key = Self.field("Sec-WebSocket-Key", of: head) ?? ""
+    let key = Self.header("Sec-WebSocket-Key", of: head) ?? ""
     let answer =
       [
         "HTTP/1.1 101 Switching Protocols", "Upgrade: websocket", "Connection: Upgrade",
@@ -94,7 +94,7 @@ package final class ScriptedConnection {
     _ opcode: WebSocketOpcode, _ payload: ByteBuffer = ByteBuffer(), isFinal: Bool = true
   ) async throws {
     var frame = ByteBuffer()
-    WebSocketFrameHead(isFinal: isFinal, opcode: opcode, length: payload.readableBytes)
+    WebSocketFrameHeader(isFinal: isFinal, opcode: opcode, length: payload.readableBytes)
       .write(to: &frame)
     frame.writeImmutableBuffer(payload)
     try await write(frame)
@@ -112,9 +112,9 @@ package final class ScriptedConnection {
 
   /// The next frame, unmasked; nil at the end of the connection.
   package func readFrame() async throws -> Frame? {
-    var head: WebSocketFrameHead?
+    var head: WebSocketFrameHeader?
     while true {
-      head = try head ?? WebSocketFrameHead.read(from: &received, sentBy: .client)
+      head = try head ?? WebSocketFrameHeader.read(from: &received, sentBy: .client)
       if let head, var payload = received.readSlice(length: head.length) {
         received.discardReadBytes()
         head.maskKey?.apply(to: &payload, at: 0)

@@ -2,10 +2,10 @@ package import Core
 package import NIOCore
 
 /// A DNS resolver with scripted results. Each is used once; the last one repeats.
-package struct ScriptedResolver: NameResolving {
+package struct ScriptedResolver: NameResolver {
   private let answers: Observed<[String: [[IPAddress]]]>
   /// The names that were asked for.
-  package let asked = Observed<[String]>([])
+  package let queriedNames = Observed<[String]>([])
 
   package init(_ answers: [String: [[String]]]) {
     self.answers = Observed(answers.mapValues { $0.map { $0.compactMap { IPAddress($0) } } })
@@ -14,7 +14,7 @@ package struct ScriptedResolver: NameResolving {
   package func addresses(
     of name: String, on eventLoop: any EventLoop
   ) -> EventLoopFuture<[IPAddress]> {
-    asked.update { $0.append(name) }
+    queriedNames.update { $0.append(name) }
     let answer: [IPAddress]? = answers.update { answers in
       guard var list = answers[name], let next = list.first else { return nil }
       if list.count > 1 { list.removeFirst() }

@@ -67,7 +67,9 @@ struct PassthroughHandler: APIHandler {
       let reply = try await providers.send(
         call, headers: headers, length: context.body.declaredLength, from: context.body)
       if call.endpoint == .audio {
-        context.usage.update { $0.promptTokens = MediaEstimate.heard(bytes: context.body.count) }
+        context.usage.update {
+          $0.promptTokens = MediaEstimate.inputAudioTokens(bytes: context.body.count)
+        }
       }
       return reply
     }
@@ -107,7 +109,7 @@ struct PassthroughHandler: APIHandler {
 
   /// Audio is estimated from its size. The cost of other uploads comes with the response.
   private func uploadCost(_ call: ProviderCall, model: String?, bytes: Int) -> RequestCost {
-    let tokens = call.endpoint == .audio ? max(1, MediaEstimate.heard(bytes: bytes)) : 1
+    let tokens = call.endpoint == .audio ? max(1, MediaEstimate.inputAudioTokens(bytes: bytes)) : 1
     return cost(call, model: model, tokens: tokens)
   }
 }

@@ -14,13 +14,13 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     var maximumHolds = 10_000
   }
 
-  private let clients: EventLoopLanes<RedisClient>
+  private let clients: PerEventLoop<RedisClient>
   private let configuration: Configuration
   private let scripts: BudgetScripts
 
   /// - Parameter clients: Clients of the same server. The caller runs them.
   init(
-    clients: EventLoopLanes<RedisClient>, configuration: Configuration = Configuration(),
+    clients: PerEventLoop<RedisClient>, configuration: Configuration = Configuration(),
     scripts: BudgetScripts = .atServerTime
   ) {
     self.clients = clients
@@ -72,7 +72,7 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
     ]
     let value: RESPValue
     do throws(RedisError) {
-      value = try await clients[clients.current].evaluate(
+      value = try await clients[clients.currentIndex].evaluate(
         script, keys: keys.all, arguments: common + arguments, timeout: configuration.timeout)
     } catch {
       throw BudgetError(error, script, reservation)

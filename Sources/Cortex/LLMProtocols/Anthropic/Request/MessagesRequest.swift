@@ -58,8 +58,8 @@ package struct MessagesRequest: Sendable {
   }
 
   /// Returns what is needed to translate the response. `id` becomes the message's ID.
-  package func expectations(id: String) -> MessagesResponse.Expectations {
-    MessagesResponse.Expectations(
+  package func responseContext(id: String) -> MessagesResponse.Context {
+    MessagesResponse.Context(
       id: id, model: model, showsThinking: showsThinking, stopSequences: stopSequences,
       estimatedPromptTokens: estimatedPromptTokens,
       toolNames: ToolNames(tools: root.member("tools")))

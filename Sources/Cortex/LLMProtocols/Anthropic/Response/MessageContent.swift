@@ -5,9 +5,9 @@ struct MessageContent {
   private(set) var blocks: [[UInt8]] = []
   private(set) var hasTools = false
   private(set) var hasRefusal = false
-  private let context: MessagesResponse.Expectations
+  private let context: MessagesResponse.Context
 
-  init(for context: MessagesResponse.Expectations) { self.context = context }
+  init(for context: MessagesResponse.Context) { self.context = context }
 
   mutating func add(_ message: JSONNode) {
     if context.showsThinking, let thinking = UpstreamText.reasoning(message).first {

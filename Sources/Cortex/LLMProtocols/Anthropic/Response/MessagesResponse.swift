@@ -3,7 +3,7 @@ import JSON
 /// A non-streaming chat completion, translated to a Messages API response.
 package struct MessagesResponse: Sendable {
   /// The properties of a request that determine how its response is translated.
-  package struct Expectations: Sendable {
+  package struct Context: Sendable {
     package var id: String
     /// The model name that the client used.
     package var model: String
@@ -32,7 +32,7 @@ package struct MessagesResponse: Sendable {
 
   /// Throws status 502 if the completion has no message.
   package init(
-    _ completion: ChatCompletion, for context: Expectations
+    _ completion: ChatCompletion, for context: Context
   ) throws(APIError) {
     guard let choice = completion.choices.first(where: { $0.index == 0 }),
       let message = choice.message

@@ -51,7 +51,7 @@ struct ContentBlock: Sendable {
   }
 
   func start(
-    index: Int, for context: MessagesResponse.Expectations
+    index: Int, for context: MessagesResponse.Context
   ) -> MessagesStreamEvent {
     MessagesStreamEvent(.contentBlockStart) { event in
       event.field("index", index)

@@ -31,11 +31,11 @@ struct ContentBlockQueue: Sendable {
   private var closedCalls: Set<Int> = []
   private var calls = ToolCallIndexer()
 
-  private let context: MessagesResponse.Expectations
+  private let context: MessagesResponse.Context
   private let limits: MessagesStreamTranslator.Limits
 
   init(
-    for context: MessagesResponse.Expectations, limits: MessagesStreamTranslator.Limits
+    for context: MessagesResponse.Context, limits: MessagesStreamTranslator.Limits
   ) {
     self.context = context
     self.limits = limits

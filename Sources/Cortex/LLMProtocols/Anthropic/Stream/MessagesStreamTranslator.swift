@@ -32,12 +32,12 @@ package struct MessagesStreamTranslator: Sendable {
   private var phase = Phase.waiting
   private var blocks: ContentBlockQueue
   private var hasRefusal = false
-  private let context: MessagesResponse.Expectations
+  private let context: MessagesResponse.Context
 
   /// The usage so far.
   package private(set) var meter = UsageMeter()
 
-  package init(for context: MessagesResponse.Expectations, limits: Limits = Limits()) {
+  package init(for context: MessagesResponse.Context, limits: Limits = Limits()) {
     self.context = context
     blocks = ContentBlockQueue(for: context, limits: limits)
   }

@@ -20,7 +20,7 @@ struct ToolCallIndexer: Sendable {
     if let position {
       if calls[position].id.isEmpty { calls[position].id = id }
     } else {
-      calls.append(Call(index: delta.present("index")?.integer, id: id))
+      calls.append(Call(index: delta.nonNullMember("index")?.integer, id: id))
     }
     let number = position ?? calls.count - 1
     last = number
@@ -29,7 +29,7 @@ struct ToolCallIndexer: Sendable {
 
   /// Returns nil if the delta starts a new call.
   private func position(of delta: JSONNode, id: String) -> Int? {
-    guard let index = delta.present("index")?.integer else {
+    guard let index = delta.nonNullMember("index")?.integer else {
       return id.isEmpty ? last : calls.firstIndex { $0.id == id }
     }
     guard let position = calls.lastIndex(where: { $0.index == index }) else { return nil }

@@ -84,7 +84,7 @@ package struct ChatCompletionRequest: Sendable {
   }
 
   private func streamOptionsWithUsage() throws(APIError) -> [UInt8] {
-    guard let options = root.present("stream_options") else {
+    guard let options = root.nonNullMember("stream_options") else {
       return Array(#"{"include_usage":true}"#.utf8)
     }
     var edits = JSONObjectEdits(options)

@@ -90,7 +90,7 @@ enum DeltaValue: Sendable {
   private static func slot(
     for delta: JSONNode, in elements: [DeltaValue], key: String
   ) -> Int? {
-    let index = delta.present("index")?.integer
+    let index = delta.nonNullMember("index")?.integer
     guard key == "tool_calls" else { return index.map { $0 < 0 ? .max : $0 } }
     let id = delta.member("id")?.string ?? ""
     guard let index else {

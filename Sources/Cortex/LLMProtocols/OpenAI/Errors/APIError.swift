@@ -7,7 +7,7 @@ package struct APIError: Error, Sendable, Hashable, CustomStringConvertible {
   /// The delay before a retry, if one is known.
   package var retryAfter: Duration?
   /// Whether SDKs may retry automatically. False if the request has already had side effects.
-  package var mayBeRepeated = true
+  package var allowsClientRetry = true
 
   package init(status: Int, _ error: ErrorObject) {
     self.status = status

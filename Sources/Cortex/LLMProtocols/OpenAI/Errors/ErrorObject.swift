@@ -20,7 +20,7 @@ package struct ErrorObject: Sendable, Hashable {
 
   /// Whether the request caused the error, and not the provider or its key. This classifies errors
   /// within a stream, which have no status. Those of `/v1/responses` have only a code.
-  package var blamesRequest: Bool {
+  package var isClientError: Bool {
     if let status = code.flatMap({ Int($0) }), (400..<600).contains(status) {
       return status < 500 && status != 401 && status != 429
     }

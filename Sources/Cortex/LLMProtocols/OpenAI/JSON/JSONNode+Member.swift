@@ -8,7 +8,7 @@ extension JSONNode {
   package func member(_ name: String) -> JSONNode? { try? field(name) }
 
   /// Returns a member, or nil if it is missing or null.
-  package func present(_ name: String) -> JSONNode? {
+  package func nonNullMember(_ name: String) -> JSONNode? {
     member(name).flatMap { $0.isNull ? nil : $0 }
   }
 }

@@ -32,7 +32,7 @@ package struct ResponsesEvent: Sendable {
   }
 
   /// The response object, which only lifecycle events carry.
-  package var response: JSONNode? { root.present("response") }
+  package var response: JSONNode? { root.nonNullMember("response") }
 
   /// The usage, once the response has ended.
   package var usage: TokenUsage? { response?.member("usage").flatMap(TokenUsage.init) }

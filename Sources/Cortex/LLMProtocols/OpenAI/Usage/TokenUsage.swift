@@ -57,7 +57,7 @@ package struct TokenUsage: Sendable, Hashable {
 
   /// Finds the usage in a parsed body or event.
   package static func find(in root: JSONNode) -> TokenUsage? {
-    let usage = root.present("usage") ?? root.member("response")?.member("usage")
+    let usage = root.nonNullMember("usage") ?? root.member("response")?.member("usage")
     return usage.flatMap(TokenUsage.init)
   }
 

@@ -34,7 +34,7 @@ struct MCPTransport: Sendable {
     let request = HTTPUpstreamRequest(
       method, address.target, headers: headers,
       body: message.map { .bytes([ByteBuffer(bytes: $0)]) } ?? .none, deadline: deadline,
-      answerTimeout: .nanoseconds(max(0, (deadline - .now()).nanoseconds)))
+      responseTimeout: .nanoseconds(max(0, (deadline - .now()).nanoseconds)))
     do throws(HTTPUpstreamError) {
       return try await upstream.send(request)
     } catch {

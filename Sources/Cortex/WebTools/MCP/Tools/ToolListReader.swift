@@ -11,7 +11,7 @@ struct ToolListReader {
 
   private let server: MCPServer
   private var entries: [Entry] = []
-  private var leftOut: [String] = []
+  private var skipped: [String] = []
   private(set) var isFull = false
 
   init(_ server: MCPServer) { self.server = server }
@@ -21,33 +21,33 @@ struct ToolListReader {
     let name: String
     do throws(JSONError) {
       guard let text = try node.field("name")?.string, !text.isEmpty, text.utf8.count <= 512 else {
-        return leftOut.append("a tool without a name of at most 512 bytes")
+        return skipped.append("a tool without a name of at most 512 bytes")
       }
       name = text
       if let wanted = server.tools, !wanted.contains(name) { return }
       guard !entries.contains(where: { $0.name == name }) else { return }
       guard node.rawBytes.count <= server.definitionLimit else {
-        return leftOut.append(
+        return skipped.append(
           "\(name.oneLine(to: 100)): its definition has more than \(server.definitionLimit) bytes"
         )
       }
       guard entries.count < server.toolLimit else {
         isFull = true
-        return leftOut.append("all tools after the first \(server.toolLimit)")
+        return skipped.append("all tools after the first \(server.toolLimit)")
       }
       guard let definition = try Self.definition(node, name) else {
-        return leftOut.append(
+        return skipped.append(
           "\(name.oneLine(to: 100)): its input schema is not an object with properties")
       }
       entries.append(Entry(name: name, definition: definition))
     } catch {
-      leftOut.append("an invalid tool: \(error)")
+      skipped.append("an invalid tool: \(error)")
     }
   }
 
   func list(for client: MCPClient) -> MCPToolList {
     let names = ToolNames(server: server.name, tools: entries.map(\.name))
-    var list = MCPToolList(leftOut: leftOut)
+    var list = MCPToolList(skipped: skipped)
     for entry in entries {
       var definition = entry.definition
       definition.name = names.name(of: entry.name)
@@ -55,7 +55,7 @@ struct ToolListReader {
     }
     if !isFull {
       for name in (server.tools ?? []).subtracting(entries.map(\.name)).sorted() {
-        list.leftOut.append("\(name): the server offers no usable tool with this name")
+        list.skipped.append("\(name): the server offers no usable tool with this name")
       }
     }
     return list

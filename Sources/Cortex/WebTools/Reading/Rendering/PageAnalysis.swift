@@ -52,7 +52,9 @@ struct PageAnalysis: PageVisitor {
     switch element.tag {
     case .title:
       if title.isEmpty, let content = element.content {
-        title = CharacterReference.decoding(page[content.prefix(Self.maximumTitleBytes)]).onOneLine
+        title =
+          CharacterReference.decoding(page[content.prefix(Self.maximumTitleBytes)])
+          .collapsingWhitespace
       }
     case .base: base = base ?? element[.href]
     case .script: hasScripts = true

@@ -248,7 +248,7 @@ struct PageWriter: PageVisitor {
 
   private mutating func link(_ element: HTMLElement) -> InlineMarkup? {
     guard element.has(.href) else { return nil }
-    let name = (element[.ariaLabel] ?? element[.title] ?? "").onOneLine
+    let name = (element[.ariaLabel] ?? element[.title] ?? "").collapsingWhitespace
     guard let target = element[.href].flatMap({ links.target(of: $0) }) else {
       return InlineMarkup(
         start: "[link \"", end: "\"]", isLink: true, isItem: true,
@@ -325,13 +325,16 @@ struct PageWriter: PageVisitor {
   private mutating func write(_ element: HTMLElement) {
     switch element.tag {
     case .img:
-      let name = (element[.alt] ?? element[.ariaLabel] ?? "").onOneLine
+      let name = (element[.alt] ?? element[.ariaLabel] ?? "").collapsingWhitespace
       writeImage("image", name)
-    case .svg, .canvas: writeImage("image", (element[.ariaLabel] ?? "").onOneLine)
+    case .svg, .canvas: writeImage("image", (element[.ariaLabel] ?? "").collapsingWhitespace)
     case .video, .audio:
-      writeImage("\(element.tag)", (element[.ariaLabel] ?? element[.title] ?? "").onOneLine)
+      writeImage(
+        "\(element.tag)", (element[.ariaLabel] ?? element[.title] ?? "").collapsingWhitespace)
     case .math:
-      if let formula = element[.alttext], !formula.isEmpty { write(item: formula.onOneLine) }
+      if let formula = element[.alttext], !formula.isEmpty {
+        write(item: formula.collapsingWhitespace)
+      }
     case .iframe, .frame: writeFrame(element)
     case .input: write(item: input(element))
     case .textarea:
@@ -364,7 +367,8 @@ struct PageWriter: PageVisitor {
 
   /// Omits unnamed frames, which rarely hold readable content.
   private mutating func writeFrame(_ element: HTMLElement) {
-    let name = (element[.title] ?? (element.tag == .frame ? element[.name] : nil) ?? "").onOneLine
+    let name = (element[.title] ?? (element.tag == .frame ? element[.name] : nil) ?? "")
+      .collapsingWhitespace
     guard !name.isEmpty, let target = element[.src].flatMap({ links.target(of: $0) }) else {
       return
     }
@@ -379,7 +383,8 @@ struct PageWriter: PageVisitor {
     switch type {
     case "hidden": return ""
     case "submit", "reset", "button", "image":
-      let name = (value.isEmpty ? element[.alt] ?? element[.ariaLabel] ?? type : value).onOneLine
+      let name = (value.isEmpty ? element[.alt] ?? element[.ariaLabel] ?? type : value)
+        .collapsingWhitespace
       return "[button \"\(name)\"\(states(of: element))]"
     case "checkbox", "radio", "file", "color": return control(type, element)
     case "password": return control("textbox", element)
@@ -399,7 +404,8 @@ struct PageWriter: PageVisitor {
   /// Returns the quoted name with a leading space. A `<label>` is already part of the text.
   private func name(of element: HTMLElement) -> String {
     let name = element[.ariaLabel] ?? element[.placeholder] ?? element[.title] ?? ""
-    return name.isEmpty ? "" : " \"\(name.onOneLine.prefix(bytes: Self.maximumNameBytes))\""
+    return name.isEmpty
+      ? "" : " \"\(name.collapsingWhitespace.prefix(bytes: Self.maximumNameBytes))\""
   }
 
   private func states(of element: HTMLElement) -> String {
@@ -465,7 +471,7 @@ private struct SelectOptions {
   }
 
   var text: String {
-    var names = options.map { "\"\(CharacterReference.decoding($0[...]).onOneLine)\"" }
+    var names = options.map { "\"\(CharacterReference.decoding($0[...]).collapsingWhitespace)\"" }
     let value = names.isEmpty ? "" : " = \(names[selected ?? 0])"
     if names.count > Self.maximumOptions { names[names.count - 1] = "…" }
     let all = names.isEmpty ? "" : " of " + names.joined(separator: ", ")

@@ -53,7 +53,7 @@ struct EtcdSemaphoreReader: Sendable {
     }
     let record = snapshot.state.record
     return SemaphoreCounts(
-      length: record?.length, queue: snapshot.free, inFlight: snapshot.inFlight, stale: 0,
+      length: record?.length, free: snapshot.free, inFlight: snapshot.inFlight, stale: 0,
       waiting: snapshot.waiting, oldest: oldest,
       reclaimed: record?.reclaimed ?? 0, lost: record?.lost ?? 0,
       overLength: .milliseconds(record?.overLengthMilliseconds ?? 0))
@@ -78,7 +78,7 @@ struct EtcdSemaphoreReader: Sendable {
   }
 
   private func permit(_ entry: EtcdKeyValue, age: Duration) -> Permit {
-    Permit(token: keys.token(of: entry.key), holder: entry.holder, silence: age)
+    Permit(token: keys.token(of: entry.key), holder: entry.holder, heartbeatAge: age)
   }
 
   /// Returns the time since a lease was granted or renewed, or nil if it has expired.

@@ -62,7 +62,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     EtcdSemaphoreReader(etcd: etcd, keys: keys(of: key))
   }
 
-  package func settle(
+  package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     try await etcd.withStoreError(for: key) { () throws(EtcdError) in
@@ -216,10 +216,10 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
 
   package func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> Heartbeat {
+  ) async throws(StoreError) -> HeartbeatResult {
     let keys = keys(of: key)
     let name = keys.permit(token)
-    return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> Heartbeat in
+    return try await etcd.withStoreError(for: key) { () throws(EtcdError) -> HeartbeatResult in
       guard try await renewOrBind(name, as: holder, deadline: deadline) else {
         let overLength = try await recordLoss(keys, name, podUID: holder.podUID, deadline: deadline)
         return .lost(overLength: overLength)
@@ -368,7 +368,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     }
   }
 
-  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
     etcd.inBackground { [self] in
       if try await release(key, token: token, podUID: podUID, deadline: $0) {
         etcd.logger.info("permit released in the background", metadata: ["key": "\(key)"])
@@ -439,9 +439,9 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
 
   // MARK: Wait queue
 
-  package func joinLine(
+  package func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
+  ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
     let keys = keys(of: key)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) in
       let (position, result) = try await waitQueue.join(
@@ -452,7 +452,7 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     }
   }
 
-  package func leaveLine(
+  package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     try await etcd.withStoreError(for: key) { () throws(EtcdError) in
@@ -460,13 +460,15 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     }
   }
 
-  package func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await waitQueue.watch(keys(of: key).queue, for: { !$0.isDeletion }, onWakeup: onTurn)
+    await waitQueue.watch(keys(of: key).queue, for: { !$0.isDeletion }, onWakeup: onWakeup)
   }
 
-  package func line(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
+  package func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError)
+    -> [Holder]
+  {
     let read = EtcdWaitQueue.readWaiters(keys(of: key).waitQueue, limit: 1000)
     return try await etcd.withStoreError(for: key) { () throws(EtcdError) in
       try await etcd.transact(then: [read], deadline: deadline).keyValues(at: 0).compactMap(

@@ -22,7 +22,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   }
 
   /// The connection of one event loop. Tasks on that loop use it without a thread hop.
-  package struct Lane: Sendable {
+  package struct EventLoopClient: Sendable {
     let eventLoop: any EventLoop
     let client: RedisClient
 
@@ -34,7 +34,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   private let configuration: Configuration
   /// One connection for each event loop.
-  let connections: EventLoopLanes<RedisNode>
+  let connections: PerEventLoop<RedisNode>
   private let releaser = BackgroundReleaser(concurrency: 1024)
   private let time: any MonotonicTime
   private let logger: Logger
@@ -43,11 +43,11 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   /// Creates a store with at least one client, all of the same server. ``run()`` runs them.
   package init(
-    lanes perEventLoop: [Lane], configuration: Configuration = Configuration(),
+    clients perEventLoop: [EventLoopClient], configuration: Configuration = Configuration(),
     time: any MonotonicTime = SystemTime(), logger: Logger
   ) {
     self.configuration = configuration
-    self.connections = EventLoopLanes(
+    self.connections = PerEventLoop(
       perEventLoop.map { ($0.eventLoop, RedisNode(client: $0.client)) })
     self.time = time
     self.logger = logger
@@ -60,7 +60,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   // MARK: Permits
 
-  package func settle(
+  package func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     // The script appends a 12-digit serial number.
@@ -102,7 +102,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     deadline: Duration
   ) async throws(StoreError) -> Token? {
     let token = Token.uuid()
-    let loop = connections.current
+    let loop = connections.currentIndex
     let age = max(.zero, staleAfter - lifetime)
     do throws(RedisError) {
       let reply = try await connections[loop].run(
@@ -119,7 +119,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   package func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> Heartbeat {
+  ) async throws(StoreError) -> HeartbeatResult {
     let reply =
       try await run(
         RedisSemaphoreScripts.heartbeat, key, [token.text, holder.podUID ?? "", holder.text],
@@ -134,7 +134,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   ) async throws(StoreError) -> Bool {
     do throws(RedisError) {
       return try await release(
-        key, token, podUID: podUID, loop: connections.current,
+        key, token, podUID: podUID, loop: connections.currentIndex,
         timeout: timeout(until: deadline))
     } catch {
       throw failure(error, key)
@@ -151,8 +151,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     return reply.integer == 1
   }
 
-  package func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
-    scheduleRelease(key, token: token, podUID: podUID, loop: connections.current)
+  package func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
+    scheduleRelease(key, token: token, podUID: podUID, loop: connections.currentIndex)
   }
 
   /// - Parameter loop: The event loop that sent the original request. A connection preserves
@@ -167,9 +167,9 @@ package final class RedisSemaphoreStore: SemaphoreStore {
 
   // MARK: Wait queue
 
-  package func joinLine(
+  package func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
+  ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
     let parts =
       try await run(
         RedisSemaphoreScripts.joinWaitQueue, key,
@@ -185,10 +185,10 @@ package final class RedisSemaphoreStore: SemaphoreStore {
         ]
       )
     }
-    return (Place(ahead: parts[0], arrival: parts[1]), SemaphoreCounts(parts[2]))
+    return (QueuePosition(ahead: parts[0], arrival: parts[1]), SemaphoreCounts(parts[2]))
   }
 
-  package func leaveLine(
+  package func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
     _ = try await run(
@@ -196,13 +196,13 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     )
   }
 
-  package func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  package func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await connections[0].client.takeAll(from: keys(of: key).waitQueue.wake(waiter), onTurn)
+    await connections[0].client.consume(list: keys(of: key).waitQueue.wake(waiter), onWakeup)
   }
 
-  package func line(
+  package func waiters(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Holder] {
     try await run(RedisSemaphoreScripts.waiters, key, [], deadline).holders
@@ -222,7 +222,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   ) async throws(StoreError) -> Permit? {
     let reply = try await run(RedisSemaphoreScripts.permit, key, [token.text], deadline)
     guard let parts = reply.array, parts.count == 2 else { return nil }
-    return Permit(token: token.text, holder: parts[1], silence: parts[0])
+    return Permit(token: token.text, holder: parts[1], heartbeatAge: parts[0])
   }
 
   /// A permit whose heartbeat arrives between two pages is read twice. The later entry wins.
@@ -243,7 +243,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
         let score = entry.value.string.flatMap(Double.init) ?? now
         let permit = Permit(
           token: Token(entry.key.string ?? ""), holder: Holder(reply: holder),
-          silence: .seconds(min(max(0, now - score), 1e9)))
+          heartbeatAge: .seconds(min(max(0, now - score), 1e9)))
         found[permit.token] = (score, permit)
       }
       guard page.count == pageSize, let last = page.last?.value.string else { break }
@@ -264,7 +264,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
         (RedisSemaphoreKeys.queuePrefix, "list"), (RedisSemaphoreKeys.heartbeatPrefix, "zset"),
       ] {
         let prefix = configuration.keyPrefix + name
-        let found = try await connections[connections.current].scanKeys(
+        let found = try await connections[connections.currentIndex].scanKeys(
           prefix: prefix, type: type, timeout: { timeout(until: deadline) }
         ) { name in
           // Drop bytes, not characters: a combining character would merge with the prefix.
@@ -281,25 +281,25 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   package func check(deadline: Duration) async throws(StoreError) {
     do throws(RedisError) {
       try await RedisStoreCheck.permits(keyPrefix: configuration.keyPrefix)
-        .probe(connections[connections.current], timeout: timeout(until: deadline))
+        .probe(connections[connections.currentIndex], timeout: timeout(until: deadline))
     } catch {
       throw failure(error, nil)
     }
   }
 
   package func members(deadline: Duration) async -> [StoreMember] {
-    let server = connections[connections.current]
+    let server = connections[connections.currentIndex]
     do throws(RedisError) {
       try await server.ping(timeout: timeout(until: deadline))
-      return [StoreMember(name: server.name, fault: nil)]
+      return [StoreMember(name: server.name, failure: nil)]
     } catch {
-      return [StoreMember(name: server.name, fault: error.reason)]
+      return [StoreMember(name: server.name, failure: error.reason)]
     }
   }
 
   package func findings(deadline: Duration) async -> [StoreFinding] {
     await RedisStoreCheck.permits(keyPrefix: configuration.keyPrefix)
-      .findings(of: connections[connections.current], timeout: deadline - time.now)
+      .findings(of: connections[connections.currentIndex], timeout: deadline - time.now)
   }
 
   // MARK: Requests
@@ -309,7 +309,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     _ script: RedisScript, _ key: NamespacedKey, _ arguments: [String], _ deadline: Duration
   ) async throws(StoreError) -> RESPValue {
     do throws(RedisError) {
-      return try await connections[connections.current].run(
+      return try await connections[connections.currentIndex].run(
         script, keys(of: key).all, arguments, timeout(until: deadline))
     } catch {
       throw failure(error, key)
@@ -351,19 +351,19 @@ extension SemaphoreCounts {
     }
     let token = parts.count == 11 ? parts[7].string : nil
     self.init(
-      length: number(0), queue: number(4) ?? 0, inFlight: number(5) ?? 0, stale: number(6) ?? 0,
+      length: number(0), free: number(4) ?? 0, inFlight: number(5) ?? 0, stale: number(6) ?? 0,
       waiting: number(10) ?? 0,
-      oldest: token.map { Permit(token: $0, holder: parts[9], silence: parts[8]) },
+      oldest: token.map { Permit(token: $0, holder: parts[9], heartbeatAge: parts[8]) },
       reclaimed: number(1) ?? 0, lost: number(2) ?? 0,
       overLength: .milliseconds(number(3) ?? 0))
   }
 }
 
 extension Permit {
-  fileprivate init(token: String, holder: RESPValue, silence: RESPValue) {
+  fileprivate init(token: String, holder: RESPValue, heartbeatAge: RESPValue) {
     self.init(
       token: Token(token), holder: Holder(reply: holder),
-      silence: .microseconds(silence.integer ?? 0))
+      heartbeatAge: .microseconds(heartbeatAge.integer ?? 0))
   }
 }
 

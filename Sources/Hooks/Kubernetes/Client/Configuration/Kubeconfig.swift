@@ -9,7 +9,7 @@ struct Kubeconfig {
   let files: [KubeconfigFile]
 
   /// Returns the client configuration of the current context.
-  func clientConfiguration() throws(KubernetesError) -> KubernetesAccess {
+  func clientConfiguration() throws(KubernetesError) -> KubernetesConfiguration {
     var current: String?
     for file in files where current == nil { current = try file.root.text("current-context") }
     guard let current else { throw KubeconfigFile.configurationError("no current-context is set") }
@@ -21,7 +21,7 @@ struct Kubeconfig {
       throw KubeconfigFile.configurationError(
         "cluster \(clusterName) has no server of the form https://host:port")
     }
-    var configuration = KubernetesAccess(server: origin)
+    var configuration = KubernetesConfiguration(server: origin)
     configuration.path = path
     if let name = try cluster.text("tls-server-name") {
       configuration.server = HTTPOrigin(usesTLS: origin.usesTLS, host: name, port: origin.port)
@@ -46,7 +46,7 @@ struct Kubeconfig {
 
   private func read(
     _ user: JSONNode, _ name: String, of file: KubeconfigFile,
-    into configuration: inout KubernetesAccess
+    into configuration: inout KubernetesConfiguration
   ) throws(KubernetesError) {
     if let method = try unsupportedAuthMethod(user) {
       throw KubeconfigFile.configurationError(
@@ -91,7 +91,7 @@ struct Kubeconfig {
   }
 }
 
-extension KubernetesAccess {
+extension KubernetesConfiguration {
   /// Loads the current context of a kubeconfig file.
   package init(kubeconfig path: String, readFile: FileReader) throws(KubernetesError) {
     try self.init(kubeconfigs: [path], readFile: readFile)

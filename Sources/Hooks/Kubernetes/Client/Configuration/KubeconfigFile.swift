@@ -48,7 +48,7 @@ struct KubeconfigFile {
   /// Returns the Base64 data in `<name>-data`, or else the file that `<name>` refers to.
   func source(
     _ node: JSONNode, _ name: String
-  ) throws(KubernetesError) -> KubernetesAccess.Source? {
+  ) throws(KubernetesError) -> KubernetesConfiguration.Source? {
     if let text = try node.text(name + "-data") {
       guard let data = Data(base64Encoded: text) else {
         throw Self.configurationError("\(name)-data is not valid Base64")

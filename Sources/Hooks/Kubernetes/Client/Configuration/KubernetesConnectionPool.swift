@@ -13,13 +13,13 @@ final class KubernetesConnectionPool: Sendable {
     let identity: HTTPClientIdentity?
   }
 
-  private let configuration: KubernetesAccess
+  private let configuration: KubernetesConfiguration
   private let eventLoopGroup: any EventLoopGroup
   private let readFile: FileReader
   private let current = Mutex<(material: TLSMaterial, upstream: HTTPUpstream)?>(nil)
 
   init(
-    _ configuration: KubernetesAccess, eventLoopGroup: any EventLoopGroup,
+    _ configuration: KubernetesConfiguration, eventLoopGroup: any EventLoopGroup,
     readFile: @escaping FileReader
   ) {
     self.configuration = configuration
@@ -55,7 +55,7 @@ final class KubernetesConnectionPool: Sendable {
   private func make(_ material: TLSMaterial) throws(KubernetesError) -> HTTPUpstream {
     var settings = HTTPUpstreamConfiguration(origin: configuration.server)
     settings.address = configuration.address
-    settings.authorities = material.authorities
+    settings.caCertificates = material.authorities
     settings.identity = material.identity
     // Enough for one watch and a few concurrent requests.
     settings.maximumConnections = 8

@@ -12,10 +12,10 @@ import NIOCore
 package struct PodWatch: Sendable {
   package enum Change: Sendable {
     /// A full list starts. Known Pods that do not appear before it finishes have been deleted.
-    case listing
-    case listed
+    case listStarted
+    case listFinished
     /// A Pod was added, modified or listed.
-    case present(KubernetesPod)
+    case upserted(KubernetesPod)
     /// A Pod was deleted or no longer matches the selector. The payload is its last state.
     case deleted(KubernetesPod)
   }
@@ -35,14 +35,14 @@ package struct PodWatch: Sendable {
   }
 
   private let client: KubernetesClient
-  private let selection: PodSelection
+  private let selection: PodSelector
   private let time: Time
   private let logger: Logger
   private let onFailure: @Sendable () -> Void
 
   /// Creates a watch that calls `onFailure` after each failed list or watch request.
   package init(
-    _ client: KubernetesClient, _ selection: PodSelection, time: Time, logger: Logger,
+    _ client: KubernetesClient, _ selection: PodSelector, time: Time, logger: Logger,
     onFailure: @escaping @Sendable () -> Void = {}
   ) {
     self.client = client
@@ -101,11 +101,11 @@ package struct PodWatch: Sendable {
   private func list(
     _ receive: (Change) async -> Void
   ) async throws(KubernetesError) -> String {
-    await receive(.listing)
+    await receive(.listStarted)
     let version = try await client.list(selection) { node throws(KubernetesError) in
-      await receive(.present(try KubernetesPod(decoding: node)))
+      await receive(.upserted(try KubernetesPod(decoding: node)))
     }
-    await receive(.listed)
+    await receive(.listFinished)
     return version
   }
 
@@ -125,7 +125,7 @@ package struct PodWatch: Sendable {
       while let line = try Self.line(&lines) {
         let (event, next) = try WatchEvent.parse(line)
         switch event {
-        case .upserted(let node): await receive(.present(try KubernetesPod(decoding: node)))
+        case .upserted(let node): await receive(.upserted(try KubernetesPod(decoding: node)))
         case .deleted(let node): await receive(.deleted(try KubernetesPod(decoding: node)))
         case .bookmark: await receive(nil)
         }

@@ -34,12 +34,12 @@ package struct QueueConfiguration: Sendable {
       configuration.keyPrefix = store.keyPrefix
       configuration.staleAfter = staleAfter
       return EtcdSemaphoreStore(
-        client: .measured(
+        client: .withMetrics(
           configuration: store.etcd.configuration, eventLoopGroup: eventLoopGroup, logger: logger),
         configuration: configuration, time: time, logger: logger)
     case .redis:
       let lanes = eventLoopGroup.makeIterator().map { eventLoop in
-        RedisSemaphoreStore.Lane(
+        RedisSemaphoreStore.EventLoopClient(
           eventLoop: eventLoop,
           client: store.redis.client(
             of: address, name: clientName, on: eventLoop, logger: logger))
@@ -50,7 +50,7 @@ package struct QueueConfiguration: Sendable {
       configuration.keyPrefix = store.keyPrefix
       configuration.commandTimeout = store.redis.timeout
       return RedisSemaphoreStore(
-        lanes: Array(lanes), configuration: configuration, time: time, logger: logger)
+        clients: Array(lanes), configuration: configuration, time: time, logger: logger)
     }
   }
 

@@ -100,7 +100,7 @@ struct RedisSettings: Sendable {
     }
     if address.usesTLS {
       var tls = RedisTLS()
-      tls.authorityFile = access.authorityFile
+      tls.caFile = access.authorityFile
       tls.certificateFile = access.certificateFile
       tls.keyFile = access.keyFile
       redis.tls = tls

@@ -29,12 +29,12 @@ package struct StoreConfiguration: Sendable {
       var configuration = EtcdLockStore.Configuration()
       configuration.keyPrefix = keyPrefix
       return EtcdLockStore(
-        client: .measured(
+        client: .withMetrics(
           configuration: etcd.configuration, eventLoopGroup: eventLoopGroup, logger: logger),
         configuration: configuration, time: time, logger: logger)
     case .redlock:
       let lanes = eventLoopGroup.makeIterator().map { eventLoop in
-        RedlockStore.Lane(
+        RedlockStore.EventLoopClients(
           eventLoop: eventLoop,
           clients: redis.addresses.map {
             redis.client(of: $0, name: clientName, on: eventLoop, logger: logger)
@@ -44,7 +44,7 @@ package struct StoreConfiguration: Sendable {
       configuration.keyPrefix = keyPrefix
       configuration.nodeTimeout = redis.timeout
       return RedlockStore(
-        lanes: Array(lanes), configuration: configuration, time: time, logger: logger)
+        clients: Array(lanes), configuration: configuration, time: time, logger: logger)
     }
   }
 

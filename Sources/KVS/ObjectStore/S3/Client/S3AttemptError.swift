@@ -27,7 +27,7 @@ struct S3AttemptError: Error {
       }
     self.init(kind, error.description, cause: error)
     isTemporary = ![.configuration, .shutDown, .cancelled].contains(error.kind)
-    mayHaveRun = error.mayHaveRun
+    mayHaveRun = error.mayHaveBeenProcessed
   }
 
   /// The error codes that guarantee that the request was not executed.

@@ -26,12 +26,12 @@ final class S3Client: Sendable {
     self.configuration = configuration
     var settings = HTTPUpstreamConfiguration(
       origin: endpoint.origin,
-      authorityFile: configuration.authorityFile ?? environment["AWS_CA_BUNDLE"])
+      caFile: configuration.authorityFile ?? environment["AWS_CA_BUNDLE"])
     settings.maximumConnections = configuration.maximumConnections
     settings.connectTimeout = configuration.connectTimeout
-    settings.answerTimeout = configuration.responseTimeout
+    settings.responseTimeout = configuration.responseTimeout
     settings.bodyIdleTimeout = configuration.bodyIdleTimeout
-    settings.pauseLimit = configuration.pauseLimit
+    settings.stalledReaderTimeout = configuration.pauseLimit
     do throws(HTTPUpstreamError) {
       upstream = try HTTPUpstream(configuration: settings, eventLoopGroup: eventLoopGroup)
     } catch {
@@ -193,8 +193,8 @@ final class S3Client: Sendable {
     headers.append(("authorization", authorization))
     return HTTPUpstreamRequest(
       call.method, query.isEmpty ? path : "\(path)?\(query)", headers: HTTPHeaders(headers),
-      body: call.body.map { .bytes([$0]) } ?? .none, isRepeatable: call.isIdempotent,
+      body: call.body.map { .bytes([$0]) } ?? .none, isIdempotent: call.isIdempotent,
       // An upload has no overall deadline as long as it makes progress.
-      deadline: call.body == nil ? deadline : nil, answerTimeout: call.responseTimeout)
+      deadline: call.body == nil ? deadline : nil, responseTimeout: call.responseTimeout)
   }
 }

@@ -42,10 +42,10 @@ final class CredentialHTTPClient: Sendable {
 
   private func client(for origin: HTTPOrigin) throws(HTTPUpstreamError) -> HTTPUpstream {
     if let known = clients.withLock({ $0[origin] }) { return known }
-    var configuration = HTTPUpstreamConfiguration(origin: origin, authorityFile: authorityFile)
+    var configuration = HTTPUpstreamConfiguration(origin: origin, caFile: authorityFile)
     configuration.maximumConnections = 2
     configuration.connectTimeout = .seconds(1)
-    configuration.answerTimeout = .seconds(5)
+    configuration.responseTimeout = .seconds(5)
     configuration.idleTimeout = .seconds(2)
     let client = try HTTPUpstream(configuration: configuration, eventLoopGroup: eventLoopGroup)
     // If two tasks race here, both clients work and only one is cached.

@@ -57,7 +57,7 @@ final class S3Content: ObjectContent {
   private func resume(after error: HTTPUpstreamError?) async throws(ObjectStoreError) {
     stream.close()
     // It does not count if this client closed the connection to free it from a slow reader.
-    if error?.kind != .gaveWay {
+    if error?.kind != .evicted {
       resumes = received >= Self.minimumProgressBytes ? 1 : resumes + 1
       received = 0
     }

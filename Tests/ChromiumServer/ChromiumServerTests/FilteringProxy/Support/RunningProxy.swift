@@ -6,13 +6,13 @@ import NIOPosix
 
 /// Runs `body` with a proxy that allows 127.0.0.2 in addition to public addresses.
 func withProxy<Result: Sendable>(
-  resolver: (any NameResolving)? = nil,
+  resolver: (any NameResolver)? = nil,
   _ change: (inout FilteringProxy.Configuration) -> Void = { _ in },
   _ body: (FilteringProxy, Observed<[FilteringProxyEvent]>) async throws -> Result
 ) async throws -> Result {
   var configuration = FilteringProxy.Configuration()
   configuration.timeout = .seconds(600)
-  configuration.lookup.rules = AddressGuard(
+  configuration.lookup.addressGuard = AddressGuard(
     allowed: ["127.0.0.2/32"].compactMap { AddressRange($0) })
   if let resolver { configuration.lookup.resolver = resolver }
   change(&configuration)

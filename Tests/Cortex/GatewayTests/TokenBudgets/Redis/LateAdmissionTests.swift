@@ -50,7 +50,7 @@ import Testing
       -> Void
   ) async throws {
     try await withRedisServers(count: 1) { servers in
-      try await withClients(servers, silenceLimit: .milliseconds(100)) { shortTimeout in
+      try await withClients(servers, unresponsiveTimeout: .milliseconds(100)) { shortTimeout in
         try await withClients(servers) { longTimeout in
           let store = store(longTimeout[0], timeout: .seconds(60))
           let first = try await store.admit(

@@ -53,7 +53,7 @@ extension Trait where Self == SharedServers {
 
 /// Runs `body` with a client of each server, on an event loop of its own.
 func withClients<Result: Sendable>(
-  _ servers: [RedisServer], silenceLimit: Duration? = nil,
+  _ servers: [RedisServer], unresponsiveTimeout: Duration? = nil,
   _ body: ([RedisClient]) async throws -> Result
 ) async throws -> Result {
   let clients = servers.map { server in
@@ -61,7 +61,7 @@ func withClients<Result: Sendable>(
       address: RedisAddress(host: "127.0.0.1", port: server.port))
     configuration.connectTimeout = .seconds(60)
     configuration.reconnectDelays = .milliseconds(5) ... .milliseconds(50)
-    configuration.silenceLimit = silenceLimit
+    configuration.unresponsiveTimeout = unresponsiveTimeout
     return RedisClient(
       configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
       logger: .silent)
@@ -74,8 +74,8 @@ func withClients<Result: Sendable>(
 }
 
 extension RedisClient {
-  var lanes: EventLoopLanes<RedisClient> {
-    EventLoopLanes([(MultiThreadedEventLoopGroup.singleton.any(), self)])
+  var lanes: PerEventLoop<RedisClient> {
+    PerEventLoop([(MultiThreadedEventLoopGroup.singleton.any(), self)])
   }
 
   /// Sends a raw command.

@@ -74,7 +74,7 @@ struct MCPTestRequest: Sendable {
   }
 
   var id: Int { message["id"]?.integer ?? -1 }
-  func header(_ name: String) -> String? { ScriptedConnection.field(name, of: head) }
+  func header(_ name: String) -> String? { ScriptedConnection.header(name, of: head) }
 }
 
 /// An HTTP connection, owned by its script.
@@ -85,7 +85,7 @@ final class MCPTestConnection {
 
   func request() async throws -> MCPTestRequest {
     let head = try await peer.readHead()
-    let length = ScriptedConnection.field("Content-Length", of: head).flatMap { Int($0) } ?? 0
+    let length = ScriptedConnection.header("Content-Length", of: head).flatMap { Int($0) } ?? 0
     let body = Array(buffer: try await peer.readBytes(length))
     return MCPTestRequest(head: head, message: body.isEmpty ? .null : try JSONValue(parsing: body))
   }

@@ -27,7 +27,7 @@ import Testing
   /// Starts a caller.
   private func caller(
     _ length: Int = 100, deadline: Duration? = nil
-  ) -> Task<Result<Semaphore.Take, SemaphoreError>, Never> {
+  ) -> Task<Result<Semaphore.Acquisition, SemaphoreError>, Never> {
     let (semaphore, key) = (semaphore, key)
     return Task { await semaphore.result(key, length, deadline: deadline) }
   }
@@ -44,7 +44,7 @@ import Testing
     store.state.update { $0.isOpen = false }
     let leader = caller(60)
     try await asked(1)
-    var others: [Task<Result<Semaphore.Take, SemaphoreError>, Never>] = []
+    var others: [Task<Result<Semaphore.Acquisition, SemaphoreError>, Never>] = []
     for index in 0..<50 {
       others.append(caller(61 + index))
       try await follow(index + 1)
@@ -196,7 +196,7 @@ import Testing
 
   @Test func promotedFollowersThatTimeOutPromoteTheNext() async throws {
     let token = try await holdLock()
-    var callers: [Task<Result<Semaphore.Take, SemaphoreError>, Never>] = []
+    var callers: [Task<Result<Semaphore.Acquisition, SemaphoreError>, Never>] = []
     for index in 0...10 {
       callers.append(caller(deadline: clock.now + .seconds(5 * (index + 1))))
       try await follow(index)

@@ -107,7 +107,7 @@ import Testing
       #expect(try await replicas[1].take(key, 1).counts?.numbers == [1, 0, 1])
       #expect(try await replicas[1].take(key, 2).token != nil)
       let counts = try await replicas[0].resize(
-        key, to: 5, lockTime: .seconds(30), deadline: later)
+        key, to: 5, lockTTL: .seconds(30), deadline: later)
       #expect(counts.numbers == [5, 3, 2])
       #expect(try await replicas[0].take(key, 1).counts?.numbers == [1, 0, 2])
       #expect(try await queue.store.counts(key).numbers == [1, 0, 2])
@@ -222,7 +222,9 @@ import Testing
         for attempt in attempts.shuffled() { attempt.cancel() }
         for attempt in attempts {
           let result = await attempt.value
-          if let token = result.token { queue.store.giveBack(key, token: token, podUID: nil) }
+          if let token = result.token {
+            queue.store.releaseInBackground(key, token: token, podUID: nil)
+          }
           if let error = result.error { #expect(error.isCancelled, "\(error)") }
         }
       }

@@ -38,7 +38,7 @@ import Testing
     #expect(
       counts
         == SemaphoreCounts(
-          length: nil, queue: 0, inFlight: 0, stale: 0, oldest: nil, reclaimed: 0, lost: 0,
+          length: nil, free: 0, inFlight: 0, stale: 0, oldest: nil, reclaimed: 0, lost: 0,
           overLength: .zero))
     #expect(try await store.permits(key).isEmpty)
     #expect(try await !store.keys(deadline: later).contains(key))
@@ -94,11 +94,11 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "given-back")
     let token = try await store.permit(key, of: 2, as: .pod("a", uid: "u1"))
     let kept = try await store.permit(key, of: 2, as: .pod("b", uid: "u2"))
-    store.giveBack(key, token: kept, podUID: nil)
-    store.giveBack(key, token: kept, podUID: "u1")
-    store.giveBack(key, token: .uuid(), podUID: "u2")
-    store.giveBack(key, token: token, podUID: "u1")
-    store.giveBack(key, token: token, podUID: "u1")
+    store.releaseInBackground(key, token: kept, podUID: nil)
+    store.releaseInBackground(key, token: kept, podUID: "u1")
+    store.releaseInBackground(key, token: .uuid(), podUID: "u2")
+    store.releaseInBackground(key, token: token, podUID: "u1")
+    store.releaseInBackground(key, token: token, podUID: "u1")
     try await waitUntil("the permit is free") { try await !store.isInFlight(key, token) }
     let next = try #require(try await store.pop(key, 2))
     #expect(try await store.counts(key).numbers == [2, 0, 2])

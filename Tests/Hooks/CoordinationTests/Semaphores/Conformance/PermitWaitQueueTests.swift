@@ -15,13 +15,13 @@ import Testing
     let first = try await store.join(key, "a1", expecting: 0)
     _ = try await store.join(key, "b1", expecting: 1)
     #expect(try await store.counts(key).waiting == 2)
-    #expect(try await store.line(key, deadline: later).map(\.pod) == ["a1", "b1"])
+    #expect(try await store.waiters(key, deadline: later).map(\.pod) == ["a1", "b1"])
 
     #expect(try await store.release(key, tokens[0], "x"))
     #expect(try await store.pop(key, 2) == nil)
     #expect(try await store.pop(key, 2, ahead: 1, as: .pod("b1", uid: "b1")) == nil)
     #expect(try await store.pop(key, 2, ahead: 0, as: .pod("a1", uid: "a1")) != nil)
-    try await store.leaveLine(key, first, deadline: later)
+    try await store.leaveWaitQueue(key, first, deadline: later)
     _ = try await store.join(key, "b1", expecting: 0)
 
     // Free permits beyond the number of waiters are available to other callers.
@@ -38,7 +38,9 @@ import Testing
     let turns = Observed(0)
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
-      group.addTask { await store.watchLine(key, Waiter(id: "a1")) { turns.update { $0 += 1 } } }
+      group.addTask {
+        await store.watchWaitQueue(key, Waiter(id: "a1")) { turns.update { $0 += 1 } }
+      }
       try await withDeadline(.seconds(60), "who waits is told") {
         // A release before the watch has started may be missed, so repeat it.
         while turns.current == 0 {
@@ -48,7 +50,7 @@ import Testing
           try? await withDeadline(.seconds(1), "a turn") {
             try await turns.first { $0 > 0 ? () : nil }
           }
-          try await store.leaveLine(key, waiter, deadline: later)
+          try await store.leaveWaitQueue(key, waiter, deadline: later)
         }
       }
     }
@@ -60,9 +62,9 @@ extension SemaphoreStore {
     _ key: NamespacedKey, _ id: String, expecting ahead: Int,
     sourceLocation: SourceLocation = #_sourceLocation
   ) async throws -> Waiter {
-    let position = try await joinLine(
+    let position = try await joinWaitQueue(
       key, Waiter(id: id), as: .pod(id, uid: id), deadline: later
-    ).place
+    ).position
     #expect(position.ahead == ahead, sourceLocation: sourceLocation)
     return Waiter(id: id, arrival: position.arrival)
   }

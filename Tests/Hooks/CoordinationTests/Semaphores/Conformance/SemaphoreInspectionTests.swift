@@ -42,13 +42,13 @@ import Testing
     }
     #expect(permits.map { $0.holder?.pod } == ["p0", "p2", "p3", "p1"])
     let first = try #require(permits.first)
-    #expect(first.silence >= (kind.usesLeases ? .seconds(1) : store.staleAfter * 0.4))
-    #expect(first.silence < store.staleAfter * 0.9)
-    #expect(try #require(permits.last).silence < store.staleAfter * 0.1)
+    #expect(first.heartbeatAge >= (kind.usesLeases ? .seconds(1) : store.staleAfter * 0.4))
+    #expect(first.heartbeatAge < store.staleAfter * 0.9)
+    #expect(try #require(permits.last).heartbeatAge < store.staleAfter * 0.1)
     let counts = try await store.counts(key)
     #expect(counts.oldest?.token == tokens[0])
     #expect(counts.oldest?.holder == .pod("p0", uid: "p0"))
-    #expect(try #require(counts.oldest).silence >= first.silence)
+    #expect(try #require(counts.oldest).heartbeatAge >= first.heartbeatAge)
   }
 
   @Test(arguments: SemaphoreKind.allCases)
@@ -90,7 +90,8 @@ import Testing
     #expect(permits.count == count)
     #expect(Set(permits.map(\.token)) == tokens)
     #expect(Set(permits.map { $0.holder?.pod }).count == count)
-    #expect(zip(permits, permits.dropFirst()).allSatisfy { $0.silence >= $1.silence - skew })
+    #expect(
+      zip(permits, permits.dropFirst()).allSatisfy { $0.heartbeatAge >= $1.heartbeatAge - skew })
   }
 
   @Test(arguments: SemaphoreKind.allCases)

@@ -50,12 +50,12 @@ import Testing
       guard let token = popped ?? nil else { continue }
       _ = try await store.heartbeat(key, token, as: .pod("p", uid: uid))
       if round % 3 == 0 {
-        store.giveBack(key, token: token, podUID: uid)
+        store.releaseInBackground(key, token: token, podUID: uid)
       } else {
         _ = try await store.release(key, token, uid)
       }
       let counts = try await store.counts(key)
-      #expect(counts.queue + counts.inFlight <= length)
+      #expect(counts.free + counts.inFlight <= length)
     }
   }
 
@@ -97,7 +97,7 @@ import Testing
       }
       let soon = { time.now + .milliseconds(600) }
       _ = try await storeError {
-        try await store.settle(key, length: 3, deadline: soon())
+        try await store.reconcile(key, length: 3, deadline: soon())
       }
       _ = try await storeError {
         try await store.heartbeat(
@@ -134,7 +134,7 @@ import Testing
         if turn % 2 == 0 { for task in tasks { task.cancel() } }
         for task in tasks {
           if let token = try? await task.value {
-            store.giveBack(key, token: token, podUID: podUID)
+            store.releaseInBackground(key, token: token, podUID: podUID)
           }
         }
         try servers[0].resume()
@@ -154,13 +154,13 @@ import Testing
       var turns = 0
       while true {
         do {
-          _ = try await store.settle(
+          _ = try await store.reconcile(
             key, length: length, deadline: time.now + .milliseconds(100 * (turns + 1)))
           break
         } catch {
           turns += 1
           let counts = try await store.counts(key)
-          #expect(counts.queue <= length)
+          #expect(counts.free <= length)
         }
       }
       #expect(try await store.reconcile(key, length).numbers == [length, length, 0])

@@ -87,11 +87,11 @@ import Testing
                   _ = try await store.release(key, token, "u\(client)")
                   #expect(try await !store.release(key, token, "u\(client)"))
                 } else {
-                  store.giveBack(key, token: token, podUID: "u\(client)")
+                  store.releaseInBackground(key, token: token, podUID: "u\(client)")
                 }
               }
               let counts = try await store.counts(key)
-              #expect(counts.inFlight <= most && counts.queue + counts.inFlight <= most)
+              #expect(counts.inFlight <= most && counts.free + counts.inFlight <= most)
             }
             // The remaining holders crash.
           }

@@ -75,7 +75,7 @@ import Testing
       try await queue.restart()
       let key = key
       try await waitUntil("the permit is free again") {
-        try await store.reconcile(key, 1).queue == 1
+        try await store.reconcile(key, 1).free == 1
       }
     }
   }

@@ -65,7 +65,7 @@ import Testing
       // Otherwise the late pops would end in NOSCRIPT, and take nothing.
       try await waitUntil("the server knows the script") {
         guard let token = try? await store.pop(key, 5) else { return false }
-        store.giveBack(key, token: token, podUID: nil)
+        store.releaseInBackground(key, token: token, podUID: nil)
         return true
       }
       try await waitUntilAllAreFree(queue, of: 5)
@@ -95,7 +95,8 @@ import Testing
         for _ in 0..<yields { await Task.yield() }
         attempt.cancel()
         switch await attempt.result {
-        case .success(let token): store.giveBack(key, token: try #require(token), podUID: nil)
+        case .success(let token):
+          store.releaseInBackground(key, token: try #require(token), podUID: nil)
         case .failure(let error): #expect((error as? StoreError)?.kind == .cancelled)
         }
       }
@@ -111,7 +112,7 @@ import Testing
       try await waitUntil("the connection is gone") {
         (try? await queue.store.check(deadline: later)) == nil
       }
-      queue.store.giveBack(key, token: token, podUID: nil)
+      queue.store.releaseInBackground(key, token: token, podUID: nil)
       try await queue.server.restart()
       try await waitUntilAllAreFree(queue, of: 3)
     }
@@ -121,7 +122,7 @@ import Testing
     let length = Soak.size(50, soaking: 300)
     try await withQueue { queue in
       let store = RedisSemaphoreStore(
-        lanes: [
+        clients: [
           .init(
             eventLoop: MultiThreadedEventLoopGroup.singleton.any(), client: client(of: queue.server)
           )
@@ -132,7 +133,7 @@ import Testing
         _ = try await store.reconcile(key, length)
         for _ in 0..<length {
           let token = try #require(try await store.pop(key, length))
-          store.giveBack(key, token: token, podUID: nil)
+          store.releaseInBackground(key, token: token, podUID: nil)
         }
         await services.triggerGracefulShutdown()
         try await group.waitForAll()
@@ -148,7 +149,7 @@ import Testing
       // The command timeout is an hour, so only the deadlines can end the calls.
       for error in [
         try await storeError {
-          try await queue.store.settle(key, length: 3, deadline: time.now + .milliseconds(100))
+          try await queue.store.reconcile(key, length: 3, deadline: time.now + .milliseconds(100))
         },
         try await storeError {
           try await queue.store.keys(deadline: time.now + .milliseconds(100))

@@ -75,7 +75,8 @@ import Testing
     _ = try await queue.direct.command("DEL", "semaphore/\(key)")
     _ = try await queue.direct.command("SET", "semaphore/\(key)", "text")
     let deadline = later
-    let result = try await queue.store.reading(deadline: deadline) { () throws(StoreError) in
+    let result = try await queue.store.isolatingKeyFailure(deadline: deadline) {
+      () throws(StoreError) in
       try await queue.store.counts(key, deadline: deadline)
     }
     #expect("\(result)".contains("WRONGTYPE"))

@@ -111,7 +111,7 @@ import Testing
               if let token = try await store.pop(key, length, as: claim) { tokens.insert(token) }
             case 3..<5:
               let counts = try await store.reconcile(key, length)
-              #expect(counts.queue + counts.inFlight == length)
+              #expect(counts.free + counts.inFlight == length)
             case 5..<7:
               guard let token = tokens.randomElement(using: &random) else { continue }
               if try await store.heartbeat(key, token, as: holder).isLost { tokens.remove(token) }
@@ -122,13 +122,13 @@ import Testing
                 _ = try await store.release(key, token, "u\(client)")
                 #expect(try await !store.release(key, token, "u\(client)"))
               } else {
-                store.giveBack(key, token: token, podUID: "u\(client)")
+                store.releaseInBackground(key, token: token, podUID: "u\(client)")
               }
             default:
               if client == 0 { try await subject.pass(store.staleAfter * 0.6, key) }
             }
             let counts = try await store.counts(key)
-            #expect(counts.inFlight <= length && counts.queue + counts.inFlight <= length)
+            #expect(counts.inFlight <= length && counts.free + counts.inFlight <= length)
           }
           // The remaining holders crash.
         }

@@ -17,7 +17,7 @@ final class GatedStore: SemaphoreStore {
 
   var staleAfter: Duration { memory.staleAfter }
 
-  func settle(
+  func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
     state.update { $0.asked.append(length) }
@@ -28,7 +28,7 @@ final class GatedStore: SemaphoreStore {
     }
     let failure = state.update { $0.failures.isEmpty ? nil : $0.failures.removeFirst() }
     if let failure { throw failure }
-    return try await memory.settle(key, length: length, deadline: deadline)
+    return try await memory.reconcile(key, length: length, deadline: deadline)
   }
 
   func pop(
@@ -39,31 +39,31 @@ final class GatedStore: SemaphoreStore {
       key, length: length, ahead: ahead, as: holder, lifetime: lifetime, deadline: deadline)
   }
 
-  func joinLine(
+  func joinWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> (place: Place, counts: SemaphoreCounts) {
-    try await memory.joinLine(key, waiter, as: holder, deadline: deadline)
+  ) async throws(StoreError) -> (position: QueuePosition, counts: SemaphoreCounts) {
+    try await memory.joinWaitQueue(key, waiter, as: holder, deadline: deadline)
   }
 
-  func leaveLine(
+  func leaveWaitQueue(
     _ key: NamespacedKey, _ waiter: Waiter, deadline: Duration
   ) async throws(StoreError) {
-    try await memory.leaveLine(key, waiter, deadline: deadline)
+    try await memory.leaveWaitQueue(key, waiter, deadline: deadline)
   }
 
-  func watchLine(
-    _ key: NamespacedKey, _ waiter: Waiter, onTurn: @escaping @Sendable () -> Void
+  func watchWaitQueue(
+    _ key: NamespacedKey, _ waiter: Waiter, onWakeup: @escaping @Sendable () -> Void
   ) async {
-    await memory.watchLine(key, waiter, onTurn: onTurn)
+    await memory.watchWaitQueue(key, waiter, onWakeup: onWakeup)
   }
 
-  func line(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
-    try await memory.line(key, deadline: deadline)
+  func waiters(_ key: NamespacedKey, deadline: Duration) async throws(StoreError) -> [Holder] {
+    try await memory.waiters(key, deadline: deadline)
   }
 
   func heartbeat(
     _ key: NamespacedKey, token: Token, as holder: Holder, deadline: Duration
-  ) async throws(StoreError) -> Heartbeat {
+  ) async throws(StoreError) -> HeartbeatResult {
     try await memory.heartbeat(key, token: token, as: holder, deadline: deadline)
   }
 
@@ -73,8 +73,8 @@ final class GatedStore: SemaphoreStore {
     try await memory.release(key, token: token, podUID: podUID, deadline: deadline)
   }
 
-  func giveBack(_ key: NamespacedKey, token: Token, podUID: String?) {
-    memory.giveBack(key, token: token, podUID: podUID)
+  func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
+    memory.releaseInBackground(key, token: token, podUID: podUID)
   }
 
   func counts(

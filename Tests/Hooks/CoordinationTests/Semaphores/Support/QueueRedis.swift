@@ -34,7 +34,7 @@ func withQueueStores<Result: Sendable>(
   let clients = configurations.map { _ in client(of: server) }
   let stores = zip(clients, configurations).map {
     RedisSemaphoreStore(
-      lanes: [.init(eventLoop: MultiThreadedEventLoopGroup.singleton.any(), client: $0)],
+      clients: [.init(eventLoop: MultiThreadedEventLoopGroup.singleton.any(), client: $0)],
       configuration: $1, time: clock, logger: .silent)
   }
   return try await withThrowingTaskGroup(of: Void.self) { group in

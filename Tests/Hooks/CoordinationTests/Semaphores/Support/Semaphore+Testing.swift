@@ -4,15 +4,15 @@ import Testing
 extension Semaphore {
   func take(
     _ key: NamespacedKey, _ length: Int, as holder: Holder = .pod("a"), deadline: Duration? = nil
-  ) async throws(SemaphoreError) -> Take {
-    try await take(
-      key, length: length, lockTime: .seconds(30), as: holder, lifetime: .seconds(60),
+  ) async throws(SemaphoreError) -> Acquisition {
+    try await acquire(
+      key, length: length, lockTTL: .seconds(30), as: holder, lifetime: .seconds(60),
       deadline: deadline ?? later)
   }
 
   func result(
     _ key: NamespacedKey, _ length: Int, as holder: Holder = .pod("a"), deadline: Duration? = nil
-  ) async -> Result<Take, SemaphoreError> {
+  ) async -> Result<Acquisition, SemaphoreError> {
     do throws(SemaphoreError) {
       return .success(try await take(key, length, as: holder, deadline: deadline))
     } catch {
@@ -39,7 +39,7 @@ extension SemaphoreError {
   var isLockHeld: Bool { if case .lockHeld = self { true } else { false } }
 }
 
-extension Result where Success == Semaphore.Take, Failure == SemaphoreError {
+extension Result where Success == Semaphore.Acquisition, Failure == SemaphoreError {
   var token: Token? { try? get().token }
   var error: SemaphoreError? { if case .failure(let error) = self { error } else { nil } }
 }

@@ -3,7 +3,7 @@ import Testing
 
 extension SemaphoreStore {
   func reconcile(_ key: NamespacedKey, _ length: Int) async throws -> SemaphoreCounts {
-    try await settle(key, length: length, deadline: later)
+    try await reconcile(key, length: length, deadline: later)
   }
 
   func pop(
@@ -24,7 +24,8 @@ extension SemaphoreStore {
     return try #require(try await pop(key, length, as: holder), sourceLocation: sourceLocation)
   }
 
-  func heartbeat(_ key: NamespacedKey, _ token: Token, as holder: Holder) async throws -> Heartbeat
+  func heartbeat(_ key: NamespacedKey, _ token: Token, as holder: Holder) async throws
+    -> HeartbeatResult
   {
     try await heartbeat(key, token: token, as: holder, deadline: later)
   }
@@ -48,15 +49,15 @@ extension SemaphoreStore {
 
 extension SemaphoreCounts {
   /// The counts that most tests check.
-  var numbers: [Int?] { [length, queue, inFlight] }
+  var numbers: [Int?] { [length, free, inFlight] }
 }
 
-extension Heartbeat {
+extension HeartbeatResult {
   var isLost: Bool { if case .lost = self { true } else { false } }
   var overLength: Duration? { if case .lost(let overLength) = self { overLength } else { nil } }
 }
 
-extension Semaphore.Take {
+extension Semaphore.Acquisition {
   var token: Token? { if case .granted(let token) = self { token } else { nil } }
   var counts: SemaphoreCounts? { if case .exhausted(let counts) = self { counts } else { nil } }
 }

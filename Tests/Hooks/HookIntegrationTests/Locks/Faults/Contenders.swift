@@ -20,7 +20,7 @@ final class Contenders: Sendable {
   static let expiration = Soak.size(15, soaking: 6)
 
   let cluster: LocalCluster
-  let register = GuardedRegister()
+  let register = FencedRegister()
   /// The environment of a sidecar whose wall clock jumps.
   private let jumpingClock: [String: String]
   private let state = Observed(State())
@@ -123,7 +123,7 @@ final class Contenders: Sendable {
     pod.signalSidecars(.stop)
     try? await Task.sleep(for: time)
     pod.signalSidecars(.resume)
-    register.note { $0.freezes.append(.init(pod.uid, from: from, until: now)) }
+    register.record { $0.freezes.append(.init(pod.uid, from: from, until: now)) }
     state.update { _ = $0.frozen.remove(pod.uid) }
   }
 
@@ -143,8 +143,8 @@ final class Contenders: Sendable {
         }
         if let lock, lock.held, let current = lock.fencingToken.flatMap({ UInt64(exactly: $0) }) {
           token = current
-          register.note {
-            $0.statements.append(.init(pod.uid, token: current, asked: asked, answered: now))
+          register.record {
+            $0.reports.append(.init(pod.uid, token: current, requestedAt: asked, respondedAt: now))
           }
         }
         if let token { register.write(token, by: pod.uid) }

@@ -41,7 +41,7 @@ private struct LockFaultRun: Sendable {
         $0.redisCount = store == .threeEtcd ? 0 : members
         $0.etcdCount = store == .threeEtcd ? members : 0
         $0.redis.appendOnly = true
-        $0.storePort = { port in relays.first { $0.lead(to: port) }?.port ?? port }
+        $0.storePort = { port in relays.first { $0.forward(to: port) }?.port ?? port }
         // Keeps short the claim of a Pod that dies before its sidecar starts.
         $0.hooks = [.init(.exactlyOne, arguments: ["--claim-seconds", "5"], replicas: 2)]
         // The default timeouts, so that the hooks give up on servers that fail.
@@ -54,7 +54,7 @@ private struct LockFaultRun: Sendable {
         try await disturb(contenders, relays)
         await #expect(throws: Never.self) { try await expectSuccessor(contenders) }
         let history = contenders.history
-        #expect(history.findings(Self.bound).isEmpty, "FAULT_SEED=\(faultSeed)")
+        #expect(history.violations(Self.bound).isEmpty, "FAULT_SEED=\(faultSeed)")
         #expect(contenders.violations.isEmpty, "FAULT_SEED=\(faultSeed)")
       }
     }
@@ -96,7 +96,7 @@ private struct LockFaultRun: Sendable {
 
   /// A new Pod must now get the lock. The checker looks for its run.
   private func expectSuccessor(_ contenders: Contenders) async throws {
-    contenders.register.note { [now = contenders.now] in $0.quietFrom = now }
+    contenders.register.record { [now = contenders.now] in $0.faultsEndedAt = now }
     try await poll("the last Pod runs") { () -> Void? in
       do {
         return try await contenders.live("last", waits: true) { _ in }

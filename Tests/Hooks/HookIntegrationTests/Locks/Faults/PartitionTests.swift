@@ -39,7 +39,7 @@ import Testing
   ) throws -> JSONValue {
     var sidecar = try #require(pod["spec"]?["initContainers"]?.array?.first)
     var arguments = try #require(sidecar["args"]?.array).compactMap(\.string)
-    for (port, relay) in zip(ports, relays) where relay.lead(to: port) {
+    for (port, relay) in zip(ports, relays) where relay.forward(to: port) {
       arguments = arguments.map { $0.replacing(":\(port)", with: ":\(relay.port)") }
     }
     sidecar["args"] = .array(arguments.map(JSONValue.string))

@@ -83,6 +83,6 @@ struct StoreNemesis: Sendable {
   ) async throws {
     for victim in victims { relays[victim].set(link) }
     try await Task.sleep(for: time)
-    for victim in victims { relays[victim].set(.whole) }
+    for victim in victims { relays[victim].set(.healthy) }
   }
 }

@@ -42,7 +42,7 @@ final class StubAPIServer: Sendable {
 
   /// Runs `body` with a client of a server that gives these responses.
   static func with<Result: Sendable>(
-    _ responses: [Response], token: KubernetesAccess.Source? = nil,
+    _ responses: [Response], token: KubernetesConfiguration.Source? = nil,
     readFile: @escaping FileReader = { _ in [] },
     _ body: (KubernetesClient, StubAPIServer) async throws -> Result
   ) async throws -> Result {
@@ -50,7 +50,7 @@ final class StubAPIServer: Sendable {
     return try await withScriptedServer { connection in
       while true { try await api.serve(connection) }
     } _: { port in
-      var access = KubernetesAccess(
+      var access = KubernetesConfiguration(
         server: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: port))
       access.token = token
       let client = KubernetesClient(
@@ -61,7 +61,7 @@ final class StubAPIServer: Sendable {
 
   private func serve(_ connection: ScriptedConnection) async throws {
     let head = try await connection.readHead()
-    let length = ScriptedConnection.field("content-length", of: head).flatMap { Int($0) } ?? 0
+    let length = ScriptedConnection.header("content-length", of: head).flatMap { Int($0) } ?? 0
     let body = String(buffer: try await connection.readBytes(length))
     let response = state.update { state in
       state.requests.append(Request(head: head, body: body))

@@ -13,7 +13,7 @@ import Testing
     let verdict = try await webhookFixture.create(Pods.permitPod())
     #expect(verdict.outcome == .exhausted && !verdict.outcome.isAllowed)
     #expect(verdict.response.patch == nil && verdict.claim == nil)
-    let refusal = try #require(verdict.response.refusal)
+    let refusal = try #require(verdict.response.denial)
     #expect(refusal.code == 403)
     // Both have the same heartbeat time.
     let texts = (1...2).map {
@@ -29,7 +29,7 @@ import Testing
     _ = try await webhookFixture.admit(Pods.permitPod(name: nil, length: "1"))
     let verdict = try await webhookFixture.create(Pods.permitPod(length: "1"))
     #expect(
-      verdict.response.refusal?.message
+      verdict.response.denial?.message
         == "no semaphore available: 1 of 1 permit is in flight; the holder with the oldest "
         + "heartbeat is Pod app-…, which is starting, 0 s ago")
   }
@@ -37,7 +37,7 @@ import Testing
   @Test func refusalContainsNoToken() async throws {
     let webhookFixture = PermitAdmissionFixture()
     let tokens = try await webhookFixture.queue.occupy(length: 2)
-    let message = try await webhookFixture.create(Pods.permitPod()).response.refusal?.message ?? ""
+    let message = try await webhookFixture.create(Pods.permitPod()).response.denial?.message ?? ""
     for token in tokens { #expect(!message.contains(token.text)) }
   }
 
@@ -62,7 +62,7 @@ import Testing
     #expect(outcomes.count { $0 == .granted } == 20)
     #expect(outcomes.count { $0 == .exhausted } == 30)
     let numbers = try await webhookFixture.queue.numbers()
-    #expect(numbers.inFlight == 20 && numbers.queue == 0)
+    #expect(numbers.inFlight == 20 && numbers.free == 0)
   }
 
   @Test func raisingTheLengthAdmitsAndLoweringItEvictsNoPod() async throws {
@@ -70,7 +70,7 @@ import Testing
     let others = try await webhookFixture.queue.occupy(length: 2)
     _ = try await webhookFixture.admit(Pods.permitPod(length: "3"))
     let lowered = try await webhookFixture.create(Pods.permitPod(length: "1"))
-    #expect(lowered.response.refusal?.message.contains("3 of 1 permit is in flight") == true)
+    #expect(lowered.response.denial?.message.contains("3 of 1 permit is in flight") == true)
     #expect(try await webhookFixture.queue.inFlight().count == 3)
     for (place, token) in others.enumerated() {
       webhookFixture.queue.releaseOccupied(token, of: place + 1)

@@ -12,7 +12,7 @@ import Testing
   ) async throws {
     let webhookFixture = PermitAdmissionFixture()
     let verdict = try await webhookFixture.create(pod, fields)
-    #expect(verdict.response.refusal == .init(code: 403, message: message))
+    #expect(verdict.response.denial == .init(code: 403, message: message))
     #expect(verdict.response.patch == nil)
     #expect(verdict.outcome == outcome && verdict.claim == nil)
     #expect(webhookFixture.queue.calls == [] && webhookFixture.locks.calls == [])

@@ -30,7 +30,7 @@ import Testing
     _ = try await webhookFixture.admit(Pods.permitPod(), Self.dry)
     #expect(webhookFixture.queue.calls == [.counts] && webhookFixture.locks.calls == [])
     let numbers = try await webhookFixture.queue.numbers()
-    #expect(numbers.length == nil && numbers.queue == 0 && numbers.inFlight == 0)
+    #expect(numbers.length == nil && numbers.free == 0 && numbers.inFlight == 0)
   }
 
   @Test func exhaustedSemaphoreIsAlsoDenied() async throws {
@@ -38,7 +38,7 @@ import Testing
     _ = try await webhookFixture.admit(Pods.permitPod(length: "1"))
     let dry = try await webhookFixture.create(Pods.permitPod(length: "1"), Self.dry)
     let real = try await webhookFixture.create(Pods.permitPod(length: "1"))
-    #expect(dry.outcome == .exhausted && dry.response.refusal == real.response.refusal)
+    #expect(dry.outcome == .exhausted && dry.response.denial == real.response.denial)
   }
 
   /// A permit that the real request would reclaim counts as free.
@@ -81,6 +81,6 @@ import Testing
     let webhookFixture = PermitAdmissionFixture()
     webhookFixture.queue.fail(.counts)
     let verdict = try await webhookFixture.create(Pods.permitPod(), Self.dry)
-    #expect(verdict.outcome == .storeUnavailable && verdict.response.refusal?.code == 500)
+    #expect(verdict.outcome == .storeUnavailable && verdict.response.denial?.code == 500)
   }
 }

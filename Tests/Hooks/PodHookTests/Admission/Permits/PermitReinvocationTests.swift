@@ -21,7 +21,7 @@ import Testing
     pod["spec"]?["initContainers"] = [Pods.container("istio-init"), first.sidecar]
     let second = try await webhookFixture.create(pod, ["uid": "another"])
     #expect(second.outcome == .reinvoked && second.claim == nil)
-    #expect(second.response.refusal == nil && second.response.patch == nil)
+    #expect(second.response.denial == nil && second.response.patch == nil)
     #expect(try await webhookFixture.queue.inFlight().map(\.token) == [first.token])
     #expect(webhookFixture.queue.calls == [.settle, .pop, .permit])
   }

@@ -9,7 +9,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct PermitStoreFailureTests {
   private func expectFailure(_ verdict: PodAdmission.Verdict) throws {
     #expect(verdict.outcome == .storeUnavailable && !verdict.outcome.isAllowed)
-    let refusal = try #require(verdict.response.refusal)
+    let refusal = try #require(verdict.response.denial)
     #expect(refusal.code == 500)
     #expect(refusal.message.contains("redis-1:6379: connection refused"))
     #expect(verdict.response.patch == nil && verdict.claim == nil)
@@ -75,8 +75,8 @@ import Testing
       AdmissionFixture.key, as: holder, ttl: .seconds(60), deadline: .zero)
     let verdict = try await webhookFixture.create(Pods.permitPod())
     #expect(verdict.outcome == .misconfigured)
-    #expect(verdict.response.refusal?.code == 500)
-    let message = verdict.response.refusal?.message ?? ""
+    #expect(verdict.response.denial?.code == 500)
+    let message = verdict.response.denial?.message ?? ""
     #expect(message.contains("lock of exactly-one-pod-hook under this name"))
     #expect(message.contains("--key-prefix"))
     #expect(message.contains(name.isEmpty ? "a Pod holds" : "Pod exactly-one-0 holds"))
@@ -93,7 +93,8 @@ import Testing
     guard case .granted(let lease) = result else { throw AdmissionFixture.Occupied() }
     async let verdict = webhookFixture.create(Pods.permitPod())
     await webhookFixture.time.settle()
-    webhookFixture.locks.memory.giveBack(AdmissionFixture.key, token: lease.token, podUID: nil)
+    webhookFixture.locks.memory.releaseInBackground(
+      AdmissionFixture.key, token: lease.token, podUID: nil)
     if let alarm = webhookFixture.time.nextAlarm { webhookFixture.time.advance(to: alarm) }
     #expect(try await verdict.outcome == .granted)
     try await webhookFixture.expectNoLock()
@@ -107,7 +108,7 @@ import Testing
     async let verdict = webhookFixture.create(Pods.permitPod())
     await webhookFixture.time.settle()
     webhookFixture.time.advance(by: .seconds(9))
-    let refusal = try await verdict.response.refusal
+    let refusal = try await verdict.response.denial
     #expect(refusal?.code == 500)
     #expect(
       refusal?.message.contains("at-least holds the lock around the semaphore; try again") == true)
@@ -128,9 +129,9 @@ import Testing
       """
     let verdict = await webhookFixture.hook.review(
       try .init(parsing: Array(text.utf8)), deadline: .seconds(2000))
-    #expect(verdict.outcome == .ambiguous && verdict.response.refusal?.code == 403)
+    #expect(verdict.outcome == .ambiguous && verdict.response.denial?.code == 403)
     #expect(webhookFixture.queue.calls == [.settle, .pop, .giveBack])
     let numbers = try await webhookFixture.queue.numbers()
-    #expect(numbers.inFlight == 0 && numbers.queue == 1)
+    #expect(numbers.inFlight == 0 && numbers.free == 1)
   }
 }

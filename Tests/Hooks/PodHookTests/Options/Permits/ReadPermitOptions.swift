@@ -19,7 +19,7 @@ struct PermitWebhookCommand: ParsableArguments {
     let heartbeatInterval: Duration
     let queue: QueueConfiguration
     let store: StoreConfiguration
-    let faults: [OptionFault]
+    let faults: [OptionError]
   }
 
   static func read(_ arguments: [String], _ environment: [String: String] = [:]) throws -> Read {
@@ -55,7 +55,7 @@ struct PermitSidecarCommand: ParsableArguments {
     let address: ListenAddress
     let queue: QueueConfiguration
     let store: StoreConfiguration
-    let faults: [OptionFault]
+    let faults: [OptionError]
   }
 
   static func read(
@@ -86,7 +86,7 @@ struct PermitInspectionCommand: ParsableArguments {
   struct Read {
     let key: NamespacedKey?
     let queue: QueueConfiguration
-    let faults: [OptionFault]
+    let faults: [OptionError]
   }
 
   static func read(_ arguments: [String], _ environment: [String: String] = [:]) throws -> Read {

@@ -50,7 +50,7 @@ import Testing
       await group.triggerGracefulShutdown()
     }
     let numbers = try await original.queue.numbers()
-    #expect(numbers.inFlight == 0 && numbers.queue == 2)
+    #expect(numbers.inFlight == 0 && numbers.free == 2)
   }
 
   /// If the original's sidecar has not started yet, the copy can take over the claim.

@@ -16,7 +16,7 @@ import Testing
         pauses.insert(pause)
         await fixture.time.step()
         #expect(fixture.isReady)
-        #expect(try await fixture.own().first?.silence == .zero)
+        #expect(try await fixture.own().first?.heartbeatAge == .zero)
       }
       #expect(pauses.count > 1)
       #expect(fixture.queue.calls.count { $0 == .heartbeat } == 21)
@@ -56,7 +56,7 @@ import Testing
       fixture.queue.recover()
       await fixture.time.step()
       #expect(fixture.isReady)
-      #expect(try await fixture.own().first?.silence == .zero)
+      #expect(try await fixture.own().first?.heartbeatAge == .zero)
       let pause = try #require(fixture.time.nextAlarm) - fixture.time.now
       #expect(pause >= .seconds(27))
       await group.triggerGracefulShutdown()
@@ -87,7 +87,7 @@ import Testing
       await fixture.time.settle()
       #expect(fixture.isReady)
       #expect(try await fixture.own().map(\.token) == [fixture.configuration.token])
-      #expect(try await fixture.own().first?.silence == .zero)
+      #expect(try await fixture.own().first?.heartbeatAge == .zero)
       await group.triggerGracefulShutdown()
     }
   }
@@ -99,7 +99,7 @@ import Testing
       await fixture.time.step(3)
       let silent = try await fixture.queue.inFlight().filter { others.contains($0.token) }
       let expected = fixture.time.now - .seconds(1000)
-      #expect(silent.map(\.silence) == [expected, expected])
+      #expect(silent.map(\.heartbeatAge) == [expected, expected])
       await group.triggerGracefulShutdown()
     }
   }

@@ -9,7 +9,7 @@ import Testing
   private func expectNothingIsTaken(_ fixture: PermitSidecarFixture) async throws {
     let numbers = try await fixture.queue.numbers()
     #expect(numbers.inFlight == 0)
-    #expect(numbers.length == nil || numbers.queue == numbers.length)
+    #expect(numbers.length == nil || numbers.free == numbers.length)
     #expect(try await fixture.locks.owner(PermitSidecarFixture.key) == nil)
   }
 
@@ -98,7 +98,7 @@ import Testing
       await fixture.time.settle()
       #expect(fixture.isReady)
       let numbers = try await fixture.queue.numbers()
-      #expect(numbers.length == 5 && numbers.queue == 4)
+      #expect(numbers.length == 5 && numbers.free == 4)
       await group.triggerGracefulShutdown()
     }
   }
@@ -127,7 +127,7 @@ import Testing
       await fixture.time.step(5)
       #expect(!fixture.isHeld)
       let numbers = try await fixture.queue.numbers()
-      #expect(numbers.length == 1 && numbers.inFlight == 1 && numbers.queue == 0)
+      #expect(numbers.length == 1 && numbers.inFlight == 1 && numbers.free == 0)
       fixture.queue.releaseOccupied(others[2], of: 3)
       await fixture.time.step()
       #expect(fixture.isReady)

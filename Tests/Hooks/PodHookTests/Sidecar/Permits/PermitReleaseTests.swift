@@ -7,7 +7,7 @@ import Testing
 @Suite(.timeLimit(.minutes(2))) struct PermitReleaseTests {
   private func expectAllAreBack(_ fixture: PermitSidecarFixture, of length: Int) async throws {
     let numbers = try await fixture.queue.numbers()
-    #expect(numbers.inFlight == 0 && numbers.queue == length)
+    #expect(numbers.inFlight == 0 && numbers.free == length)
   }
 
   @Test func nativeSidecarReleasesThePermitImmediately() async throws {
@@ -90,7 +90,7 @@ import Testing
         fixture.time.advance(to: alarm)
         await fixture.time.settle(2)
         #expect(fixture.isHeld)
-        #expect(try await fixture.own().first?.silence == .zero)
+        #expect(try await fixture.own().first?.heartbeatAge == .zero)
       }
       fixture.time.advance(to: .seconds(1099))
     }

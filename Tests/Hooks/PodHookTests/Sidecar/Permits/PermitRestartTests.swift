@@ -25,7 +25,7 @@ import Testing
       #expect(fixture.isReady)
       let own = try await fixture.own()
       #expect(own.map(\.token) == [before.configuration.token])
-      #expect(own.first?.silence == .zero)
+      #expect(own.first?.heartbeatAge == .zero)
       #expect(fixture.exposes("permit_sidecar_crashes_total 1"))
       #expect(fixture.exposes("permit_lost_total 0"))
       await group.triggerGracefulShutdown()
@@ -49,7 +49,7 @@ import Testing
       #expect(fixture.exposes("permit_lost_total 0"))
       #expect(fixture.locks.calls.count { $0 == .acquire } == 1)
       await fixture.time.step(2)
-      #expect(try await fixture.own().first?.silence == .zero)
+      #expect(try await fixture.own().first?.heartbeatAge == .zero)
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned && fixture.exits.codes == [])

@@ -50,7 +50,7 @@ final class FaultProxy: Sendable {
       origin: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: target))
     configuration.waitTimeout = .seconds(120)
     configuration.connectTimeout = .seconds(120)
-    configuration.answerTimeout = .seconds(120)
+    configuration.responseTimeout = .seconds(120)
     configuration.bodyIdleTimeout = .seconds(120)
     let upstream = try HTTPUpstream(
       configuration: configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton)

@@ -2,7 +2,7 @@ import Synchronization
 
 /// A simulated resource that rejects writes with an outdated fencing token, and records the
 /// history.
-package final class GuardedRegister: Sendable {
+package final class FencedRegister: Sendable {
   private struct State {
     var greatest: UInt64 = 0
     var refused = 0
@@ -25,7 +25,7 @@ package final class GuardedRegister: Sendable {
     }
   }
 
-  package func note(_ change: (inout LockHistory) -> Void) {
+  package func record(_ change: (inout LockHistory) -> Void) {
     state.withLock { change(&$0.history) }
   }
 }

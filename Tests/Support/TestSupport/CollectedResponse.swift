@@ -3,7 +3,7 @@ package import NIOCore
 package import NIOHTTP1
 
 /// A complete HTTP response.
-package struct Reply: Sendable {
+package struct CollectedResponse: Sendable {
   package let status: UInt
   package let version: HTTPVersion
   package let headers: HTTPHeaders
@@ -15,17 +15,19 @@ package struct Reply: Sendable {
 extension HTTPClient {
   /// Sends a request and reads the whole response, up to 16 MiB.
   package func send(_ request: HTTPClientRequest, timeout: TimeAmount = .seconds(120)) async throws
-    -> Reply
+    -> CollectedResponse
   {
     let response = try await execute(request, deadline: .now() + timeout)
     let body = try await response.body.collect(upTo: 16 << 20)
-    return Reply(
+    return CollectedResponse(
       status: response.status.code, version: response.version, headers: response.headers,
       body: Array(body.readableBytesView))
   }
 
   /// Sends a GET request.
-  package func get(_ url: String, timeout: TimeAmount = .seconds(120)) async throws -> Reply {
+  package func get(_ url: String, timeout: TimeAmount = .seconds(120)) async throws
+    -> CollectedResponse
+  {
     try await send(HTTPClientRequest(url: url), timeout: timeout)
   }
 
@@ -33,7 +35,7 @@ extension HTTPClient {
   package func post(
     _ url: String, _ body: [UInt8], type: String? = "application/json", isChunked: Bool = false,
     timeout: TimeAmount = .seconds(120)
-  ) async throws -> Reply {
+  ) async throws -> CollectedResponse {
     var request = HTTPClientRequest(url: url)
     request.method = .POST
     if let type { request.headers.add(name: "content-type", value: type) }

@@ -7,7 +7,7 @@ import JSON
 ///
 /// Only public channels are read, because a user of the agent may not belong to the private
 /// channels that the bot is in.
-package struct SlackOpener: Opener {
+package struct SlackConnector: Connector {
   /// Size limits in bytes, for one message and for the whole thread.
   private static let maximumMessage = 32 << 10
   private static let maximumText = 256 << 10

@@ -2,7 +2,7 @@ package import Agent
 
 /// Reads the URLs of one service through its API, because its web pages require a login or show
 /// less.
-package protocol Opener: Sendable {
+package protocol Connector: Sendable {
   /// Whether this connector handles the URL. It makes no request.
   func canOpen(_ address: WebAddress) -> Bool
 

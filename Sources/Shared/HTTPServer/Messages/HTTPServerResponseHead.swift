@@ -5,7 +5,7 @@ package import NIOHTTP1
 /// The status line and headers of a response, serialized as they are added.
 ///
 /// The connection adds `date`, `connection`, and `content-length` or `transfer-encoding`.
-package struct HTTPAnswerHead: Sendable {
+package struct HTTPServerResponseHead: Sendable {
   package let status: HTTPResponseStatus
   var bytes: ByteBuffer
 

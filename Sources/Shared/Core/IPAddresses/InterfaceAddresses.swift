@@ -1,7 +1,7 @@
 package import Glibc
 
 /// The addresses of this host's network interfaces.
-package enum OwnAddresses {
+package enum InterfaceAddresses {
   /// Reads the addresses again on each call, because interfaces can change.
   package static func current() -> [AddressRange] {
     var list: UnsafeMutablePointer<ifaddrs>?

@@ -4,7 +4,7 @@ package import Core
 package import NIOCore
 
 /// The browser of one agent response. It connects on first use and disconnects when ``run()`` ends.
-package final class BrowserVisit: Sendable {
+package final class AgentBrowser: Sendable {
   private enum State: Sendable {
     case idle
     case requested
@@ -13,14 +13,14 @@ package final class BrowserVisit: Sendable {
   }
 
   private let endpoint: BrowserEndpoint
-  private let lookup: GuardedLookup
+  private let lookup: GuardedResolver
   private let group: any EventLoopGroup
   private let state = Observed(State.idle)
 
   /// `lookup` checks the URLs that tools open. The browser server must guard the requests that
   /// pages make themselves.
   package init(
-    _ endpoint: BrowserEndpoint, lookup: GuardedLookup, eventLoopGroup: any EventLoopGroup
+    _ endpoint: BrowserEndpoint, lookup: GuardedResolver, eventLoopGroup: any EventLoopGroup
   ) {
     self.endpoint = endpoint
     self.lookup = lookup
@@ -70,10 +70,10 @@ package final class BrowserVisit: Sendable {
   /// - Throws: `ToolError` if the URL is blocked or navigation fails.
   func open(_ address: WebAddress, in page: Page) async throws -> Navigation? {
     do {
-      _ = try await lookup.reachable(
-        address.host, before: .now() + .seconds(10), on: group.next()
+      _ = try await lookup.resolve(
+        address.host, deadline: .now() + .seconds(10), on: group.next()
       ).get()
-    } catch let refusal as AddressGuard.Refusal {
+    } catch let refusal as AddressGuard.BlockedAddressError {
       throw ToolError("\(address.host) may not be opened: \(refusal).")
     } catch {
       // The lookup failed here, but the browser may reach the host through a proxy.
@@ -111,7 +111,7 @@ package final class BrowserVisit: Sendable {
     options.maximumBytes = 100_000
     let text = try await page.accessibleText(options)
     return PageText(
-      text: text.text + (text.isCut ? "\n[… there is more on the page …]" : ""),
+      text: text.text + (text.isTruncated ? "\n[… there is more on the page …]" : ""),
       status: navigation?.status)
   }
 }

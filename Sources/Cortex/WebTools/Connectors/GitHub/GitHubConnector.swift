@@ -6,7 +6,7 @@ import JSON
 /// Reads GitHub repositories, files, issues, pull requests, commits, releases and gists.
 ///
 /// Every user of the agent can read whatever the token can, so scope the token accordingly.
-package struct GitHubOpener: Opener {
+package struct GitHubConnector: Connector {
   private let api: GitHubAPI
   private let site: HTTPOrigin
 

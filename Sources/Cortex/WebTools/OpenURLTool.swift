@@ -5,27 +5,28 @@ import NIOHTTP1
 
 /// The `open_url` tool. It reads a URL through a connector if one matches. Otherwise it downloads
 /// the URL, and renders HTML in the browser if one is available.
-package struct OpenTool: AgentTool {
+package struct OpenURLTool: AgentTool {
   /// Longer pages are truncated.
   private static let maximumPageBytes = 2 << 20
   /// Longer PDFs and images are rejected, because they are unusable when truncated.
   private static let maximumPDFBytes = 32 << 20
   private static let maximumImageBytes = 8 << 20
 
-  private let openers: [any Opener]
+  private let connectors: [any Connector]
   private let client: any WebClient
-  private let documents: DocumentTurns
+  private let limiter: DocumentLimiter
   /// Without a browser, pages are read without running their scripts.
-  private let visit: BrowserVisit?
+  private let browser: AgentBrowser?
 
   /// The first connector that accepts a URL opens it. Share one limiter across the process.
   package init(
-    openers: [any Opener], client: any WebClient, documents: DocumentTurns, visit: BrowserVisit?
+    connectors: [any Connector], client: any WebClient, limiter: DocumentLimiter,
+    browser: AgentBrowser?
   ) {
-    self.openers = openers
+    self.connectors = connectors
     self.client = client
-    self.documents = documents
-    self.visit = visit
+    self.limiter = limiter
+    self.browser = browser
   }
 
   package let definition = ToolDefinition(
@@ -61,7 +62,7 @@ package struct OpenTool: AgentTool {
   private func open(
     _ link: WebLink, progress: @Sendable (String) -> Void
   ) async throws -> ToolResult {
-    if let connector = openers.first(where: { $0.canOpen(link.address) }) {
+    if let connector = connectors.first(where: { $0.canOpen(link.address) }) {
       var result = try await connector.open(link, progress: progress)
       if let pdf = result.pdf.take() {
         let document = WebResponse(status: 200, body: pdf, address: link.address)
@@ -76,15 +77,15 @@ package struct OpenTool: AgentTool {
     } catch {
       // Some sites respond only to browsers.
       guard ![.refused, .cancelled].contains(error.kind),
-        let page = try await visit?.text(at: link.address), let status = page.status
+        let page = try await browser?.text(at: link.address), let status = page.status
       else { throw Self.reason(error, link.address) }
       return result(page.text, link.address, status)
     }
     if Self.isDocument(response) { return try await read(document: response) }
-    guard let visit, ["text/html", "application/xhtml+xml"].contains(response.mediaType) else {
+    guard let browser, ["text/html", "application/xhtml+xml"].contains(response.mediaType) else {
       return try await read(response)
     }
-    if let page = try await visit.text(at: response.address) {
+    if let page = try await browser.text(at: response.address) {
       return result(page.text, response.address, page.status ?? response.status)
     }
     var result = try await read(response)
@@ -99,11 +100,11 @@ package struct OpenTool: AgentTool {
 
   private func read(document start: WebResponse) async throws -> ToolResult {
     guard start.isTruncated else {
-      return try await documents.extractions.run { try await read(whole: start) }
+      return try await limiter.extractions.run { try await read(whole: start) }
     }
     let isPDF = ToolResult.Image(start.body) == nil
     let limit = isPDF ? Self.maximumPDFBytes : Self.maximumImageBytes
-    return try await documents.downloads.run {
+    return try await limiter.downloads.run {
       let whole: WebResponse
       do throws(WebError) {
         whole = try await fetch(start.address, limit: limit)
@@ -113,7 +114,7 @@ package struct OpenTool: AgentTool {
       guard !whole.isTruncated else {
         throw ToolError("\(whole.address) cannot be read: it has more than \(limit >> 20) MB.")
       }
-      return try await documents.extractions.run { try await read(whole: whole) }
+      return try await limiter.extractions.run { try await read(whole: whole) }
     }
   }
 

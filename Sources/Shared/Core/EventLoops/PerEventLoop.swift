@@ -2,7 +2,7 @@ package import NIOCore
 import NIOPosix
 
 /// One value per event loop, such as a connection pool, so that callers avoid a thread hop.
-package struct EventLoopLanes<Value: Sendable>: Sendable {
+package struct PerEventLoop<Value: Sendable>: Sendable {
   package let all: [Value]
   private let byEventLoop: [ObjectIdentifier: Int]
 
@@ -14,7 +14,7 @@ package struct EventLoopLanes<Value: Sendable>: Sendable {
   }
 
   /// The index of the current event loop's value, or 0 when called on another thread.
-  package var current: Int {
+  package var currentIndex: Int {
     MultiThreadedEventLoopGroup.currentEventLoop.flatMap { byEventLoop[ObjectIdentifier($0)] } ?? 0
   }
 

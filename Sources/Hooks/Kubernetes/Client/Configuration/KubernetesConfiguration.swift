@@ -4,7 +4,7 @@ package import HTTPClient
 package typealias FileReader = @Sendable (_ path: String) throws -> [UInt8]
 
 /// The API server's address, the trust roots to verify it with, and the client's credentials.
-package struct KubernetesAccess: Sendable, CustomStringConvertible {
+package struct KubernetesConfiguration: Sendable, CustomStringConvertible {
   /// Inline data, or a file that is read for each request so that it can be rotated.
   package enum Source: Sendable, Hashable {
     case bytes([UInt8])
@@ -41,7 +41,7 @@ package struct KubernetesAccess: Sendable, CustomStringConvertible {
 
 // MARK: - In-cluster configuration
 
-extension KubernetesAccess {
+extension KubernetesConfiguration {
   /// The directory in which the kubelet mounts a Pod's service account credentials.
   package static let serviceAccount = "/var/run/secrets/kubernetes.io/serviceaccount"
 
@@ -51,12 +51,13 @@ extension KubernetesAccess {
   /// - Returns: Nil outside a cluster, or if no service account token is mounted.
   package static func inCluster(
     environment: [String: String], directory: String = serviceAccount, readFile: FileReader
-  ) -> KubernetesAccess? {
+  ) -> KubernetesConfiguration? {
     guard let host = environment["KUBERNETES_SERVICE_HOST"], !host.isEmpty,
       let port = environment["KUBERNETES_SERVICE_PORT"].flatMap({ Int($0) }),
       (try? readFile("\(directory)/token")) != nil
     else { return nil }
-    var configuration = KubernetesAccess(server: HTTPOrigin(usesTLS: true, host: host, port: port))
+    var configuration = KubernetesConfiguration(
+      server: HTTPOrigin(usesTLS: true, host: host, port: port))
     configuration.authorities = .file("\(directory)/ca.crt")
     configuration.token = .file("\(directory)/token")
     return configuration

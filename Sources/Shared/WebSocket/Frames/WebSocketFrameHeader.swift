@@ -3,7 +3,7 @@ package import NIOCore
 /// The header of a frame (RFC 6455, section 5.2).
 ///
 /// NIOWebSocket decodes only whole frames. A relay needs the header alone, to stream the payload.
-package struct WebSocketFrameHead: Hashable, Sendable {
+package struct WebSocketFrameHeader: Hashable, Sendable {
   /// Whether this is the last frame of its message.
   package var isFinal: Bool
   package var opcode: WebSocketOpcode
@@ -26,7 +26,7 @@ package struct WebSocketFrameHead: Hashable, Sendable {
   /// - Parameter sender: A client must mask its frames, and a server must not.
   package static func read(
     from buffer: inout ByteBuffer, sentBy sender: WebSocketSide
-  ) throws(WebSocketFault) -> WebSocketFrameHead? {
+  ) throws(WebSocketProtocolError) -> WebSocketFrameHeader? {
     var copy = buffer
     guard let first: UInt8 = copy.readInteger(), let second: UInt8 = copy.readInteger() else {
       return nil
@@ -52,12 +52,12 @@ package struct WebSocketFrameHead: Hashable, Sendable {
       maskKey = WebSocketMaskKey(key)
     }
     buffer = copy
-    return WebSocketFrameHead(isFinal: isFinal, opcode: opcode, maskKey: maskKey, length: length)
+    return WebSocketFrameHeader(isFinal: isFinal, opcode: opcode, maskKey: maskKey, length: length)
   }
 
   private static func readLength(
     _ short: UInt8, _ buffer: inout ByteBuffer
-  ) throws(WebSocketFault) -> Int? {
+  ) throws(WebSocketProtocolError) -> Int? {
     switch short {
     case 126:
       guard let length: UInt16 = buffer.readInteger() else { return nil }

@@ -2,7 +2,7 @@ package import LLMProtocols
 import Synchronization
 
 /// The token usage of all of an agent's rounds so far. It can be read from any task.
-package final class SpentTokens: Sendable {
+package final class TokenCounter: Sendable {
   private let sum = Mutex(UsageMeter.Reading(usage: TokenUsage(), isEstimate: false))
 
   package init() {}

@@ -3,7 +3,7 @@ import NIOHTTP1
 import Testing
 import WebSocket
 
-@Suite struct WebSocketOfferTests {
+@Suite struct WebSocketUpgradeRequestTests {
   private static let good: HTTPHeaders = [
     "Host": "h", "Upgrade": "websocket", "Connection": "keep-alive, Upgrade",
     "Sec-WebSocket-Version": "13", "Sec-WebSocket-Key": "dGhlIHNhbXBsZSBub25jZQ==",
@@ -11,7 +11,7 @@ import WebSocket
   ]
 
   @Test func aRequestIsRead() throws {
-    let offer = try WebSocketOffer(
+    let offer = try WebSocketUpgradeRequest(
       HTTPRequestHead(version: .http1_1, method: .GET, uri: "/", headers: Self.good))
     #expect(offer.key == "dGhlIHNhbXBsZSBub25jZQ==")
     #expect(offer.subprotocols == ["a", "b", "c"])
@@ -25,14 +25,16 @@ import WebSocket
     var headers = Self.good
     headers.replaceOrAdd(name: name, value: value)
     let request = HTTPRequestHead(version: .http1_1, method: .GET, uri: "/", headers: headers)
-    let violation = #expect(throws: WebSocketOffer.Fault.self) { try WebSocketOffer(request) }
+    let violation = #expect(throws: WebSocketUpgradeRequest.ValidationError.self) {
+      try WebSocketUpgradeRequest(request)
+    }
     #expect(violation?.status == status)
   }
 
   @Test func closeReasonsAreTruncated() throws {
     for side in [WebSocketSide.client, .server] {
       var frame = ByteBuffer.webSocketClose(1011, String(repeating: "ü", count: 100), sentBy: side)
-      let head = try #require(try WebSocketFrameHead.read(from: &frame, sentBy: side))
+      let head = try #require(try WebSocketFrameHeader.read(from: &frame, sentBy: side))
       #expect(head.opcode == .close)
       #expect(head.length == frame.readableBytes)
       #expect(frame.readInteger(as: UInt16.self) == 1011)

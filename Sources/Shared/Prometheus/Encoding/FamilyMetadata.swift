@@ -1,5 +1,5 @@
 /// The metadata of a family in a response: name, type, help text and unit.
-package struct FamilyHead: Hashable, Sendable {
+package struct FamilyMetadata: Hashable, Sendable {
   /// The unescaped name as in text 0.0.4 and protobuf. A counter's name includes `_total`.
   package var name: String
   package var kind: FamilyKind
@@ -31,6 +31,6 @@ package struct FamilyHead: Hashable, Sendable {
     guard output.format == .openMetrics,
       kind.stem(of: output.escaping.escape(metric: name)) == nil
     else { return kind }
-    return kind.withoutStem
+    return kind.fallbackKind
   }
 }

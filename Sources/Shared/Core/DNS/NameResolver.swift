@@ -3,13 +3,13 @@ package import NIOCore
 import NIOPosix
 
 /// Resolves host names to IP addresses.
-package protocol NameResolving: Sendable {
+package protocol NameResolver: Sendable {
   /// Returns the addresses in order of preference. For an unknown name it fails or returns none.
   func addresses(of name: String, on eventLoop: any EventLoop) -> EventLoopFuture<[IPAddress]>
 }
 
 /// Resolves names with `getaddrinfo`, which follows `/etc/nsswitch.conf`.
-package struct SystemResolver: NameResolving {
+package struct SystemResolver: NameResolver {
   /// `getaddrinfo` blocks. A dedicated pool keeps slow lookups from delaying other work.
   private static let threads: NIOThreadPool = {
     let threads = NIOThreadPool(numberOfThreads: 16)
@@ -32,7 +32,9 @@ package struct SystemResolver: NameResolving {
     var list: UnsafeMutablePointer<addrinfo>?
     let status = getaddrinfo(name, nil, &hints, &list)
     defer { if let list { freeaddrinfo(list) } }
-    guard status == 0 else { throw UnknownName(reason: String(cString: gai_strerror(status))) }
+    guard status == 0 else {
+      throw NameResolutionError(reason: String(cString: gai_strerror(status)))
+    }
     var addresses: [IPAddress] = []
     var next = list
     while let entry = next?.pointee {
@@ -46,7 +48,7 @@ package struct SystemResolver: NameResolving {
 }
 
 /// A host name could not be resolved.
-package struct UnknownName: Error, CustomStringConvertible {
+package struct NameResolutionError: Error, CustomStringConvertible {
   package let reason: String
 
   package init(reason: String) { self.reason = reason }

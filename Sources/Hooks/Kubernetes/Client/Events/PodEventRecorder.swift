@@ -4,7 +4,7 @@ package import Logging
 ///
 /// Delivery is best effort. Events are dropped if the API server is unavailable or the queue is
 /// full.
-package struct PodEvents: Sendable {
+package struct PodEventRecorder: Sendable {
   private let client: KubernetesClient
   private let reporter: EventReporter
   private let time: PodWatch.Time

@@ -2,12 +2,12 @@ import Glibc
 
 /// A string that is compared byte by byte, as in Prometheus. `String` treats canonically equivalent
 /// Unicode sequences as equal.
-package struct ExactText: Hashable, Comparable, Sendable {
+package struct ByteExactString: Hashable, Comparable, Sendable {
   package let text: String
 
   package init(_ text: String) { self.text = text }
 
-  package static func == (one: ExactText, other: ExactText) -> Bool {
+  package static func == (one: ByteExactString, other: ByteExactString) -> Bool {
     one.text.utf8.count == other.text.utf8.count && one.text.hasBytePrefix(other.text)
   }
 
@@ -17,7 +17,7 @@ package struct ExactText: Hashable, Comparable, Sendable {
     hasher.combine(UInt8(0xFF))
   }
 
-  package static func < (one: ExactText, other: ExactText) -> Bool {
+  package static func < (one: ByteExactString, other: ByteExactString) -> Bool {
     one.text.utf8.lexicographicallyPrecedes(other.text.utf8)
   }
 }

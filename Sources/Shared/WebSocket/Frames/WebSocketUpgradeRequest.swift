@@ -1,9 +1,9 @@
 package import NIOHTTP1
 
 /// A client's validated request to upgrade to WebSocket (RFC 6455, section 4.2.1).
-package struct WebSocketOffer: Hashable, Sendable {
+package struct WebSocketUpgradeRequest: Hashable, Sendable {
   /// Why an upgrade request is invalid.
-  package struct Fault: Error, Hashable, Sendable {
+  package struct ValidationError: Error, Hashable, Sendable {
     /// The HTTP status to respond with.
     package let status: Int
     package let description: String
@@ -14,27 +14,29 @@ package struct WebSocketOffer: Hashable, Sendable {
   /// The offered subprotocols, in the client's order of preference.
   package let subprotocols: [String]
 
-  package init(_ request: HTTPRequestHead) throws(Fault) {
+  package init(_ request: HTTPRequestHead) throws(ValidationError) {
     let headers = request.headers
     guard request.method == .GET, request.version == .http1_1 else {
-      throw Fault(status: 400, description: "a WebSocket upgrade requires GET and HTTP/1.1")
+      throw ValidationError(
+        status: 400, description: "a WebSocket upgrade requires GET and HTTP/1.1")
     }
     guard headers.lists("upgrade", in: "connection")
     else {
-      throw Fault(status: 400, description: "a WebSocket upgrade requires Connection: Upgrade")
+      throw ValidationError(
+        status: 400, description: "a WebSocket upgrade requires Connection: Upgrade")
     }
     guard headers["sec-websocket-version"] == ["13"] else {
-      throw Fault(status: 426, description: "only WebSocket version 13 is supported")
+      throw ValidationError(status: 426, description: "only WebSocket version 13 is supported")
     }
     let keys = headers["sec-websocket-key"]
     guard keys.count == 1, let key = keys.first, WebSocketKey.isValid(key) else {
-      throw Fault(
+      throw ValidationError(
         status: 400, description: "Sec-WebSocket-Key must appear once and be 16 bytes in Base64")
     }
     self.key = key
     subprotocols = Self.subprotocols(headers)
     guard subprotocols.allSatisfy(\.isHTTPToken) else {
-      throw Fault(status: 400, description: "a subprotocol name is invalid")
+      throw ValidationError(status: 400, description: "a subprotocol name is invalid")
     }
   }
 
@@ -43,7 +45,7 @@ package struct WebSocketOffer: Hashable, Sendable {
   }
 
   /// Whether the headers request a WebSocket upgrade, valid or not.
-  package static func isAsked(_ headers: HTTPHeaders) -> Bool {
+  package static func isRequested(_ headers: HTTPHeaders) -> Bool {
     headers.lists("websocket", in: "upgrade")
   }
 }

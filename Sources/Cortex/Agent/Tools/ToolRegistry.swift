@@ -1,7 +1,7 @@
 import JSON
 
 /// The server's tools, by name.
-package struct ToolBox: Sendable {
+package struct ToolRegistry: Sendable {
   private let tools: [String: any AgentTool]
   /// The definitions in registration order.
   let definitions: [ToolDefinition]
@@ -24,9 +24,9 @@ package struct ToolBox: Sendable {
 
   subscript(name: String) -> (any AgentTool)? { tools[name] }
 
-  func without(_ names: Set<String>) -> ToolBox {
-    ToolBox(definitions.compactMap { names.contains($0.name) ? nil : tools[$0.name] })
+  func without(_ names: Set<String>) -> ToolRegistry {
+    ToolRegistry(definitions.compactMap { names.contains($0.name) ? nil : tools[$0.name] })
   }
 
-  func first(_ count: Int) -> ToolBox { ToolBox(Array(all.prefix(max(0, count)))) }
+  func first(_ count: Int) -> ToolRegistry { ToolRegistry(Array(all.prefix(max(0, count)))) }
 }

@@ -6,7 +6,7 @@ import JSON
 /// Reads documents, spreadsheets, presentations, other files and folders from Google Drive.
 ///
 /// Every user of the agent can read whatever the credentials can.
-package struct GoogleOpener: Opener {
+package struct GoogleDriveConnector: Connector {
   private static let googleType = "application/vnd.google-apps."
   /// Google's export limit, in bytes. Embedded images follow the text and count towards it.
   private static let maximumExport = 10 << 20

@@ -2,7 +2,7 @@ import FoundationEssentials
 import Glibc
 
 /// Formats times as RFC 3339 in UTC with milliseconds: `2026-11-21T09:00:00.123Z`.
-package enum LogTimestamp {
+package enum RFC3339Timestamp {
   package static func now() -> String {
     var time = timespec()
     clock_gettime(CLOCK_REALTIME, &time)

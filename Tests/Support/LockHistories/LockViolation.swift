@@ -1,5 +1,5 @@
 /// A safety or liveness violation in a lock history.
-package struct LockFinding: Sendable, Hashable, CustomStringConvertible {
+package struct LockViolation: Sendable, Hashable, CustomStringConvertible {
   package enum Kind: Sendable, Hashable, CaseIterable {
     /// Two holders ran at once, and no freeze explains it.
     case twoRan
