@@ -1,12 +1,12 @@
-"""Bars as SVG that stands on a page of GitHub, light or dark."""
+"""Renders SVG bar charts for GitHub's light and dark themes."""
 
 import html
 import statistics
 
 WIDTH, ROW, HEAD, EDGE = 820, 24, 36, 16
-# As wide as a character of the labels may be, in pixels; the space for a number behind a bar.
+# The maximum width of a label character, and the space for the value after a bar, in pixels.
 CHARACTER, NUMBER = 8.2, 80
-# The picture brings its own ground: a reader's system and GitHub may disagree about what is dark.
+# Draw a background, because the system theme and the GitHub theme may differ.
 STYLE = """
   text { font: 13px system-ui, -apple-system, "Segoe UI", "Noto Sans", Helvetica, Arial, sans-serif; fill: #1f2328 }
   .ground { fill: #fff; stroke: #d1d9e0 } .head { font-weight: 600 } .label { text-anchor: end }

@@ -1,4 +1,4 @@
-"""What Benchmarks/cortex-api measures: a provider, and the gateways in front of it."""
+"""The subjects of Benchmarks/cortex-api: a provider and the gateways in front of it."""
 
 import os
 import pathlib
@@ -9,13 +9,13 @@ import urllib.request
 
 from measured import ROOT, Measured, free_port, wait_for_port
 
-# Nobody asks the network, or a proxy, for anything.
+# Disable network and proxy access.
 QUIET = {"NO_PROXY": "*", "no_proxy": "*"}
 BODY = b'{"model":"constant","messages":[{"role":"user","content":"Hello."}]}'
 
 
 class Subject(Measured):
-    """A server on a port of this machine, which is open."""
+    """A server that listens on a local port."""
 
     def __init__(self, port, *command, env=None, log=None, limit=20):
         self.port = port
@@ -23,7 +23,7 @@ class Subject(Measured):
         wait_for_port(port, self.process, limit)
 
     def check(self):
-        """Asks once: what answers badly is not worth measuring."""
+        """Sends one request to verify the response before measuring."""
         request = urllib.request.Request(
             f"http://127.0.0.1:{self.port}/v1/chat/completions", BODY,
             {"Content-Type": "application/json", "Authorization": "Bearer sk-benchmark"})
@@ -47,7 +47,7 @@ class Gateway(Subject):
             "HOST": "127.0.0.1", "PORT": str(port),
             "MONITOR_ADDRESS": f"127.0.0.1:{free_port()}", "OPENAI_API_KEY": "sk-benchmark",
             "OPENAI_BASE_URL": f"http://127.0.0.1:{provider.port}/v1", "LAMEDUCK": "0s",
-            # Counted, and never reached.
+            # The budget is tracked but never exhausted.
             "RATE_LIMIT_PER_INTERVAL": "1000000000000", "LOG_LEVEL": "warning",
         }
         if redis: environment |= {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(redis.port)}
@@ -63,7 +63,7 @@ class Redis(Subject):
 
 
 class LiteLLM(Subject):
-    """LiteLLM's proxy as its documentation has it for production, with two workers; no database."""
+    """LiteLLM's proxy in its documented production setup, with two workers and no database."""
 
     HOME = ROOT / ".build/litellm"
     CONFIGURATION = """\
@@ -76,7 +76,7 @@ litellm_settings: {{telemetry: false, set_verbose: false, num_retries: 0}}
 
     @classmethod
     def version(cls):
-        """Installs the newest version in an environment of its own unless one is there."""
+        """Installs the latest version into a virtual environment, unless one exists."""
         if not (cls.HOME / "complete").exists():
             subprocess.run([sys.executable, "-m", "venv", "--clear", cls.HOME], check=True)
             subprocess.run([cls.HOME / "bin/pip", "install", "--quiet",
@@ -94,7 +94,7 @@ litellm_settings: {{telemetry: false, set_verbose: false, num_retries: 0}}
         environment = {
             "LITELLM_MODE": "PRODUCTION", "LITELLM_LOG": "ERROR", "LITELLM_TELEMETRY": "False",
             "LITELLM_LOCAL_MODEL_COST_MAP": "True", "DO_NOT_TRACK": "1",
-            # Everybody may ask, as in front of ours.
+            # No authentication, as for cortex-api.
             "LITELLM_DANGEROUSLY_PERMIT_WEAK_OR_UNSET_MASTER_KEY": "true",
             "PATH": f"{self.HOME}/bin:{os.environ['PATH']}",
         }
@@ -104,7 +104,7 @@ litellm_settings: {{telemetry: false, set_verbose: false, num_retries: 0}}
             port, self.HOME / "bin/litellm", "--config", path, "--host", "127.0.0.1", "--port",
             port, "--num_workers", 2, "--telemetry", "False", env=environment,
             log=pathlib.Path(directory) / f"litellm-{port}.log", limit=300)
-        # The port is open before the workers are there, and the first answers of each take seconds.
+        # The port opens before the workers start, and each worker's first responses take seconds.
         end, answers = time.monotonic() + 60, 0
         while answers < 20:
             try:

@@ -1,4 +1,4 @@
-"""What the benchmarks share: ports, processes whose CPU and memory are read from /proc, and where results go."""
+"""Shared benchmark helpers: ports, process CPU and memory from /proc, and result recording."""
 
 import contextlib
 import json
@@ -36,17 +36,18 @@ def wait_for_port(port, process, limit=20):
 
 
 def install(*commands):
-    """Installs those of the commands that are missing."""
+    """Installs any of the commands that are missing."""
     os.environ["PATH"] += ":/usr/sbin:/usr/local/sbin"
     if not all(map(shutil.which, commands)):
         subprocess.run([ROOT / "scripts/install", *commands], check=True)
 
 
 def record(scenario, subject, peer=False, **figures):
-    """Adds what was measured to the file that Benchmarks/all names; without it, nothing happens.
+    """Appends a measurement to the file that Benchmarks/all specifies, if any.
 
-    `figures`: a sample or a list of them for each name in FIGURES of report.py, the most important one
-    first. `peer`: not ours, but what ours is compared with."""
+    `figures` maps names in FIGURES (report.py) to a sample or a list of samples, most important
+    first. `peer` marks third-party software that ours is compared with.
+    """
     if path := os.environ.get("BENCHMARK_RESULTS"):
         for name, samples in figures.items():
             samples = samples if isinstance(samples, (list, tuple)) else [samples]
@@ -57,7 +58,7 @@ def record(scenario, subject, peer=False, **figures):
 
 
 class Measured:
-    """A process and those that it has started; CPU and memory are those of all."""
+    """A process tree. CPU and memory are totals over all its processes."""
 
     def __init__(self, *command, env=None, log=None):
         self.log = open(log, "wb") if log else subprocess.DEVNULL
@@ -66,7 +67,7 @@ class Measured:
             env={**os.environ, **(env or {})})
 
     def family(self, name):
-        """What this file of /proc says of each of them that is still there."""
+        """Reads this /proc file for each process that is still running."""
         found = [self.process.pid]
         for pid in found:
             with contextlib.suppress(FileNotFoundError, ProcessLookupError):
@@ -84,7 +85,7 @@ class Measured:
         return ticks / TICK
 
     def memory(self, *names):
-        """In MiB, resident and private unless other lines of /proc/PID/status are named."""
+        """Memory in MiB: private resident memory, unless other /proc/PID/status fields are given."""
         totals = dict.fromkeys(names or ("VmRSS", "RssAnon"), 0)
         for text in self.family("status"):
             table = dict(line.split(":", 1) for line in text.splitlines())

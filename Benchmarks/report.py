@@ -1,11 +1,11 @@
-"""What the benchmarks have recorded, as a page: medians, ranges, and ours beside each peer."""
+"""Renders benchmark records as Markdown: medians, ranges, and ratios to each peer."""
 
 import math
 import statistics
 
 import charts
 
-# Names of `measured.record`, and how a reader sees them.
+# Maps the figure names of `measured.record` to their display format.
 FIGURES = {
     "rate": "requests/s", "throughput": "MB/s", "wait": "ms", "duration": "s", "median": "median, ms",
     "p99": "p99, ms", "first": "first byte, ms", "busy": "CPU, ms", "cpu": "CPU each, µs",
@@ -27,7 +27,7 @@ QUICK = """
 
 
 def number(value):
-    """Three digits that count, and no more than three behind the point."""
+    """Formats three significant digits, with at most three decimals."""
     digits = 2 - math.floor(math.log10(abs(value))) if value else 0
     return f"{value:,.{min(max(digits, 0), 3)}f}"
 
@@ -38,14 +38,16 @@ def summary(samples):
 
 
 def ratio(ours, theirs):
-    """The median of each round's share, in which both met the same machine; of medians if rounds differ."""
+    """Returns the median of the per-round ratios, or the ratio of medians if the round counts
+    differ.
+    """
     if len(ours) != len(theirs):
         ours, theirs = [statistics.median(ours)], [statistics.median(theirs)]
     return statistics.median(mine / other if other else math.inf for mine, other in zip(ours, theirs))
 
 
 def scenarios(records):
-    """{scenario: {subject: record}}; samples of several runs together."""
+    """Returns {scenario: {subject: record}}, merging the samples of several runs."""
     found = {}
     for record in records:
         subjects = found.setdefault(record["scenario"], {})
@@ -56,7 +58,7 @@ def scenarios(records):
 
 
 def tables(records):
-    """The scenarios that share their first figure and their peers, together."""
+    """Groups the scenarios that have the same first figure and the same peers."""
     found = {}
     for scenario, subjects in scenarios(records).items():
         first = next(iter(next(iter(subjects.values()))["figures"]))
@@ -85,7 +87,7 @@ def table(first, peers, group):
 
 
 def write(results, folder, quick=False):
-    """RESULTS.md and its plots. `results`: what Benchmarks/all keeps of each part."""
+    """Renders RESULTS.md and its plots from the per-part `results` that Benchmarks/all stores."""
     text, component = HEAD.replace("{goal}", "make bench-quick" if quick else "make bench") + QUICK * quick, None
     if not results:
         text += "\nNothing is measured yet.\n"

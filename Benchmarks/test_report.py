@@ -1,4 +1,4 @@
-"""The arithmetic and the tables of the report."""
+"""Tests the report's arithmetic and tables."""
 
 import pathlib
 import tempfile

@@ -1,12 +1,10 @@
-"""A client of many streams at a time whose tokens say when they were written.
+"""Measures token latency over many concurrent streams whose tokens carry timestamps.
 
-Usage: token_streams.py PORT STREAMS LIMIT [FIELD...]: opens the streams within a second, reads them
-until their ends, or for LIMIT seconds, and prints as JSON how long the tokens took. FIELD is a line of
-the requests' heads.
+Usage: token_streams.py PORT STREAMS LIMIT [HEADER...]
 
-One thread that does nothing but read while the streams run: what it got is looked into afterwards.
-The time of a token is taken after the wait for it, so it includes how long this client was busy with
-others; that is the same for all servers, and measured with the provider itself.
+Opens the streams within a second, reads them to the end or for LIMIT seconds, and prints the
+latencies as JSON. One thread reads, and parsing happens afterwards. Latency includes the time spent
+reading other streams, which is the same for every server and is measured against the bare provider.
 """
 
 import bisect
@@ -20,7 +18,7 @@ import time
 
 BODY = json.dumps({"model": "constant", "stream": True,
                    "messages": [{"role": "user", "content": "Say something. " * 68}]}).encode()
-# The provider writes the microseconds of its monotonic clock, which is this process's, too.
+# The provider writes microseconds of the monotonic clock, which this process shares.
 TOKEN = re.compile(rb'"content":\s*"(\d{16}) ')
 END = b"0\r\n\r\n"
 
@@ -34,7 +32,7 @@ class Stream:
         self.socket.setblocking(False)
 
     def read(self):
-        """Whether that was the end."""
+        """Returns whether the stream has ended."""
         try:
             part = self.socket.recv(65536)
         except BlockingIOError:
@@ -47,7 +45,7 @@ class Stream:
         return not part or self.tail == END
 
     def delays(self):
-        """Of all tokens, in microseconds."""
+        """The latencies of all tokens, in microseconds."""
         ends, length = [], 0
         for part in self.parts:
             length += len(part)
@@ -74,7 +72,7 @@ def main(port, count, limit, *fields):
     end = start + limit
     while (len(streams) < count or open_streams) and (now := time.monotonic()) < end:
         due = min(int((now - start) * count) + 1, count)
-        # A few at a time: those that are there are not to wait for it.
+        # Connect in small batches, so that open streams are not delayed.
         for _ in range(min(due - len(streams), 4)):
             stream = Stream(port, head)
             streams.append(stream)

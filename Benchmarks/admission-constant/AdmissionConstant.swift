@@ -8,10 +8,9 @@ import NIOSSL
 import ServiceLifecycle
 import UnixSignals
 
-/// The same HTTP stack as the webhook's, answering every POST with one constant: what admission
-/// costs is the difference.
+/// A baseline for admission cost: the webhook's HTTP stack with a constant response to every POST.
 ///
-/// `admission-constant PORT CERTIFICATE_DIRECTORY`
+/// Usage: `admission-constant PORT CERTIFICATE_DIRECTORY`
 @main
 struct AdmissionConstant {
   static func main() async throws {

@@ -1,8 +1,9 @@
 import Glibc
 import Prometheus
 
-/// Parses a file again and again on one thread, and tells the rate in time of that thread's CPU:
-/// `exposition-parse FILE [SECONDS]`.
+/// Parses a file repeatedly on one thread and prints the throughput per CPU second.
+///
+/// Usage: `exposition-parse FILE [SECONDS]`
 @main
 struct ExpositionParse {
   static func main() throws {
@@ -29,7 +30,7 @@ struct ExpositionParse {
     print("\(Int(rate.rounded())) MB/s, \(samples) samples of \(bytes.count) bytes")
   }
 
-  /// In seconds, of this thread.
+  /// This thread's CPU time, in seconds.
   private static func cpuTime() -> Double {
     var time = timespec()
     clock_gettime(CLOCK_THREAD_CPUTIME_ID, &time)

@@ -1,24 +1,24 @@
 import Glibc
 import NIOCore
 
-/// The bytes of all answers, made once.
+/// The precomputed bytes of all responses.
 struct Answers: Sendable {
   let completion: ByteBuffer
   let models: ByteBuffer
-  /// Head and first chunk, which has the role.
+  /// The response head and the first chunk, which carries the role.
   let streamStart: ByteBuffer
-  /// The finish reason, the usage, the end.
+  /// The finish reason, the usage and the stream terminator.
   let streamEnd: ByteBuffer
   let tokens: Int
-  /// Between chunks; nil: as fast as they are read.
+  /// The interval between chunks, or `nil` to send as fast as the client reads.
   let interval: TimeAmount?
 
-  /// As many chunks as are written at once when there is no rate.
+  /// The number of chunks per write when no rate is set.
   static let batchLength = 64
   private let token: ByteBuffer
   private let batch: ByteBuffer
   private let timestamps: Bool
-  /// Of a chunk with a time: what is before it, and behind.
+  /// The bytes before and after the timestamp in a timestamped chunk.
   private let beforeTime: ByteBuffer
   private let afterTime: ByteBuffer
 
@@ -63,7 +63,7 @@ struct Answers: Sendable {
     afterTime = ByteBuffer(string: String(parts.last ?? ""))
   }
 
-  /// So many chunks with content, at most ``batchLength``.
+  /// Returns the given number of content chunks, at most `batchLength`.
   func chunks(_ count: Int) -> ByteBuffer {
     if !timestamps {
       return batch.getSlice(at: 0, length: token.readableBytes * count) ?? ByteBuffer()
@@ -95,7 +95,7 @@ struct Answers: Sendable {
     start + #"[{"index":0,"delta":{"# + fields + #"},"finish_reason":null}]}"#
   }
 
-  /// One event, in a chunk of its own.
+  /// Encodes one event as an HTTP chunk.
   private static func chunk(_ data: String) -> String {
     let event = "data: \(data)\n\n"
     return "\(String(event.utf8.count, radix: 16))\r\n\(event)\r\n"

@@ -1,12 +1,11 @@
 import NIOCore
 import NIOPosix
 
-/// Stands in for a model provider in benchmarks: an OpenAI-compatible server that has its answer
-/// ready. It keeps nothing and checks nothing.
+/// A stateless OpenAI-compatible server with constant responses, for benchmarks. It validates
+/// nothing.
 ///
-/// `POST /v1/chat/completions` gets the same completion each time, or with `"stream": true` the
-/// chunks of one, as fast as they are read, or at a rate. Every other POST is taken for the same; a
-/// GET gets a list of one model.
+/// Every POST returns the same chat completion. With `"stream": true` it is streamed, either at a
+/// fixed rate or as fast as the client reads. A GET returns a list with one model.
 @main
 struct ProviderConstant {
   static let usage = """
@@ -45,7 +44,7 @@ struct Options {
   var threads = 1
   var timestamps = false
 
-  /// Nil: not understood.
+  /// Returns `nil` if the arguments are invalid.
   init?(_ arguments: some Sequence<String>) {
     var rest = Array(arguments)[...]
     while let word = rest.popFirst() {

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Answers the requests of one connection, one after the other.
+/// Responds to a connection's requests in order.
 final class ProviderHandler: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -23,7 +23,7 @@ final class ProviderHandler: ChannelInboundHandler {
     answer(context)
   }
 
-  /// Answers all requests that are there, until one is for a stream: the others wait for its end.
+  /// Responds to buffered requests. Those after a streaming request wait until the stream ends.
   private func answer(_ context: ChannelHandlerContext) {
     var isFlushNeeded = false
     do throws(RequestReader.Garbage) {
@@ -44,7 +44,7 @@ final class ProviderHandler: ChannelInboundHandler {
     if isFlushNeeded { context.flush() }
   }
 
-  /// Without a rate: as long as there is room.
+  /// Without a rate, writes while the channel is writable.
   private func sendAsRead(_ context: ChannelHandlerContext) {
     while let sent = stream?.sent, context.channel.isWritable {
       let count = min(answers.tokens - sent, Answers.batchLength)
@@ -58,8 +58,8 @@ final class ProviderHandler: ChannelInboundHandler {
     }
   }
 
-  /// With a rate: what is due by now, then a timer for the next. A client that does not read gets
-  /// what it missed when it does.
+  /// With a rate, writes the chunks that are due and schedules the next. A slow client catches up
+  /// when it resumes reading.
   private func sendDue(_ context: ChannelHandlerContext) {
     guard let interval = answers.interval, let current = stream else { return }
     let elapsed = context.eventLoop.now - current.start

@@ -1,7 +1,7 @@
 import Glibc
 import NIOCore
 
-/// As much of HTTP/1.1 as a client needs that sends sound requests.
+/// A minimal HTTP/1.1 parser for well-formed requests.
 struct RequestReader {
   enum Request {
     case get
@@ -9,7 +9,7 @@ struct RequestReader {
     case stream
   }
 
-  /// The client sends what is no request, or one too large.
+  /// The request is malformed or too large.
   struct Garbage: Error {}
 
   private static let longestHead = 64 << 10
@@ -25,7 +25,7 @@ struct RequestReader {
     }
   }
 
-  /// The next request that is there in full.
+  /// Returns the next complete request.
   mutating func next() throws(Garbage) -> Request? {
     guard unread.readableBytes > 0 else { return nil }
     guard let found = unread.withUnsafeReadableBytes({ Self.request(in: $0) }) else {
@@ -39,12 +39,12 @@ struct RequestReader {
   }
 
   private struct Found {
-    /// 0: garbage.
+    /// 0 means that the value is invalid.
     var length = 0
     var request = Request.completion
   }
 
-  /// Nil: not yet complete.
+  /// Returns `nil` if the request is incomplete.
   private static func request(in bytes: UnsafeRawBufferPointer) -> Found? {
     guard let headEnd = position(of: "\r\n\r\n", in: bytes, from: 0) else {
       return bytes.count > longestHead ? Found() : nil
@@ -68,7 +68,7 @@ struct RequestReader {
     return Found(length: bodyEnd, request: asksForStream(body) ? .stream : .completion)
   }
 
-  /// Whether there is `"stream": true` in it, with or without spaces.
+  /// Whether the body contains `"stream": true`, with or without spaces.
   private static func asksForStream(_ body: UnsafeRawBufferPointer) -> Bool {
     var start = 0
     while let found = position(of: "\"stream\"", in: body, from: start) {
@@ -90,7 +90,7 @@ struct RequestReader {
     return number
   }
 
-  /// Where a text begins, capital letters or not.
+  /// Finds a string, ignoring case.
   private static func position(
     of text: StaticString, in bytes: UnsafeRawBufferPointer, from start: Int
   ) -> Int? {

@@ -2,11 +2,12 @@ import NIOCore
 import NIOHTTP1
 import NIOPosix
 
-/// Stands in for S3 in benchmarks, as fast as a socket can be read and written. It keeps nothing and
-/// checks nothing.
+/// A fast, stateless fake S3 server for benchmarks. It validates nothing.
 ///
-/// `s3-constant PORT [small|large]`: `small` answers every request without a body with the same
-/// object of 1 KiB; `large` has objects of 1 GiB and takes uploads, in parts too.
+/// Usage: `s3-constant PORT [small|large]`
+///
+/// `small` returns the same 1 KiB object for every request without a body. `large` serves 1 GiB
+/// objects and accepts uploads, including multipart uploads.
 @main
 struct S3Constant {
   static func main() async throws {

@@ -1,6 +1,6 @@
 import NIOCore
 
-/// Looks for the empty line at the end of each head, and nothing else.
+/// Scans only for the empty line that ends each request head.
 final class SmallObjects: ChannelInboundHandler {
   typealias InboundIn = ByteBuffer
   typealias OutboundOut = ByteBuffer
@@ -14,7 +14,7 @@ final class SmallObjects: ChannelInboundHandler {
   private static let answer = ByteBuffer(string: head + String(repeating: "v", count: 1024))
   private static let end = Array("\r\n\r\n".utf8)
 
-  /// How much of the empty line has been seen.
+  /// The number of terminator bytes matched so far.
   private var matched = 0
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {

@@ -1,7 +1,7 @@
-"""Runs the cluster that pages are typed into, until SIGTERM. It writes $SCRATCH/kubeconfig when it is ready.
+"""Runs the cluster for documentation tests until SIGTERM. Writes $SCRATCH/kubeconfig when ready.
 
-The control plane is real. This script adds the custom resource definitions that the manifests need, reports every Pod
-as ready, and points the webhook configurations to the hooks that typed.sh starts.
+The control plane is real. This script adds the CRDs that the manifests need, marks every Pod ready,
+and points the webhook configurations to the hooks that shell_helpers.sh starts.
 """
 
 import contextlib

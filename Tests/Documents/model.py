@@ -1,4 +1,4 @@
-"""What answers in the place of a model provider: `python model.py`, on port 11434. It says what the pages show."""
+"""A fake model provider on port 11434 that returns the responses shown in the documentation."""
 
 import json
 import os

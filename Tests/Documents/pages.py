@@ -1,4 +1,4 @@
-"""What the pages of this repository tell people to type, typed by a shell."""
+"""Runs the shell commands in the documentation and checks their output."""
 
 import contextlib
 import fcntl
@@ -17,9 +17,9 @@ from testbed import PROGRAMS, ROOT
 # Seconds after which a shell counts as hung.
 LIMIT = 400
 BLOCK = re.compile(r"^ *```(sh|console|python|js)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
-# A command with its further lines, then what it prints.
+# A command with its continuation lines, followed by its output.
 PROMPT = re.compile(r"^\$ (.*(?:\n> .*)*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
-# What is different each time.
+# Output that differs between runs.
 CHANGING = {r"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+Z": "<time>", r"\b([0-9a-f]{32,}|[0-9A-F]{32})\b": "<hash>"}
 
 
@@ -28,12 +28,12 @@ class Command:
     page: str
     line: int
     text: str
-    # What the page shows of its output; None if it shows nothing.
+    # The expected output, or None if the page shows none.
     printed: str | None = None
 
 
 def commands(page):
-    """All blocks of code that somebody can run."""
+    """Returns all runnable code blocks."""
     text = (ROOT / page).read_text(encoding="utf-8")
     for block in BLOCK.finditer(text):
         kind, body = block[1], textwrap.dedent(block[2])
@@ -48,8 +48,7 @@ def commands(page):
 
 @functools.cache
 def alone():
-    """What to put in front of a command, where the kernel allows that: its ports are nobody else's then, and all that
-    it has started ends with it."""
+    """Returns a command prefix that isolates ports and child processes in namespaces, if permitted."""
     for options in ([], ["--map-root-user"]):
         command = ["unshare", *options, "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
                    "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
@@ -71,7 +70,7 @@ def follow(test, pages, before="", after="", replaced=None, left_out=None, chang
     """Types all commands of a page into one shell with its own network, and compares what they print.
 
     - pages: a path, or a dictionary from several paths to the commands to type before each of them.
-    - before, after: commands to type first and last. They can use the functions of typed.sh.
+    - before, after: commands to type first and last. They can use the functions of shell_helpers.sh.
     - replaced: text in the commands, and what to type instead.
     - left_out: the beginnings of commands that cannot run here, and the reasons.
     - changing: patterns for output that differs between runs, and their placeholders.
@@ -82,13 +81,13 @@ def follow(test, pages, before="", after="", replaced=None, left_out=None, chang
     for start in left_out:
         test.assertTrue([each for each in found if each.text.startswith(start)], f"{names}: no command {start}")
     found = [each for each in found if not each.text.startswith(tuple(left_out))]
-    script = ["set -eu", ". Tests/Documents/typed.sh", before]
+    script = ["set -eu", ". Tests/Documents/shell_helpers.sh", before]
     for number, command in enumerate(found):
         text = command.text
         for old, new in (replaced or {}).items():
             text = text.replace(old, new)
         script += [preparations.pop(command.page, ""), f"printf '\\n@@@ {number}\\n'"]
-        # A console shows failures, too.
+        # Console blocks may show failing commands.
         script.append(text if command.printed is None else f"set +e\n{text}\nset -e")
     script += [f"printf '\\n@@@ {len(found)}\\n'", after]
 
@@ -104,10 +103,10 @@ def follow(test, pages, before="", after="", replaced=None, left_out=None, chang
 
 
 def _typed(script):
-    """How the shell ended, and what it printed before the first command and after each."""
+    """Returns the shell's exit status, and its output before the first command and after each one."""
     with fixed_ports(), tempfile.TemporaryDirectory(prefix="documents-") as folder, \
             open(f"{folder}/output", "w+") as output:
-        # On a terminal curl shows no progress.
+        # Hide curl's progress meter, as on a terminal.
         pathlib.Path(folder, ".curlrc").write_text("silent\n")
         environment = {**os.environ, "SCRATCH": folder, "CURL_HOME": folder, "HOME": folder,
                        "PROGRAMS": str(PROGRAMS), "PYTHONPATH": str(ROOT / "Tests/Support/python")}
@@ -124,7 +123,7 @@ def _typed(script):
 
 
 def _compare(test, promised, printed, changing):
-    """By lines that are not empty; `…` on the page stands for anything."""
+    """Compares non-empty lines. `…` in the page matches anything."""
     promised, printed = ("\n".join(line.rstrip() for line in text.splitlines() if line.strip())
                          for text in (promised, printed))
     for pattern, name in changing.items():

@@ -8,13 +8,13 @@ START = """
 redis
 cluster
 hook exactly-one-pod-hook 8081
-# Of a Pod, by its port and name: it waits for its lock or permit, and has it when /lock says so.
+# Starts a Pod's sidecar, given its port and name. /lock reports when it holds its lock or permit.
 sidecar() {
   POD_UID=$2 POD_NAME=$2 POD_NAMESPACE=${3%%/*} NODE_NAME=node-1 "$hook" sidecar "$3" "token-of-$2" --fence none \\
     --shared-directory "$SCRATCH" --probe-address "127.0.0.1:$1" "${@:4}" >"$SCRATCH/$2.log" 2>&1 &
 }
 holds() { curl -f "http://127.0.0.1:$1/lock" | grep '"held":true'; }
-# Two Pods of the tenant, one after the other.
+# Two of the tenant's Pods, in sequence.
 take_turns() {
   sidecar 7001 first team-a/shared "$@"; first=$!
   await holds 7001
@@ -31,7 +31,7 @@ REDIS = """
 export REDIS_USERNAME=team-a REDIS_PASSWORD=PASSWORD
 take_turns --log-level debug
 unset REDIS_USERNAME REDIS_PASSWORD
-# What it was refused.
+# The operations that were denied.
 if redis-cli acl log | grep .; then exit 1; fi
 """
 ETCD = """
@@ -81,7 +81,7 @@ sidecar 7004 renderer-6d5c9c7b8f-zq4wd demo/licence --length 2
 await holds 7003
 await holds 7004
 """, after=REDIS + ROLES % "--queue-mode etcd --key-prefix _semaphore/",
-               # The one whose permit was released takes another with its next heartbeat.
+               # The sidecar whose permit was released acquires another with its next heartbeat.
                changing={r"\d in flight, \d free": "SOME in flight, OTHERS free"})
 
 

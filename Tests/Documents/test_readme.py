@@ -1,4 +1,4 @@
-"""The first page, and that no page is forgotten."""
+"""Tests the top-level README, and that every page has a test."""
 
 import pathlib
 import unittest

@@ -1,4 +1,4 @@
-"""What the executables say about themselves: in docs/reference and to shells."""
+"""Tests docs/reference and the shell completions against the executables."""
 
 import subprocess
 import sys

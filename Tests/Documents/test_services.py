@@ -1,4 +1,4 @@
-"""The pages of the services that need no cluster."""
+"""Tests the documentation of services that need no cluster."""
 
 import unittest
 
@@ -21,14 +21,14 @@ await redis-cli -p 6380 ping
 SITE = """
 # The default data directory can be too long for the sockets in it.
 export ALLOW_PRIVATE_NETWORKS=true DATA_DIR=$SCRATCH/b
-# Chromium refuses to sandbox what root runs.
+# Chromium's sandbox does not work as root.
 if [ "$(id -u)" = 0 ]; then export SANDBOX=false; fi
 mkdir "$SCRATCH/site"
 echo '<title>Example Domain</title>' >"$SCRATCH/site/index.html"
 python -m http.server --bind 127.0.0.1 --directory "$SCRATCH/site" 8000 >"$SCRATCH/pages" 2>&1 &
 await curl -f http://127.0.0.1:8000
 """
-# A provider, and keys of two users: the second has few tokens.
+# A provider, and API keys for two users. The second has a small token budget.
 PROVIDER = """
 python Tests/Documents/model.py &
 await curl -f http://127.0.0.1:11434/v1/models
@@ -47,7 +47,7 @@ interrupted_curl() {
   rm "$SCRATCH/hold"
 }
 """
-# `client` is from the page before.
+# `client` is defined on the previous page.
 AGENT = """
 serve cortex-api
 python() {
@@ -63,7 +63,7 @@ class Services(unittest.TestCase):
 
     def test_cortex_api(self):
         follow(self, "cluster/applications/cortex-api/README.md", PROVIDER + 'cd "$SCRATCH"', replaced={
-            # As the page says, who asks has spent all before.
+            # As the page describes, the user has already exhausted the budget.
             "curl -si ": "curl -so spent http://127.0.0.1:8080/v1/chat/completions -d @ask.json"
                          " -H 'Authorization: Bearer sk-cortex-ci'; curl -si ",
             "curl -sN --max-time 1 ": "interrupted_curl -sN ",

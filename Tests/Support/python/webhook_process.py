@@ -1,4 +1,4 @@
-"""The webhook of either hook as a local process, and admission requests to it."""
+"""Runs either hook's webhook as a local process and sends it admission requests."""
 
 import datetime
 import json
@@ -18,7 +18,7 @@ from testbed import PROGRAMS, TIMEOUT, eventually, free_port
 
 
 def write_certificate(directory):
-    """tls.crt and tls.key as the hook reads them; nobody checks them here."""
+    """Writes tls.crt and tls.key for the hook. The tests do not verify the certificate."""
     key = ec.generate_private_key(ec.SECP256R1())
     name = x509.Name([x509.NameAttribute(x509.NameOID.COMMON_NAME, "hook")])
     now = datetime.datetime.now(datetime.timezone.utc)
@@ -75,7 +75,7 @@ class Hook:
             self.folder.cleanup()
 
     def get(self, path):
-        """Status, fields and text of an answer; status 0: there is none."""
+        """Returns the response's status, headers and body. The status is 0 if there is no response."""
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         try:
             with opener.open(self.url + path, timeout=TIMEOUT) as answer:
@@ -87,7 +87,7 @@ class Hook:
             return 0, {}, ""
 
     def admit(self, pod, key, **annotations):
-        """Asks as the API server does; whether the Pod was let in."""
+        """Sends an AdmissionReview, and returns whether the Pod was admitted."""
         domain = f"{self.name}-hook.kaidotio.github.io"
         asked = {self.name: "true", "key": key, "expiration": "3600", **annotations}
         review = {

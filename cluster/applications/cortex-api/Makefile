@@ -1,5 +1,6 @@
-# Both build and start again whenever a source changes: see CONTRIBUTING.md.
-# In a cluster on this machine.
+# Both targets rebuild and restart whenever a source file changes. See CONTRIBUTING.md.
+#
+# Runs in a local cluster.
 .PHONY: dev
 dev:
 	@../../../scripts/develop cortex-api

@@ -1,4 +1,4 @@
-# In a cluster on this machine, built and installed again whenever a source changes: see CONTRIBUTING.md.
+# Deploys to a local cluster, and redeploys whenever a source file changes. See CONTRIBUTING.md.
 .PHONY: dev
 dev:
 	@../../../scripts/develop exactly-one-pod-hook

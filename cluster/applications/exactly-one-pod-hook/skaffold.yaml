@@ -31,13 +31,13 @@ portForward:
     namespace: exactly-one-pod-hook
     port: 8081
     localPort: 8081
-# The image stands in SIDECAR_IMAGE, too: what is injected is what was just built.
+# Also replace the image in SIDECAR_IMAGE, so that the new build is injected.
 resourceSelector:
   allow:
     - groupKind: Deployment.apps
       image:
         - .*
-        # Lists are no step in these paths.
+        # These paths omit list indices.
         - .spec.template.spec.containers.env.value
       labels:
         - .*

@@ -1,4 +1,4 @@
-# One Pod, whose log is the whole log. Its image is on the node and nowhere else.
+# One replica keeps all logs in one place. The image exists only on the node.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,5 +1,5 @@
-# Both hooks on one Pod: at most one exporter of the ledger runs, and it takes one of the two licences
-# that it shares with the Pods of deployment.yaml. The Pod has both sidecars, on ports of their own.
+# Uses both hooks on one Pod: at most one ledger exporter runs, and it takes one of the two licences
+# that it shares with the Pods in deployment.yaml. Each sidecar has its own port.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -8,7 +8,7 @@ metadata:
     app.kubernetes.io/name: exporter
 spec:
   replicas: 1
-  # What exactly-one-pod-hook asks for: the old Pod ends before the new one starts.
+  # Required by exactly-one-pod-hook: the old Pod stops before the new one starts.
   strategy:
     type: Recreate
   selector:
@@ -22,8 +22,8 @@ spec:
         exactly-one-pod-hook.kaidotio.github.io/exactly-one-pod: "true"
         exactly-one-pod-hook.kaidotio.github.io/key: ledger-exporter
         exactly-one-pod-hook.kaidotio.github.io/expiration: "30"
-        # Wait, both: if one webhook refused the Pod, what the other has just claimed for it would be
-        # nobody's for a minute.
+        # Use `wait` for both. If one webhook rejected the Pod, the other's claim would stay unused
+        # for a minute.
         exactly-one-pod-hook.kaidotio.github.io/policy: wait
         at-least-semaphore-pod-hook.kaidotio.github.io/at-least-semaphore-pod: "true"
         at-least-semaphore-pod-hook.kaidotio.github.io/key: licence

@@ -1,6 +1,6 @@
-# Three Pods want one of two licences: two run. The third is refused, and the ReplicaSet tries again
-# until a permit is free. With the annotation at-least-semaphore-pod-hook.kaidotio.github.io/policy:
-# wait it is admitted instead and its containers start when a permit is won: a hot standby.
+# Three Pods compete for two licences. The third is rejected, and the ReplicaSet retries until a
+# permit is free. With the annotation at-least-semaphore-pod-hook.kaidotio.github.io/policy: wait,
+# it is admitted as a hot standby, and its containers start when it acquires a permit.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -9,8 +9,9 @@ metadata:
     app.kubernetes.io/name: renderer
 spec:
   replicas: 3
-  # A new Pod gets a permit only when an old one gives its own back. So no surge, and one Pod more may
-  # be missing than are without a permit anyway: with maxUnavailable: 1 the update would wait for ever.
+  # A new Pod gets a permit only after an old one releases its own. Disable surge, and set
+  # maxUnavailable to one more than the number of Pods without a permit. With maxUnavailable: 1 the
+  # update would never finish.
   strategy:
     type: RollingUpdate
     rollingUpdate:

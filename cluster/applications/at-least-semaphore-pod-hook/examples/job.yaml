@@ -1,5 +1,5 @@
-# Six pieces of work for a pool of two GPUs: the Job would like four Pods at once and gets two. The
-# others are refused, and the Job tries again by itself whenever one has ended.
+# Six work items share two GPUs. The Job requests four parallel Pods and gets two. The others are
+# rejected, and the Job controller retries as Pods finish.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -9,7 +9,7 @@ metadata:
 spec:
   completions: 6
   parallelism: 4
-  # Failures only: a Pod that was refused does not count.
+  # Counts failures only, not rejected Pods.
   backoffLimit: 6
   ttlSecondsAfterFinished: 600
   template:

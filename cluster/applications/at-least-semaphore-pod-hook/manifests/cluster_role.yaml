@@ -1,4 +1,4 @@
-# For the reaper: it watches the Pods with the sidecar, and reports events about them.
+# The reaper watches Pods that have the sidecar and records Events about them.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

@@ -4,7 +4,7 @@ metadata:
   name: at-least-semaphore-pod-hook
   namespace: at-least-semaphore-pod-hook
 spec:
-  # Two, because a guarded Pod cannot start while no webhook answers (failurePolicy: Fail).
+  # Two replicas, because guarded Pods cannot start while the webhook is down (failurePolicy: Fail).
   replicas: 2
   strategy:
     type: RollingUpdate
@@ -59,15 +59,15 @@ spec:
           args:
             - webhook
           env:
-            # Locks and permits of Pods that have stopped are free at once.
+            # Releases the locks and permits of stopped Pods immediately.
             - name: ENABLE_REAPER
               value: "true"
-            # What is injected into guarded Pods. Pin it together with the image above.
+            # The image injected into guarded Pods. Pin it together with the image above.
             - name: SIDECAR_IMAGE
               value: ghcr.io/kaidotio/hippocampus/at-least-semaphore-pod-hook:main
-            # Fully qualified: the sidecars of other namespaces use these addresses too. One server has
-            # both: permits in database 0, the locks around them in database 1, where no name can
-            # meet one of the other kind.
+            # Fully qualified, because sidecars in other namespaces also use these addresses. One
+            # server stores permits in database 0 and their locks in database 1, so that keys cannot
+            # collide.
             - name: QUEUE_REDIS_ADDRESS
               value: at-least-semaphore-pod-hook-redis-0.at-least-semaphore-pod-hook-redis.at-least-semaphore-pod-hook.svc.cluster.local:6379
             - name: REDIS_ADDRESSES
@@ -82,9 +82,8 @@ spec:
             - name: probes
               containerPort: 8081
               protocol: TCP
-          # The number of event-loop threads follows the CPU limit by itself (SwiftNIO reads the
-          # cgroup's quota), so there is nothing like GOMAXPROCS to set; and there is no garbage
-          # collector, so nothing like GOMEMLIMIT either.
+          # No equivalent of GOMAXPROCS or GOMEMLIMIT is needed: SwiftNIO derives its thread count
+          # from the cgroup's CPU quota, and there is no garbage collector.
           resources:
             requests:
               cpu: 100m
@@ -107,7 +106,7 @@ spec:
             timeoutSeconds: 2
             failureThreshold: 2
           lifecycle:
-            # Keeps serving until every API server has seen that this endpoint goes away.
+            # Keeps serving until every API server has observed the endpoint's removal.
             preStop:
               sleep:
                 seconds: 5
@@ -130,7 +129,7 @@ spec:
           secret:
             secretName: at-least-semaphore-pod-hook-serving-cert
             defaultMode: 0440
-        # For the webhook's container alone, not for whatever else comes into the Pod.
+        # Mounted only in the webhook container, not in injected containers.
         - name: api-access
           projected:
             defaultMode: 0440

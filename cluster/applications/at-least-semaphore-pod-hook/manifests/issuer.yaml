@@ -1,6 +1,6 @@
-# The self-signed issuer signs one thing only, a private certificate authority; the authority signs
-# what the webhook serves. So the certificate that the API server trusts (caBundle) outlives each
-# serving certificate, and a renewal never meets an API server that trusts only the other one.
+# The self-signed issuer signs only a private CA, which signs the serving certificate. The CA that
+# the API server trusts (caBundle) outlives each serving certificate, so renewals cause no trust
+# gap.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:

@@ -1,5 +1,5 @@
-# The namespace stands in each file: Kustomize's `namespace` would also put it on the admission policy
-# and its binding, which are cluster-wide.
+# Each file sets its own namespace. Kustomize's `namespace` would also apply to the admission policy
+# and its binding, which are cluster-scoped.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

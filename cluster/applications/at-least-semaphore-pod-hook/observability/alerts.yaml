@@ -1,4 +1,4 @@
-# Rules for Prometheus: docs/observability.md tells how to load them, and what they expect.
+# Prometheus alerting rules. See docs/observability.md for setup and prerequisites.
 groups:
   - name: at-least-semaphore-pod-hook
     rules:
@@ -18,7 +18,8 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreStoreAway
-        # The readiness probe asks the store all the time, so this is known also while nobody creates Pods.
+        # The readiness probe queries the store continuously, so this fires even when no Pods are
+        # created.
         expr: |
           sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) > 0
           unless
@@ -52,7 +53,7 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreOverLength
-        # All replicas show the same sums.
+        # All replicas report the same totals.
         expr: |
           max by (exported_namespace, key) (increase(at_least_semaphore_over_length_seconds_total[30m])) > 60
         for: 1m
@@ -91,7 +92,7 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/at-least-semaphore-pod-hook/README.md#alerts
 
       - alert: AtLeastSemaphoreReaperAway
-        # No webhook leads, or the one that does gets no answer from the API server.
+        # No replica is the leader, or the leader cannot reach the API server.
         expr: |
           max by (namespace) (reaper_leading and on (instance) hippocampus_build_info{component="at-least-semaphore-pod-hook"}) == 0
           or

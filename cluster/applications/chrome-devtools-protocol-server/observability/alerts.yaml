@@ -1,4 +1,4 @@
-# Rules for Prometheus: docs/observability.md tells how to load them, and what they expect.
+# Prometheus alerting rules. See docs/observability.md for setup and prerequisites.
 groups:
   - name: chrome-devtools-protocol-server
     rules:
@@ -18,7 +18,7 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/chrome-devtools-protocol-server/README.md#alerts
 
       - alert: ChromiumDoesNotStart
-        # A start that failed counts as a crash, and is tried again, after a good minute at the latest.
+        # A failed start counts as a crash and is retried within about a minute.
         expr: |
           sum by (namespace) (increase(chromium_crashes_total[5m])) > 2
           unless

@@ -1,4 +1,5 @@
-# Its image is on the node and nowhere else. Without the Secret it starts, too, and the provider refuses it.
+# The image exists only on the node. Without the Secret the server starts, but the provider rejects
+# its requests.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# What `make dev` installs into a cluster on this machine: no mesh, no Redis, no browser, one Pod.
+# Installed into a local cluster by `make dev`: one Pod, without mesh, Redis or browser.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: cortex-api

@@ -1,4 +1,4 @@
-# Rules for Prometheus: docs/observability.md tells how to load them, and what they expect.
+# Prometheus alerting rules. See docs/observability.md for setup and prerequisites.
 groups:
   - name: cortex-api
     rules:
@@ -18,7 +18,8 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexErrors
-        # Answers that fail, also in the middle of a stream; and what never got as far as a provider.
+        # Counts failed responses, including mid-stream failures, and requests that never reached a
+        # provider.
         expr: |
           (
             sum by (namespace) (rate(gen_ai_server_request_duration_seconds_count{error_type="failed"}[5m]))
@@ -73,7 +74,8 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/cortex-api/README.md#alerts
 
       - alert: CortexFlexOff
-        # It opens anew each time that a request tries flex and fails. Without such requests it stays at 1.
+        # The breaker reopens whenever a flex request fails. Without flex requests the gauge stays
+        # at 1.
         expr: |
           max by (namespace) (max_over_time(cortex_flex_breaker_state[10m])) == 2
           and

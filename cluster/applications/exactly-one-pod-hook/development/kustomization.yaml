@@ -1,4 +1,5 @@
-# What `make dev` installs into a cluster on this machine: no mesh, and a fence that nodes of every version know.
+# Installed into a local cluster by `make dev`: no mesh, and a fence that every node version
+# supports.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 resources:

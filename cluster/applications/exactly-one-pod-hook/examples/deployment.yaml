@@ -1,7 +1,7 @@
-# Two Deployments that share one key: of blue's and green's Pods at most one runs. The other
-# Deployment's Pod is refused, and its ReplicaSet tries again until the lock is free.
-# With the annotation exactly-one-pod-hook.kaidotio.github.io/policy: wait the Pod is admitted
-# instead and its containers start when the lock is won: a hot standby.
+# Two Deployments share one key, so at most one blue or green Pod runs. The other Pod is rejected,
+# and its ReplicaSet retries until the lock is free. With the annotation
+# exactly-one-pod-hook.kaidotio.github.io/policy: wait, it is admitted as a hot standby, and its
+# containers start when it acquires the lock.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -10,7 +10,7 @@ metadata:
     app.kubernetes.io/name: blue
 spec:
   replicas: 1
-  # A rolling update would start the new Pod before the old one ends, and wait for ever.
+  # A rolling update would start the new Pod before the old one stops, and never finish.
   strategy:
     type: Recreate
   selector:

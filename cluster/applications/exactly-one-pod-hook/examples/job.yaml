@@ -1,5 +1,5 @@
-# Two Jobs that share one key: they run one after the other, in either order. The Pod that comes
-# second is refused while the first runs; its Job tries again by itself.
+# Two Jobs share one key, so they run sequentially, in either order. The second Pod is rejected
+# while the first runs, and its Job retries.
 apiVersion: batch/v1
 kind: Job
 metadata:
@@ -7,7 +7,7 @@ metadata:
   labels:
     app.kubernetes.io/name: import
 spec:
-  # Failures only: a Pod that was refused does not count.
+  # Counts failures only, not rejected Pods.
   backoffLimit: 6
   ttlSecondsAfterFinished: 600
   template:

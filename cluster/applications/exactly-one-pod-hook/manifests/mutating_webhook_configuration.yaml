@@ -31,8 +31,8 @@ webhooks:
           values:
             - kube-system
             - exactly-one-pod-hook
-    # Evaluated inside the API server, so no other Pod ever depends on this webhook. The same two
-    # conditions stand in the ValidatingAdmissionPolicy.
+    # Evaluated in the API server, so unguarded Pods never depend on this webhook. The
+    # ValidatingAdmissionPolicy has the same two conditions.
     matchConditions:
       - name: guarded
         expression: >-

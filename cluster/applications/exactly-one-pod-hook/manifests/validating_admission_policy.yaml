@@ -1,5 +1,5 @@
-# The net below the webhook: whatever happened to a guarded Pod on its way (another webhook removed
-# the sidecar, this webhook's configuration is missing), without the sidecar it does not get in.
+# A safety net: rejects a guarded Pod that has no sidecar, for example because another webhook
+# removed it or this webhook's configuration is missing.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:

@@ -1,4 +1,4 @@
-# Rules for Prometheus: docs/observability.md tells how to load them, and what they expect.
+# Prometheus alerting rules. See docs/observability.md for setup and prerequisites.
 groups:
   - name: exactly-one-pod-hook
     rules:
@@ -18,8 +18,8 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneStoreAway
-        # Members that gave errors and no answer are half of all, or more. The readiness probe asks them
-        # all the time, so this is known also while nobody creates Pods.
+        # At least half of the members return only errors. The readiness probe queries them
+        # continuously, so this fires even when no Pods are created.
         expr: |
           2 * count by (namespace) (
             sum by (namespace, node) (increase(lock_store_errors_total[3m]) and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) > 0
@@ -71,7 +71,8 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneLocksLost
-        # With the fence restart-all a sidecar ends as it loses its lock, before anybody reads its metrics.
+        # With the restart-all fence, a sidecar exits when it loses its lock, before it can be
+        # scraped.
         expr: |
           count by (namespace, pod) (
             (changes(process_start_time_seconds[30m]) >= 3 and on (instance) lock_held)
@@ -114,7 +115,7 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/exactly-one-pod-hook/README.md#alerts
 
       - alert: ExactlyOneReaperAway
-        # No webhook leads, or the one that does gets no answer from the API server.
+        # No replica is the leader, or the leader cannot reach the API server.
         expr: |
           max by (namespace) (reaper_leading and on (instance) hippocampus_build_info{component="exactly-one-pod-hook"}) == 0
           or

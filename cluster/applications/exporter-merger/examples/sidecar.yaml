@@ -1,4 +1,4 @@
-# An application, the exporter beside it, and exporter-merger: one endpoint for Prometheus.
+# An application, its exporter and exporter-merger, exposed to Prometheus as one endpoint.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -15,10 +15,10 @@ spec:
       annotations:
         prometheus.io/scrape: "true"
         prometheus.io/port: "8080"
-        # Else Istio's proxy would ask the merger for its metrics while the merger asks the proxy.
+        # Otherwise the Istio proxy and the merger would scrape each other in a loop.
         prometheus.istio.io/merge-metrics: "false"
     spec:
-      # Else a Service named "merger" would set MERGER_PORT here.
+      # Otherwise a Service named "merger" would set MERGER_PORT.
       enableServiceLinks: false
       securityContext:
         runAsNonRoot: true
@@ -26,16 +26,17 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       initContainers:
-        # A sidecar of Kubernetes 1.29 and later: it starts before the application and ends after it.
+        # A native sidecar (Kubernetes 1.29 or later): it starts before the application and stops
+        # after it.
         - name: exporter-merger
           image: ghcr.io/kaidotio/hippocampus/exporter-merger:main
           restartPolicy: Always
           args:
             - --port=8080
-            # With this bound the memory limit below holds.
+            # Keeps memory use under the limit below.
             - --max-total-bytes=33554432
             - --url=http://127.0.0.1:9121/metrics
-            # Istio's proxy; leave it out where there is none, or it shows as down.
+            # The Istio proxy. Remove it if there is none, or it is reported as down.
             - --url=http://127.0.0.1:15020/stats/prometheus
           ports:
             - name: metrics

@@ -1,4 +1,4 @@
-# Its image is on the node and nowhere else. The values go with the Pod.
+# The image exists only on the node. Stored values are lost with the Pod.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

@@ -1,4 +1,4 @@
-# What `make dev` installs into a cluster on this machine: no mesh, no S3, one Pod with a directory.
+# Installed into a local cluster by `make dev`: one Pod that stores values in a directory, no mesh.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: http-kvs

@@ -1,4 +1,4 @@
-# Rules for Prometheus: docs/observability.md tells how to load them, and what they expect.
+# Prometheus alerting rules. See docs/observability.md for setup and prerequisites.
 groups:
   - name: http-kvs
     rules:
@@ -18,7 +18,8 @@ groups:
           runbook_url: https://github.com/kaidotio/hippocampus/blob/main/cluster/applications/http-kvs/README.md#alerts
 
       - alert: HttpKvsStoreAway
-        # Without its store it is unready and gets no more requests: errors stop, and nothing succeeds.
+        # Without its store, the Pod is unready and receives no requests, so errors stop but nothing
+        # succeeds.
         expr: |
           sum by (namespace) (increase(kvs_store_errors_total{kind=~"unavailable|denied"}[1h])) > 5
           unless

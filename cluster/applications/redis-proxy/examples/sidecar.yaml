@@ -1,4 +1,4 @@
-# An application with redis-proxy beside it: it talks to 127.0.0.1:16379 as to one Redis server.
+# An application with a redis-proxy sidecar. It uses 127.0.0.1:16379 like a single Redis server.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -19,7 +19,8 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       initContainers:
-        # A sidecar of Kubernetes 1.29 and later: it starts before the application and ends after it.
+        # A native sidecar (Kubernetes 1.29 or later): it starts before the application and stops
+        # after it.
         - name: redis-proxy
           image: ghcr.io/kaidotio/hippocampus/redis-proxy:main
           restartPolicy: Always

@@ -1,9 +1,9 @@
-# Rules for Prometheus: docs/observability.md tells how to load them, and what they expect.
+# Prometheus alerting rules. See docs/observability.md for setup and prerequisites.
 groups:
   - name: redis-proxy
     rules:
       - alert: RedisProxyNoPrimary
-        # Roles are looked up again for each second in which a server refuses writes or is loading.
+        # Roles are rediscovered once per second while a server rejects writes or is loading.
         expr: |
           count by (namespace) (
             sum by (namespace, pod) (tcp_connections{peer="primary"}) == 0

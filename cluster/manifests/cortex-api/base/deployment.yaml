@@ -22,7 +22,7 @@ spec:
       serviceAccountName: cortex-api
       automountServiceAccountToken: false
       enableServiceLinks: false
-      # Streams are long: they get a minute to end.
+      # Gives long-running streams a minute to finish.
       terminationGracePeriodSeconds: 90
       securityContext:
         runAsNonRoot: true
@@ -57,7 +57,7 @@ spec:
           env:
             - name: HOST
               value: 0.0.0.0
-            # 8081 to 8083 are for what an overlay puts beside it.
+            # Ports 8081 to 8083 are reserved for sidecars that overlays add.
             - name: MONITOR_ADDRESS
               value: 0.0.0.0:8084
             - name: TERMINATION_GRACE_PERIOD_SECONDS
@@ -72,7 +72,8 @@ spec:
               containerPort: 8084
               protocol: TCP
           resources:
-            # Memory: 16 agents that read 128 large pages take 301 MiB, which is no reason yet to scale.
+            # Memory: 16 agents reading 128 large pages use 301 MiB, which should not trigger
+            # scaling.
             requests:
               cpu: 250m
               memory: 384Mi

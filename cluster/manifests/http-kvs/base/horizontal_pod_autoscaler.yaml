@@ -9,7 +9,7 @@ spec:
     name: http-kvs
   minReplicas: 2
   maxReplicas: 10
-  # Of this container alone: what stands beside it in the Pod would blur the share.
+  # Measures only this container, because sidecars would distort the utilization.
   metrics:
     - type: ContainerResource
       containerResource:

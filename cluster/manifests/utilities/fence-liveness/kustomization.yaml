@@ -1,4 +1,4 @@
-# For both hooks on nodes older than Kubernetes 1.36, which do not know the default fence.
+# For both hooks on nodes older than Kubernetes 1.36, which do not support the default fence.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -5,7 +5,7 @@ metadata:
 spec:
   type: ClusterIP
   ports:
-    # tcp, not http: a mesh must not touch a path that is signed.
+    # tcp, not http: the mesh must not normalize signed paths.
     - name: tcp-s3
       port: 9000
       targetPort: s3

@@ -27,7 +27,7 @@ spec:
           args:
             - server
             - --address=:9000
-            # It wants to create folders there.
+            # MinIO creates directories here.
             - --certs-dir=/tmp
             - /data
           env:

@@ -1,4 +1,4 @@
-# For exactly-one-pod-hook: its reaper may delete a Pod that runs while another holds its lock.
+# Lets the reaper of exactly-one-pod-hook delete a running Pod whose lock is held by another Pod.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

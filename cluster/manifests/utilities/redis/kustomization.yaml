@@ -1,5 +1,5 @@
-# Three Redis servers: a primary and two replicas, and three sentinels that put a replica in its place.
-# Overlays add a NetworkPolicy: 6379 for clients, 6379 and 26379 among the Pods.
+# A Redis primary with two replicas, and three sentinels for failover. Overlays add a NetworkPolicy:
+# 6379 for clients, 6379 and 26379 between the Pods.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

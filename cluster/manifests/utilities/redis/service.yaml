@@ -1,4 +1,4 @@
-# The Pods find each other by this one, also before they are ready.
+# Used for peer discovery, including Pods that are not ready.
 apiVersion: v1
 kind: Service
 metadata:
@@ -16,7 +16,7 @@ spec:
       targetPort: sentinel
       protocol: TCP
 ---
-# For redis-proxy, which asks all that are ready for their role, and writes to the primary.
+# For redis-proxy, which queries each ready server's role and writes to the primary.
 apiVersion: v1
 kind: Service
 metadata:
@@ -29,7 +29,7 @@ spec:
       targetPort: redis
       protocol: TCP
 ---
-# For any client that only reads.
+# For read-only clients.
 apiVersion: v1
 kind: Service
 metadata:

@@ -1,5 +1,5 @@
-# One SeaweedFS server with its S3 gateway. Overlays add AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY,
-# which are then the administrator's, and a NetworkPolicy.
+# One SeaweedFS server with its S3 gateway. Overlays add a NetworkPolicy and the administrator's
+# credentials, AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 labels:

@@ -30,7 +30,7 @@ spec:
             - server
           args:
             - -dir=/data
-            # All but S3 stays inside of the Pod.
+            # Only S3 is reachable from outside the Pod.
             - -ip=127.0.0.1
             - -ip.bind=127.0.0.1
             - -master.telemetry=false

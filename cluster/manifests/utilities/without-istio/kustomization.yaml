@@ -1,5 +1,5 @@
-# For http-kvs and cortex-api in a cluster without Istio: takes out what only the mesh understands, and the network
-# policies that are for it. Who may call is then for your overlay to say.
+# For http-kvs and cortex-api in a cluster without Istio. Removes the mesh resources and their
+# network policies. Your overlay must then define which clients may connect.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

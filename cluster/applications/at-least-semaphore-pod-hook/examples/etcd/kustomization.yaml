@@ -1,4 +1,4 @@
-# Three members of etcd for trying the hooks out without Redis, or to start your own from. After
+# A three-member etcd cluster, for trying the hooks without Redis or as a template. Based on
 # https://etcd.io/docs/v3.5/op-guide/kubernetes/.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization

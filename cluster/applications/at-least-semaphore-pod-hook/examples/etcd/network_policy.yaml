@@ -1,5 +1,5 @@
-# In: 2379 from every namespace, since the sidecars run where the guarded Pods run, and 2381, the
-# metrics, from wherever Prometheus runs; 2380 among the members. Out: the members, and DNS to find them.
+# Ingress: 2379 from every namespace, because sidecars run in the guarded Pods; 2381 (metrics) from
+# wherever Prometheus runs; 2380 between members. Egress: other members and DNS.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

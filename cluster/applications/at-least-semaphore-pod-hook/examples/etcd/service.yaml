@@ -1,5 +1,5 @@
-# Headless: every member has its own name, hippocampus-etcd-<n>.hippocampus-etcd, also before it is
-# ready, since the members have to find each other first.
+# Headless: each member is reachable as hippocampus-etcd-<n>.hippocampus-etcd even before it is
+# ready, which peer discovery requires.
 apiVersion: v1
 kind: Service
 metadata:

@@ -5,7 +5,7 @@ metadata:
 spec:
   serviceName: hippocampus-etcd
   replicas: 3
-  # All at once: none is ready before a majority is there.
+  # Start in parallel: no member is ready until there is a quorum.
   podManagementPolicy: Parallel
   selector:
     matchLabels:
@@ -14,7 +14,7 @@ spec:
   template:
     metadata:
       labels:
-        # Outside the mesh, where there is one: the sidecars of every namespace connect.
+        # Excluded from the mesh, because sidecars connect from every namespace.
         sidecar.istio.io/inject: "false"
       annotations:
         prometheus.io/scrape: "true"
@@ -32,7 +32,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Members on one node fail together. Make these DoNotSchedule where there are three nodes.
+      # Members on the same node fail together. Use DoNotSchedule if you have at least three nodes.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1
@@ -50,28 +50,28 @@ spec:
               app.kubernetes.io/component: etcd
       containers:
         - name: etcd
-          # 3.5.12 or later: /livez and /readyz.
+          # /livez and /readyz require 3.5.12 or later.
           image: gcr.io/etcd-development/etcd:v3.5.19
           command:
             - /usr/local/bin/etcd
           args:
             - --name=$(POD_NAME)
-            # A folder of its own below the volume, so that etcd creates it with the mode that it wants.
+            # A subdirectory of the volume, so that etcd creates it with the permissions it
+            # requires.
             - --data-dir=/var/lib/etcd/data
-            # No TLS and no password: who may connect is what the NetworkPolicy beside this file says.
-            # For clusters whose tenants do not trust each other, add both and give the sidecars a
-            # --sidecar-secret.
+            # No TLS or password: only the NetworkPolicy restricts access. In a cluster with
+            # untrusted tenants, enable both and give the sidecars a --sidecar-secret.
             - --listen-client-urls=http://0.0.0.0:2379
             - --advertise-client-urls=http://$(POD_NAME).hippocampus-etcd.hippocampus-etcd.svc.cluster.local:2379
             - --listen-peer-urls=http://0.0.0.0:2380
             - --initial-advertise-peer-urls=http://$(POD_NAME).hippocampus-etcd.hippocampus-etcd.svc.cluster.local:2380
             - --initial-cluster=hippocampus-etcd-0=http://hippocampus-etcd-0.hippocampus-etcd.hippocampus-etcd.svc.cluster.local:2380,hippocampus-etcd-1=http://hippocampus-etcd-1.hippocampus-etcd.hippocampus-etcd.svc.cluster.local:2380,hippocampus-etcd-2=http://hippocampus-etcd-2.hippocampus-etcd.hippocampus-etcd.svc.cluster.local:2380
             - --initial-cluster-token=hippocampus-etcd
-            # For the first start. A member that has data ignores it; one that lost its data is not let
-            # in again until it was removed and added anew, as etcd's documentation on recovery says.
+            # Applies only to the first start. A member that lost its data must be removed and added
+            # again; see etcd's recovery documentation.
             - --initial-cluster-state=new
             - --listen-metrics-urls=http://0.0.0.0:2381
-            # Old revisions are of no use to locks.
+            # Locks do not need old revisions.
             - --auto-compaction-mode=periodic
             - --auto-compaction-retention=1h
             - --quota-backend-bytes=536870912

@@ -1,4 +1,4 @@
-# One Redis for trying the hook out, or to start your own from: permits have one home.
+# A single Redis server that stores all permits, for trying the hook or as a template.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: at-least-semaphore-pod-hook

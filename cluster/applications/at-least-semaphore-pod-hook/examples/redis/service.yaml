@@ -1,4 +1,5 @@
-# Headless: the server has a name of its own, at-least-semaphore-pod-hook-redis-0.at-least-semaphore-pod-hook-redis.
+# Headless: the server is reachable as
+# at-least-semaphore-pod-hook-redis-0.at-least-semaphore-pod-hook-redis.
 apiVersion: v1
 kind: Service
 metadata:

@@ -4,8 +4,8 @@ metadata:
   name: at-least-semaphore-pod-hook-redis
 spec:
   serviceName: at-least-semaphore-pod-hook-redis
-  # One: a second server would have other permits, and a replica may lack the last ones. While this one
-  # restarts, no guarded Pod is admitted, and those that run go on.
+  # Exactly one: a second server would issue its own permits, and a replica may miss the latest
+  # ones. During a restart, no guarded Pod is admitted, but running Pods continue.
   replicas: 1
   selector:
     matchLabels:
@@ -14,7 +14,7 @@ spec:
   template:
     metadata:
       labels:
-        # Outside the mesh, where there is one: the sidecars of every namespace connect.
+        # Excluded from the mesh, because sidecars connect from every namespace.
         sidecar.istio.io/inject: "false"
     spec:
       automountServiceAccountToken: false

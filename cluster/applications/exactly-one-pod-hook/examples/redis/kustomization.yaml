@@ -1,4 +1,4 @@
-# Three independent Redis masters for trying the hook out, or to start your own from.
+# Three independent Redis masters, for trying the hook or as a template.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: exactly-one-pod-hook

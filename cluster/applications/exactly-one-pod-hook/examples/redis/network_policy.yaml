@@ -1,4 +1,4 @@
-# In: 6379 from every namespace, since the sidecars run where the guarded Pods run. Out: nothing.
+# Ingress: 6379 from every namespace, because sidecars run in the guarded Pods. Egress: none.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -6,8 +6,8 @@ spec:
   serviceName: exactly-one-pod-hook-redis
   replicas: 3
   podManagementPolicy: Parallel
-  # Before a rollout takes the next master, sidecars have to find this one's new address, which DNS may
-  # cache for 30 s, and renew their locks there.
+  # Before a rollout restarts the next master, sidecars must resolve this one's new address, which
+  # DNS may cache for 30 s, and renew their locks there.
   minReadySeconds: 45
   selector:
     matchLabels:
@@ -16,7 +16,7 @@ spec:
   template:
     metadata:
       labels:
-        # Outside the mesh, where there is one: the sidecars of every namespace connect.
+        # Excluded from the mesh, because sidecars connect from every namespace.
         sidecar.istio.io/inject: "false"
     spec:
       automountServiceAccountToken: false
@@ -30,7 +30,7 @@ spec:
         fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
-      # Masters on one node fail together. Make these DoNotSchedule where there are three nodes.
+      # Masters on the same node fail together. Use DoNotSchedule if you have at least three nodes.
       topologySpreadConstraints:
         - topologyKey: kubernetes.io/hostname
           maxSkew: 1

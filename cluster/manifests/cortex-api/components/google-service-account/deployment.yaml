@@ -10,7 +10,7 @@ spec:
           env:
             - name: GOOGLE_SERVICE_ACCOUNT_KEY
               value: /var/run/secrets/google/service-account.json
-            # It takes either this or a person's account.
+            # Use either a service account or a user account, not both.
             - name: GOOGLE_CLIENT_ID
               $patch: delete
             - name: GOOGLE_CLIENT_SECRET

@@ -1,5 +1,6 @@
-# Lets agents read Google Drive as a service account, with its key file in the field `google-service-account-key`
-# of the Secret `cortex-api-agent`. A component, since cortex-api does not start without a file that it is told of.
+# Lets agents read Google Drive as a service account. Put the key file in the
+# `google-service-account-key` field of the Secret `cortex-api-agent`. This is a separate component
+# because cortex-api does not start if a configured file is missing.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 patches:

@@ -1,5 +1,5 @@
-# Lets agents search the web, with a SearXNG of yours: the Service `searxng` of the namespace of that name. Its
-# settings have to allow the format `json`, and its network policies connections from this namespace.
+# Lets agents search the web through your SearXNG instance: the Service `searxng` in the namespace
+# `searxng`. It must enable the `json` format and allow connections from this namespace.
 apiVersion: kustomize.config.k8s.io/v1alpha1
 kind: Component
 resources:

@@ -1,4 +1,5 @@
-# As dev, for a cluster without Istio and External Secrets. You bring the Secret `cortex-api`.
+# Like dev, for a cluster without Istio and External Secrets. Create the Secret `cortex-api`
+# yourself.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: cortex-api

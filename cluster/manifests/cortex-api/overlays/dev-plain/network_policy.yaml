@@ -1,4 +1,4 @@
-# Who may call: the Pods of namespaces with this label. Its users need a key all the same.
+# Allows Pods in namespaces with this label. Clients still need an API key.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -8,10 +8,11 @@ metadata:
 spec:
   host: cortex-api.cortex-api.svc.cluster.local
   trafficPolicy:
-    # Streams are long: by turns, some Pods would have most of them.
+    # Streams are long-lived, so round robin would distribute them unevenly.
     loadBalancer:
       simple: LEAST_REQUEST
-    # A 5xx is mostly the provider's, and the same from every Pod: only lost connections count.
+    # A 5xx usually comes from the provider and affects every Pod, so count only connection
+    # failures.
     outlierDetection:
       splitExternalLocalOriginErrors: true
       consecutiveLocalOriginFailures: 5

@@ -18,8 +18,8 @@ spec:
         key: cortex-api
         property: openai-api-key
 ---
-# As whom agents read pages of GitHub, Slack and Google, and what their MCP servers ask for: the fields that are
-# there. None has to be, and what is taken out of Vault goes here, too.
+# The agents' credentials for GitHub, Slack, Google and MCP servers. All fields are optional. A
+# field that is removed from Vault is also removed here.
 apiVersion: external-secrets.io/v1
 kind: ExternalSecret
 metadata:

@@ -42,8 +42,9 @@ spec:
       ports:
         - port: 6379
           protocol: TCP
-    # The provider, and pages that agents and browsers open: strangers say which. So nothing that is not public;
-    # both programs refuse the same. A cluster whose Pods, Services or nodes have public addresses excepts them, too.
+    # Egress to the provider and to pages that agents and browsers open. Those URLs are untrusted,
+    # so only public addresses are allowed (SSRF); both programs enforce the same rule. If your
+    # Pods, Services or nodes have public addresses, exclude those too.
     - to:
         - ipBlock:
             cidr: 0.0.0.0/0
@@ -63,7 +64,7 @@ spec:
               - 198.51.100.0/24
               - 203.0.113.0/24
               - 224.0.0.0/3
-        # What has been given out of IPv6: private and link-local addresses lie outside of it.
+        # The global unicast IPv6 range, which excludes private and link-local addresses.
         - ipBlock:
             cidr: 2000::/3
             except:
@@ -86,7 +87,7 @@ spec:
         - port: 53
           protocol: TCP
 ---
-# What the mesh adds: its gateway, its control plane, and the metrics of its proxy.
+# Mesh traffic: the gateway, the control plane and proxy metrics.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

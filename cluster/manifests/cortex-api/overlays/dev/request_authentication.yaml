@@ -1,4 +1,4 @@
-# Set the issuer of your tokens. With this one, which does not exist, nobody gets in.
+# Set your token issuer. This placeholder rejects every request.
 apiVersion: security.istio.io/v1
 kind: RequestAuthentication
 metadata:
@@ -16,12 +16,12 @@ spec:
       jwksUri: https://issuer.example.com/.well-known/jwks.json
       audiences:
         - cortex-api
-      # Where the clients of OpenAI and of Anthropic put their key: the token takes its place.
+      # OpenAI and Anthropic clients send their API key in these headers. Send the token instead.
       fromHeaders:
         - name: Authorization
           prefix: "Bearer "
         - name: x-api-key
-      # The user whose budget it is. Istio removes this header from what others send.
+      # Identifies the user to charge. Istio strips this header from incoming requests.
       outputClaimToHeaders:
         - header: X-Auth-Request-User
           claim: sub

@@ -1,4 +1,4 @@
-# The provider. Known by name, it has metrics of its own in the mesh.
+# The provider. Registering its hostname gives it separate mesh metrics.
 apiVersion: networking.istio.io/v1
 kind: ServiceEntry
 metadata:
@@ -18,8 +18,8 @@ spec:
   exportTo:
     - .
 ---
-# The services that agents have accounts for. Connections go to the address that cortex-api has looked up and
-# found to be public, not to one that the mesh finds.
+# The services that agents have accounts for. Connections use the address that cortex-api resolved
+# and verified as public; the mesh does not resolve it again.
 apiVersion: networking.istio.io/v1
 kind: ServiceEntry
 metadata:

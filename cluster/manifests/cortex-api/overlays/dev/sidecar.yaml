@@ -6,7 +6,8 @@ metadata:
     app.kubernetes.io/name: cortex-api
     app.kubernetes.io/part-of: hippocampus
 spec:
-  # Agents and browsers open pages that no registry names. What is private stays closed: network_policy.yaml.
+  # Agents and browsers open hosts outside the service registry. network_policy.yaml blocks private
+  # addresses.
   outboundTrafficPolicy:
     mode: ALLOW_ANY
   egress:

@@ -18,6 +18,6 @@ spec:
             host: cortex-api.cortex-api.svc.cluster.local
             port:
               number: 80
-      # cortex-api has tried again already, and each attempt may cost tokens.
+      # cortex-api already retries, and each attempt may cost tokens.
       retries:
         attempts: 0

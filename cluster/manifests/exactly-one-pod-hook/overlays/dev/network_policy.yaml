@@ -29,8 +29,8 @@ spec:
     - Ingress
     - Egress
   ingress:
-    # API servers are no Pods that a selector could name. Where their addresses are known, name them
-    # here: whoever reaches this port can claim locks.
+    # API servers cannot be matched by a Pod selector. List their addresses here if you know them:
+    # any client that reaches this port can claim locks.
     - ports:
         - port: 9443
           protocol: TCP
@@ -44,7 +44,7 @@ spec:
         - port: 15020
           protocol: TCP
   egress:
-    # API servers again: where their addresses are known, name them here.
+    # API servers. List their addresses here if you know them.
     - ports:
         - port: 443
           protocol: TCP

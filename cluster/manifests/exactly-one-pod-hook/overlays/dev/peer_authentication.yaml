@@ -14,6 +14,6 @@ spec:
   mtls:
     mode: STRICT
   portLevelMtls:
-    # The API server is outside of the mesh, and brings TLS of its own.
+    # The API server is outside the mesh and uses its own TLS.
     "9443":
       mode: PERMISSIVE

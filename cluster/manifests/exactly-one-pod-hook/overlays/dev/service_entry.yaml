@@ -1,6 +1,6 @@
-# Redis itself is that of the hook's examples/redis, outside of the mesh. This lets the webhook's proxy
-# pass connections to each server by its own name, also to an address that is only seconds old. Only this
-# namespace sees it: elsewhere it would open port 6379 to everywhere.
+# Redis (the hook's examples/redis) runs outside the mesh. This lets the webhook's proxy connect to
+# each server by hostname, even right after its address changes. It is exported only to this
+# namespace, because elsewhere it would open port 6379 to any destination.
 apiVersion: networking.istio.io/v1
 kind: ServiceEntry
 metadata:

@@ -10,6 +10,6 @@ spec:
   accessLogging:
     - providers:
         - name: envoy
-      # Connections that failed; what was decided about a Pod is in the webhook's own log.
+      # Logs failed connections only. Admission decisions are in the webhook's log.
       filter:
         expression: response.flags != 0

@@ -1,4 +1,4 @@
-# As dev, for a cluster without Istio.
+# Like dev, for a cluster without Istio.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: http-kvs

@@ -1,4 +1,5 @@
-# Who may call: the Pods of namespaces with this label. Whoever can connect may read and write everything.
+# Allows Pods in namespaces with this label. Any client that can connect has full read and write
+# access.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# As dev, with SeaweedFS, which is maintained, in the place of MinIO. Nothing moves the values.
+# Like dev, with SeaweedFS instead of the unmaintained MinIO. Existing values are not migrated.
 apiVersion: kustomize.config.k8s.io/v1beta1
 kind: Kustomization
 namespace: http-kvs

@@ -12,7 +12,7 @@ spec:
       app.kubernetes.io/component: server
   action: ALLOW
   rules:
-    # Whoever shows a token that request_authentication.yaml accepts.
+    # Allows any client with a token that request_authentication.yaml accepts.
     - from:
         - source:
             requestPrincipals:

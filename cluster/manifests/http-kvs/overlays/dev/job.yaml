@@ -16,7 +16,7 @@ spec:
         app.kubernetes.io/name: http-kvs
         app.kubernetes.io/component: bucket
         app.kubernetes.io/part-of: hippocampus
-        # The mesh's proxy could outlive the work.
+        # The mesh proxy could keep running after the Job finishes.
         sidecar.istio.io/inject: "false"
     spec:
       restartPolicy: OnFailure

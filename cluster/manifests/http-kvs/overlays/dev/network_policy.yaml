@@ -85,7 +85,7 @@ spec:
         - port: 53
           protocol: TCP
 ---
-# What the mesh adds: its gateway, its control plane, and the metrics of its proxy.
+# Mesh traffic: the gateway, the control plane and proxy metrics.
 apiVersion: networking.k8s.io/v1
 kind: NetworkPolicy
 metadata:

@@ -1,4 +1,4 @@
-# Set the issuer of your tokens. With this one, which does not exist, nobody gets in.
+# Set your token issuer. This placeholder rejects every request.
 apiVersion: security.istio.io/v1
 kind: RequestAuthentication
 metadata:

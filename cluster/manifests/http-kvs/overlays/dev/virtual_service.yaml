@@ -18,6 +18,6 @@ spec:
             host: http-kvs.http-kvs.svc.cluster.local
             port:
               number: 80
-      # A 503 may belong to a write that was made: only the client can tell whether to repeat it.
+      # A write may have succeeded despite a 503, so only the client can decide whether to retry.
       retries:
         attempts: 0

@@ -8,7 +8,7 @@ spec:
       containers:
         - name: cortex-api
           env:
-            # Without a mesh anybody could write that header.
+            # Without a mesh, any client could forge this header.
             - name: TRUST_USER_HEADER
               $patch: delete
             - name: API_KEYS_FILE

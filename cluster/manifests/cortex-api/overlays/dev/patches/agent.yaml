@@ -1,4 +1,4 @@
-# What agents have (`Cortex-Mode: true`). Accounts that are not in the Secret are not offered to them.
+# Agent configuration (`Cortex-Mode: true`). Only accounts in the Secret are offered to agents.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -9,13 +9,15 @@ spec:
       containers:
         - name: cortex-api
           env:
-            # chrome-devtools-protocol-server, beside it: on a loopback address it asks for no token.
+            # The chrome-devtools-protocol-server sidecar. It requires no token on a loopback
+            # address.
             - name: CHROME_DEVTOOLS_PROTOCOL_URL
               value: http://127.0.0.1:59222
             - name: MCP_SERVERS
               value: /etc/cortex-api/mcp_servers.json
-            # What an agent has read counts each time that the model is asked. An answer may cost 500,000 tokens
-            # (LOOP_TOKENS); the default budget of an hour would end it after a few pages.
+            # Pages that an agent has read count towards every model call. One response may use
+            # 500,000 tokens (LOOP_TOKENS), so the default hourly budget would stop it after a few
+            # pages.
             - name: RATE_LIMIT_PER_INTERVAL
               value: "1000000"
             - name: GITHUB_TOKEN
@@ -30,7 +32,7 @@ spec:
                   name: cortex-api-agent
                   key: slack-bot-token
                   optional: true
-            # All three or none.
+            # Set all three or none.
             - name: GOOGLE_CLIENT_ID
               valueFrom:
                 secretKeyRef:

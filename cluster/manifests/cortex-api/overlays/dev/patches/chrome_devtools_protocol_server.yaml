@@ -1,4 +1,4 @@
-# Ready is who lives: /readyz would take the whole Pod away when no browser starts.
+# Uses liveness for readiness: /readyz would make the whole Pod unready if no browser starts.
 apiVersion: apps/v1
 kind: Deployment
 metadata:
@@ -18,15 +18,16 @@ spec:
               value: 0.0.0.0:8082
             - name: DATA_DIR
               value: /data
-            # 512 MiB each, and one more browser is ready. An agent that gets none reads pages without it, so it
-            # need not wait long.
+            # 512 MiB per browser, plus one pre-started browser. An agent that gets no browser
+            # fetches pages without one, so the wait can be short.
             - name: CONCURRENCY
               value: "3"
             - name: QUEUE_TIMEOUT
               value: 3s
-            # The seccomp profile RuntimeDefault keeps Chromium from sandboxing its pages. A page that breaks out
-            # of it can then ask cortex-api in any user's name. With a profile on the nodes that allows the
-            # sandbox, remove this: see "The sandbox" in cluster/applications/chrome-devtools-protocol-server.
+            # The RuntimeDefault seccomp profile prevents Chromium's sandbox from working. A page
+            # that compromises the browser can then call cortex-api as any user. Remove this if your
+            # nodes have a profile that allows the sandbox: see "The sandbox" in
+            # cluster/applications/chrome-devtools-protocol-server.
             - name: SANDBOX
               value: "false"
             - name: TERMINATION_GRACE_PERIOD

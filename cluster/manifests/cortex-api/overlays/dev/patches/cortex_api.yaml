@@ -10,10 +10,10 @@ spec:
           env:
             - name: OPENAI_API_KEY_FILE
               value: /var/run/secrets/cortex-api/openai-api-key
-            # redis-proxy, beside it.
+            # The redis-proxy sidecar.
             - name: REDIS_HOST
               value: 127.0.0.1
-            # The mesh says who asks: request_authentication.yaml.
+            # The mesh identifies the user; see request_authentication.yaml.
             - name: TRUST_USER_HEADER
               value: "true"
           volumeMounts:

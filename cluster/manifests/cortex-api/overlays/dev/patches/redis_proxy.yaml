@@ -1,4 +1,5 @@
-# Ready is who lives: /readyz would take the whole Pod away while Redis is, and cortex-api does without.
+# Uses liveness for readiness: /readyz would make the whole Pod unready during a Redis outage, which
+# cortex-api tolerates.
 apiVersion: apps/v1
 kind: Deployment
 metadata:

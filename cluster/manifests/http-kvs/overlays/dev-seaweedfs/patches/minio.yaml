@@ -1,4 +1,4 @@
-# Whatever the target selects; kind and name only have to be there.
+# Applies to everything that the target selects. kind and name are required but ignored.
 $patch: delete
 apiVersion: v1
 kind: Any

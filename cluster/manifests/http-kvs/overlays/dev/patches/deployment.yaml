@@ -8,7 +8,7 @@ spec:
       containers:
         - name: http-kvs
           env:
-            # The mesh decides who may call: authorization_policy.yaml.
+            # The mesh authorizes clients; see authorization_policy.yaml.
             - name: ALLOW_ANONYMOUS
               value: "true"
             - name: S3_BUCKET

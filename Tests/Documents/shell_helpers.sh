@@ -1,4 +1,5 @@
-# What the shell that types a page's commands has besides: see pages.py. In $SCRATCH is room for files.
+# Helpers for the shell that runs a page's commands; see pages.py. $SCRATCH is a temporary
+# directory.
 PATH=$PROGRAMS:$PWD/.build/venv/bin:$PWD/.build/tools:$PATH
 export NO_PROXY='*' no_proxy='*' LAMEDUCK=0s
 
@@ -16,7 +17,7 @@ finish() {
 } 2>/dev/null
 trap finish EXIT
 
-# Runs a program of this repository in the place of the one before, and waits until it is ready.
+# Replaces the running instance of one of our programs, and waits until it is ready.
 serve() {
   if [ -e "$SCRATCH/served" ]; then
     kill "$(cat "$SCRATCH/served")"
@@ -48,7 +49,8 @@ make() {
 }
 swift() { serve "${@:2}"; }
 
-# What takes a node is done here, for a Deployment that has to be there: `-n NAMESPACE exec deployment/NAME …`.
+# There are no nodes, so `-n NAMESPACE exec deployment/NAME …` runs locally. The Deployment must
+# exist.
 kubectl() {
   case ${3:-} in exec | logs | port-forward) ;; *) command kubectl "$@"; return ;; esac
   command kubectl -n "$2" get -o name "$4" >"$SCRATCH/found"
@@ -56,12 +58,12 @@ kubectl() {
   case $3 in
     exec) "$PROGRAMS$6" "${@:7}" ;;
     logs) cat "$SCRATCH/$name.log" ;;
-    # The hooks run already.
+    # The hooks are already running.
     port-forward) if [ "$5" = 8081 ]; then curl -f "http://127.0.0.1:$5/readyz"; else serve "$name" && wait; fi ;;
   esac
 }
 
-# What clusters have: see cluster_for_pages.py.
+# Starts the test cluster; see cluster_for_pages.py.
 cluster() {
   # The stores' timeouts are the longest that the hooks allow.
   export KUBECONFIG=$SCRATCH/kubeconfig REDIS_TIMEOUT=30s ETCD_TIMEOUT=30s
@@ -70,7 +72,7 @@ cluster() {
   await test -e "$KUBECONFIG"
 }
 
-# A webhook behind its service, with the port of its probes and its further options.
+# Starts a webhook for its Service, given its probe port and extra options.
 hook() {
   "$PROGRAMS/$1" webhook --certDir "$SCRATCH" --health-probe-bind-address "127.0.0.1:$2" \
     --metrics-bind-address "127.0.0.1:$(($2 + 1000))" "${@:3}" >"$SCRATCH/$1.log" 2>&1 &
