@@ -1,12 +1,12 @@
 # syntax=docker/dockerfile:1
 # check=skip=InvalidDefaultArgInFrom
-# One file for the images of all components; PRODUCT is the name of the executable and of its folder
+# Builds the image of any component. PRODUCT is the name of the executable and of its folder
 # in cluster/applications:
 #   docker build --build-arg PRODUCT=exactly-one-pod-hook .
-# All of them, for each platform: docker buildx bake (docker-bake.hcl).
+# To build all images for all platforms: docker buildx bake (docker-bake.hcl).
 ARG PRODUCT
 
-# Debian 12 on both sides: the binary brings Swift's libraries but uses the system's libc.
+# Build and run on Debian 12: the binary links Swift statically but uses the system's libc.
 FROM swift:6.3-bookworm AS build
 ARG TARGETARCH
 ARG PRODUCT
@@ -23,17 +23,17 @@ RUN --mount=type=cache,id=hippocampus-$TARGETARCH,target=/source/.build,sharing=
     && mkdir -p /out "/libraries/usr/lib/$(uname -m)-linux-gnu" \
     && cp "$(swift build -c release --static-swift-stdlib --show-bin-path)/$PRODUCT" /out/ \
     && strip --strip-all "/out/$PRODUCT" \
-    # The entry point cannot name a build argument, so it names this.
+    # ENTRYPOINT cannot expand a build argument, so it uses this link.
     && ln -s "$PRODUCT" /out/entrypoint \
     # distroless/cc has the C and C++ runtimes, but no zlib.
     && ldd "/out/$PRODUCT" | awk '$1 ~ /^libz\./ { print $3 }' \
        | xargs -r cp -L -t "/libraries/usr/lib/$(uname -m)-linux-gnu/"
 
-# What each program needs around it is a stage called like it, which the last one starts from.
+# Each program has a runtime stage of the same name, which the final stage is based on.
 FROM gcr.io/distroless/cc-debian12:nonroot AS distroless
 COPY --from=build /libraries/ /
 
-# For those that start programs of Debian's. Unlike distroless it comes without certificates.
+# The base for programs that run Debian executables. Unlike distroless, it has no CA certificates.
 FROM debian:12-slim AS debian
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends ca-certificates \
@@ -46,7 +46,7 @@ FROM distroless AS at-least-semaphore-pod-hook
 FROM distroless AS exporter-merger
 FROM distroless AS redis-proxy
 
-# By default the servers below bind loopback addresses, which nobody reaches from outside.
+# By default the servers below bind loopback addresses, which are unreachable from outside.
 FROM distroless AS http-kvs
 ENV ADDRESS=0.0.0.0:8080
 
@@ -57,8 +57,8 @@ RUN apt-get update \
     && rm -rf /var/lib/apt/lists/*
 ENV HOST=0.0.0.0
 
-# Fonts for most scripts of the world; fontconfig lists them now, as it could not on a read-only root.
-# chromium-sandbox is left out: it needs the rights of root, and user namespaces do the same without.
+# Fonts for most writing systems. fontconfig builds its cache now, because the root is read-only later.
+# chromium-sandbox is omitted: it requires root, and user namespaces provide the same isolation.
 FROM debian AS chrome-devtools-protocol-server
 RUN apt-get update \
     && apt-get install --yes --no-install-recommends chromium fontconfig fonts-freefont-ttf \
@@ -78,7 +78,7 @@ LABEL org.opencontainers.image.title="$PRODUCT" \
       org.opencontainers.image.version="$VERSION" \
       org.opencontainers.image.revision="$REVISION"
 COPY --from=build /out/ /
-# What `--version` and the metric hippocampus_build_info say.
+# Reported by `--version` and the hippocampus_build_info metric.
 ENV HIPPOCAMPUS_VERSION=$VERSION
 USER 65532:65532
 ENTRYPOINT ["/entrypoint"]

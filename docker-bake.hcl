@@ -1,6 +1,6 @@
-# The images of all components, for both architectures:
+# Builds the images of all components, for both architectures:
 #   VERSION=v1.2.3 REVISION=$(git rev-parse HEAD) docker buildx bake --push
-# One, for this machine:
+# To build one image for this machine:
 #   docker buildx bake --load --set '*.platform=local' http-kvs
 variable "VERSION" {
   default = "main"
@@ -14,7 +14,7 @@ group "default" {
   targets = ["images"]
 }
 
-# Makes a target for each component, called like it.
+# Creates one target per component, named after it.
 target "images" {
   name = component
   matrix = {

@@ -7,19 +7,19 @@ import sys
 import time
 import urllib.request
 
-from measured import ROOT, Measured, free_port, wait_for_port
+from measured import ROOT, MeasuredProcess, free_port, wait_for_port
 
 # Disable network and proxy access.
-QUIET = {"NO_PROXY": "*", "no_proxy": "*"}
+OFFLINE_ENVIRONMENT = {"NO_PROXY": "*", "no_proxy": "*"}
 BODY = b'{"model":"constant","messages":[{"role":"user","content":"Hello."}]}'
 
 
-class Subject(Measured):
+class Subject(MeasuredProcess):
     """A server that listens on a local port."""
 
     def __init__(self, port, *command, env=None, log=None, limit=20):
         self.port = port
-        super().__init__(*command, env={**QUIET, **(env or {})}, log=log)
+        super().__init__(*command, env={**OFFLINE_ENVIRONMENT, **(env or {})}, log=log)
         wait_for_port(port, self.process, limit)
 
     def check(self):

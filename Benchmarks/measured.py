@@ -57,7 +57,7 @@ def record(scenario, subject, peer=False, **figures):
                               "figures": figures}, ensure_ascii=False), file=file)
 
 
-class Measured:
+class MeasuredProcess:
     """A process tree. CPU and memory are totals over all its processes."""
 
     def __init__(self, *command, env=None, log=None):
@@ -66,7 +66,7 @@ class Measured:
             [str(word) for word in command], stdout=self.log, stderr=self.log,
             env={**os.environ, **(env or {})})
 
-    def family(self, name):
+    def process_tree(self, name):
         """Reads this /proc file for each process that is still running."""
         found = [self.process.pid]
         for pid in found:
@@ -79,7 +79,7 @@ class Measured:
     def cpu(self):
         """Seconds of user and system time."""
         ticks = 0
-        for text in self.family("stat"):
+        for text in self.process_tree("stat"):
             fields = text.rsplit(")")[1].split()
             ticks += int(fields[11]) + int(fields[12])
         return ticks / TICK
@@ -87,7 +87,7 @@ class Measured:
     def memory(self, *names):
         """Memory in MiB: private resident memory, unless other /proc/PID/status fields are given."""
         totals = dict.fromkeys(names or ("VmRSS", "RssAnon"), 0)
-        for text in self.family("status"):
+        for text in self.process_tree("status"):
             table = dict(line.split(":", 1) for line in text.splitlines())
             for name in totals:
                 totals[name] += int(table[name].split()[0]) / 1024

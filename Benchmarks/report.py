@@ -13,7 +13,7 @@ FIGURES = {
     "chromium": "Chromium, MiB", "size": "MB", "left": "left after 2 s", "leaked": "leaked",
     "overtaken": "overtaken, %",
 }
-MORE_IS_BETTER = ("rate", "throughput")
+HIGHER_IS_BETTER = ("rate", "throughput")
 HEAD = """\
 # Measured
 
@@ -103,7 +103,7 @@ def write(results, folder, quick=False):
         text += f"\n### {result['title']}\n"
         found = tables(result["records"])
         compared = {
-            f"{scenario}, {FIGURES[first]}{'' if first in MORE_IS_BETTER else ' (less is better)'}": [
+            f"{scenario}, {FIGURES[first]}{'' if first in HIGHER_IS_BETTER else ' (less is better)'}": [
                 (subject, record["figures"][first], record["peer"]) for subject, record in subjects.items()]
             for (first, peers), group in found.items() if peers for scenario, subjects in group.items()}
         if result["plot"] and compared:

@@ -13,7 +13,7 @@ def record(scenario, subject, peer=False, **figures):
 
 
 class ReportTests(unittest.TestCase):
-    def test_numbers_have_three_digits_that_count(self):
+    def test_numbers_have_three_significant_digits(self):
         values = {0: "0", 0.0123: "0.012", 0.25: "0.250", 1: "1.00", 18.46: "18.5", 227.4: "227", 118463: "118,463"}
         self.assertEqual([report.number(value) for value in values], list(values.values()))
 
@@ -22,13 +22,13 @@ class ReportTests(unittest.TestCase):
         self.assertEqual(report.summary([100, 200]), "150 (100–200)")
         self.assertEqual(report.summary([7]), "7.00")
 
-    def test_a_ratio_is_taken_round_by_round(self):
+    def test_ratios_are_computed_per_round(self):
         # The machine was ten times slower in the second round, for both.
         self.assertEqual(report.ratio([50, 5, 40], [100, 10, 100]), 0.5)
         self.assertEqual(report.ratio([50], [100, 90, 200]), 0.5)
         self.assertEqual(report.ratio([1], [0]), float("inf"))
 
-    def test_samples_of_several_runs_are_one_row_with_a_share_of_each_peer(self):
+    def test_runs_are_merged_into_one_row_with_a_ratio_per_peer(self):
         runs = [record("GET", "slow", True, rate=[10]), record("GET", "fast", True, rate=[200], cpu=[3]),
                 record("GET", "ours", rate=[100])] * 2
         (first, peers), group = next(iter(report.tables(runs).items()))
@@ -38,7 +38,7 @@ class ReportTests(unittest.TestCase):
             "| GET | slow | 10.0 |  |  |  |", "|  | fast | 200 | 3.00 |  |  |",
             "|  | **ours** | 100 |  | 10.0 | 0.500 |"])
 
-    def test_a_page_names_what_has_failed_and_keeps_the_rest(self):
+    def test_the_page_lists_failures_and_keeps_other_results(self):
         part = {"component": "kvs", "title": "Values <small>", "plot": True, "command": "Benchmarks/kvs", "runs": 2,
                 "date": "2026-01-02", "revision": "abc", "machine": "one core", "versions": {"nginx": "1.2"}}
         good = [record("GET", "nginx", True, rate=[10, 12]), record("GET", "kvs", rate=[5, 6])]

@@ -55,7 +55,7 @@ class Stream:
             yield self.times[part] / 1000 - int(match[1])
 
     @property
-    def is_whole(self):
+    def is_complete(self):
         return self.tail == END and any(b"[DONE]" in part for part in self.parts[-3:])
 
 
@@ -86,7 +86,7 @@ def main(port, count, limit, *fields):
     usage = resource.getrusage(resource.RUSAGE_SELF)
     delays = sorted(delay for stream in streams for delay in stream.delays())
     print(json.dumps({
-        "tokens": len(delays), "seconds": seconds, "whole": sum(s.is_whole for s in streams),
+        "tokens": len(delays), "seconds": seconds, "whole": sum(s.is_complete for s in streams),
         "busy": (usage.ru_utime + usage.ru_stime) / seconds,
         "p50": delays[len(delays) // 2] if delays else None,
         "p99": delays[int(len(delays) * 0.99)] if delays else None,

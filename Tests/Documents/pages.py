@@ -15,12 +15,12 @@ from dataclasses import dataclass
 from testbed import PROGRAMS, ROOT
 
 # Seconds after which a shell counts as hung.
-LIMIT = 400
+TIMEOUT = 400
 BLOCK = re.compile(r"^ *```(sh|console|python|js)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
 # A command with its continuation lines, followed by its output.
 PROMPT = re.compile(r"^\$ (.*(?:\n> .*)*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
 # Output that differs between runs.
-CHANGING = {r"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+Z": "<time>", r"\b([0-9a-f]{32,}|[0-9A-F]{32})\b": "<hash>"}
+VOLATILE_OUTPUT = {r"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+Z": "<time>", r"\b([0-9a-f]{32,}|[0-9A-F]{32})\b": "<hash>"}
 
 
 @dataclass
@@ -47,7 +47,7 @@ def commands(page):
 
 
 @functools.cache
-def alone():
+def isolation_prefix():
     """Returns a command prefix that isolates ports and child processes in namespaces, if permitted."""
     for options in ([], ["--map-root-user"]):
         command = ["unshare", *options, "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
@@ -61,17 +61,17 @@ def alone():
 def fixed_ports():
     """Pages use fixed ports. Without network namespaces, concurrent jobs take turns with a file lock."""
     with open(ROOT / ".build/documents.lock", "w") as lock:
-        if not alone():
+        if not isolation_prefix():
             fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
 
 def follow(test, pages, before="", after="", replaced=None, left_out=None, changing=None):
-    """Types all commands of a page into one shell with its own network, and compares what they print.
+    """Runs all commands of a page in one shell with its own network, and compares what they print.
 
-    - pages: a path, or a dictionary from several paths to the commands to type before each of them.
-    - before, after: commands to type first and last. They can use the functions of shell_helpers.sh.
-    - replaced: text in the commands, and what to type instead.
+    - pages: a path, or a dictionary from several paths to the commands to run before each of them.
+    - before, after: commands to run first and last. They can use the functions of shell_helpers.sh.
+    - replaced: text in the commands, and what to run instead.
     - left_out: the beginnings of commands that cannot run here, and the reasons.
     - changing: patterns for output that differs between runs, and their placeholders.
     """
@@ -91,7 +91,7 @@ def follow(test, pages, before="", after="", replaced=None, left_out=None, chang
         script.append(text if command.printed is None else f"set +e\n{text}\nset -e")
     script += [f"printf '\\n@@@ {len(found)}\\n'", after]
 
-    status, *outputs = _typed("\n".join(script))
+    status, *outputs = _run_in_shell("\n".join(script))
     if status != 0:
         last = found[len(outputs) - 2] if 2 <= len(outputs) <= len(found) + 1 else None
         place = f"{last.page}:{last.line}: {last.text}" if last else f"{names}: before or after its commands"
@@ -99,10 +99,10 @@ def follow(test, pages, before="", after="", replaced=None, left_out=None, chang
     for command, output in zip(found, outputs[1:]):
         if command.printed is not None:
             with test.subTest(f"{command.page}:{command.line}: {command.text}"):
-                _compare(test, command.printed, output, {**CHANGING, **(changing or {})})
+                _compare(test, command.printed, output, {**VOLATILE_OUTPUT, **(changing or {})})
 
 
-def _typed(script):
+def _run_in_shell(script):
     """Returns the shell's exit status, and its output before the first command and after each one."""
     with fixed_ports(), tempfile.TemporaryDirectory(prefix="documents-") as folder, \
             open(f"{folder}/output", "w+") as output:
@@ -110,11 +110,11 @@ def _typed(script):
         pathlib.Path(folder, ".curlrc").write_text("silent\n")
         environment = {**os.environ, "SCRATCH": folder, "CURL_HOME": folder, "HOME": folder,
                        "PROGRAMS": str(PROGRAMS), "PYTHONPATH": str(ROOT / "Tests/Support/python")}
-        shell = subprocess.Popen([*alone(), "bash", "-c", script], cwd=ROOT, env=environment,
+        shell = subprocess.Popen([*isolation_prefix(), "bash", "-c", script], cwd=ROOT, env=environment,
                                  stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
         try:
             with contextlib.suppress(subprocess.TimeoutExpired):
-                shell.wait(LIMIT)
+                shell.wait(TIMEOUT)
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(shell.pid, signal.SIGKILL)

@@ -1,29 +1,29 @@
-"""Addresses that are not public, as our programs know them that open what strangers name."""
+"""The non-public address ranges that our programs block to prevent SSRF."""
 
 import ipaddress
 import pathlib
 import re
 
 SOURCE = "Shared/Core/IPAddresses/AddressGuard.swift"
-# The sources look at the address of IPv4 in it.
-EMBEDDING = "2002::/16"
+# 6to4 is not in the Swift list, because the guard checks the embedded IPv4 address instead.
+SIX_TO_FOUR = "2002::/16"
 
 
-def special(sources: pathlib.Path) -> list:
-    """`sources`: the folder with the module that has the list."""
+def non_public_ranges(sources: pathlib.Path) -> list:
+    """Reads the ranges from the Swift sources in the folder `sources`."""
     text = (sources / SOURCE).read_text(encoding="utf-8")
     return [ipaddress.ip_network(name) for name in
-            [*re.findall(r'\("([0-9a-f.:]+/\d+)", "', text), EMBEDDING]]
+            [*re.findall(r'\("([0-9a-f.:]+/\d+)", "', text), SIX_TO_FOUR]]
 
 
-def is_wide(block: dict) -> bool:
-    """Whether an ipBlock stands for the internet: all of IPv4, or all that has been given out of IPv6."""
+def covers_internet(block: dict) -> bool:
+    """Returns whether an ipBlock covers the internet: all of IPv4, or all global unicast IPv6."""
     return ipaddress.ip_network(block["cidr"]).prefixlen <= 3
 
 
 def opened(block: dict, ranges: list) -> list:
-    """Those of `ranges` that a wide ipBlock does not except."""
-    if not is_wide(block):
+    """Returns the `ranges` that an internet-wide ipBlock fails to exclude."""
+    if not covers_internet(block):
         return []
     cidr = ipaddress.ip_network(block["cidr"])
     excepted = [ipaddress.ip_network(name) for name in block.get("except") or []]

@@ -1,4 +1,5 @@
-"""The CEL of webhooks and admission policies, evaluated on Pods: recorded AdmissionReviews and some more."""
+"""Evaluates the CEL expressions of webhooks and admission policies on recorded and synthetic Pods.
+"""
 
 import json
 
@@ -12,7 +13,7 @@ def problems(group: list, root, hooks: list) -> list:
     environment = celpy.Environment()
     programs = {}
 
-    def holds(expression: str, pod: dict):
+    def evaluate(expression: str, pod: dict):
         if expression not in programs:
             programs[expression] = environment.program(environment.compile(expression))
         return bool(programs[expression].evaluate({"object": celpy.json_to_cel(pod)}))
@@ -25,7 +26,7 @@ def problems(group: list, root, hooks: list) -> list:
         for suffix, place in places:
             conditions = [c["expression"] for c in place.get("matchConditions") or []]
             name = f"{item['kind']}/{item['metadata']['name']}{suffix}"
-            # Webhook and policy are called like the hook that they belong to.
+            # A webhook and its policy are named after their hook.
             hook = next((h for h in hooks if h.name == item["metadata"]["name"]), None)
             if hook is None:
                 found += [f"{name}: no hook has this name"] if conditions else []
@@ -34,19 +35,19 @@ def problems(group: list, root, hooks: list) -> list:
                 annotations = pod["metadata"].get("annotations") or {}
                 guarded = MIRROR not in annotations and hook.guards(annotations)
                 try:
-                    matched = all(holds(expression, pod) for expression in conditions)
+                    matched = all(evaluate(expression, pod) for expression in conditions)
                     if matched != guarded:
                         found.append(f"{name}: matchConditions on {title}: {matched}, not {guarded}")
                     if matched and "validations" in place:
-                        found += (f"{name}: {text}" for text in _validations(place, pod, title, hook, hooks, holds))
-                except celpy.CELEvalError as fault:
-                    found.append(f"{name}: on {title}: {fault}")
+                        found += (f"{name}: {text}" for text in _validations(place, pod, title, hook, hooks, evaluate))
+                except celpy.CELEvalError as error:
+                    found.append(f"{name}: on {title}: {error}")
     return found
 
 
-def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, holds) -> list:
+def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, evaluate) -> list:
     def accepted(candidate: dict) -> bool:
-        return all(holds(v["expression"], candidate) for v in policy["validations"])
+        return all(evaluate(v["expression"], candidate) for v in policy["validations"])
 
     found = [] if not accepted(pod) else [f"accepts {title}, which has no sidecar"]
     for kind in ("initContainers", "containers"):
@@ -61,7 +62,7 @@ def _validations(policy: dict, pod: dict, title: str, hook, hooks: list, holds) 
 
 def _pods(root, hooks: list):
     spec = {"containers": [{"name": "app"}]}
-    yield "a Pod without metadata but a name", {"metadata": {"name": "a"}, "spec": spec}
+    yield "a Pod with only a name", {"metadata": {"name": "a"}, "spec": spec}
     yield "a Pod with no annotations", {"metadata": {"annotations": {}}, "spec": spec}
     yield "a Pod with another annotation", {"metadata": {"annotations": {"a": "b"}}, "spec": spec}
     guards = [{hook.guard_annotation: "true"} for hook in hooks]

@@ -1,4 +1,4 @@
-"""YAML files as lists of documents, strictly: a key that stands twice is a fault."""
+"""Loads YAML files as lists of documents, and rejects duplicate keys."""
 
 import pathlib
 import re
@@ -10,7 +10,7 @@ _CLUSTER_WIDE = re.compile(
     r"|(Mutating|Validating)WebhookConfiguration|(Mutating|Validating)AdmissionPolicy(Binding)?)$")
 
 
-class Unreadable(Exception):
+class ParseError(Exception):
     pass
 
 
@@ -19,12 +19,12 @@ class _StrictLoader(yaml.SafeLoader):
         seen = set()
         for key, _ in node.value:
             if key.value in seen:
-                raise Unreadable(f"line {key.start_mark.line + 1}: {key.value!r} stands twice")
+                raise ParseError(f"line {key.start_mark.line + 1}: {key.value!r} is a duplicate key")
             seen.add(key.value)
         return super().construct_mapping(node, deep)
 
 
-# Kubernetes reads YAML 1.1 octal numbers (0440) as PyYAML does; dates stay text there.
+# Like PyYAML, Kubernetes accepts YAML 1.1 octal numbers (0440), but it keeps dates as strings.
 _StrictLoader.yaml_implicit_resolvers = {
     first: [(tag, pattern) for tag, pattern in resolvers if tag != "tag:yaml.org,2002:timestamp"]
     for first, resolvers in yaml.SafeLoader.yaml_implicit_resolvers.items()
@@ -34,8 +34,8 @@ _StrictLoader.yaml_implicit_resolvers = {
 def parse(text: str) -> list:
     try:
         return [item for item in yaml.load_all(text, _StrictLoader) if item is not None]
-    except yaml.YAMLError as fault:
-        raise Unreadable(str(fault).replace("\n", " ")) from fault
+    except yaml.YAMLError as error:
+        raise ParseError(str(error).replace("\n", " ")) from error
 
 
 def load(path: pathlib.Path) -> list:
@@ -47,7 +47,7 @@ def cluster_wide(item: dict) -> bool:
 
 
 def pod_template(item: dict):
-    """(metadata, spec) of the Pods that this object makes, or None."""
+    """Returns the (metadata, spec) of the Pods that an object creates, or None."""
     spec = item.get("spec") or {}
     match item.get("kind"):
         case "Pod":
@@ -65,7 +65,7 @@ def containers(spec: dict) -> list:
     return [c for kind in ("initContainers", "containers") for c in spec.get(kind) or []]
 
 
-def lasting(spec: dict) -> list:
-    """The containers that run as long as the Pod: sidecars among the init containers too."""
+def long_running_containers(spec: dict) -> list:
+    """Returns the containers that run for the Pod's lifetime, including native sidecars."""
     return [c for c in spec.get("initContainers") or [] if c.get("restartPolicy") == "Always"] \
         + (spec.get("containers") or [])

@@ -1,7 +1,7 @@
-"""The hooks in cluster/applications, found by their folders, and what each has to look like.
+"""Discovers the hooks in cluster/applications and checks their conventions.
 
-A hook's folder is called <guard>-hook, such as exactly-one-pod-hook: all its other names follow. The
-annotations that it knows are the rows of the table in its README.
+A hook's folder is named <guard>-hook, such as exactly-one-pod-hook, and its other names derive from
+that. Its supported annotations are read from the table in its README.
 """
 
 import dataclasses
@@ -14,8 +14,8 @@ KINDS = {"Certificate", "Deployment", "Issuer", "MutatingWebhookConfiguration", 
          "Service", "ServiceAccount", "ValidatingAdmissionPolicy", "ValidatingAdmissionPolicyBinding"}
 WEBHOOK = {"failurePolicy": "Fail", "matchPolicy": "Equivalent", "reinvocationPolicy": "IfNeeded",
            "sideEffects": "NoneOnDryRun", "timeoutSeconds": 5}
-NEEDED = ("key", "length", "expiration")
-NUMBERS = {"length": 100_000, "expiration": 31_536_000}
+REQUIRED_ANNOTATIONS = ("key", "length", "expiration")
+NUMERIC_LIMITS = {"length": 100_000, "expiration": 31_536_000}
 STORES = ("REDIS_ADDRESSES", "QUEUE_REDIS_ADDRESS", "ETCD_ADDRESSES")
 
 
@@ -49,7 +49,7 @@ class Hook:
 
     @property
     def annotations(self) -> set:
-        """Their short names, as the README has them: | `/key` | …"""
+        """The short annotation names, from README rows such as | `/key` | …"""
         readme = self.directory / "README.md"
         text = readme.read_text(encoding="utf-8") if readme.exists() else ""
         return set(re.findall(r"^\| `/([a-z-]+)` \|", _section(text, "Annotations"), re.MULTILINE))
@@ -63,18 +63,18 @@ def find(cluster: pathlib.Path) -> list:
 
 
 def problems(hooks: list, groups: dict) -> list:
-    """`groups`: the objects of every rendering and of every file outside of one, by their source."""
+    """`groups` maps each kustomization or standalone file to its objects."""
     found = []
     stores = {}
     for hook in hooks:
-        if not {hook.guard, *NEEDED[::2]} <= hook.annotations:
-            found.append(f"{hook.directory}/README.md: its section Annotations lacks the table of them")
+        if not {hook.guard, *REQUIRED_ANNOTATIONS[::2]} <= hook.annotations:
+            found.append(f"{hook.directory}/README.md: the Annotations section has no complete table")
         installed = groups.get(str(hook.directory / "manifests"), (True, []))[1]
         texts = _installed(hook, installed)
         servers, prefix = _store(hook, installed)
-        texts += [f"{server} is not among the servers of any rendering" for server in sorted(servers)
-                  if not _served(server, groups)]
-        texts += [f"its keys in {server} would meet those of {other}: give one a KEY_PREFIX"
+        texts += [f"{server} is not provided by any StatefulSet" for server in sorted(servers)
+                  if not _has_stateful_set(server, groups)]
+        texts += [f"its keys in {server} would collide with those of {other}: give one a KEY_PREFIX"
                   for server in sorted(servers) if (other := stores.get((server, prefix)))]
         stores.update({(server, prefix): hook.name for server in servers})
         found += (f"{hook.directory}/manifests: {text}" for text in texts)
@@ -97,7 +97,7 @@ def _installed(hook: Hook, group: list) -> list:
             found.append(f"{name}: app.kubernetes.io/name is not {hook.name}")
     webhooks = [w for item in group for w in item.get("webhooks") or []]
     if [w["name"] for w in webhooks] != [hook.domain]:
-        found.append(f"there is not one webhook, called {hook.domain}")
+        found.append(f"expected exactly one webhook, named {hook.domain}")
     policies = [item["spec"] for item in group if item["kind"] == "ValidatingAdmissionPolicy"]
     for webhook in webhooks:
         found += [f"webhook {webhook['name']}: {key} is not {value}" for key, value in WEBHOOK.items()
@@ -108,16 +108,16 @@ def _installed(hook: Hook, group: list) -> list:
             constraints = policy["matchConstraints"]
             if constraints.get("namespaceSelector") != webhook.get("namespaceSelector") \
                     or constraints.get("resourceRules") != webhook.get("rules"):
-                found.append("webhook and policy are asked about different objects")
+                found.append("webhook and policy match different objects")
     for container in _containers(group):
         images = {container["image"], _environment(container).get("SIDECAR_IMAGE")}
         if len(images) != 1 or not re.match(rf"{re.escape(hook.image)}[:@]", container["image"]):
-            found.append(f"container {container['name']}: image and SIDECAR_IMAGE are not one {hook.image}")
+            found.append(f"container {container['name']}: image and SIDECAR_IMAGE must be the same {hook.image}")
     return found
 
 
 def _store(hook: Hook, group: list) -> tuple:
-    """The servers (with the database, if it is not 0) that a hook is installed with, and its key prefix."""
+    """Returns a hook's store servers, including any non-zero database, and its key prefix."""
     values = {}
     for container in _containers(group):
         values.update(_environment(container))
@@ -126,8 +126,8 @@ def _store(hook: Hook, group: list) -> tuple:
     return servers, values.get("KEY_PREFIX", "")
 
 
-def _served(server: str, groups: dict) -> bool:
-    """Whether a StatefulSet somewhere has that Pod: <name>-<n>.<service>.<namespace>.svc…:port."""
+def _has_stateful_set(server: str, groups: dict) -> bool:
+    """Returns whether a StatefulSet provides the Pod <name>-<n>.<service>.<namespace>.svc…:port."""
     host = server.partition("/")[0].rpartition(":")[0]
     return any(
         host == f"{item['metadata']['name']}-{number}.{item['spec']['serviceName']}"
@@ -137,33 +137,33 @@ def _served(server: str, groups: dict) -> bool:
 
 
 def _guarded(hooks: list, item: dict) -> list:
-    """What a workload asks of the hooks, and whether it could ever roll over."""
+    """Checks a workload's hook annotations, and that a rolling update can finish."""
     template = documents.pod_template(item)
     if template is None:
         return []
     annotations = template[0].get("annotations") or {}
     found = []
     for hook in hooks:
-        # A value that is no text is a fault that the schema finds.
+        # The schema check reports values that are not strings.
         own = {key.partition("/")[2]: str(value) for key, value in annotations.items()
                if key.startswith(f"{hook.domain}/")}
         found += [f"{hook.name} has no annotation /{key}" for key in sorted(set(own) - hook.annotations)]
         if not hook.guards(annotations):
             found += [f"annotations of {hook.name} without /{hook.guard}: \"true\""] if own else []
             continue
-        found += [f"{hook.name}: /{key} is missing" for key in NEEDED
+        found += [f"{hook.name}: /{key} is missing" for key in REQUIRED_ANNOTATIONS
                   if key in hook.annotations and not own.get(key)]
         found += [f"{hook.name}: /{key} is not a whole number from 1 to {most}"
-                  for key, most in NUMBERS.items() if key in own
+                  for key, most in NUMERIC_LIMITS.items() if key in own
                   and not (re.fullmatch("[0-9]{1,9}", own[key]) and 1 <= int(own[key]) <= most)]
         length = own.get("length", "1")
-        if item["kind"] == "Deployment" and length.isdigit() and not _rolls(item["spec"], int(length)):
-            found.append(f"{hook.name}: with {length} at a time a rolling update would wait for ever")
+        if item["kind"] == "Deployment" and length.isdigit() and not _can_roll_out(item["spec"], int(length)):
+            found.append(f"{hook.name}: with {length} at a time a rolling update would never finish")
     return found
 
 
-def _rolls(spec: dict, length: int) -> bool:
-    """Whether a new Pod gets a place before all that must be there are there, or an old one may go."""
+def _can_roll_out(spec: dict, length: int) -> bool:
+    """Returns whether a rollout can progress: a surge Pod gets a permit, or an old Pod may stop."""
     strategy = spec.get("strategy") or {}
     if strategy.get("type") == "Recreate":
         return True

@@ -1,7 +1,8 @@
-"""The folders of cluster/manifests: <component>/{base,overlays/<environment>} and utilities/<base>.
+"""Checks the layout of cluster/manifests: <component>/{base,overlays/<environment>} and
+utilities/<base>.
 
-A base is what all environments share. Who may talk to whom, what the mesh does and where secrets come from
-is an environment's, so an overlay says it.
+A base holds what all environments share. Network policies, mesh configuration and secret sources
+depend on the environment, so they belong in overlays.
 """
 
 import pathlib
@@ -20,12 +21,13 @@ def is_base(directory: pathlib.Path) -> bool:
 
 
 def is_development(directory: pathlib.Path) -> bool:
-    """Whether only `make dev` installs it, into a cluster without a mesh: as little is asked as of an example."""
+    """Returns whether only `make dev` installs the directory. The rules for examples then apply."""
     return directory.name == "development"
 
 
 def is_part(directory: pathlib.Path) -> bool:
-    """Whether it makes sense only in an overlay: a base, or a folder of the overlay's own."""
+    """Returns whether the directory is only used by an overlay: a base or an overlay's subfolder.
+    """
     return is_base(directory) or any(is_overlay(parent) for parent in directory.parents)
 
 
@@ -36,18 +38,18 @@ def problems(manifests: pathlib.Path) -> list:
 
 
 def name_problems(kustomizations: dict, parsed: dict) -> list:
-    """A file has objects of one kind and is called like it: pod_disruption_budget.yaml."""
+    """Checks that each file holds one kind and is named after it: pod_disruption_budget.yaml."""
     found = []
     for directory, kustomization in kustomizations.items():
         for name in kustomization.get("resources") or []:
             kinds = {item.get("kind", "") for item in parsed.get(directory / name, [])}
             wanted = {re.sub(r"(?<!^)([A-Z])", r"_\1", kind).lower() + ".yaml" for kind in kinds}
             if kinds and wanted != {name}:
-                found.append(f"{directory / name}: what is in it belongs into {', '.join(sorted(wanted))}")
+                found.append(f"{directory / name}: its objects belong in {', '.join(sorted(wanted))}")
     return found
 
 
-def problems_of_base(item: dict) -> list:
+def base_problems(item: dict) -> list:
     if item["kind"] in KINDS or ENVIRONMENT.search(item["apiVersion"]):
-        return ["belongs into overlays: it differs between environments"]
+        return ["belongs in overlays: it differs between environments"]
     return []

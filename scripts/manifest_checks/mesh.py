@@ -1,10 +1,10 @@
-"""What Istio takes without a word: policies that select nothing, and names that nothing has."""
+"""Finds mistakes that Istio accepts silently: selectors that match nothing, and dangling names."""
 
 from . import documents, network
 
-SELECTING = ("AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication")
-# With these our programs leave it to the mesh who may ask.
-TRUSTING = ("ALLOW_ANONYMOUS", "TRUST_USER_HEADER", "TRUST_HEADER")
+POLICY_KINDS = ("AuthorizationPolicy", "PeerAuthentication", "RequestAuthentication")
+# These variables make our programs delegate authentication to the mesh.
+TRUST_VARIABLES = ("ALLOW_ANONYMOUS", "TRUST_USER_HEADER", "TRUST_HEADER")
 
 
 def problems(group: list) -> list:
@@ -13,8 +13,8 @@ def problems(group: list) -> list:
     found = []
     for item in group:
         name = f"{item['kind']}/{item['metadata']['name']}"
-        if item["kind"] in SELECTING and not _selected(item, pods):
-            found.append(f"{name}: selects no Pod of this rendering")
+        if item["kind"] in POLICY_KINDS and not _selected(item, pods):
+            found.append(f"{name}: selects no Pod in this kustomization")
         if item["kind"] == "AuthorizationPolicy":
             found += (f"{name}: {text}" for text in _ports(item, pods))
         if item["kind"] in ("VirtualService", "DestinationRule"):
@@ -22,7 +22,7 @@ def problems(group: list) -> list:
     for name, (item, _, spec) in pods.items():
         variables = {entry["name"] for container in spec["containers"] for entry in container.get("env") or []}
         found += (f"{item['kind']}/{name}: {variable} is set, and {reason}"
-                  for variable in TRUSTING if variable in variables
+                  for variable in TRUST_VARIABLES if variable in variables
                   for reason in _unguarded(variable, name, group, pods))
     return found
 
@@ -35,11 +35,11 @@ def _selected(policy: dict, pods: dict) -> list:
 
 
 def _ports(policy: dict, pods: dict) -> list:
-    there = {str(port["containerPort"]) for name in _selected(policy, pods)
-             for container in documents.lasting(pods[name][2]) for port in container.get("ports") or []}
+    available = {str(port["containerPort"]) for name in _selected(policy, pods)
+             for container in documents.long_running_containers(pods[name][2]) for port in container.get("ports") or []}
     return [f"no container has the port {port}" for rule in policy["spec"].get("rules") or []
             for target in rule.get("to") or [] for port in target["operation"].get("ports") or []
-            if port not in there]
+            if port not in available]
 
 
 def _destinations(item: dict, group: list) -> list:
@@ -62,14 +62,14 @@ def _destinations(item: dict, group: list) -> list:
 
 
 def _unguarded(variable: str, pod: str, group: list, pods: dict) -> list:
-    """Without a mesh it is enough to say who may connect, but not for a header, which all of them could write."""
+    """Without a mesh, a NetworkPolicy can protect anonymous access, but not a forgeable header."""
     if variable == "ALLOW_ANONYMOUS" and not any("istio.io/" in item["apiVersion"] for item in group):
-        return [] if network.names_callers(pod, group) else ["no NetworkPolicy says who may connect"]
-    return [] if _guarded(pod, group, pods) else ["no AuthorizationPolicy asks for a token"]
+        return [] if network.restricts_ingress(pod, group) else ["no NetworkPolicy restricts ingress"]
+    return [] if _guarded(pod, group, pods) else ["no AuthorizationPolicy requires a token"]
 
 
 def _guarded(pod: str, group: list, pods: dict) -> bool:
-    """Whether a policy lets in only who shows a token; without any rule a policy lets nobody in."""
+    """Returns whether a policy admits only clients with a token. One without rules denies all."""
     return any(item["kind"] == "AuthorizationPolicy" and item["spec"].get("action", "ALLOW") == "ALLOW"
                and pod in _selected(item, pods)
                and all(rule.get("from") for rule in item["spec"].get("rules") or [])

@@ -1,4 +1,4 @@
-"""Who may talk to whom, as the NetworkPolicies of a rendering have it."""
+"""Derives and checks the connections that a kustomization's NetworkPolicies allow."""
 
 import re
 
@@ -9,10 +9,9 @@ ANYBODY = "anybody"
 EVERYBODY = (ANYBODY, "every namespace")
 
 
-def problems(group: list, special: list) -> list:
-    """Nothing is open that no policy names, no policy opens one end only, and the internet is not the cluster.
-
-    `special`: ranges that are not public.
+def problems(group: list, non_public_ranges: list) -> list:
+    """Checks for default deny, matching ingress and egress rules, and internet egress that excludes
+    the non-public ranges in `non_public_ranges`.
     """
     found = []
     policies = [item for item in group if item["kind"] == "NetworkPolicy"]
@@ -20,34 +19,34 @@ def problems(group: list, special: list) -> list:
         name = item["metadata"]["name"]
         if item["kind"] == "Namespace" and not any(
                 policy["metadata"]["namespace"] == name and _denies_all(policy["spec"]) for policy in policies):
-            found.append(f"Namespace/{name}: no NetworkPolicy denies everything that others do not allow")
-    ends = _Ends(group)
-    found += [f"NetworkPolicy/{policy['metadata']['name']}: selects no Pod of this rendering"
-              for policy in policies if policy["spec"]["podSelector"] and not ends.selected(policy)]
+            found.append(f"Namespace/{name}: no NetworkPolicy denies everything by default")
+    graph = _ConnectionGraph(group)
+    found += [f"NetworkPolicy/{policy['metadata']['name']}: selects no Pod in this kustomization"
+              for policy in policies if policy["spec"]["podSelector"] and not graph.selected(policy)]
     found += [f"NetworkPolicy/{policy['metadata']['name']}: {block['cidr']} also opens {opened}, which is not public"
               for policy in policies for block in _blocks(policy["spec"])
-              for opened in addresses.opened(block, special)]
-    for source, target, port, side in sorted(ends.named):
-        if (source, target, port) not in ends.connections():
+              for opened in addresses.opened(block, non_public_ranges)]
+    for source, target, port, side in sorted(graph.named):
+        if (source, target, port) not in graph.connections():
             other, way = (target, "Ingress") if side == "egress" else (source, "Egress")
             found.append(f"{source} may talk to {target} on {port}, but no NetworkPolicy"
                          f" of {other} has that {way}")
     return found
 
 
-def names_callers(pod: str, group: list) -> bool:
-    """Whether policies let in only those that they name."""
-    ends = _Ends(group)
+def restricts_ingress(pod: str, group: list) -> bool:
+    """Returns whether ingress to the Pod is restricted to named peers."""
+    graph = _ConnectionGraph(group)
     return any(item["kind"] == "NetworkPolicy" and "Ingress" in item["spec"]["policyTypes"]
-               and pod in ends.selected(item) for item in group) \
-        and not any(target == pod and source in EVERYBODY for source, target, _ in ends.allowed["ingress"])
+               and pod in graph.selected(item) for item in group) \
+        and not any(target == pod and source in EVERYBODY for source, target, _ in graph.allowed["ingress"])
 
 
 def table(groups: list) -> list:
-    """The rows of the documentation: | from | to | ports |, for all renderings together."""
+    """Returns the README's | from | to | ports | rows for all kustomizations."""
     targets = {}
     for group in groups:
-        for source, target, port in _Ends(group).connections():
+        for source, target, port in _ConnectionGraph(group).connections():
             targets.setdefault((source, target), set()).add(port)
     sources = {}
     for (source, target), ports in targets.items():
@@ -58,17 +57,17 @@ def table(groups: list) -> list:
 
 
 def table_problems(text: str, groups: list) -> list:
-    """`text`: the page that has the table."""
+    """Compares the table in the page `text` with the policies."""
     section = re.search(rf"^## {TITLE}\n(.*?)(?=^## |\Z)", text, re.MULTILINE | re.DOTALL)
     written = re.findall(r"^\|.*\|$", section[1], re.MULTILINE)[2:] if section else []
     derived = table(groups)
     return [f"the table under {TITLE} lacks: {row}" for row in derived if row not in written] \
-        + [f"the table under {TITLE} has what no NetworkPolicy says: {row}"
+        + [f"the table under {TITLE} has a row that no NetworkPolicy allows: {row}"
            for row in written if row not in derived]
 
 
-class _Ends:
-    """What policies allow at each end; a connection between two Pods of the rendering needs both."""
+class _ConnectionGraph:
+    """The allowed ingress and egress. A connection between two rendered Pods requires both."""
 
     def __init__(self, group: list):
         self.pods = {}
@@ -88,7 +87,7 @@ class _Ends:
     def connections(self) -> set:
         inner = {(source, target, port) for source, target, port in self.allowed["egress"]
                  if target in self.pods and self._admits(source, target, port)}
-        outer = {(source, target, port) for ends in self.allowed.values() for source, target, port in ends
+        outer = {(source, target, port) for graph in self.allowed.values() for source, target, port in graph
                  if not (source in self.pods and target in self.pods)}
         return inner | outer
 
@@ -118,18 +117,18 @@ class _Ends:
             return [ANYBODY]
         if "ipBlock" in peer:
             block = peer["ipBlock"]
-            return ["public addresses" if addresses.is_wide(block) and block.get("except") else block["cidr"]]
+            return ["public addresses" if addresses.covers_internet(block) and block.get("except") else block["cidr"]]
         if "namespaceSelector" not in peer:
             return [name for name, (place, labels) in self.pods.items()
                     if place == namespace and _selects(peer["podSelector"], labels)]
         labels = peer["namespaceSelector"].get("matchLabels") or {}
-        place = labels.get("kubernetes.io/metadata.name") or _words(labels) or "every namespace"
-        pods = _words((peer.get("podSelector") or {}).get("matchLabels") or {})
+        place = labels.get("kubernetes.io/metadata.name") or _format_labels(labels) or "every namespace"
+        pods = _format_labels((peer.get("podSelector") or {}).get("matchLabels") or {})
         return [f"{place} ({pods})" if pods else place]
 
 
 def _blocks(spec: dict) -> list:
-    """Where its Pods may connect to by address."""
+    """Returns the ipBlocks of a policy's egress rules."""
     return [peer["ipBlock"] for rule in spec.get("egress") or [] for peer in rule.get("to") or []
             if "ipBlock" in peer]
 
@@ -140,14 +139,14 @@ def _denies_all(spec: dict) -> bool:
 
 
 def _selects(selector: dict, labels: dict) -> bool:
-    def holds(expression: dict) -> bool:
+    def evaluate(expression: dict) -> bool:
         value = labels.get(expression["key"])
         return {"In": value in expression.get("values", []), "NotIn": value not in expression.get("values", []),
                 "Exists": value is not None, "DoesNotExist": value is None}[expression["operator"]]
 
     return all(labels.get(key) == value for key, value in (selector.get("matchLabels") or {}).items()) \
-        and all(holds(expression) for expression in selector.get("matchExpressions") or [])
+        and all(evaluate(expression) for expression in selector.get("matchExpressions") or [])
 
 
-def _words(labels: dict) -> str:
+def _format_labels(labels: dict) -> str:
     return ", ".join(f"{key}={value}" for key, value in labels.items())

@@ -1,10 +1,11 @@
-"""What the containers of one Pod say of each other: most of it an API server refuses, though no schema does."""
+"""Checks consistency within a Pod. The API server rejects most of these errors, but schemas do not.
+"""
 
 import re
 
 from . import documents, programs
 
-# Of our programs, unless a variable says otherwise.
+# Our programs' default shutdown periods, in seconds.
 LAMEDUCK, GRACE = 1, 10
 
 
@@ -17,14 +18,14 @@ def problems(item: dict) -> list:
 
 
 def _ports(spec: dict) -> list:
-    """One network for all containers of a Pod: no port is there twice, and probes ask one that is there."""
+    """Checks that ports are unique within the Pod, and that probes use declared ports."""
     found, taken = [], {}
-    for container in documents.lasting(spec):
+    for container in documents.long_running_containers(spec):
         own = set()
         for port in container.get("ports") or []:
             name, number = port.get("name"), port["containerPort"]
             if name and not re.fullmatch(r"(?=.{1,15}$)(?=.*[a-z])[a-z0-9]+(-[a-z0-9]+)*", name):
-                found.append(f"container {container['name']}: a port cannot be called {name}")
+                found.append(f"container {container['name']}: invalid port name {name}")
             for key in filter(None, (name, (number, port.get("protocol", "TCP")))):
                 if key in taken:
                     found.append(f"{taken[key]} and {container['name']} both have the port {number}")
@@ -32,21 +33,21 @@ def _ports(spec: dict) -> list:
             own |= {name, number}
         for probe in ("startupProbe", "livenessProbe", "readinessProbe"):
             for way in ("httpGet", "tcpSocket"):
-                asked = ((container.get(probe) or {}).get(way) or {}).get("port")
-                if isinstance(asked, str) and asked not in own:
-                    found.append(f"container {container['name']}: its {probe} asks port {asked}, which it has not")
+                probe_port = ((container.get(probe) or {}).get(way) or {}).get("port")
+                if isinstance(probe_port, str) and probe_port not in own:
+                    found.append(f"container {container['name']}: its {probe} uses the undeclared port {probe_port}")
     return found
 
 
 def _volumes(spec: dict, claimed: set) -> list:
-    there = claimed | {volume["name"] for volume in spec.get("volumes") or []}
+    available = claimed | {volume["name"] for volume in spec.get("volumes") or []}
     return [f"container {container['name']}: there is no volume {mount['name']}"
             for container in documents.containers(spec) for mount in container.get("volumeMounts") or []
-            if mount["name"] not in there]
+            if mount["name"] not in available]
 
 
 def _grace(spec: dict) -> list:
-    """The kubelet waits longer than our programs take to end."""
+    """Checks that the termination grace period exceeds our programs' shutdown time."""
     found = []
     for container in spec.get("containers") or []:
         if not programs.IMAGE.match(container.get("image", "")):
@@ -57,13 +58,13 @@ def _grace(spec: dict) -> list:
             + _seconds(values.get("TERMINATION_GRACE_PERIOD")
                        or values.get("TERMINATION_GRACE_PERIOD_SECONDS"), GRACE)
         if spec.get("terminationGracePeriodSeconds", 30) <= needed:
-            found.append(f"container {container['name']}: takes {needed} s to end,"
-                         " and terminationGracePeriodSeconds is not more")
+            found.append(f"container {container['name']}: takes {needed} s to shut down,"
+                         " so terminationGracePeriodSeconds must be higher")
     return found
 
 
 def _seconds(text: str | None, default: int) -> int:
-    """Of a duration such as 1m30s, or a number of seconds."""
+    """Parses a duration such as 1m30s, or a number of seconds."""
     if not text:
         return default
     parts = re.findall(r"(\d+)(h|m(?!s)|s|)", text)

@@ -1,7 +1,7 @@
-"""What our programs can be told: their flags and environment variables, as the Swift sources declare them.
+"""Extracts our programs' flags and environment variables from the Swift sources.
 
-An image is called like its program. Its command in Sources/<component>/<program> names the groups of options that it
-takes, and each option has a twin in the environment.
+An image is named after its program. The command in Sources/<component>/<program> declares its
+option groups, and each option has a corresponding environment variable.
 """
 
 import functools
@@ -12,7 +12,8 @@ from . import documents
 
 IMAGE = re.compile(r"^ghcr\.io/kaidotio/hippocampus/([\w-]+)[:@]")
 _DECLARATION = re.compile(r"@(?:Option|Flag)\b(?P<details>.*?)\bvar (?P<name>\w+)\s*[:=]", re.DOTALL)
-# Groups of options, and types that read some with a prefix: StoreCredentials("redis", …) reads \(store)-ca-file.
+# Option groups, and types that read prefixed options: `StoreCredentials("redis", …)` reads
+# \(store)-ca-file.
 _GROUP = re.compile(r"@OptionGroup\b[^\n]*?\bvar \w+: (\w+)")
 _PREFIXED = re.compile(r'\b([A-Z]\w+)\(\s*"(\w+)",')
 
@@ -27,7 +28,7 @@ class Sources:
 
     @functools.cache
     def options(self, program: str, subcommand: str | None) -> tuple:
-        """(flags, variables) of a program's subcommand; without one, of the default."""
+        """Returns the (flags, variables) of a subcommand, or of the default command for None."""
         modules = self._imported(program)
         own = self.modules[program]
         default = re.search(r"defaultSubcommand: (\w+)\.self", "".join(own.values()))
@@ -46,7 +47,7 @@ class Sources:
                             if r")-" in other]
         flags = {flag for text in texts for flag in _flags(text)}
         read = {name for text in texts for name in _read(text)} & flags
-        return flags, {twin(name) for name in read} | _variables([*modules.values(), *texts])
+        return flags, {environment_variable(name) for name in read} | _variables([*modules.values(), *texts])
 
     def _imported(self, program: str) -> dict:
         """The files of the program and of all modules that it imports."""
@@ -81,12 +82,12 @@ def problems(item: dict, sources: Sources) -> list:
             continue
         given = [argument[2:].partition("=")[0] for argument in arguments if argument.startswith("--")]
         found += [f"{name} has no option --{flag}" for flag in given if flag not in flags]
-        found += [f"{name} does not know the variable {entry['name']}"
+        found += [f"{name} does not support the variable {entry['name']}"
                   for entry in container.get("env") or [] if entry["name"] not in variables]
     return found
 
 
-def twin(option: str) -> str:
+def environment_variable(option: str) -> str:
     """--redis-addresses is REDIS_ADDRESSES, --certDir is CERT_DIR."""
     return _kebab(option).replace("-", "_").upper()
 
@@ -105,13 +106,13 @@ def _flags(text: str):
 
 
 def _read(text: str) -> set:
-    """Names that a program looks up, not those that it only declares or complains about."""
+    """Returns the option names that the code reads, excluding those it only declares or rejects."""
     text = re.sub(r'\.reject\(\s*"[^"]*"', "", _DECLARATION.sub("", text))
     return set(re.findall(r'"([A-Za-z][\w-]*)"', text))
 
 
 def _variables(texts) -> set:
-    """Those that are no option's twin: a module names them in its own words, or they hold a secret."""
+    """Returns the variables that have no flag: secrets, and those that a module reads directly."""
     found = set()
     for text in texts:
         found.update(re.findall(r'"([A-Z][A-Z0-9]*(?:_[A-Z0-9]+)+)"', text))
@@ -120,7 +121,7 @@ def _variables(texts) -> set:
         secrets += [f"{prefix}-{name}" for prefix in re.findall(r'\baccount\(\s*"(\w+)"', text)
                     for name in re.findall(r'\.secret\(\s*"\\\(prefix\)-([\w-]+)"', text)]
         for secret in secrets:
-            found.update((twin(secret), f"{twin(secret)}_FILE"))
+            found.update((environment_variable(secret), f"{environment_variable(secret)}_FILE"))
     return found
 
 

@@ -1,4 +1,4 @@
-"""What the objects of one rendering say of each other: selectors, ports, names, certificates."""
+"""Checks references between rendered objects: selectors, ports, names and certificates."""
 
 from . import documents
 
@@ -22,7 +22,7 @@ def problems(group: list) -> list:
             found.append(f"{item['kind']}/{name}: no PodDisruptionBudget selects its Pods")
         account = spec.get("serviceAccountName")
         if account and ("ServiceAccount", item["metadata"].get("namespace"), account) not in named:
-            found.append(f"{item['kind']}/{name}: ServiceAccount {account} is not here")
+            found.append(f"{item['kind']}/{name}: ServiceAccount {account} is missing")
 
     for item in group:
         name = f"{item['kind']}/{item['metadata']['name']}"
@@ -34,14 +34,13 @@ def problems(group: list) -> list:
             found += (f"{name}: {text}" for text in _webhook(webhook, item, group))
         if item["kind"].endswith("AdmissionPolicyBinding") and (
                 item["kind"].removesuffix("Binding"), None, item["spec"]["policyName"]) not in named:
-            found.append(f"{name}: its policy is not here")
+            found.append(f"{name}: its policy is missing")
     return found
 
 
 def secret_problems(group: list, page: str) -> list:
-    """Secrets come from a Certificate or an ExternalSecret, or `page` says that people bring them.
-
-    But for those without which a Pod starts, too.
+    """Checks that each required Secret comes from a Certificate or an ExternalSecret, or that
+    `page` tells users to create it.
     """
     made = {item["spec"]["secretName"] for item in group if item["kind"] == "Certificate"} \
         | {item["spec"]["target"]["name"] for item in group if item["kind"] == "ExternalSecret"}
@@ -54,8 +53,8 @@ def secret_problems(group: list, page: str) -> list:
                        for container in documents.containers(spec) for entry in container.get("env") or []]
         used = [reference.get("secretName") or reference.get("name") for reference in references
                 if not reference.get("optional")]
-        found += [f"{item['kind']}/{item['metadata']['name']}: nothing makes the Secret {name}, and"
-                  " cluster/manifests/README.md does not say how" for name in sorted(set(filter(None, used)) - made)
+        found += [f"{item['kind']}/{item['metadata']['name']}: nothing creates the Secret {name}, and"
+                  " cluster/manifests/README.md does not document it" for name in sorted(set(filter(None, used)) - made)
                   if f"Secret `{name}`" not in page]
     return found
 
@@ -64,8 +63,8 @@ def _service(service: dict, pods: dict) -> list:
     selector = service["spec"]["selector"]
     chosen = [spec for _, metadata, spec in pods.values() if _selects(selector, metadata.get("labels") or {})]
     if not chosen:
-        return ["selects no Pod of this rendering"]
-    ports = {p for spec in chosen for c in documents.lasting(spec) for port in c.get("ports") or []
+        return ["selects no Pod in this kustomization"]
+    ports = {p for spec in chosen for c in documents.long_running_containers(spec) for port in c.get("ports") or []
              for p in (port.get("name"), port["containerPort"])}
     return [f"no container has the port {port.get('targetPort', port['port'])}"
             for port in service["spec"]["ports"] if port.get("targetPort", port["port"]) not in ports]
@@ -74,13 +73,13 @@ def _service(service: dict, pods: dict) -> list:
 def _autoscaler(autoscaler: dict, pods: dict) -> list:
     target = autoscaler["spec"]["scaleTargetRef"]
     if target["name"] not in pods:
-        return [f"{target['kind']}/{target['name']} is not here"]
+        return [f"{target['kind']}/{target['name']} is missing"]
     item, _, spec = pods[target["name"]]
     found = ["its target has replicas, too: each apply would undo the scaling"] \
         if "replicas" in item["spec"] else []
     metrics = [metric.get("containerResource") or metric.get("resource") or {}
                for metric in autoscaler["spec"].get("metrics") or []]
-    found += [f"does not look at {name}" for name in ("cpu", "memory")
+    found += [f"does not scale on {name}" for name in ("cpu", "memory")
               if name not in {metric.get("name") for metric in metrics}]
     names = {container["name"] for container in spec["containers"]}
     return found + [f"there is no container {metric['container']}" for metric in metrics
@@ -94,7 +93,7 @@ def _webhook(webhook: dict, configuration: dict, group: list) -> list:
     services = [i for i in group if i["kind"] == "Service" and i["metadata"]["name"] == target["name"]
                 and i["metadata"].get("namespace") == target["namespace"]]
     if not services:
-        return [f"the service {target['namespace']}/{target['name']} is not here"]
+        return [f"the service {target['namespace']}/{target['name']} is missing"]
     found = []
     if target.get("port", 443) not in {p["port"] for p in services[0]["spec"]["ports"]}:
         found.append(f"the service has no port {target.get('port', 443)}")

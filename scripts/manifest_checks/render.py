@@ -1,4 +1,4 @@
-"""Kustomizations: their files, and what kubectl renders them to."""
+"""Checks the files of kustomizations and renders them with kubectl."""
 
 import pathlib
 import subprocess
@@ -17,7 +17,7 @@ DEPRECATED = {
 }
 
 
-class Failed(Exception):
+class RenderError(Exception):
     pass
 
 
@@ -30,11 +30,11 @@ class Renderer:
         }
 
     def roots(self) -> list:
-        """All but the components, which make no sense alone."""
+        """Returns all kustomizations except Components, which cannot be rendered alone."""
         return [d for d, k in self.kustomizations.items() if k.get("kind") != "Component"]
 
     def used(self) -> set:
-        """The files that are part of some rendering."""
+        """Returns the files that any kustomization references."""
         return {directory / name for directory, kustomization in self.kustomizations.items()
                 for name in _references(kustomization)}
 
@@ -54,14 +54,14 @@ class Renderer:
             for path in self.parsed:
                 if path.parent == directory and path.name not in used \
                         and path.name not in ("kustomization.yaml", "kustomization.yml"):
-                    problems.append(f"{path}: the kustomization beside it does not use it")
+                    problems.append(f"{path}: not referenced by its kustomization")
         return problems
 
     def render(self, directory: pathlib.Path) -> list:
         done = subprocess.run(["kubectl", "kustomize", str(directory)],
                               capture_output=True, text=True, timeout=60, check=False)
         if done.returncode != 0 or done.stderr.strip():
-            raise Failed(f"kubectl kustomize: {done.stderr.strip()}")
+            raise RenderError(f"kubectl kustomize: {done.stderr.strip()}")
         return documents.parse(done.stdout)
 
 

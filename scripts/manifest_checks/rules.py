@@ -1,4 +1,4 @@
-"""The rules of this repository that a schema cannot say, one object at a time."""
+"""Checks single objects against repository conventions that schemas cannot express."""
 
 import re
 
@@ -24,7 +24,7 @@ ORDER = {
 def problems(item: dict) -> list:
     template = documents.pod_template(item)
     if template is None:
-        return ["secrets do not belong into the repository"] if item.get("kind") == "Secret" else []
+        return ["secrets do not belong in the repository"] if item.get("kind") == "Secret" else []
     found = []
     for container in documents.containers(template[1]):
         name = f"container {container['name']}"
@@ -40,8 +40,8 @@ def problems(item: dict) -> list:
     return found
 
 
-def problems_of_installed(item: dict) -> list:
-    """What is asked of what users install, beyond an example."""
+def installed_problems(item: dict) -> list:
+    """Applies the additional rules for manifests that users install."""
     found = [f"label {label} is missing" for label in LABELS if label not in item["metadata"].get("labels", {})]
     template = documents.pod_template(item)
     if template is None:
@@ -58,14 +58,14 @@ def problems_of_installed(item: dict) -> list:
               if spec.get(field) is not False]
     for container in documents.containers(spec):
         if "runAsUser" in (container.get("securityContext") or {}):
-            found.append(f"container {container['name']}: has a user of its own")
+            found.append(f"container {container['name']}: overrides runAsUser")
         if "cpu" not in (container.get("resources") or {}).get("limits", {}):
             found.append(f"container {container['name']}: resources.limits.cpu is missing")
     return found + (_long_running(item, pod, spec) if item["kind"] in LONG_RUNNING else [])
 
 
 def placement(item: dict) -> list:
-    """Of what is complete: an overlay, or manifests that are applied as they are."""
+    """Checks the namespace of an object in an overlay or in directly applied manifests."""
     named = "namespace" in item["metadata"]
     if documents.cluster_wide(item) != named:
         return []
@@ -77,14 +77,14 @@ def _long_running(item: dict, pod: dict, spec: dict) -> list:
     found = []
     if item["spec"].get("replicas") != 1:
         found += [f"no topology spread over {key}" for key in sorted(SPREAD - spread)]
-    for container in documents.lasting(spec):
+    for container in documents.long_running_containers(spec):
         name = f"container {container['name']}"
         found += [f"{name}: {probe} is missing" for probe in ("livenessProbe", "readinessProbe")
                   if probe not in container]
         stop = (container.get("lifecycle") or {}).get("preStop")
         if item["kind"] == "Deployment" and container.get("ports") and not stop and container in spec["containers"]:
             found.append(f"{name}: lifecycle.preStop is missing")
-    ports = {port.get("name"): str(port["containerPort"]) for container in documents.lasting(spec)
+    ports = {port.get("name"): str(port["containerPort"]) for container in documents.long_running_containers(spec)
              for port in container.get("ports") or []}
     annotations = pod.get("annotations") or {}
     if set(SCRAPED) & set(ports) and (annotations.get("prometheus.io/scrape") != "true"
@@ -95,7 +95,7 @@ def _long_running(item: dict, pod: dict, spec: dict) -> list:
 
 
 def key_order(document: dict) -> list:
-    """apiVersion, kind, metadata, ... in one order everywhere."""
+    """Checks that keys follow the conventional order: apiVersion, kind, metadata, and so on."""
     found = _order(document, "object", "the object")
     found += _order(document.get("metadata") or {}, "metadata", "metadata")
     template = documents.pod_template(document)
@@ -109,4 +109,4 @@ def key_order(document: dict) -> list:
 def _order(mapping: dict, kind: str, place: str) -> list:
     keys = [key for key in mapping if key in ORDER[kind]]
     wanted = sorted(keys, key=ORDER[kind].index)
-    return [] if keys == wanted else [f"{place}: keys in the order {', '.join(wanted)}, please"]
+    return [] if keys == wanted else [f"{place}: keys must be in the order {', '.join(wanted)}"]

@@ -1,4 +1,4 @@
-"""OpenAPI schemas: Kubernetes' own, strictly, and those of CustomResourceDefinitions where given."""
+"""Validates objects strictly against Kubernetes' OpenAPI schemas and any given CRDs."""
 
 import copy
 import pathlib
@@ -38,15 +38,15 @@ class Validator:
         key = item.get("apiVersion"), item.get("kind")
         if key in self.custom:
             errors = jsonschema.Draft202012Validator(self.custom[key]).iter_errors(item)
-            return [f"{_place(error)}: {error.message}" for error in errors]
+            return [f"{_field_path(error)}: {error.message}" for error in errors]
         problems = []
         for version in self.versions:
             try:
                 kubernetes_validate.validate(item, version, strict=True)
             except kubernetes_validate.ValidationError as error:
-                problems.append(f"Kubernetes {version}: {_place(error)}: {error.message}")
+                problems.append(f"Kubernetes {version}: {_field_path(error)}: {error.message}")
             except kubernetes_validate.SchemaNotFoundError:
-                # A custom resource, unless its group says that it is one of Kubernetes' own.
+                # Treat it as a custom resource unless its API group is built into Kubernetes.
                 group = key[0].rpartition("/")[0]
                 if "." not in group or group.endswith(".k8s.io") and "gateway" not in group:
                     problems.append(f"Kubernetes {version} does not know {key[0]} {key[1]}")
@@ -54,7 +54,7 @@ class Validator:
 
 
 def _strict(schema):
-    """No field that the schema does not name, as a server-side strict check has it."""
+    """Returns a schema that rejects unknown fields, like strict server-side field validation."""
     if isinstance(schema, list):
         return [_strict(part) for part in schema]
     if not isinstance(schema, dict):
@@ -78,5 +78,5 @@ def _strict(schema):
     return result
 
 
-def _place(error) -> str:
+def _field_path(error) -> str:
     return ".".join(str(part) for part in error.absolute_path) or "the object"

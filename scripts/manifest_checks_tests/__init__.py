@@ -1,1 +1,1 @@
-"""Tests of the checks: each rule has a violation here that they must find. `make manifests` runs them."""
+"""Tests that the manifest checks detect a violation of each rule. `make manifests` runs them."""

@@ -1,4 +1,4 @@
-"""What the tests change and check: the objects of real overlays, which have no problems themselves."""
+"""Test fixtures: valid objects rendered from the real overlays, and helpers to modify them."""
 
 import copy
 import functools
@@ -18,8 +18,8 @@ def rendered(overlay: str) -> list:
     return copy.deepcopy(_rendered(overlay))
 
 
-def rendered_beside(overlay: str, kustomization: str, **files: str) -> list:
-    """Of a kustomization that stands in a folder beside `overlay`, with these files."""
+def render_sibling(overlay: str, kustomization: str, **files: str) -> list:
+    """Renders a kustomization and `files` as if they were in a sibling folder of `overlay`."""
     with tempfile.TemporaryDirectory() as folder:
         path = pathlib.Path(folder).resolve() / "kustomization.yaml"
         beside = os.path.relpath((ROOT / MANIFESTS / overlay).parent, path.parent)
@@ -34,7 +34,9 @@ def problems(objects: list, source: str = "cluster/manifests/any/overlays/dev", 
 
 
 def change(objects: list, name: str, path: str, value) -> list:
-    """Sets what is at `path`, such as spec.containers.0.image, in the object Kind/name; or removes it."""
+    """Sets or removes the value at `path`, such as spec.containers.0.image, in the object
+    Kind/name.
+    """
     place = next(item for item in objects if f"{item['kind']}/{item['metadata']['name']}" == name)
     *parents, last = [int(part) if part.isdigit() else part.replace("~", ".") for part in path.split(".")]
     for part in parents:
@@ -59,5 +61,5 @@ def _renderer() -> render.Renderer:
 
 @functools.cache
 def _checks() -> group.Checks:
-    # Schemas have a test of their own: here they would only take time.
+    # Schema validation is slow and has its own test.
     return group.Checks(ROOT, schemas.Validator([], None), hooks.find(ROOT / "cluster"))

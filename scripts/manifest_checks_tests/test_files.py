@@ -9,7 +9,7 @@ import unittest
 
 from manifest_checks import documents, layout, render, rules, schemas
 
-from .renderings import MANIFESTS, ROOT, problems, rendered, rendered_beside
+from .renderings import MANIFESTS, ROOT, problems, rendered, render_sibling
 
 KUSTOMIZATION = "apiVersion: kustomize.config.k8s.io/v1beta1\nkind: Kustomization\n"
 
@@ -21,7 +21,7 @@ class FileTests(unittest.TestCase):
         self.folder = pathlib.Path(folder.name)
 
     def renderer(self, **files: str) -> render.Renderer:
-        """Of a folder with these files: `a__b` is a/b.yaml."""
+        """Returns a renderer for a folder with these files. `a__b` stands for a/b.yaml."""
         for name, text in files.items():
             path = self.folder / f"{name.replace('__', '/')}.yaml"
             path.parent.mkdir(parents=True, exist_ok=True)
@@ -38,20 +38,20 @@ class FileTests(unittest.TestCase):
         found = " ".join(self.renderer(
             kustomization=f"{KUSTOMIZATION}resources:\n  - missing.yaml\n", forgotten="a: 1\n").file_problems())
         self.assertRegex(found, "missing.yaml does not exist")
-        self.assertRegex(found, "forgotten.yaml: the kustomization beside it does not use it")
+        self.assertRegex(found, "forgotten.yaml: not referenced by its kustomization")
 
-    def test_a_file_is_called_like_the_kind_in_it(self):
+    def test_a_file_is_named_after_its_kind(self):
         renderer = self.renderer(kustomization=f"{KUSTOMIZATION}resources:\n  - budget.yaml\n",
                                  budget="kind: PodDisruptionBudget\n")
         self.assertRegex(layout.name_problems(renderer.kustomizations, renderer.parsed)[0],
-                         "belongs into pod_disruption_budget.yaml")
+                         "belong in pod_disruption_budget.yaml")
 
-    def test_keys_have_one_order_and_stand_once(self):
+    def test_keys_are_ordered_and_unique(self):
         self.assertRegex(rules.key_order({"kind": "Service", "apiVersion": "v1"})[0], "apiVersion, kind")
         pod = {"apiVersion": "v1", "kind": "Pod", "spec": {
             "volumes": [], "containers": [{"image": "a", "name": "b"}]}}
         self.assertEqual(len(rules.key_order(pod)), 2)
-        with self.assertRaisesRegex(documents.Unreadable, "line 2: 'a' stands twice"):
+        with self.assertRaisesRegex(documents.ParseError, "line 2: 'a' is a duplicate key"):
             documents.parse("a: 1\na: 2\n")
 
     def test_a_component_has_a_base_and_an_overlay(self):
@@ -59,11 +59,11 @@ class FileTests(unittest.TestCase):
         self.assertEqual([text.partition(": ")[2] for text in layout.problems(self.folder)],
                          ["overlays/dev has no kustomization.yaml"])
 
-    def test_what_differs_between_environments_is_not_in_a_base(self):
+    def test_a_base_has_no_environment_specific_objects(self):
         objects = [item for item in rendered("http-kvs/overlays/dev")
                    if item["kind"] in ("Namespace", "NetworkPolicy", "Sidecar")]
         found = problems(objects, "cluster/manifests/http-kvs/base")
-        self.assertEqual(sum("belongs into overlays" in text for text in found), len(objects))
+        self.assertEqual(sum("belongs in overlays" in text for text in found), len(objects))
 
     def test_schemas_are_strict(self):
         item = {"apiVersion": "v1", "kind": "Service", "metadata": {"name": "a"}, "spec": {"port": 1}}
@@ -71,10 +71,10 @@ class FileTests(unittest.TestCase):
 
 
 class DocumentedOverlayTests(unittest.TestCase):
-    """What README.md tells people to write into an overlay of their own."""
+    """Tests the overlay examples in README.md."""
 
     def render(self, kustomization: str) -> dict:
-        objects = rendered_beside("exactly-one-pod-hook/overlays/dev", kustomization)
+        objects = render_sibling("exactly-one-pod-hook/overlays/dev", kustomization)
         deployment = next(item for item in objects if item["kind"] == "Deployment")
         return deployment["spec"]["template"]["spec"]["containers"][0]
 
@@ -94,10 +94,10 @@ class DocumentedOverlayTests(unittest.TestCase):
             """))
         self.assertIn({"name": "FENCE", "value": "liveness"}, container["env"])
 
-    def test_agents_get_what_their_page_adds(self):
+    def test_the_documented_agent_overlay_renders(self):
         text = (ROOT / "cluster/applications/cortex-api/agent.md").read_text(encoding="utf-8")
         servers = '{"mcpServers": {"a": {"url": "https://example.org/mcp"}}}'
-        objects = rendered_beside("cortex-api/overlays/dev", re.search(r"```yaml\n(.*?)```", text, re.DOTALL)[1],
+        objects = render_sibling("cortex-api/overlays/dev", re.search(r"```yaml\n(.*?)```", text, re.DOTALL)[1],
                                   mcp_servers__json=servers)
         self.assertEqual(problems(objects), [])
         self.assertIn({"mcp_servers.json": servers}, [item.get("data") for item in objects])

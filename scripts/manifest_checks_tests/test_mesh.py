@@ -6,8 +6,8 @@ DEPLOYMENT, POLICY, ROUTE = "Deployment/http-kvs", "AuthorizationPolicy/http-kvs
 OTHER = {"app.kubernetes.io/name": "other"}
 VIOLATIONS = [
     (POLICY, "spec.selector.matchLabels", OTHER, "AuthorizationPolicy/http-kvs: selects no Pod"),
-    (POLICY, "spec.selector.matchLabels", OTHER, "ALLOW_ANONYMOUS is set, and no AuthorizationPolicy asks"),
-    (POLICY, "spec.rules.0", {}, "ALLOW_ANONYMOUS is set, and no AuthorizationPolicy asks"),
+    (POLICY, "spec.selector.matchLabels", OTHER, "ALLOW_ANONYMOUS is set, and no AuthorizationPolicy requires"),
+    (POLICY, "spec.rules.0", {}, "ALLOW_ANONYMOUS is set, and no AuthorizationPolicy requires"),
     (POLICY, "spec.rules.0.to.0.operation.ports", ["80"], "no container has the port 80"),
     ("RequestAuthentication/http-kvs", "spec.selector.matchLabels", OTHER, "selects no Pod"),
     ("NetworkPolicy/http-kvs", "spec.podSelector.matchLabels", OTHER, "selects no Pod"),
@@ -15,7 +15,7 @@ VIOLATIONS = [
     (ROUTE, "spec.http.0.route.0.destination.host", "http-kvs", "there is no Service http-kvs"),
     (ROUTE, "spec.http.0.route.0.destination.port.number", 8080, "has no port 8080"),
     ("StatefulSet/http-kvs-minio", "spec.template.spec.containers.0.env.0.valueFrom.secretKeyRef.name", "other",
-     "nothing makes the Secret other"),
+     "nothing creates the Secret other"),
 ]
 
 
@@ -26,18 +26,18 @@ class MeshTests(unittest.TestCase):
                 found = problems(change(rendered("http-kvs/overlays/dev"), name, path, value))
                 self.assertTrue(any(expected in text for text in found), found)
 
-    def test_without_a_mesh_a_network_policy_says_who_may_call(self):
+    def test_without_a_mesh_ingress_must_be_restricted(self):
         for path, value in (("spec.ingress.0.from", [{"namespaceSelector": {}}]), ("spec.ingress.0.from", REMOVED)):
             with self.subTest(value=value):
                 objects = change(rendered("http-kvs/overlays/dev-plain"), "NetworkPolicy/http-kvs-clients", path, value)
-                self.assertRegex(" ".join(problems(objects)), "no NetworkPolicy says who may connect")
+                self.assertRegex(" ".join(problems(objects)), "no NetworkPolicy restricts ingress")
 
-    def test_without_a_mesh_nobody_vouches_for_a_header(self):
+    def test_without_a_mesh_headers_cannot_be_trusted(self):
         objects = change(rendered("http-kvs/overlays/dev-plain"), DEPLOYMENT,
                          "spec.template.spec.containers.0.env.0.name", "TRUST_HEADER")
-        self.assertRegex(" ".join(problems(objects)), "TRUST_HEADER is set, and no AuthorizationPolicy asks")
+        self.assertRegex(" ".join(problems(objects)), "TRUST_HEADER is set, and no AuthorizationPolicy requires")
 
-    def test_a_plain_overlay_has_nothing_that_a_plain_cluster_does_not_know(self):
+    def test_plain_overlays_use_only_built_in_kinds(self):
         for component in ("http-kvs", "cortex-api"):
             objects = rendered(f"{component}/overlays/dev-plain")
             with self.subTest(component):
@@ -45,17 +45,17 @@ class MeshTests(unittest.TestCase):
                 self.assertEqual({name for name in groups if "." in name and not name.endswith(".k8s.io")}, set())
                 self.assertNotRegex(str(objects), "istio-system|istio-injection")
 
-    def test_nobody_has_to_make_a_secret_that_is_optional(self):
+    def test_optional_secrets_need_no_source(self):
         reference = "spec.template.spec.containers.0.env.4.valueFrom.secretKeyRef"
         for optional in (True, False):
             with self.subTest(optional=optional):
                 objects = change(rendered("http-kvs/overlays/dev"), DEPLOYMENT, reference,
                                  {"name": "other", "key": "a", "optional": optional})
-                self.assertEqual("nothing makes the Secret other" in " ".join(problems(objects)), not optional)
+                self.assertEqual("nothing creates the Secret other" in " ".join(problems(objects)), not optional)
 
     def test_a_certificate_makes_a_secret(self):
         objects = [item for item in rendered("exactly-one-pod-hook/overlays/dev") if item["kind"] != "Certificate"]
-        self.assertRegex(" ".join(problems(objects)), "nothing makes the Secret")
+        self.assertRegex(" ".join(problems(objects)), "nothing creates the Secret")
 
 
 if __name__ == "__main__":

@@ -25,7 +25,7 @@ class NetworkTests(unittest.TestCase):
         self.assertRegex(self.found(("NetworkPolicy/http-kvs-minio", "spec.ingress", [])),
                          "but no NetworkPolicy of http-kvs-minio has that Ingress")
 
-    def test_the_internet_is_not_the_cluster(self):
+    def test_internet_egress_excludes_private_ranges(self):
         for block, opened in (
                 ({"cidr": "0.0.0.0/0"}, "10.0.0.0/8"),
                 ({"cidr": "0.0.0.0/0", "except": ["10.0.0.0/8"]}, "169.254.0.0/16"),
@@ -46,10 +46,10 @@ class NetworkTests(unittest.TestCase):
         self.assertTrue(any(f"lacks: {row}" in found
                             for found in network.table_problems(text.replace(row, ""), objects)))
         change(objects[0], "NetworkPolicy/http-kvs-minio", "spec.ingress", [])
-        self.assertTrue(any(f"what no NetworkPolicy says: {row}" in found
+        self.assertTrue(any(f"no NetworkPolicy allows: {row}" in found
                             for found in network.table_problems(text, objects)))
 
-    def test_peers_are_called_by_what_selects_them(self):
+    def test_peers_are_named_after_their_selectors(self):
         for peer, name in (
                 ({"namespaceSelector": {}}, "every namespace"),
                 ({"namespaceSelector": {"matchLabels": {"kubernetes.io/metadata.name": "a"}}}, "a"),

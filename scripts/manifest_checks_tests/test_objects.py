@@ -1,4 +1,4 @@
-"""One change to an object that has no problems, and what is found."""
+"""Each case changes one field of a valid object and checks the reported problem."""
 
 import unittest
 
@@ -21,10 +21,10 @@ VIOLATIONS = [
     (DEPLOYMENT, f"{POD}.hostNetwork", True, "hostNetwork must not be true"),
     (DEPLOYMENT, f"{POD}.volumes", [{"name": "host", "hostPath": {"path": "/"}}], "has the type hostPath"),
     (DEPLOYMENT, f"{CONTAINER}.ports.0.hostPort", 8080, "uses a host port"),
-    # What this repository asks beyond it.
+    # Additional rules of this repository.
     (DEPLOYMENT, f"{POD}.securityContext.runAsUser", 1000, "does not run as user 65532"),
     (DEPLOYMENT, f"{POD}.securityContext.runAsGroup", 0, "does not run as group 65532"),
-    (DEPLOYMENT, f"{CONTAINER}.securityContext.runAsUser", 1000, "has a user of its own"),
+    (DEPLOYMENT, f"{CONTAINER}.securityContext.runAsUser", 1000, "overrides runAsUser"),
     (DEPLOYMENT, f"{POD}.securityContext.seccompProfile.type", "Localhost", "seccompProfile is not RuntimeDefault"),
     (DEPLOYMENT, f"{POD}.automountServiceAccountToken", REMOVED, "automountServiceAccountToken is not false"),
     (DEPLOYMENT, f"{POD}.enableServiceLinks", REMOVED, "enableServiceLinks is not false"),
@@ -47,22 +47,22 @@ VIOLATIONS = [
     (JOB, "spec.template.metadata.labels.app~kubernetes~io/component", REMOVED, "app.kubernetes.io/component is"),
     (DEPLOYMENT, "metadata.namespace", REMOVED, "names no namespace"),
     ("Namespace/http-kvs", "metadata.namespace", "http-kvs", "names a namespace but is cluster-wide"),
-    ("Service/http-kvs", "kind", "Secret", "secrets do not belong into the repository"),
-    # What containers of one Pod say of each other.
-    (DEPLOYMENT, f"{CONTAINER}.readinessProbe.httpGet.port", "probes", "asks port probes, which it has not"),
-    (DEPLOYMENT, f"{CONTAINER}.ports.0.name", "much-too-long-a-name", "a port cannot be called much-too-long"),
+    ("Service/http-kvs", "kind", "Secret", "secrets do not belong in the repository"),
+    # Consistency within a Pod.
+    (DEPLOYMENT, f"{CONTAINER}.readinessProbe.httpGet.port", "probes", "uses the undeclared port probes"),
+    (DEPLOYMENT, f"{CONTAINER}.ports.0.name", "much-too-long-a-name", "invalid port name much-too-long"),
     (STORE, f"{POD}.volumes", [], "there is no volume temporary"),
-    (DEPLOYMENT, f"{POD}.terminationGracePeriodSeconds", 15, "takes 16 s to end"),
-    # What objects say of each other.
+    (DEPLOYMENT, f"{POD}.terminationGracePeriodSeconds", 15, "takes 16 s to shut down"),
+    # References between objects.
     (DEPLOYMENT, "spec.selector.matchLabels.app~kubernetes~io/name", "other", "does not select its own Pods"),
     (BUDGET, "spec.selector.matchLabels.app~kubernetes~io/name", "other", "no PodDisruptionBudget selects"),
-    (DEPLOYMENT, f"{POD}.serviceAccountName", "other", "ServiceAccount other is not here"),
-    ("Service/http-kvs", "spec.selector.app~kubernetes~io/name", "other", "selects no Pod of this rendering"),
+    (DEPLOYMENT, f"{POD}.serviceAccountName", "other", "ServiceAccount other is missing"),
+    ("Service/http-kvs", "spec.selector.app~kubernetes~io/name", "other", "selects no Pod in this kustomization"),
     ("Service/http-kvs", "spec.ports.0.targetPort", "https", "no container has the port https"),
     (DEPLOYMENT, "spec.replicas", 2, "each apply would undo the scaling"),
-    (SCALER, "spec.scaleTargetRef.name", "other", "Deployment/other is not here"),
-    (SCALER, "spec.metrics.0", REMOVED, "does not look at cpu"),
-    (SCALER, "spec.metrics.1", REMOVED, "does not look at memory"),
+    (SCALER, "spec.scaleTargetRef.name", "other", "Deployment/other is missing"),
+    (SCALER, "spec.metrics.0", REMOVED, "does not scale on cpu"),
+    (SCALER, "spec.metrics.1", REMOVED, "does not scale on memory"),
     (SCALER, "spec.metrics.0.containerResource.container", "other", "there is no container other"),
 ]
 
@@ -92,7 +92,7 @@ class ObjectTests(unittest.TestCase):
                          f"{POD}.initContainers.0.ports.0.containerPort", 8080)
         self.assertRegex(" ".join(problems(objects)), "both have the port 8080")
 
-    def test_an_example_may_do_without_the_rules_for_what_is_installed(self):
+    def test_examples_are_exempt_from_installation_rules(self):
         objects = change(rendered("http-kvs/overlays/dev"), DEPLOYMENT, f"{CONTAINER}.livenessProbe", REMOVED)
         self.assertEqual(problems(objects, "cluster/applications/a/examples/b.yaml", installed=False), [])
 

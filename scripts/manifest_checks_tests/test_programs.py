@@ -15,10 +15,10 @@ def deployment(image: str, args: list, variable: str) -> list:
 
 
 class ProgramTests(unittest.TestCase):
-    def test_what_a_program_does_not_know_is_found(self):
+    def test_unknown_options_and_variables_are_reported(self):
         self.assertEqual(deployment("redis-proxy", ["--reader-routing"], "REMOTE_PASSWORD"), [])
         self.assertRegex(deployment("redis-proxy", ["--reader-rooting"], "THREADS")[0], "no option --reader-rooting")
-        self.assertRegex(deployment("redis-proxy", [], "REDIS_HOST")[0], "does not know the variable REDIS_HOST")
+        self.assertRegex(deployment("redis-proxy", [], "REDIS_HOST")[0], "does not support the variable REDIS_HOST")
         self.assertRegex(deployment("exactly-one-pod-hook", ["serve"], "FENCE")[0], "has no command serve")
         self.assertRegex(deployment("redis-porxy", [], "THREADS")[0], "there is no program redis-porxy")
 
@@ -34,7 +34,7 @@ class ProgramTests(unittest.TestCase):
             with self.subTest(variable):
                 self.assertEqual(deployment(image, ["webhook"] if "hook" in image else [], variable), [])
 
-    def test_the_sources_declare_what_the_pages_of_the_components_list(self):
+    def test_documented_options_exist_in_the_sources(self):
         for program in sorted(name for name in SOURCES.programs if "hook" not in name):
             page = (ROOT / f"cluster/applications/{program}/README.md").read_text(encoding="utf-8")
             table = re.search(r"^## Options\n(.*?)^## ", page, re.MULTILINE | re.DOTALL)[1]
@@ -44,10 +44,10 @@ class ProgramTests(unittest.TestCase):
                 self.assertGreater(len(listed), 5)
                 self.assertEqual(listed - SOURCES.options(program, None)[0], set())
 
-    def test_a_rendering_is_compared(self):
+    def test_rendered_manifests_are_checked(self):
         objects = change(rendered("http-kvs/overlays/dev"), "Deployment/http-kvs",
                          "spec.template.spec.containers.0.env.0.name", "S3_BUCKETS")
-        self.assertRegex(" ".join(problems(objects)), "does not know the variable S3_BUCKETS")
+        self.assertRegex(" ".join(problems(objects)), "does not support the variable S3_BUCKETS")
 
 
 if __name__ == "__main__":

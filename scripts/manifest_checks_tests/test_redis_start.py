@@ -1,4 +1,4 @@
-"""Which role start.sh of utilities/redis gives a server, with commands in the place of Redis that answer as told."""
+"""Tests the role that utilities/redis/start.sh assigns, using stubs for the Redis commands."""
 
 import os
 import pathlib
@@ -15,7 +15,7 @@ COMMANDS = {
     "sleep": "",
     "redis-server": 'echo "$@"',
     "redis-sentinel": 'cat "$1"',
-    # redis-cli -h HOST -p PORT COMMAND...: what the file of that host and port says, or a failure.
+    # `redis-cli -h HOST -p PORT COMMAND...` prints the file HOST:PORT, or fails if it is missing.
     "redis-cli": 'echo "$2 $5 $6 $7" >>"$ANSWERS/asked"; cat "$ANSWERS/$2:$4" 2>/dev/null',
 }
 
@@ -35,7 +35,9 @@ class RedisStartTests(unittest.TestCase):
             script.replace("/tmp/", f"{self.folder}/").replace("/etc/redis/", f"{source}/"), encoding="utf-8")
 
     def start(self, mode: str, own: int, leading: int | None = None, elected: int | None = None) -> str:
-        """`leading`: the server that is a primary; `elected`: the one that all sentinels name."""
+        """`leading` is the server that reports itself as primary; `elected` is the sentinels'
+        choice.
+        """
         for number, server in enumerate(SERVERS):
             if leading is not None:
                 self.answer(f"{server}:6379", "master" if number == leading else "slave")
@@ -49,14 +51,14 @@ class RedisStartTests(unittest.TestCase):
     def answer(self, name: str, text: str):
         (self.folder / name).write_text(f"{text}\n6379\n", encoding="utf-8")
 
-    def test_at_the_very_start_the_first_server_leads(self):
+    def test_the_first_server_is_the_initial_primary(self):
         self.assertIn("--replicaof no one", self.start("redis", own=0))
         self.assertIn(f"--replicaof {SERVERS[0]} 6379", self.start("redis", own=2))
 
-    def test_a_server_that_comes_back_follows_who_leads(self):
+    def test_a_restarted_server_replicates_the_current_primary(self):
         self.assertIn(f"--replicaof {SERVERS[2]} 6379", self.start("redis", own=0, leading=2, elected=0))
 
-    def test_a_primary_that_nobody_has_replaced_leads_on(self):
+    def test_a_restarted_primary_stays_primary_without_a_failover(self):
         self.assertIn("--replicaof no one", self.start("redis", own=1, elected=1))
 
     def test_a_sentinel_watches_the_elected_primary(self):
@@ -65,7 +67,7 @@ class RedisStartTests(unittest.TestCase):
         self.assertIn(f"sentinel announce-ip {SERVERS[0]}", configuration)
         self.assertRegex(configuration, r"sentinel myid [0-9a-f]{40}\n")
 
-    def test_only_the_primary_hands_over(self):
+    def test_only_the_primary_triggers_a_failover(self):
         self.start("hand-over", own=0, elected=1)
         self.assertNotIn("failover", (self.folder / "asked").read_text(encoding="utf-8"))
         self.start("hand-over", own=1, elected=1)

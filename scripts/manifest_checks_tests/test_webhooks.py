@@ -1,4 +1,4 @@
-"""The hooks' own rules: webhook, certificate, policy, and the Pods that they are asked about."""
+"""Tests the hook-specific rules for webhooks, certificates, policies and matched Pods."""
 
 import unittest
 
@@ -9,7 +9,7 @@ from .renderings import REMOVED, ROOT, change, problems, rendered
 HOOK = "exactly-one-pod-hook"
 WEBHOOK, POLICY = f"MutatingWebhookConfiguration/{HOOK}", f"ValidatingAdmissionPolicy/{HOOK}"
 VIOLATIONS = [
-    (WEBHOOK, "webhooks.0.clientConfig.service.name", "other", "is not here"),
+    (WEBHOOK, "webhooks.0.clientConfig.service.name", "other", "is missing"),
     (WEBHOOK, "webhooks.0.clientConfig.service.port", 8443, "the service has no port 8443"),
     (WEBHOOK, "metadata.annotations", {}, "inject-ca-from names no Certificate"),
     (f"Certificate/{HOOK}", "spec.dnsNames", [], "the certificate is not for"),
@@ -17,7 +17,7 @@ VIOLATIONS = [
     (WEBHOOK, "webhooks.0.namespaceSelector.matchExpressions", [], "does not exclude the namespace kube-system"),
     (WEBHOOK, "webhooks.0.matchConditions.0", REMOVED, "matchConditions on a Pod"),
     (POLICY, "spec.validations.0.expression", "true", "which has no sidecar"),
-    (f"ValidatingAdmissionPolicyBinding/{HOOK}", "spec.policyName", "other", "its policy is not here"),
+    (f"ValidatingAdmissionPolicyBinding/{HOOK}", "spec.policyName", "other", "its policy is missing"),
 ]
 
 
@@ -34,7 +34,7 @@ class WebhookTests(unittest.TestCase):
         objects = change(rendered(f"{HOOK}/overlays/dev"), f"Deployment/{HOOK}",
                          "spec.template.spec.containers.0.image", f"ghcr.io/kaidotio/hippocampus/{HOOK}:other")
         self.assertRegex(" ".join(hooks.problems(known, {source: (True, objects)})),
-                         "image and SIDECAR_IMAGE are not one")
+                         "image and SIDECAR_IMAGE must be the same")
 
 
 if __name__ == "__main__":

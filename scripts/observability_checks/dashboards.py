@@ -1,8 +1,8 @@
-"""Makes a Grafana dashboard of a short description: rows of panels, panels of queries.
+"""Generates a Grafana dashboard from a short description: rows of panels, panels of queries.
 
 A description is YAML:
 
-    about: one line for people
+    about: a one-line summary
     variables: {namespace: a metric whose namespaces can be chosen}
     rows: [{title, panels: [{title, about, unit, stack, queries: {legend: PromQL}}]}]
 """
@@ -13,14 +13,14 @@ import re
 
 SCHEMA = 39
 WIDTH, HEIGHT = 24, 8
-MOST_IN_LINE = 4
+MAX_PANELS_PER_LINE = 4
 SOURCE = {"type": "prometheus", "uid": "${datasource}"}
 
 
 def make(name: str, description: dict) -> dict:
-    """`name`: the component's."""
+    """Builds the dashboard of the component `name`."""
     return {
-        # Grafana takes 40 characters.
+        # Grafana limits a UID to 40 characters.
         "uid": f"hippocampus-{name}"[:40],
         "title": f"Hippocampus / {name}",
         "description": description["about"],
@@ -40,17 +40,17 @@ def text(dashboard: dict) -> str:
 
 
 def expressions(dashboard: dict) -> list:
-    """(where, PromQL) of all panels and variables, with something plain in place of variables."""
+    """Returns (location, PromQL) for all panels and variables, with placeholders for variables."""
     found = [(f"panel {panel['title']}", target["expr"])
              for panel in dashboard["panels"] for target in panel.get("targets", [])]
     for variable in dashboard["templating"]["list"]:
         if variable["type"] == "query":
             selector = re.fullmatch(r"label_values\((.*), \w+\)", variable["query"]["query"])
             found.append((f"variable {variable['name']}", selector.group(1) if selector else ""))
-    return [(place, _plain(expression)) for place, expression in found]
+    return [(place, _substitute_variables(expression)) for place, expression in found]
 
 
-def _plain(expression: str) -> str:
+def _substitute_variables(expression: str) -> str:
     return re.sub(r"\$\{?\w+\}?", "x", re.sub(r"\$__\w*(interval|range)", "5m", expression))
 
 
@@ -67,7 +67,7 @@ def _variables(variables: dict) -> list:
             "sort": 1,
             "multi": True,
             "includeAll": True,
-            # A metric that only this component has may be anywhere, also outside of Kubernetes.
+            # A metric unique to this component may have any namespace, or none outside Kubernetes.
             **({} if "{" in metric else {"allValue": ".*"}),
             "current": everything,
         } for name, metric in variables.items()
@@ -80,7 +80,7 @@ def _panels(rows: list) -> list:
         panels.append({"type": "row", "title": row["title"], "collapsed": False, "panels": [],
                        "gridPos": {"x": 0, "y": top, "w": WIDTH, "h": 1}})
         top += 1
-        lines = math.ceil(len(row["panels"]) / MOST_IN_LINE)
+        lines = math.ceil(len(row["panels"]) / MAX_PANELS_PER_LINE)
         width = WIDTH // math.ceil(len(row["panels"]) / lines)
         for index, panel in enumerate(row["panels"]):
             line, place = divmod(index, WIDTH // width)

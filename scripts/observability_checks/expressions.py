@@ -1,20 +1,20 @@
-"""What a PromQL expression reads: names and labels, found without a parser. promtool parses."""
+"""Extracts metric names and labels from PromQL with regular expressions. promtool checks syntax."""
 
 import re
 
 _TEXT = re.compile(r'"(?:\\.|[^"\\])*"|\'(?:\\.|[^\'\\])*\'')
 _RANGE = re.compile(r"\[[^]]*\]")
 _GROUPING = re.compile(r"\b(?:by|without|on|ignoring|group_left|group_right)\s*\(([^)]*)\)")
-# A name that no parenthesis follows is no function.
+# A name that is not followed by a parenthesis is a metric, not a function.
 _SELECTOR = re.compile(r"(?<![\w.:$])([a-zA-Z_:][\w:]*)(?![\w:])\s*(?:\{([^}]*)\}|(?!\s*\())")
 _WORDS = {"and", "or", "unless", "bool", "offset", "inf", "nan", "group_left", "group_right"}
-# What Prometheus puts on every series of a target in Kubernetes, or exporter-merger on those behind it;
-# and what a namespace is called that was there before.
+# Labels that Prometheus or exporter-merger adds to every series, and the name that Prometheus gives
+# to a conflicting `namespace` label.
 TARGET_LABELS = {"namespace", "pod", "instance", "job", "merger_url", "exported_namespace"}
 
 
 def selectors(expression: str) -> list:
-    """(metric, the labels that it is selected by), in the order of the expression."""
+    """Returns (metric, matcher labels) pairs in order of appearance."""
     rest = _GROUPING.sub(" ", _RANGE.sub(" ", _TEXT.sub('""', expression)))
     return [(name, set(re.findall(r"([a-zA-Z_]\w*)\s*[=!]", labels)))
             for name, labels in _SELECTOR.findall(rest) if name.lower() not in _WORDS]
@@ -27,13 +27,13 @@ def groupings(expression: str) -> set:
 
 
 def problems(expression: str, metrics: dict) -> list:
-    """`metrics`: the labels of each metric that there is."""
+    """`metrics` maps each known metric to its labels."""
     found = []
     known = TARGET_LABELS | {"le"}
     for name, labels in selectors(expression):
         base = name if name in metrics else re.sub(r"_(bucket|sum|count)$", "", name)
         if base not in metrics:
-            found.append(f"{name} is in no table of metrics")
+            found.append(f"{name} is not a documented metric")
             continue
         known |= metrics[base]
         found += (f"{name} has no label {label}" for label in sorted(labels - metrics[base] - TARGET_LABELS))

@@ -1,4 +1,4 @@
-"""Prometheus' own opinion of rules and expressions."""
+"""Validates rules and expressions with promtool."""
 
 import json
 import pathlib
@@ -7,7 +7,7 @@ import tempfile
 
 
 def check_rules(paths: list) -> str:
-    """What is wrong with these files; empty: nothing."""
+    """Returns promtool's errors for these files, or an empty string."""
     return _run("check", "rules", *paths)
 
 
@@ -16,13 +16,13 @@ def test_rules(paths: list) -> str:
 
 
 def check_expressions(expressions: list) -> str:
-    """`expressions`: (where it is, PromQL). Each becomes a group of rules named for its place."""
+    """Checks (location, PromQL) pairs. Each becomes a rule group named after its location."""
     groups = [{"name": f"{number}: {place}", "rules": [{"record": "checked", "expr": expression}]}
               for number, (place, expression) in enumerate(expressions)]
     with tempfile.TemporaryDirectory() as directory:
         path = pathlib.Path(directory) / "expressions.yaml"
         path.write_text(json.dumps({"groups": groups}), encoding="utf-8")
-        # The same name for all is no fault here.
+        # Disable linting, because all rules share one name.
         return _run("check", "rules", "--lint=none", path).replace(f"{path}: ", "")
 
 

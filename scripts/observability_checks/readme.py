@@ -1,4 +1,4 @@
-"""What a component's README says about its metrics and alerts."""
+"""Reads the metrics and alerts that a component's README documents."""
 
 import pathlib
 import re
@@ -8,13 +8,13 @@ _LINK = re.compile(r"\]\(([^)#\s]+)#([^)\s]*metrics[^)\s]*)\)")
 
 
 def section(text: str, word: str) -> str:
-    """The first section of the second level whose heading has this word."""
+    """Returns the first second-level section whose heading contains `word`."""
     parts = re.split(r"^## ", text, flags=re.MULTILINE)
     return next((part for part in parts[1:] if word in part.partition("\n")[0].lower()), "")
 
 
 def metrics(page: pathlib.Path) -> dict:
-    """The labels of each metric in its tables, and in those of other pages that the section links to."""
+    """Returns each metric's labels, from the Metrics section and the pages it links to."""
     text = section(page.read_text(encoding="utf-8"), "metrics")
     found = {}
     for target, _ in _LINK.findall(text):
@@ -26,13 +26,13 @@ def metrics(page: pathlib.Path) -> dict:
 
 
 def alerts(page: pathlib.Path) -> set:
-    """Those that have a paragraph in the section Alerts."""
+    """Returns the alerts that have a paragraph in the Alerts section."""
     text = section(page.read_text(encoding="utf-8"), "alerts")
     return set(re.findall(r"^\*\*`(\w+)`\*\*", text, re.MULTILINE))
 
 
 def in_code(name: str, literals: set) -> bool:
-    """Whether the sources have this name, whole or as a prefix and a rest."""
+    """Returns whether the sources contain the name, as one literal or as a prefix and a suffix."""
     return name in literals or any(
         name[:end] in literals and name[end:] in literals
         for end in range(1, len(name)) if name[end - 1] == "_")

@@ -1,1 +1,1 @@
-"""The reference of commands, options and metrics: from what each executable says of itself."""
+"""Generates the reference of commands, options and metrics."""

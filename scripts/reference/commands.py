@@ -1,11 +1,11 @@
-"""What an executable says of its commands, and the environment variables of their options."""
+"""Reads an executable's commands, options and environment variables from its help dump."""
 
 import json
 import re
 import subprocess
 import typing
 
-# Options without the usual twin in the environment: by command, or of every one.
+# Options whose environment variable is missing or irregular, keyed by "[command] option".
 _VARIABLES = {
     **dict.fromkeys(("version", "help", "watch", "value", "force", "pod", "ungated", "path", "system"), ""),
     "check probe-address": "",
@@ -27,7 +27,7 @@ class Option(typing.NamedTuple):
 
 
 class Command(typing.NamedTuple):
-    """A command that can be run; sections are options by what they are for."""
+    """A runnable command. `sections` maps each help section's title to its options."""
     path: str
     abstract: str
     discussion: str
@@ -36,7 +36,7 @@ class Command(typing.NamedTuple):
 
 
 def read(executable: str) -> list:
-    """All commands of an executable, in their order, the executable itself first."""
+    """Returns all commands of an executable in order, starting with the root command."""
     answer = subprocess.run([executable, "--experimental-dump-help"], stdout=subprocess.PIPE, check=True, timeout=60)
     return list(_commands(json.loads(answer.stdout)["command"], ""))
 
@@ -52,8 +52,8 @@ def _commands(command: dict, parents: str) -> typing.Iterator[Command]:
     for entry in shown:
         label = entry.get("preferredName", {}).get("name")
         if label and label not in opposites and label not in ("help", "version"):
-            isswitch = any(other.get("preferredName", {}).get("name") == f"no-{label}" for other in shown)
-            sections.setdefault(entry.get("sectionTitle", ""), []).append(_option(entry, name, isswitch))
+            is_switch = any(other.get("preferredName", {}).get("name") == f"no-{label}" for other in shown)
+            sections.setdefault(entry.get("sectionTitle", ""), []).append(_option(entry, name, is_switch))
     arguments = [Option(f"[<{entry['valueName']}>]" if entry["isOptional"] else f"<{entry['valueName']}>", "", "", [], entry.get("abstract", ""))
                  for entry in shown if entry["kind"] == "positional"]
     yield Command(path, command.get("abstract", ""), command.get("discussion", ""), arguments, sections)
@@ -61,22 +61,22 @@ def _commands(command: dict, parents: str) -> typing.Iterator[Command]:
         yield from _commands(child, path)
 
 
-def _option(entry: dict, command: str, isswitch: bool) -> Option:
+def _option(entry: dict, command: str, is_switch: bool) -> Option:
     label = entry["preferredName"]["name"]
     names = [("-" if name["kind"] == "short" else "--") + name["name"] for name in entry["names"]]
-    names = ", ".join(sorted(names, key=len)).replace("--", "--[no-]" if isswitch else "--")
+    names = ", ".join(sorted(names, key=len)).replace("--", "--[no-]" if is_switch else "--")
     if entry["kind"] == "option":
         names += f" <{entry['valueName']}>" if entry["valueName"] != label else " …"
     text = entry.get("abstract", "")
     default = _DEFAULT.search(text)
     if default:
         text = text[:default.start()] + text[default.end():]
-    variable = _VARIABLES.get(f"{command} {label}", _VARIABLES.get(label, twin(label)))
+    variable = _VARIABLES.get(f"{command} {label}", _VARIABLES.get(label, environment_variable(label)))
     values = entry.get("completionKind", {}).get("list", {}).get("values", []) or entry.get("allValues", [])
     return Option(names, variable, (default[1] or default[2]) if default else "", values, text.strip())
 
 
-def twin(option: str) -> str:
-    """As EnvironmentName.twin(of:) of ServiceKit does it."""
+def environment_variable(option: str) -> str:
+    """Derives an option's environment variable, like `EnvironmentName` in ServiceKit."""
     words = re.sub(r"(?<=[a-z0-9])(?=[A-Z])|(?<=[A-Z])(?=[A-Z][a-z])", "_", option)
     return re.sub(r"[-.]", "_", words).upper()

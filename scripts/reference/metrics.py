@@ -14,7 +14,9 @@ _HISTOGRAM = re.compile(r'\b(?:Timer\(\s*label: "([a-z_]+)"|Recorder\(\s*label: 
 
 
 def read(page: pathlib.Path, sources: str) -> list:
-    """Name with labels, type and meaning of each, also of those that the section links to."""
+    """Returns (name with labels, type, description) for each metric, following links to other
+    pages.
+    """
     histograms = {recorder or timer.removesuffix("_seconds") + "_seconds"
                   for timer, recorder in _HISTOGRAM.findall(sources)}
     found = {}
@@ -26,14 +28,14 @@ def _collect(page: pathlib.Path, home: pathlib.Path, helps: dict, found: dict) -
     text = readme.section(page.read_text(encoding="utf-8"), "metrics")
     tables = re.split(r"^\| --- .*$", text, flags=re.MULTILINE)[1:]
     if page.parent != home and page.name == "README.md":
-        # The hooks' webhooks have the same metrics, their sidecars have not.
+        # The hooks share their webhook metrics, but not their sidecar metrics.
         del tables[1:]
     for names, meaning in _ROW.findall("".join(tables)):
-        # Links would lead elsewhere from the page of the reference.
+        # Relative links would break on the reference page.
         meaning = re.sub(r"\[([^\]]*)\]\([^)]*\)", r"\1", meaning)
         listed = _NAME.findall(names)
         for name in listed if meaning != "as above" else []:
-            # What is said of several together fits none alone.
+            # A row that describes several metrics fits none of them, so prefer the help text.
             own = helps.get(name.partition("{")[0]) if len(listed) > 1 else None
             found.setdefault(name, own or meaning)
     for target in re.findall(r"\]\(([^)#\s]+)#[^)\s]*metrics[^)\s]*\)", text):

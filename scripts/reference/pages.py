@@ -46,7 +46,7 @@ def _row(option: Option) -> str:
 
 
 def _meaning(option: Option) -> str:
-    """The text, and those values that it does not name already."""
+    """Returns the help text, followed by the allowed values unless it already names them."""
     missing = [value for value in option.values if not re.search(rf"\b{re.escape(value)}\b", option.text)]
     return f"{option.text} One of: {', '.join(option.values)}." if missing else option.text
 
