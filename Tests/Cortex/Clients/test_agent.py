@@ -589,8 +589,7 @@ class Connectors(AgentCase):
     def test_rate_limited_service(self):
         self.services.busy = True
         self.addCleanup(setattr, self.services, "busy", False)
-        self.assertRegex(self.open(f"{self.services.url}/o/r/issues/7#"),
-                         "rate limit.*minutes")
+        self.assertRegex(self.open(f"{self.services.url}/o/r/issues/7#"), "rate limit.*minutes")
 
     def test_slack_message_in_public_channels_only(self):
         result = self.open("https://x.slack.com/archives/C1/p1700000000000100")

@@ -1,42 +1,42 @@
 import NIOCore
 
-/// The streams in memory: what is kept and what goes first. A value without locks or time.
+/// The state and eviction policy of the in-memory store. Has no lock or clock of its own.
 struct MemoryBuffer {
   private let limits: BufferLimits
   private var streams: [StreamName: MemoryStream] = [:]
-  /// Finished streams, the oldest end first.
+  /// Finished streams, in the order they ended.
   private var finished = CircularBuffer<StreamName>()
   private var lastReader: UInt64 = 0
   private(set) var cost = 0
-  /// What it costs to keep what readers that are here have yet to get.
-  private(set) var needed = 0
+  /// The size of the entries that connected readers have not received yet.
+  private(set) var pinnedBytes = 0
   private(set) var lostEvents = 0
   private(set) var openCount = 0
 
   init(limits: BufferLimits) { self.limits = limits }
 
-  /// All that lies here, for tests that look for what must not.
-  var contents: [(name: StreamName, owner: OwnerMark, entries: [SealedEntry])] {
+  /// All stored data, for tests that check it for plaintext.
+  var contents: [(name: StreamName, owner: OwnerTag, entries: [SealedEntry])] {
     streams.map { ($0.key, $0.value.owner, $0.value.entries) }
   }
 
-  /// How much more may be needed. Half of all is left for the next event of each stream, since that
-  /// is written before its reader is waited for.
-  var room: Int { max(0, limits.totalBytes / 2 - needed) }
+  /// How many more bytes may be pinned. Half of the limit is reserved for each stream's next event,
+  /// which is written before backpressure applies.
+  var availableBytes: Int { max(0, limits.totalBytes / 2 - pinnedBytes) }
 
   // MARK: Writing
 
-  mutating func open(_ name: StreamName, owner: OwnerMark, at now: Duration) {
+  mutating func open(_ name: StreamName, owner: OwnerTag, at now: Duration) {
     guard streams[name] == nil else { return }
     streams[name] = MemoryStream(owner: owner, at: now)
     cost += MemoryStream.overhead
     openCount += 1
-    makeRoom(for: name)
+    evictIfNeeded(for: name)
   }
 
   mutating func append(_ entry: SealedEntry, to name: StreamName) {
     change(name) { [limits] in $0.append(entry, limits) }
-    makeRoom(for: name)
+    evictIfNeeded(for: name)
   }
 
   mutating func finish(_ name: StreamName, at now: Duration) {
@@ -46,56 +46,54 @@ struct MemoryBuffer {
     finished.append(name)
   }
 
-  /// Changes a stream, and the sums with it.
+  /// Mutates a stream and updates the totals.
   private mutating func change(_ name: StreamName, _ body: (inout MemoryStream) -> Void) {
-    guard let place = streams.index(forKey: name) else { return }
+    guard let index = streams.index(forKey: name) else { return }
     func count(_ sign: Int) {
-      cost += sign * streams.values[place].cost
-      needed += sign * streams.values[place].needed
-      lostEvents += sign * streams.values[place].lostEvents
+      cost += sign * streams.values[index].cost
+      pinnedBytes += sign * streams.values[index].pinnedBytes
+      lostEvents += sign * streams.values[index].lostEvents
     }
     count(-1)
-    body(&streams.values[place])
+    body(&streams.values[index])
     count(1)
   }
 
-  // MARK: Forgetting
+  // MARK: Eviction
 
-  /// Keeps to the limit of all streams. What a reader that is here has yet to get goes last.
-  ///
-  /// - Parameter name: the stream that has grown.
-  private mutating func makeRoom(for name: StreamName) {
+  /// Enforces the total size limit after the stream `name` has grown. Evicts pinned entries last.
+  private mutating func evictIfNeeded(for name: StreamName) {
     while cost > limits.totalBytes {
       let excess = cost - limits.totalBytes
-      if let place = finished.firstIndex(where: { streams[$0]?.hasReaders != true }) {
-        remove(finished.remove(at: place))
-      } else if streams[name].map({ $0.spare > 0 }) == true {
-        change(name) { $0.forgetSpare(excess) }
-      } else if let (other, spare) = most(\.spare) {
-        // Half of it at once, since it takes a while to find.
-        change(other) { $0.forgetSpare(max(excess, spare / 2)) }
-      } else if let (other, _) = most(\.needed) {
-        change(other) { $0.forgetFirst() }
+      if let index = finished.firstIndex(where: { streams[$0]?.hasReaders != true }) {
+        remove(finished.remove(at: index))
+      } else if streams[name].map({ $0.unpinnedBytes > 0 }) == true {
+        change(name) { $0.evictUnpinned(excess) }
+      } else if let (other, unpinnedBytes) = largest(\.unpinnedBytes) {
+        // Evict at least half, to amortize the linear search.
+        change(other) { $0.evictUnpinned(max(excess, unpinnedBytes / 2)) }
+      } else if let (other, _) = largest(\.pinnedBytes) {
+        change(other) { $0.evictFirst() }
       } else {
         return
       }
     }
   }
 
-  /// The stream that has most of something, if any has.
-  private func most(_ amount: (MemoryStream) -> Int) -> (name: StreamName, amount: Int)? {
-    guard let most = streams.max(by: { amount($0.value) < amount($1.value) }) else { return nil }
-    let found = amount(most.value)
-    return found > 0 ? (most.key, found) : nil
+  /// Returns the stream with the largest positive `amount`.
+  private func largest(_ amount: (MemoryStream) -> Int) -> (name: StreamName, amount: Int)? {
+    guard let largest = streams.max(by: { amount($0.value) < amount($1.value) }) else { return nil }
+    let found = amount(largest.value)
+    return found > 0 ? (largest.key, found) : nil
   }
 
   private mutating func remove(_ name: StreamName) {
     guard let stream = streams.removeValue(forKey: name) else { return }
     cost -= stream.cost
-    needed -= stream.needed
+    pinnedBytes -= stream.pinnedBytes
   }
 
-  /// Forgets what has expired.
+  /// Removes expired streams.
   mutating func expire(at now: Duration) {
     while let name = finished.first {
       if let expiry = streams[name]?.expiry, expiry > now { return }
@@ -115,31 +113,29 @@ struct MemoryBuffer {
   /// The number of the last entry; nil if the stream is not known.
   func last(of name: StreamName) -> UInt32? { streams[name].map { $0.next - 1 } }
 
-  /// There is a reader, who has everything up to `position`.
-  ///
-  /// - Returns: what it is called, until it leaves.
-  mutating func enter(_ name: StreamName, after position: UInt32) -> UInt64 {
+  /// Registers a reader at `position` and returns its ID.
+  mutating func addReader(_ name: StreamName, after position: UInt32) -> UInt64 {
     lastReader += 1
     move(lastReader, in: name, to: position)
     return lastReader
   }
 
-  /// A reader has got on; nil: it leaves.
+  /// Updates a reader's position, or removes the reader if `position` is nil.
   mutating func move(_ reader: UInt64, in name: StreamName, to position: UInt32?) {
     change(name) { $0.move(reader, to: position) }
   }
 
   mutating func read(
-    _ name: StreamName, owner: OwnerMark, after position: UInt32, lookAgain: Duration,
+    _ name: StreamName, owner: OwnerTag, after position: UInt32, pollInterval: Duration,
     at now: Duration
   ) throws(ResumeError) -> EntryPage {
     guard let stream = streams[name], stream.expiry.map({ $0 > now }) ?? true else { throw .gone }
-    guard stream.owner == owner else { throw .foreign }
+    guard stream.owner == owner else { throw .wrongOwner }
     guard position + 1 >= stream.first else { throw .gone }
     streams[name]?.readAt = now
     streams[name]?.readPosition = position
     return EntryPage(
       entries: stream.page(after: position, limits),
-      writer: stream.isOpen ? .running(lookAgain: lookAgain) : .ended)
+      writer: stream.isOpen ? .running(pollInterval: pollInterval) : .ended)
   }
 }

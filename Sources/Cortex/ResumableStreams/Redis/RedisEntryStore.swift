@@ -1,66 +1,58 @@
 package import Logging
 package import NIOCore
 package import Redis
+import ServiceLifecycle
 import Synchronization
 
-/// Streams on a Redis server, for all replicas that use it; with persistence they survive its
-/// restart.
+/// Stores streams in Redis, shared by all replicas. With persistence, they survive a Redis restart.
 ///
-/// **Writing.** Every stream has a queue in this process, bounded by what one stream may take, and
-/// all queues together by ``BufferLimits/totalBytes``. They are emptied in batches: at most every
-/// 20 ms while somebody reads the stream from the store, and every 200 ms otherwise, so that a stream
-/// costs Redis five small scripts a second at most, however many tokens it has. While Redis is away
-/// batches are tried again; what outgrows the queue is given up from its oldest end, the stream
-/// itself goes on, and it can be resumed from what came later. The log says once that buffers do not
-/// get through, and once that they do again.
+/// **Writing.** Each stream has a bounded local queue; ``BufferLimits/totalBytes`` bounds their
+/// sum. Batches are sent at most every 20 ms while the stream has a reader, and otherwise every 200
+/// ms or when full. During an outage, batches are retried and a full queue drops its oldest
+/// entries. The stream continues and can be resumed from later events.
 ///
-/// **Reading.** Readers fetch pages over the shared connection. One that has all there is waits: for
-/// the confirmation of the next batch if the stream is written in this process, else on a connection
-/// of its own, where one `XREAD BLOCK` watches all such streams at once. The delay from one replica
-/// to the other is that of the writer's batch plus a round trip, plus 10 µs for every stream watched
-/// (a bound on what a thousand of them cost Redis). Every waiting reader looks again by itself every
-/// few seconds: to show that it is there and to see that the writer is.
+/// **Reading.** Readers fetch pages over the shared connection. A reader that has caught up waits
+/// for the next confirmed batch if the writer is local. Otherwise one `XREAD BLOCK` on a dedicated
+/// connection watches all such streams. Latency across replicas is the batching delay, a round trip
+/// and 10 µs per watched stream. Waiting readers also poll every few seconds, to record their
+/// activity and check the writer's lease.
 ///
-/// **Liveness.** A writer has a lease of 15 s and renews it every 5 s. When it has run out, readers
-/// wait for 3 s more and are then told that the stream is gone.
+/// **Liveness.** A writer renews its 15 s lease every 5 s. Readers fail 3 s after it expires.
 ///
-/// One script uses the two keys of one stream, which share a hash tag; but watching names many
-/// streams and blocks, so it takes a server that is asked directly, not a Redis Cluster or a proxy
-/// that shares connections.
+/// `XREAD BLOCK` spans many hash slots and blocks its connection, so Redis Cluster and multiplexing
+/// proxies are not supported.
 package final class RedisEntryStore: EntryStore {
   package struct Configuration: Sendable {
-    /// In front of every key.
     package var keyPrefix = "cortex:"
     /// How long the server may take for one command.
     package var commandTimeout = Duration.seconds(2)
-    /// How long a writer is believed to live without a word.
+    /// How long a writer counts as alive without a heartbeat.
     package var lease = Duration.seconds(15)
     /// How long a graceful shutdown waits until Redis has everything.
     package var flushTimeout = Duration.seconds(2)
-    /// How many streams one command watches; more are watched by turns.
+    /// The maximum number of streams per `XREAD`. Beyond it, each call watches a random sample.
     package var watchedStreams = 1000
 
     package init() {}
   }
 
-  static let tick = Duration.milliseconds(20)
+  private static let tick = Duration.milliseconds(20)
 
   package let limits: BufferLimits
   package let clock: any StreamClock = SystemStreamClock()
-  let configuration: Configuration
+  private let configuration: Configuration
   let keys: RedisStreamKeys
-  let client: RedisClient
-  let waiters = EntryWaiters()
+  private let client: RedisClient
+  private let waiters = EntryWaiters()
   let outbox: RedisOutbox
-  let watch: RedisWatch
-  let terms: AppendQueue.Terms
-  let sinks = Mutex<[StreamName: RedisSink]>([:])
-  private let outages = Mutex(StoreOutages())
+  private let watcher: RedisStreamWatcher
+  private let queueConfiguration: AppendQueue.Configuration
+  private let sinks = Mutex<[StreamName: RedisSink]>([:])
+  private let outages = Mutex(OutageLogThrottle())
   private let logger: Logger
 
-  /// - Parameters:
-  ///   - client: shared with others; somebody else runs it.
-  ///   - connection: the same server, for a second connection, which the store runs itself.
+  /// - Parameter client: A shared client, which the caller runs.
+  /// - Parameter connection: The same server, for the store's own blocking connection.
   package init(
     client: RedisClient, connection: RedisConfiguration, limits: BufferLimits = BufferLimits(),
     configuration: Configuration = Configuration(), eventLoopGroup: any EventLoopGroup,
@@ -71,15 +63,15 @@ package final class RedisEntryStore: EntryStore {
     self.configuration = configuration
     self.logger = logger
     keys = RedisStreamKeys(prefix: configuration.keyPrefix)
-    terms = AppendQueue.Terms(
+    queueConfiguration = AppendQueue.Configuration(
       maximumBytes: limits.streamBytes, batchBytes: 64 << 10, batchEntries: 256,
-      delay: .milliseconds(200), attendedDelay: Self.tick, attention: configuration.lease,
-      beat: configuration.lease / 3,
-      patience: .seconds(30))
+      delay: .milliseconds(200), activeReaderDelay: Self.tick, readerTimeout: configuration.lease,
+      heartbeatInterval: configuration.lease / 3,
+      retryTimeout: .seconds(30))
     outbox = RedisOutbox(maximumBytes: limits.totalBytes, maximumBatches: 64)
-    watch = RedisWatch(
-      connection: connection, eventLoopGroup: eventLoopGroup, bellClient: client, keys: keys,
-      waiters: waiters, mostStreams: configuration.watchedStreams, clock: clock, logger: logger)
+    watcher = RedisStreamWatcher(
+      connection: connection, eventLoopGroup: eventLoopGroup, sharedClient: client, keys: keys,
+      waiters: waiters, maximumStreams: configuration.watchedStreams, clock: clock, logger: logger)
   }
 
   package var statistics: BufferStatistics {
@@ -95,46 +87,237 @@ package final class RedisEntryStore: EntryStore {
 
   // MARK: Writing
 
-  package func open(_ name: StreamName, owner: OwnerMark) -> any EntrySink {
-    let sink = RedisSink(name: name, owner: owner, terms: terms, clock: clock, outbox: outbox)
+  package func open(_ name: StreamName, owner: OwnerTag) -> any EntrySink {
+    let sink = RedisSink(
+      name: name, owner: owner, configuration: queueConfiguration, clock: clock, outbox: outbox
+    )
     sinks.withLock { $0[name] = sink }
-    outbox.list(sink)
+    outbox.schedule(sink)
     return sink
   }
 
-  /// - Returns: whether to come back soon.
-  func sendWhatIsDue(in group: inout DiscardingTaskGroup) -> Bool {
-    let (batches, isMore) = outbox.take(at: clock.now)
+  /// Starts sending the batches that are due. Returns whether more are scheduled.
+  private func sendDueBatches(in group: inout DiscardingTaskGroup) -> Bool {
+    let (batches, hasMore) = outbox.take(at: clock.now)
     for (sink, batch) in batches { group.addTask { await self.send(batch, of: sink) } }
-    return isMore
+    return hasMore
   }
 
   private func send(_ batch: AppendQueue.Batch, of sink: RedisSink) async {
     do throws(RedisError) {
       let reply = try await append(batch, of: sink)
-      note(isAway: false)
-      sink.confirm(batch, silence: reply)
+      record(isUnavailable: false)
+      sink.confirm(batch, readerIdleTime: reply)
       waiters.wake(sink.name, upTo: sink.stored)
     } catch {
-      if error.kind != .cancelled { note(isAway: true, error) }
+      if error.kind != .cancelled { record(isUnavailable: true, error) }
       sink.fail()
     }
     outbox.settle(sink)
     if sink.isDone {
       sinks.withLock { $0[sink.name] = nil }
-      // Whoever still waits has to look elsewhere from now on.
+      // Remaining readers must now wait on Redis instead of the local sink.
       waiters.wake(sink.name)
     }
   }
 
-  private func note(isAway: Bool, _ error: RedisError? = nil) {
-    guard outages.withLock({ $0.note(isAway: isAway, at: clock.now) }) else { return }
+  private func record(isUnavailable: Bool, _ error: RedisError? = nil) {
+    guard outages.withLock({ $0.record(isUnavailable: isUnavailable, at: clock.now) }) else {
+      return
+    }
     if let error {
       logger.warning(
-        "Streams do not reach Redis: they go on, but may not be resumable",
+        "Cannot write streams to Redis: they continue, but may not be resumable",
         metadata: ["reason": "\(error)"])
     } else {
-      logger.info("Streams reach Redis again")
+      logger.info("Writing streams to Redis again")
     }
+  }
+
+  // MARK: Commands
+
+  /// Delays between reads of an unknown stream, whose ID may arrive before its first batch.
+  private static let unknownStreamRetryDelays: [Duration] = [
+    .milliseconds(100), .milliseconds(400),
+  ]
+
+  /// Stores a batch. Returns the time since the last read, or nil if there was none.
+  private func append(
+    _ batch: AppendQueue.Batch, of sink: RedisSink
+  ) async throws(RedisError) -> Duration? {
+    // An open stream must not expire before its writer's lease.
+    let timeToLive =
+      batch.isLast ? limits.timeToLive : max(limits.timeToLive, configuration.lease)
+    var arguments: [RESPArgument] = [
+      .bytes(ByteBuffer(bytes: sink.owner.bytes)),
+      .integer(timeToLive.milliseconds), .integer(configuration.lease.milliseconds),
+      .integer(Int64(limits.streamBytes)), .integer(Int64(limits.streamEvents)),
+      .integer(batch.isLast ? 1 : 0), .integer(Int64(batch.first)),
+    ]
+    for entry in batch.entries { arguments.append(.bytes(ByteBuffer(bytes: entry.bytes))) }
+    let reply = try await client.evaluate(
+      RedisStreamScripts.append, keys: keys.both(sink.name), arguments: arguments,
+      timeout: configuration.commandTimeout)
+    guard let readerIdleTime = reply.array?.last?.integer, readerIdleTime >= 0 else { return nil }
+    sink.record(readerPosition: UInt32(clamping: reply.array?.first?.integer ?? 0))
+    return .milliseconds(readerIdleTime)
+  }
+
+  /// Returns nil: streams in Redis share no size limit.
+  package func pin(in name: StreamName, after position: UInt32) -> (any ReaderPin)? { nil }
+
+  package var availableBytes: Int { .max }
+
+  package func read(
+    _ name: StreamName, owner: OwnerTag, after position: UInt32
+  ) async throws(ResumeError) -> EntryPage {
+    for pause in Self.unknownStreamRetryDelays {
+      if let page = try await readPage(name, owner: owner, after: position) { return page }
+      do { try await clock.sleep(until: clock.now + pause) } catch { throw .cancelled }
+    }
+    guard let page = try await readPage(name, owner: owner, after: position) else { throw .gone }
+    return page
+  }
+
+  /// Reads a page. Returns nil if neither Redis nor this process knows the stream.
+  private func readPage(
+    _ name: StreamName, owner: OwnerTag, after position: UInt32
+  ) async throws(ResumeError) -> EntryPage? {
+    let sink = sinks.withLock { $0[name] }
+    // Read before the request: if the reply lacks an entry confirmed by now, Redis lost it.
+    let stored = sink?.stored ?? 0
+    let reply: RESPValue
+    do throws(RedisError) {
+      reply = try await client.evaluate(
+        RedisStreamScripts.read, keys: keys.both(name),
+        arguments: [
+          .bytes(ByteBuffer(bytes: owner.bytes)), .integer(Int64(position)),
+          .integer(Int64(limits.pageBytes)), .integer(Int64(limits.pageEvents)),
+        ], timeout: configuration.commandTimeout)
+    } catch {
+      throw error.kind == .cancelled ? .cancelled : .unavailable(error.description)
+    }
+    guard let parts = reply.array, let status = parts.first?.string else {
+      throw .unavailable("unexpected reply from Redis")
+    }
+    switch status {
+    case "open":
+      let page = try self.page(parts)
+      // Redis restarted with older data.
+      if page.entries.isEmpty, position < stored { throw .gone }
+      return page
+    case "foreign": throw .wrongOwner
+    case "gone": throw .gone
+    default:
+      guard let sink else { return nil }
+      guard sink.owner == owner else { throw .wrongOwner }
+      guard position >= stored else { throw .gone }
+      // The writer is local and its first batch has not reached Redis yet.
+      return EntryPage(entries: [], writer: .running(pollInterval: .milliseconds(100)))
+    }
+  }
+
+  private func page(_ parts: [RESPValue]) throws(ResumeError) -> EntryPage {
+    guard parts.count >= 3, let ended = parts[1].integer, let lease = parts[2].integer else {
+      throw .unavailable("unexpected reply from Redis")
+    }
+    var entries: [SealedEntry] = []
+    for index in stride(from: 3, to: parts.count - 1, by: 2) {
+      guard let number = parts[index].string.flatMap(Self.number(ofEntry:)),
+        let bytes = parts[index + 1].bytes
+      else { throw .unreadable }
+      entries.append(SealedEntry(number: number, bytes: Array(bytes.readableBytesView)))
+    }
+    let writer: EntryPage.Writer =
+      if ended == 1 {
+        .ended
+      } else if lease <= 0 {
+        .silent
+      } else {
+        // Poll at least twice per lease, so that the writer sees the reader as active.
+        .running(pollInterval: min(.milliseconds(lease + 100), configuration.lease / 2))
+      }
+    return EntryPage(entries: entries, writer: writer)
+  }
+
+  /// The number in `<number>-0`.
+  static func number(ofEntry id: String) -> UInt32? {
+    id.firstIndex(of: "-").flatMap { UInt32(id[..<$0]) }
+  }
+
+  package func wait(
+    for name: StreamName, after position: UInt32, until deadline: Duration
+  ) async throws(ResumeError) {
+    let sink = sinks.withLock { $0[name] }
+    try await waiters.wait(
+      for: name, after: position, until: deadline, isRemote: sink == nil
+    ) {
+      if let sink { return sink.stored > position || sink.isDone }
+      self.watcher.readerDidStartWaiting(name, after: position)
+      return false
+    }
+  }
+
+  // MARK: Running
+
+  private static let sweepInterval = Duration.seconds(1)
+
+  /// Sends batches and wakes readers until cancellation or graceful shutdown, which flushes first.
+  ///
+  /// Shut it down after the writers and before the shared client.
+  package func run() async throws {
+    await withTaskGroup(of: Void.self) { group in
+      group.addTask { await self.runUntilCancelled() }
+      group.addTask {
+        // Throws on cancellation, which skips the flush.
+        guard (try? await gracefulShutdown()) != nil else { return }
+        await self.flush()
+      }
+      await group.next()
+      group.cancelAll()
+    }
+  }
+
+  private func runUntilCancelled() async {
+    await withDiscardingTaskGroup { group in
+      group.addTask { await self.watcher.run() }
+      group.addTask { await self.sweep() }
+      for await _ in outbox.signals {
+        while sendDueBatches(in: &group) {
+          await pause(Self.tick)
+          if Task.isCancelled { break }
+        }
+      }
+      group.cancelAll()
+    }
+  }
+
+  private func sweep() async {
+    while !Task.isCancelled {
+      await pause(Self.sweepInterval)
+      let now = clock.now
+      waiters.expire(at: now)
+      let due = sinks.withLock { $0.values.filter { $0.isDue(at: now) } }
+      for sink in due { outbox.schedule(sink) }
+    }
+  }
+
+  /// Waits for all queued entries to be stored, up to `flushTimeout`.
+  private func flush() async {
+    let deadline = clock.now + configuration.flushTimeout
+    while outbox.isBusy, clock.now < deadline, !Task.isCancelled { await pause(Self.tick) }
+  }
+
+  /// Ends early only by cancellation.
+  private func pause(_ duration: Duration) async {
+    try? await clock.sleep(until: clock.now + duration)
+  }
+}
+
+extension Duration {
+  /// Whole milliseconds, at least one.
+  var milliseconds: Int64 {
+    let (seconds, attoseconds) = components
+    return max(1, seconds * 1000 + attoseconds / 1_000_000_000_000_000)
   }
 }

@@ -1,13 +1,12 @@
 import Synchronization
 
-/// Which sinks have something to send, and what waits in all of them together.
+/// Tracks the sinks that have data to send, and their total queued bytes.
 ///
-/// A sink is listed when something is appended; the outbox is emptied every few milliseconds while
-/// there is anything in it, and sleeps otherwise.
+/// The store polls the outbox while any sink is scheduled, and otherwise waits for `signals`.
 final class RedisOutbox: Sendable {
   private struct State {
-    var listed: [ObjectIdentifier: RedisSink] = [:]
-    var batchesUnderWay = 0
+    var scheduled: [ObjectIdentifier: RedisSink] = [:]
+    var batchesInFlight = 0
   }
 
   private let state = Mutex(State())
@@ -15,7 +14,7 @@ final class RedisOutbox: Sendable {
   private let lost = Atomic<Int>(0)
   private let maximumBytes: Int
   private let maximumBatches: Int
-  /// Yields when something is listed after there was nothing.
+  /// Yields when the outbox becomes non-empty.
   let signals: AsyncStream<Void>
   private let signal: AsyncStream<Void>.Continuation
 
@@ -27,55 +26,53 @@ final class RedisOutbox: Sendable {
 
   var bytes: Int { pending.load(ordering: .relaxed) }
   var lostEvents: Int { lost.load(ordering: .relaxed) }
-  var isOverfull: Bool { bytes > maximumBytes }
+  var isOverLimit: Bool { bytes > maximumBytes }
 
-  /// Whether something waits or is under way.
+  /// Whether any entry is queued or in flight.
   var isBusy: Bool {
-    bytes > 0 || state.withLock { !$0.listed.isEmpty || $0.batchesUnderWay > 0 }
+    bytes > 0 || state.withLock { !$0.scheduled.isEmpty || $0.batchesInFlight > 0 }
   }
 
-  func note(bytes: Int, lostEvents: Int) {
+  func record(bytes: Int, lostEvents: Int) {
     if bytes != 0 { pending.add(bytes, ordering: .relaxed) }
     if lostEvents != 0 { lost.add(lostEvents, ordering: .relaxed) }
   }
 
-  func list(_ sink: RedisSink) {
+  func schedule(_ sink: RedisSink) {
     let isFirst = state.withLock { state in
-      let isFirst = state.listed.isEmpty
-      state.listed[ObjectIdentifier(sink)] = sink
+      let isFirst = state.scheduled.isEmpty
+      state.scheduled[ObjectIdentifier(sink)] = sink
       return isFirst
     }
     if isFirst { signal.yield() }
   }
 
-  /// What is due now. Sinks that are due later stay listed.
-  ///
-  /// - Returns: the batches, and whether to come back soon.
-  func take(at now: Duration) -> (batches: [(RedisSink, AppendQueue.Batch)], isMore: Bool) {
-    // Emptied first: what is listed from now on stays listed.
-    let (sinks, room) = state.withLock { state in
-      defer { state.listed = [:] }
-      return (state.listed, maximumBatches - state.batchesUnderWay)
+  /// Returns the batches that are due, and whether any sink remains scheduled.
+  func take(at now: Duration) -> (batches: [(RedisSink, AppendQueue.Batch)], hasMore: Bool) {
+    // Clear the set first, so that sinks scheduled concurrently are not lost.
+    let (sinks, availableBytes) = state.withLock { state in
+      defer { state.scheduled = [:] }
+      return (state.scheduled, maximumBatches - state.batchesInFlight)
     }
     var batches: [(RedisSink, AppendQueue.Batch)] = []
     var later: [ObjectIdentifier: RedisSink] = [:]
     for (id, sink) in sinks {
-      switch sink.take(at: now, ifRoom: batches.count < room) {
+      switch sink.take(at: now, canSend: batches.count < availableBytes) {
       case .send(let batch): batches.append((sink, batch))
       case .later: later[id] = sink
       case .nothing: break
       }
     }
     return state.withLock { state in
-      state.listed.merge(later) { current, _ in current }
-      state.batchesUnderWay += batches.count
-      return (batches, !state.listed.isEmpty)
+      state.scheduled.merge(later) { current, _ in current }
+      state.batchesInFlight += batches.count
+      return (batches, !state.scheduled.isEmpty)
     }
   }
 
-  /// A batch is over, well or not.
+  /// Records that a batch succeeded or failed.
   func settle(_ sink: RedisSink) {
-    state.withLock { $0.batchesUnderWay -= 1 }
-    if !sink.isDone { list(sink) }
+    state.withLock { $0.batchesInFlight -= 1 }
+    if !sink.isDone { schedule(sink) }
   }
 }

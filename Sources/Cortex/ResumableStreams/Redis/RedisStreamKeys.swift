@@ -1,14 +1,13 @@
-/// Where things lie on Redis.
+/// The Redis key layout. The two keys of a stream share a hash tag.
 struct RedisStreamKeys: Sendable {
-  /// In front of every key.
   let prefix: String
 
   func entries(of name: StreamName) -> String { "\(prefix)stream:{\(name.text)}" }
 
-  func about(_ name: StreamName) -> String { "\(prefix)stream:{\(name.text)}:about" }
+  func metadata(_ name: StreamName) -> String { "\(prefix)stream:{\(name.text)}:about" }
 
-  func both(_ name: StreamName) -> [String] { [entries(of: name), about(name)] }
+  func both(_ name: StreamName) -> [String] { [entries(of: name), metadata(name)] }
 
-  /// What a replica watches for word that it should watch something else.
-  func bell(_ replica: String) -> String { "\(prefix)stream-bell:{\(replica)}" }
+  /// The key that interrupts a replica's blocking read.
+  func wakeupKey(_ replica: String) -> String { "\(prefix)stream-bell:{\(replica)}" }
 }
