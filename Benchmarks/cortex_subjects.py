@@ -30,7 +30,7 @@ class Subject(MeasuredProcess):
         opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         with opener.open(request, timeout=30) as answer:
             if b"Hello there." not in answer.read():
-                sys.exit(f"{self.process.args[0]} answers something else")
+                sys.exit(f"{self.process.args[0]} returned an unexpected response")
         return self
 
 

@@ -25,7 +25,7 @@ def wait_for_port(port, process, limit=20):
     end = time.monotonic() + limit
     while time.monotonic() < end:
         if process.poll() is not None:
-            sys.exit(f"{process.args[0]} ended with {process.returncode}")
+            sys.exit(f"{process.args[0]} exited with {process.returncode}")
         try:
             socket.create_connection(("127.0.0.1", port), 0.2).close()
             return

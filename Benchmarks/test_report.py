@@ -34,7 +34,7 @@ class ReportTests(unittest.TestCase):
         (first, peers), group = next(iter(report.tables(runs).items()))
         self.assertEqual(group["GET"]["ours"]["figures"], {"rate": [100, 100]})
         self.assertEqual(report.table(first, peers, group).splitlines(), [
-            "|  |  | requests/s | CPU each, µs | × slow | × fast |", "| --- | --- | --: | --: | --: | --: |",
+            "|  |  | requests/s | CPU per operation, µs | × slow | × fast |", "| --- | --- | --: | --: | --: | --: |",
             "| GET | slow | 10.0 |  |  |  |", "|  | fast | 200 | 3.00 |  |  |",
             "|  | **ours** | 100 |  | 10.0 | 0.500 |"])
 

@@ -39,7 +39,7 @@ struct RequestReader {
   }
 
   private struct Found {
-    /// 0 means that the value is invalid.
+    /// The request's length in bytes, or 0 if it is malformed.
     var length = 0
     var request = Request.completion
   }

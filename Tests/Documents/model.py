@@ -17,7 +17,7 @@ class Provider(BaseHTTPRequestHandler):
     protocol_version = "HTTP/1.1"
 
     def do_GET(self):
-        self._whole({"object": "list", "data": [{"id": "gpt-4.1", "object": "model", "owned_by": "openai"}]})
+        self._complete({"object": "list", "data": [{"id": "gpt-4.1", "object": "model", "owned_by": "openai"}]})
 
     def do_POST(self):
         asked = json.loads(self.rfile.read(int(self.headers["Content-Length"])))
@@ -27,10 +27,10 @@ class Provider(BaseHTTPRequestHandler):
         if asked.get("stream"):
             return self._stream(asked["model"], text, usage)
         message = {"role": "assistant", "content": text}
-        self._whole({**about("chat.completion", asked["model"]), "choices": [
+        self._complete({**about("chat.completion", asked["model"]), "choices": [
             {"index": 0, "message": message, "finish_reason": "stop"}], "usage": usage})
 
-    def _whole(self, content):
+    def _complete(self, content):
         body = json.dumps(content, separators=(",", ":")).encode()
         self.send_response(200)
         self.send_header("Content-Type", "application/json")

@@ -66,25 +66,25 @@ def fixed_ports():
         yield
 
 
-def follow(test, pages, before="", after="", replaced=None, left_out=None, changing=None):
+def run_pages(test, pages, before="", after="", substitutions=None, skipped=None, placeholders=None):
     """Runs all commands of a page in one shell with its own network, and compares what they print.
 
     - pages: a path, or a dictionary from several paths to the commands to run before each of them.
     - before, after: commands to run first and last. They can use the functions of shell_helpers.sh.
-    - replaced: text in the commands, and what to run instead.
-    - left_out: the beginnings of commands that cannot run here, and the reasons.
-    - changing: patterns for output that differs between runs, and their placeholders.
+    - substitutions: text in the commands, and what to run instead.
+    - skipped: the beginnings of commands that cannot run here, and the reasons.
+    - placeholders: patterns for output that differs between runs, and their placeholders.
     """
     preparations = {pages: ""} if isinstance(pages, str) else dict(pages)
-    names, left_out = ", ".join(preparations), left_out or {}
+    names, skipped = ", ".join(preparations), skipped or {}
     found = [command for page in preparations for command in commands(page)]
-    for start in left_out:
+    for start in skipped:
         test.assertTrue([each for each in found if each.text.startswith(start)], f"{names}: no command {start}")
-    found = [each for each in found if not each.text.startswith(tuple(left_out))]
+    found = [each for each in found if not each.text.startswith(tuple(skipped))]
     script = ["set -eu", ". Tests/Documents/shell_helpers.sh", before]
     for number, command in enumerate(found):
         text = command.text
-        for old, new in (replaced or {}).items():
+        for old, new in (substitutions or {}).items():
             text = text.replace(old, new)
         script += [preparations.pop(command.page, ""), f"printf '\\n@@@ {number}\\n'"]
         # Console blocks may show failing commands.
@@ -95,11 +95,11 @@ def follow(test, pages, before="", after="", replaced=None, left_out=None, chang
     if status != 0:
         last = found[len(outputs) - 2] if 2 <= len(outputs) <= len(found) + 1 else None
         place = f"{last.page}:{last.line}: {last.text}" if last else f"{names}: before or after its commands"
-        test.fail(f"{place}\nended with {status}:\n{outputs[-1]}")
+        test.fail(f"{place}\nexited with {status}:\n{outputs[-1]}")
     for command, output in zip(found, outputs[1:]):
         if command.printed is not None:
             with test.subTest(f"{command.page}:{command.line}: {command.text}"):
-                _compare(test, command.printed, output, {**VOLATILE_OUTPUT, **(changing or {})})
+                _compare(test, command.printed, output, {**VOLATILE_OUTPUT, **(placeholders or {})})
 
 
 def _run_in_shell(script):
@@ -122,11 +122,11 @@ def _run_in_shell(script):
         return shell.wait(), *re.split(r"\n@@@ \d+\n", output.read())
 
 
-def _compare(test, promised, printed, changing):
+def _compare(test, expected, printed, placeholders):
     """Compares non-empty lines. `…` in the page matches anything."""
-    promised, printed = ("\n".join(line.rstrip() for line in text.splitlines() if line.strip())
-                         for text in (promised, printed))
-    for pattern, name in changing.items():
-        promised, printed = (re.sub(pattern, name, text) for text in (promised, printed))
-    if not re.fullmatch(".*".join(map(re.escape, promised.split("…"))), printed, re.DOTALL):
-        test.assertEqual(promised, printed)
+    expected, printed = ("\n".join(line.rstrip() for line in text.splitlines() if line.strip())
+                         for text in (expected, printed))
+    for pattern, name in placeholders.items():
+        expected, printed = (re.sub(pattern, name, text) for text in (expected, printed))
+    if not re.fullmatch(".*".join(map(re.escape, expected.split("…"))), printed, re.DOTALL):
+        test.assertEqual(expected, printed)

@@ -2,7 +2,7 @@
 
 import unittest
 
-from pages import follow
+from pages import run_pages
 
 START = """
 redis
@@ -66,12 +66,12 @@ class Hooks(unittest.TestCase):
     """The permissions that the pages give a tenant are enough for its sidecars."""
 
     def test_exactly_one(self):
-        follow(self, "cluster/applications/exactly-one-pod-hook/README.md", START + ETCD + "hook=exactly-one-pod-hook",
-               after=REDIS + ROLES % "",
-               left_out=BENCHMARKS)
+        run_pages(self, "cluster/applications/exactly-one-pod-hook/README.md", START + ETCD + "hook=exactly-one-pod-hook",
+                  after=REDIS + ROLES % "",
+                  skipped=BENCHMARKS)
 
     def test_at_least_semaphore(self):
-        follow(self, "cluster/applications/at-least-semaphore-pod-hook/README.md", START + ETCD + """
+        run_pages(self, "cluster/applications/at-least-semaphore-pod-hook/README.md", START + ETCD + """
 hook=at-least-semaphore-pod-hook
 hook $hook 8082 --port 9444
 kubectl apply -k cluster/manifests/exactly-one-pod-hook/overlays/dev
@@ -82,12 +82,12 @@ await holds 7003
 await holds 7004
 """, after=REDIS + ROLES % "--queue-mode etcd --key-prefix _semaphore/",
                # The sidecar whose permit was released acquires another with its next heartbeat.
-               changing={r"\d in flight, \d free": "SOME in flight, OTHERS free"})
+               placeholders={r"\d in flight, \d free": "SOME in flight, OTHERS free"})
 
 
 class Operations(unittest.TestCase):
     def test_install_and_operate(self):
-        follow(self, {
+        run_pages(self, {
             "docs/install.md": "",
             "docs/upgrade.md": """
 kubectl -n $component set env deployment/$component FENCE=liveness
@@ -96,12 +96,12 @@ kubectl apply -f cluster/applications/$component/examples/deployment.yaml
 """,
             "docs/observability.md": "",
             "docs/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
-        }, OPERATIONS, replaced={
+        }, OPERATIONS, substitutions={
             "NAMESPACE patch deployment NAME": "default patch deployment blue",
             "kubectl -n default create --dry-run": "until_injected kubectl -n default create --dry-run"})
 
     def test_manifests(self):
-        follow(self, "cluster/manifests/README.md", OPERATIONS + """
+        run_pages(self, "cluster/manifests/README.md", OPERATIONS + """
 export OPENAI_API_KEY=sk-ours
 kubectl create namespace shop
 for name in http-kvs cortex-api; do kubectl apply -k cluster/manifests/$name/overlays/dev; done

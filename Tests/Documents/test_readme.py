@@ -3,7 +3,7 @@
 import pathlib
 import unittest
 
-from pages import commands, follow
+from pages import commands, run_pages
 from testbed import ROOT
 
 FOLDERS = (ROOT, ROOT / "docs", ROOT / "cluster")
@@ -11,15 +11,15 @@ FOLDERS = (ROOT, ROOT / "docs", ROOT / "cluster")
 
 class Readme(unittest.TestCase):
     def test_first_hour(self):
-        follow(self, "README.md", "rm -rf .build/try", replaced={
+        run_pages(self, "README.md", "rm -rf .build/try", substitutions={
             "scripts/install ": "test -x scripts/install # ",
             ".build/release/": '"$PROGRAMS"/',
-        }, changing={r"(blue|green)-[\w…-]+": r"\1-<pod>", r"\d+ s\b": "<seconds>"})
+        }, placeholders={r"(blue|green)-[\w…-]+": r"\1-<pod>", r"\d+ s\b": "<seconds>"})
 
     def test_contributing(self):
-        follow(self, "CONTRIBUTING.md", left_out={"kind ": "it takes Docker, and a while"})
+        run_pages(self, "CONTRIBUTING.md", skipped={"kind ": "it takes Docker, and a while"})
 
-    def test_every_page_with_commands_is_followed(self):
+    def test_every_page_with_commands_is_tested(self):
         tests = "".join(path.read_text(encoding="utf-8") for path in pathlib.Path(__file__).parent.glob("test_*.py"))
         pages = {str(page.relative_to(ROOT)) for folder in FOLDERS
                  for page in (folder.glob("*.md") if folder == ROOT else folder.rglob("*.md"))}

@@ -4,7 +4,7 @@ import subprocess
 import sys
 import unittest
 
-from pages import follow
+from pages import run_pages
 from testbed import PROGRAMS, ROOT, TIMEOUT
 
 
@@ -31,4 +31,4 @@ class Reference(unittest.TestCase):
                 self.assertEqual(found.splitlines(), [completion])
 
     def test_page(self):
-        follow(self, "docs/reference/README.md", 'fpath=("" "$SCRATCH"); mkdir -p ~/.config/fish/completions')
+        run_pages(self, "docs/reference/README.md", 'fpath=("" "$SCRATCH"); mkdir -p ~/.config/fish/completions')

@@ -2,7 +2,7 @@
 
 import unittest
 
-from pages import follow
+from pages import run_pages
 
 SOURCES = """
 exporter-merger() { TIMEOUT=60s READY=http://127.0.0.1:8080/healthz serve exporter-merger "$@"; }
@@ -59,31 +59,31 @@ python() {
 
 class Services(unittest.TestCase):
     def test_http_kvs(self):
-        follow(self, "cluster/applications/http-kvs/README.md", 'export STORE="$SCRATCH/data"')
+        run_pages(self, "cluster/applications/http-kvs/README.md", 'export STORE="$SCRATCH/data"')
 
     def test_cortex_api(self):
-        follow(self, "cluster/applications/cortex-api/README.md", PROVIDER + 'cd "$SCRATCH"', replaced={
+        run_pages(self, "cluster/applications/cortex-api/README.md", PROVIDER + 'cd "$SCRATCH"', substitutions={
             # As the page describes, the user has already exhausted the budget.
             "curl -si ": "curl -so spent http://127.0.0.1:8080/v1/chat/completions -d @ask.json"
                          " -H 'Authorization: Bearer sk-cortex-ci'; curl -si ",
             "curl -sN --max-time 1 ": "interrupted_curl -sN ",
-        }, changing={r"id: [\w-]{60,}": "id: <id>", r'"msg_[^"]*"': '"<id>"', r"(Reset|After): .*": r"\1: <time>"})
+        }, placeholders={r"id: [\w-]{60,}": "id: <id>", r'"msg_[^"]*"': '"<id>"', r"(Reset|After): .*": r"\1: <time>"})
 
     def test_cortex_agent(self):
-        follow(self, "cluster/applications/cortex-api/agent.md", PROVIDER + AGENT)
+        run_pages(self, "cluster/applications/cortex-api/agent.md", PROVIDER + AGENT)
 
     def test_exporter_merger(self):
-        follow(self, "cluster/applications/exporter-merger/README.md", SOURCES, replaced={
-            "/tmp/live": "$SCRATCH"}, changing={r"/[\w/.-]*/documents-\w+": "/tmp/live"})
+        run_pages(self, "cluster/applications/exporter-merger/README.md", SOURCES, substitutions={
+            "/tmp/live": "$SCRATCH"}, placeholders={r"/[\w/.-]*/documents-\w+": "/tmp/live"})
 
     def test_redis_proxy(self):
-        follow(self, "cluster/applications/redis-proxy/README.md", SERVERS, after="redis-cli -p 16379 set a b",
-               replaced={"redis-primary:6379": "127.0.0.1:6379", "redis-replicas:6379": "127.0.0.1:6380"})
+        run_pages(self, "cluster/applications/redis-proxy/README.md", SERVERS, after="redis-cli -p 16379 set a b",
+                  substitutions={"redis-primary:6379": "127.0.0.1:6379", "redis-replicas:6379": "127.0.0.1:6380"})
 
     def test_browsers(self):
-        follow(self, "cluster/applications/chrome-devtools-protocol-server/README.md", SITE, replaced={
+        run_pages(self, "cluster/applications/chrome-devtools-protocol-server/README.md", SITE, substitutions={
             "//browsers:": "//127.0.0.1:", "https://example.com": "http://127.0.0.1:8000"
-        }, left_out={
+        }, skipped={
             "js": "no Puppeteer is packaged; Tests/ChromiumServer/Clients has its sequence of commands",
             "python <<'END'\nbrowser =": "lines of a program that Tests/ChromiumServer/Clients has as a whole",
-        }, changing={r"[\d.]+\d": "<version>"})
+        }, placeholders={r"[\d.]+\d": "<version>"})
