@@ -200,7 +200,7 @@ class Reloading(ServerCase):
         # An invalid file is logged and changes nothing.
         write(file, concurrency=-3)
         server.process.send_signal(signal.SIGHUP)
-        until(lambda: server.logged("A file cannot be used"), "the file is rejected")
+        until(lambda: server.logged("File is invalid"), "the file is rejected")
         self.assertEqual(self.refusal().status_code, 429)
         # No signal is needed. A lower concurrency ends no session; the idle timeout does.
         write(file, concurrency=1, queue=0, idleTimeout="1s")

@@ -1,4 +1,3 @@
-import Core
 import NIOHTTP1
 
 /// The address at which a client reaches this server, derived from its request headers.
@@ -14,7 +13,7 @@ struct PublicAddress: Hashable {
   ///   can forge them unless a proxy overwrites them.
   init(_ headers: HTTPHeaders, isForwarded: Bool, fallback: String) {
     let hostHeader = headers.first(name: "host") ?? ""
-    authority = Self.parseAuthority(hostHeader) == nil ? fallback : hostHeader
+    authority = Self.isAuthority(hostHeader) ? hostHeader : fallback
     guard isForwarded else { return }
     // The first value describes the client's original request.
     func first(_ name: String) -> String? {
@@ -32,9 +31,9 @@ struct PublicAddress: Hashable {
       }
     }
     isSecure = ["https", "wss"].contains(scheme?.lowercased())
-    if let host, let parsed = Self.parseAuthority(host) {
+    if let host, Self.isAuthority(host) {
       authority = host
-      if let port = first("x-forwarded-port").flatMap(UInt16.init), parsed.port == nil,
+      if let port = first("x-forwarded-port").flatMap(UInt16.init), !Self.hasPort(host),
         port != (isSecure ? 443 : 80)
       {
         authority += ":\(port)"
@@ -62,9 +61,16 @@ struct PublicAddress: Hashable {
     }
   }
 
-  /// Parses `host` or `host:port`. Returns nil for anything else.
-  private static func parseAuthority(_ text: String) -> ServerURL? {
-    text.contains(where: { "/?#@%".contains($0) }) ? nil : try? ServerURL(text)
+  /// Whether the text is safe to echo as a URL's host and port. It is not validated further.
+  private static func isAuthority(_ text: String) -> Bool {
+    (1...255).contains(text.utf8.count)
+      && text.utf8.allSatisfy {
+        isPathByte($0) && $0 != UInt8(ascii: "/") || "[]:".utf8.contains($0)
+      }
+  }
+
+  private static func hasPort(_ authority: String) -> Bool {
+    authority[(authority.lastIndex(of: "]") ?? authority.startIndex)...].contains(":")
   }
 
   private static func isPathByte(_ byte: UInt8) -> Bool {

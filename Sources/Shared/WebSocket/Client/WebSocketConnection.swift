@@ -56,7 +56,7 @@ package final class WebSocketConnection: Sendable {
     try await inbox.take(address: url.description).get()
   }
 
-  /// Sends a message, and returns when it is written and there is room for the next one.
+  /// Sends a message, and returns when all of it has been handed to the channel.
   ///
   /// After a timeout or cancellation, the message is either dropped or sent completely.
   ///

@@ -3,10 +3,10 @@ import NIOWebSocket
 
 /// Runs an open connection on its event loop: backpressure, keep-alive and the closing handshake.
 ///
-/// SwiftNIO's handlers in front of it encode, mask, decode and aggregate the frames.
+/// SwiftNIO's decoder in front of it yields the incoming frames.
 final class WebSocketConnectionHandler: ChannelInboundHandler {
   typealias InboundIn = WebSocketFrame
-  typealias OutboundOut = WebSocketFrame
+  typealias OutboundOut = ByteBuffer
 
   private enum State {
     case open
@@ -24,9 +24,6 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     }
   }
 
-  /// The most frames in one message. Bounds the aggregator's memory when fragments are tiny.
-  private static let maximumFragments = 1 << 14
-
   private let url: WebSocketURL
   private let configuration: WebSocketConfiguration
   private let inbox: WebSocketInbox
@@ -35,13 +32,14 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   /// Why this side is closing the channel.
   private var failure: WebSocketError?
 
+  private var assembler = MessageAssembler()
   private var isReading = true
   private var lastRead = NIODeadline.now()
   private var isAwaitingPong = false
 
   private var queue = CircularBuffer<Outgoing>()
-  /// The promise of the last message written, until the channel is writable again.
-  private var inFlight: EventLoopPromise<Void>?
+  /// The frame that is partly written.
+  private var current: OutgoingFrame?
   /// The payload of the latest ping. Earlier ones need no pong (RFC 6455, section 5.5.3).
   private var pendingPong: ByteBuffer?
   private var needsPing = false
@@ -57,15 +55,12 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     self.inbox = inbox
   }
 
-  /// The frame codec followed by this handler, in pipeline order.
+  /// The frame decoder followed by this handler, in pipeline order.
   func makePipeline() -> [any ChannelHandler] {
     let limit = min(configuration.maximumMessageBytes, Int(UInt32.max))
     return [
-      WebSocketFrameEncoder(), WebSocketFrameValidator(maximumMessageBytes: limit),
+      WebSocketFrameValidator(maximumMessageBytes: limit),
       ByteToMessageHandler(WebSocketFrameDecoder(maxFrameSize: max(limit, 125))),
-      NIOWebSocketFrameAggregator(
-        minNonFinalFragmentSize: 0, maxAccumulatedFrameCount: Self.maximumFragments,
-        maxAccumulatedFrameSize: limit),
       self,
     ]
   }
@@ -87,15 +82,9 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    switch error {
-    case let violation as WebSocketProtocolError: reject(violation)
-    case is NIOWebSocketFrameAggregator.Error:
-      reject(
-        WebSocketProtocolError(closeCode: 1009, description: "a message has too many fragments"))
-    default:
-      failure = failure ?? WebSocketError(error, kind: .lost, url: url)
-      context.close(promise: nil)
-    }
+    if let violation = error as? WebSocketFault { return reject(violation) }
+    failure = failure ?? WebSocketError(error, kind: .lost, url: url)
+    context.close(promise: nil)
   }
 
   /// Closes the channel without a close frame.
@@ -112,7 +101,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     state = .closed
     for timer in [stallTimer, keepAliveTimer, closeTimer] { timer?.cancel() }
     inbox.end(isClean ? .success(()) : .failure(error), closure: closure)
-    inFlight.take()?.fail(error)
+    current?.promise?.fail(error)
     while let next = queue.popFirst() { next.promise?.fail(error) }
   }
 
@@ -124,18 +113,17 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let frame = unwrapInboundIn(data)
-    switch (state, frame.opcode) {
-    case (.open, .text) where !frame.data.isValidUTF8: reject(.invalidText)
-    case (.open, .text): inbox.put(.text(frame.data))
-    case (.open, .binary): inbox.put(.binary(frame.data))
-    case (.open, .ping): pendingPong = frame.data
-    case (.open, .connectionClose), (.closing, .connectionClose):
-      do throws(WebSocketProtocolError) {
-        receiveClose(try WebSocketCloseStatus(payload: frame.data))
-      } catch {
-        reject(error)
+    guard state != .closed else { return }
+    do throws(WebSocketFault) {
+      switch frame.opcode {
+      case .text, .binary, .continuation:
+        if let message = try assembler.append(frame), state == .open { inbox.put(message) }
+      case .ping: pendingPong = frame.data
+      case .connectionClose: receiveClose(try WebSocketClosure(payload: frame.data))
+      default: break
       }
-    default: break
+    } catch {
+      reject(error)
     }
   }
 
@@ -174,15 +162,16 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
       sending: WebSocketCloseStatus(code: violation.closeCode, reason: violation.description))
   }
 
-  /// Closes the channel, after a last close frame if the peer is still reading.
+  /// Closes the channel, after a close frame unless the peer has stalled or a frame is incomplete.
   private func disconnect(sending closure: WebSocketCloseStatus) {
     guard let context else { return }
     let channel = context.channel
-    guard channel.isWritable else { return channel.close(promise: nil) }
+    guard current == nil, channel.isWritable else { return channel.close(promise: nil) }
     let timer = context.eventLoop.scheduleTask(in: TimeAmount(configuration.closeTimeout)) {
       channel.close(promise: nil)
     }
-    context.writeAndFlush(frame(.connectionClose, closure.payload)).whenComplete { _ in
+    var frame = OutgoingFrame(.close, closure.payload)
+    context.writeAndFlush(wrapOutboundOut(frame.nextChunk())).whenComplete { _ in
       timer.cancel()
       channel.close(promise: nil)
     }
@@ -190,7 +179,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
 
   // MARK: Sending
 
-  /// Queues a message. The promise succeeds when it is written and the channel has room for more.
+  /// Queues a message. The promise succeeds when its last chunk is handed to the channel.
   func send(_ message: WebSocketMessage, promise: EventLoopPromise<Void>) {
     guard state == .open else {
       return promise.fail(failure ?? makeError(.ended, "the connection is closed"))
@@ -199,7 +188,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     writePending()
   }
 
-  /// Fails a send, and drops its message unless that has been written already.
+  /// Fails a send, and drops its message unless writing has already started.
   func cancelSend(_ promise: EventLoopPromise<Void>, _ kind: WebSocketError.Kind, _ text: String) {
     queue.removeAll { $0.promise?.futureResult === promise.futureResult }
     promise.fail(makeError(kind, text))
@@ -228,56 +217,45 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     guard !isWriting, let context else { return }
     isWriting = true
     defer { isWriting = false }
-    while context.channel.isWritable {
-      inFlight.take()?.succeed()
-      guard let next = nextFrame() else { return }
-      context.writeAndFlush(next, promise: nil)
+    while state != .closed, context.channel.isWritable {
+      guard var frame = current.take() ?? nextFrame() else { return }
+      let chunk = frame.nextChunk()
+      if !frame.isComplete { current = frame }
+      context.writeAndFlush(wrapOutboundOut(chunk), promise: nil)
+      if frame.isComplete { frame.promise?.succeed() }
     }
-    if stallTimer == nil, state != .closed { scheduleStallCheck() }
+    guard stallTimer == nil, state != .closed else { return }
+    let timeout = configuration.stallTimeout
+    stallTimer = schedule(in: TimeAmount(timeout)) {
+      self.abort(.timedOut, "the peer read nothing for \(timeout)")
+    }
   }
 
-  private func nextFrame() -> NIOAny? {
+  private func nextFrame() -> OutgoingFrame? {
     guard state == .open else { return nil }
-    if let payload = pendingPong.take() { return frame(.pong, payload) }
+    if let payload = pendingPong.take() { return OutgoingFrame(.pong, payload) }
     if needsPing {
       needsPing = false
-      return frame(.ping, ByteBuffer())
+      return OutgoingFrame(.ping, ByteBuffer())
     }
     switch queue.popFirst() {
     case nil: return nil
-    case .message(let message, let promise):
-      inFlight = promise
-      if case .text = message { return frame(.text, message.bytes) }
-      return frame(.binary, message.bytes)
+    case .message(.text(let bytes), let promise):
+      return OutgoingFrame(.text, bytes, promise: promise)
+    case .message(.binary(let bytes), let promise):
+      return OutgoingFrame(.binary, bytes, promise: promise)
     case .close(let closure):
       state = .closing
       let error = makeError(.ended, "the connection was closed before the message was sent")
       while let next = queue.popFirst() { next.promise?.fail(error) }
-      return frame(.connectionClose, closure.payload)
+      return OutgoingFrame(.close, closure.payload)
     }
-  }
-
-  private func frame(_ opcode: NIOWebSocket.WebSocketOpcode, _ payload: ByteBuffer) -> NIOAny {
-    wrapOutboundOut(WebSocketFrame(fin: true, opcode: opcode, maskKey: .random(), data: payload))
   }
 
   // MARK: Timers
 
   private func schedule(in delay: TimeAmount, _ body: @escaping () -> Void) -> Scheduled<Void>? {
     context?.eventLoop.assumeIsolated().scheduleTask(in: delay, body)
-  }
-
-  private var bufferedBytes: Int? {
-    try? context?.channel.syncOptions?.getOption(.bufferedWritableBytes)
-  }
-
-  /// Aborts the connection if the peer reads nothing for a whole stall timeout.
-  private func scheduleStallCheck() {
-    let (before, timeout) = (bufferedBytes, configuration.stallTimeout)
-    stallTimer = schedule(in: TimeAmount(timeout)) {
-      guard self.bufferedBytes == before else { return self.scheduleStallCheck() }
-      self.abort(.timedOut, "the peer read nothing for \(timeout)")
-    }
   }
 
   private func scheduleKeepAlive() {
@@ -299,19 +277,5 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
       writePending()
     }
     scheduleKeepAlive()
-  }
-}
-
-extension ByteBuffer {
-  fileprivate var isValidUTF8: Bool {
-    withUnsafeReadableBytes { bytes in
-      let codeUnits = bytes.bindMemory(to: UInt8.self)
-      do {
-        _ = try UTF8Span(validating: codeUnits.span)
-        return true
-      } catch {
-        return false
-      }
-    }
   }
 }

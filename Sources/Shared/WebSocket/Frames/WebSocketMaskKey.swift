@@ -2,7 +2,7 @@ package import NIOCore
 
 /// The key with which a client masks a payload (RFC 6455, section 5.3).
 ///
-/// It masks eight bytes at a time for the relays, where NIOWebSocket's key masks one.
+/// It masks eight bytes at a time, where NIOWebSocket's key masks one.
 package struct WebSocketMaskKey: Hashable, Sendable {
   /// The four key bytes as a big-endian integer.
   package let value: UInt32

@@ -87,6 +87,14 @@ import Testing
     #expect(outcome.replies.starts(with: [5, 0, 5, code]))
   }
 
+  /// NIOSOCKS reports the command only once the request is complete.
+  @Test(arguments: [[5, 2, 0, 1], [5, 3, 0, 1]] as [[UInt8]])
+  func truncatedRequestsGetNoReply(_ bytes: [UInt8]) throws {
+    let outcome = try run(Self.greeting, bytes)
+    #expect(outcome.destination == nil)
+    #expect(outcome.replies == [5, 0])
+  }
+
   @Test func greetingsAreParsedAcrossReads() throws {
     let bytes: [UInt8] = [5, 2, 0, 2]
     for count in 0..<bytes.count {

@@ -15,6 +15,7 @@ import Testing
     #expect(address([]) == "ws://127.0.0.1:1/p")
     #expect(address([("Host", "browsers:9")]) == "ws://browsers:9/p")
     #expect(address([("Host", "[::1]:9")]) == "ws://[::1]:9/p")
+    #expect(address([("Host", "a~b:")]) == "ws://a~b:/p")
     for host in ["", "a b", "a/b", "a\"b", "a@b", "a?b", String(repeating: "a", count: 300)] {
       #expect(address([("Host", host)]) == "ws://127.0.0.1:1/p")
     }

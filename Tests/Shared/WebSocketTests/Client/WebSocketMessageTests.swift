@@ -81,7 +81,7 @@ import Testing
     let half = ByteBuffer(bytes: [0xc3])
     let invalid = frame(.text, ByteBuffer(bytes: [0x61, 0xff]), isFinal: false)
     let end = frame(.continuation, ByteBuffer(bytes: [0xa9]))
-    #expect(await webSocketError { _ = try await firstMessage(invalid, end) }?.kind == .malformed)
+    #expect(await webSocketError { _ = try await firstMessage(invalid) }?.kind == .malformed)
     #expect(
       await webSocketError { _ = try await firstMessage(frame(.text, half)) }?.kind == .malformed)
     // A character may span two fragments, and binary messages are not checked.
@@ -95,15 +95,15 @@ import Testing
     #expect(await webSocketError { _ = try await firstMessage(bytes) }?.kind == .tooLarge)
   }
 
-  @Test func theNumberOfFragmentsIsLimited() async {
-    var bytes = frame(.binary, ByteBuffer(), isFinal: false)
-    for _ in 0..<1 << 14 {
+  @Test func theNumberOfFragmentsIsNotLimited() async throws {
+    var bytes = frame(.text, ByteBuffer(string: "a"), isFinal: false)
+    for _ in 0..<20_000 {
       bytes.writeImmutableBuffer(frame(.continuation, ByteBuffer(), isFinal: false))
     }
-    #expect(await webSocketError { _ = try await firstMessage(bytes) }?.kind == .tooLarge)
+    #expect(try await firstMessage(bytes, frame(.continuation, ByteBuffer())) == .text("a"))
   }
 
-  @Test func closesAreRead() throws {
+  @Test func closePayloadsAreParsed() throws {
     func close(_ payload: [UInt8]) throws -> WebSocketCloseStatus {
       try WebSocketCloseStatus(payload: ByteBuffer(bytes: payload))
     }
