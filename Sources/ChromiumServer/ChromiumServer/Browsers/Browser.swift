@@ -94,7 +94,7 @@ final class Browser: Sendable {
   /// The last lines that the browser wrote to standard error.
   var recentOutput: String { state.current.lines.joined(separator: "\n") }
 
-  private func note(line: String) {
+  private func record(line: String) {
     state.update { state in
       state.lines.append(line)
       if state.lines.count > 20 { state.lines.removeFirst() }
@@ -148,10 +148,10 @@ final class Browser: Sendable {
         on: launch.eventLoopGroup.next(),
         .init(
           address: { [self] address in state.update { $0.address = address } },
-          line: { [self] in note(line: $0) },
+          line: { [self] in record(line: $0) },
           end: { [self] in state.update { $0.isStderrClosed = true } }))
     } catch {
-      let end = End.failed("the browser could not be started:  \(error)")
+      let end = End.failed("the browser could not be started: \(error)")
       state.update { $0.end = end }
       return end
     }
@@ -199,15 +199,15 @@ final class Browser: Sendable {
           try await state.first { $0.isStderrClosed ? true : nil }
         }
       }
-      return .failed(describe(for: status))
+      return .failed(describe(status))
     } catch let error as SubprocessError where error.code == .executableNotFound {
       return .failed("executable not found: \(launch.command.executable)")
     } catch {
-      return .failed("the browser could not be started:  \(error)")
+      return .failed("the browser could not be started: \(error)")
     }
   }
 
-  private func describe(for status: TerminationStatus) -> String {
+  private func describe(_ status: TerminationStatus) -> String {
     let last = state.current.lines.last.map { ": \($0)" } ?? ""
     return switch status {
     case .exited(let code): "the browser exited with status \(code)\(last)"

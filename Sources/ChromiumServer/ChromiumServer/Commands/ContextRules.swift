@@ -10,7 +10,7 @@ struct ContextRules {
   var isBrowserTarget = true
 
   /// Domains that reach the whole browser, even when sent to a page.
-  private static let domains: Set<Substring> = [
+  private static let browserWideDomains: Set<Substring> = [
     "Browser", "Target", "Storage", "SystemInfo", "Tracing", "Tethering", "Extensions", "PWA",
     "Memory",
   ]
@@ -62,7 +62,7 @@ struct ContextRules {
       return .reject(unsupportedInSharedBrowser(command))
     }
     let isPageTarget = isPageTarget(command.session)
-    if isPageTarget, !Self.domains.contains(command.domain) { return .forward }
+    if isPageTarget, !Self.browserWideDomains.contains(command.domain) { return .forward }
     switch command.method {
     case let method where Self.unrestrictedCommands.contains(method): return .forward
     case let method where Self.contextCommands.contains(method):

@@ -12,8 +12,8 @@ struct StallTimer {
   private var timer: Scheduled<Void>?
 
   /// Starts the timer unless it is already running.
-  mutating func begin(on channel: RelayChannel?, _ overdue: @escaping () -> Void) {
-    if timer == nil { timer = channel?.schedule(in: Self.limit, overdue) }
+  mutating func begin(on channel: RelayChannel?, _ onTimeout: @escaping () -> Void) {
+    if timer == nil { timer = channel?.schedule(in: Self.limit, onTimeout) }
   }
 
   mutating func end() {

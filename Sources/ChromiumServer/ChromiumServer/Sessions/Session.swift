@@ -124,12 +124,12 @@ final class Session: Sendable {
       if Task.isCancelled { end(.stopping) }
     }
     let end = end ?? .stopping
-    let closure = end.closure(limits.current)
+    let status = end.closeStatus(limits.current)
     let connections = state.update { state in
       defer { state.connections = [:] }
       return state.connections
     }
-    for close in connections.values { close?(closure.code, closure.reason) }
+    for close in connections.values { close?(status.code, status.reason) }
     return end
   }
 
@@ -153,7 +153,7 @@ final class Session: Sendable {
     } else {
       inactivity = (state.lastChange + limits.connectTimeout, .neverConnected)
     }
-    let whole = (startTime + limits.sessionTimeout, SessionEndReason.sessionTimeout)
-    return inactivity.0 < whole.0 ? inactivity : whole
+    let lifetime = (startTime + limits.sessionTimeout, SessionEndReason.sessionTimeout)
+    return inactivity.0 < lifetime.0 ? inactivity : lifetime
   }
 }

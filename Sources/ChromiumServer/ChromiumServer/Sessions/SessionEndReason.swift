@@ -25,7 +25,7 @@ enum SessionEndReason: Sendable, Hashable {
   static let names = ["left", "idle", "session_timeout", "connect_timeout", "crashed", "shutdown"]
 
   /// Returns the WebSocket close code and reason for clients (RFC 6455, section 7.4.1).
-  func closure(_ limits: SessionLimits) -> (code: UInt16, reason: String) {
+  func closeStatus(_ limits: SessionLimits) -> (code: UInt16, reason: String) {
     switch self {
     case .left: (1000, "")
     case .idle: (1001, "no message for \(limits.idleTimeout.text)")

@@ -236,13 +236,13 @@ final class SessionManager: Service, CustomStringConvertible {
 
   /// Creates the main context in an unstructured task, so that cancellation cannot leak it.
   private static func addingContext(_ lease: BrowserLease) async throws -> BrowserLease {
-    let moved = try await Task {
+    let updated = try await Task {
       var lease = lease
       try await lease.createMainContext()
       return lease
     }.value
-    guard Task.isCancelled else { return moved }
-    await Task { await moved.disposeOfContexts() }.value
+    guard Task.isCancelled else { return updated }
+    await Task { await updated.disposeOfContexts() }.value
     throw CancellationError()
   }
 

@@ -69,7 +69,7 @@ package final class Page: Sendable {
   }
 
   /// Sends a command without waiting for its reply.
-  private func add(command method: String, _ params: JSONValue? = nil) {
+  private func sendInBackground(_ method: String, _ params: JSONValue? = nil) {
     backgroundCommands.add(method, params, session: sessionID)
   }
 
@@ -136,7 +136,7 @@ package final class Page: Sendable {
       _ = try? await call("Page.stopLoading", timeout: Self.stopTimeout)
       throw CDPError(.timedOut, "the page was not ready within \(timeout)")
     } catch  where error.kind == .cancelled {
-      add(command: "Page.stopLoading")
+      sendInBackground("Page.stopLoading")
       throw error
     }
   }
@@ -311,14 +311,14 @@ package final class Page: Sendable {
 
   /// Clicks the center of an element with mouse events.
   ///
-  /// - Parameter number: The element's ID in the ``AccessibleText``.
-  package func click(_ number: Int, timeout: Duration = .seconds(10)) async throws(CDPError) {
-    let element: JSONValue = ["backendNodeId": .number(String(number))]
+  /// - Parameter elementID: The element's ID in the ``AccessibleText``.
+  package func click(_ elementID: Int, timeout: Duration = .seconds(10)) async throws(CDPError) {
+    let element: JSONValue = ["backendNodeId": .number(String(elementID))]
     // Both commands fail for an element without a layout box.
     _ = try await call("DOM.scrollIntoViewIfNeeded", element, timeout: timeout)
     let quads = try await call("DOM.getContentQuads", element, timeout: timeout)
     guard let quad = quads["quads"]?.array?.first?.array, quad.count == 8 else {
-      throw CDPError(.malformed, "element \(number) is not visible")
+      throw CDPError(.malformed, "element \(elementID) is not visible")
     }
     let numbers = quad.compactMap(\.double)
     let x = stride(from: 0, to: numbers.count, by: 2).reduce(0) { $0 + numbers[$1] } / 4
@@ -336,32 +336,33 @@ package final class Page: Sendable {
 
   /// Replaces the text of an input field, or selects the option with that label or value.
   ///
-  /// - Parameter number: The element's ID in the ``AccessibleText``.
+  /// - Parameter elementID: The element's ID in the ``AccessibleText``.
   package func fill(
-    _ number: Int, with text: String, timeout: Duration = .seconds(10)
+    _ elementID: Int, with text: String, timeout: Duration = .seconds(10)
   ) async throws(CDPError) {
-    let element: JSONValue = ["backendNodeId": .number(String(number))]
+    let element: JSONValue = ["backendNodeId": .number(String(elementID))]
     let resolved = try await call("DOM.resolveNode", element, timeout: timeout)
     guard let object = resolved["object"]?["objectId"] else {
-      throw CDPError(.malformed, "there is no element \(number)")
+      throw CDPError(.malformed, "there is no element \(elementID)")
     }
-    defer { add(command: "Runtime.releaseObject", ["objectId": object]) }
+    defer { sendInBackground("Runtime.releaseObject", ["objectId": object]) }
     let outcome = try await call(
       "Runtime.callFunctionOn",
       [
-        "objectId": object, "functionDeclaration": .string(Self.select), "returnByValue": true,
+        "objectId": object, "functionDeclaration": .string(Self.selectScript),
+        "returnByValue": true,
         "arguments": [["value": .string(text)]], "userGesture": true,
       ], timeout: timeout)
     switch outcome["result"]?["value"]?.string {
     case "chosen": return
     case "selected": break
-    default: throw CDPError(.scriptFailed, "element \(number) does not accept this text")
+    default: throw CDPError(.scriptFailed, "element \(elementID) does not accept this text")
     }
     _ = try await call("Input.insertText", ["text": .string(text)], timeout: timeout)
   }
 
   /// A script that selects an option, or selects a field's content so that typing replaces it.
-  private static let select = """
+  private static let selectScript = """
     function (text) {
       if (this instanceof HTMLSelectElement) {
         const option = [...this.options].find(o => o.label.trim() === text || o.value === text);

@@ -115,10 +115,10 @@ package final class CDPClient: Sendable {
       while let message = try await socket.receive() {
         receive(try CDPMessage(parsing: Array(message.bytes.readableBytesView), limits: limits))
       }
-      let closure = socket.closeStatus
+      let status = socket.closeStatus
       return CDPError(
-        .closed(code: closure?.code),
-        closure.map { "the browser closed the connection: \($0)" } ?? "the connection was closed")
+        .closed(code: status?.code),
+        status.map { "the browser closed the connection: \($0)" } ?? "the connection was closed")
     } catch let error as CDPError {
       return error
     } catch {

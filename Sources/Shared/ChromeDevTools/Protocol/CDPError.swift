@@ -75,14 +75,14 @@ extension CDPError {
   }
 
   /// Converts the error that ended the receive loop.
-  init(ending error: any Error, _ closure: WebSocketCloseStatus?) {
+  init(ending error: any Error, _ status: WebSocketCloseStatus?) {
     let kind: Kind =
       switch (error as? WebSocketError)?.kind {
       case .malformed, .tooLarge: .malformed
-      default: .closed(code: closure?.code)
+      default: .closed(code: status?.code)
       }
-    if let closure {
-      self.init(kind, "the browser closed the connection: \(closure)")
+    if let status {
+      self.init(kind, "the browser closed the connection: \(status)")
     } else {
       self.init(kind, "the connection to the browser has ended", cause: error)
     }

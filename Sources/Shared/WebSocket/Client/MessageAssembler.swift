@@ -12,7 +12,8 @@ struct MessageAssembler {
   private var validatedBytes = 0
 
   /// Adds a text, binary or continuation frame. Returns the message after its last frame.
-  mutating func append(_ frame: WebSocketFrame) throws(WebSocketFault) -> WebSocketMessage? {
+  mutating func append(_ frame: WebSocketFrame) throws(WebSocketProtocolError) -> WebSocketMessage?
+  {
     if frame.opcode == .continuation {
       payload.writeImmutableBuffer(frame.data)
     } else {
@@ -24,7 +25,7 @@ struct MessageAssembler {
     return isText ? .text(payload) : .binary(payload)
   }
 
-  private mutating func validateText(isFinal: Bool) throws(WebSocketFault) {
+  private mutating func validateText(isFinal: Bool) throws(WebSocketProtocolError) {
     let range = validatedBytes..<payload.readableBytes - (isFinal ? 0 : incompleteScalarBytes)
     let isValid = payload.withUnsafeReadableBytes { bytes in
       let codeUnits = UnsafeRawBufferPointer(rebasing: bytes[range]).bindMemory(to: UInt8.self)

@@ -19,7 +19,7 @@ struct OutgoingFrame {
     self.payload = payload
     self.promise = promise
     var header = ByteBuffer()
-    WebSocketFrameHead(opcode: opcode, maskKey: maskKey, length: payload.readableBytes)
+    WebSocketFrameHeader(opcode: opcode, maskKey: maskKey, length: payload.readableBytes)
       .write(to: &header)
     self.header = header
   }

@@ -45,7 +45,7 @@ package final class WebSocketConnection: Sendable {
   package var eventLoop: any EventLoop { channel.eventLoop }
 
   /// The code and reason of the peer's close frame, or nil if none has arrived.
-  package var closeStatus: WebSocketCloseStatus? { inbox.closure }
+  package var closeStatus: WebSocketCloseStatus? { inbox.closeStatus }
 
   /// Returns the next message. Each message goes to one caller.
   ///
@@ -91,8 +91,8 @@ package final class WebSocketConnection: Sendable {
   /// peer's. Messages that arrive in between are dropped.
   ///
   /// Cancellation aborts the connection. Does nothing if the connection has already ended.
-  package func close(_ closure: WebSocketCloseStatus = .normal) async {
-    eventLoop.execute { [handler] in handler.value.close(closure) }
+  package func close(_ status: WebSocketCloseStatus = .normal) async {
+    eventLoop.execute { [handler] in handler.value.close(status) }
     await withTaskCancellationHandler {
       try? await channel.closeFuture.get()
     } onCancel: {

@@ -82,7 +82,7 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   }
 
   func errorCaught(context: ChannelHandlerContext, error: any Error) {
-    if let violation = error as? WebSocketFault { return reject(violation) }
+    if let violation = error as? WebSocketProtocolError { return reject(violation) }
     failure = failure ?? WebSocketError(error, kind: .lost, url: url)
     context.close(promise: nil)
   }
@@ -94,13 +94,13 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   }
 
   /// Completes all pending sends and receives. Only the first call has an effect.
-  private func finish(_ error: WebSocketError, closure: WebSocketCloseStatus? = nil) {
+  private func finish(_ error: WebSocketError, closeStatus: WebSocketCloseStatus? = nil) {
     guard state != .closed else { return }
     // A close that this side started counts as clean, even if the peer never confirms it.
-    let isClean = state == .closing || closure?.isNormal == true
+    let isClean = state == .closing || closeStatus?.isNormal == true
     state = .closed
     for timer in [stallTimer, keepAliveTimer, closeTimer] { timer?.cancel() }
-    inbox.end(isClean ? .success(()) : .failure(error), closure: closure)
+    inbox.end(isClean ? .success(()) : .failure(error), closeStatus: closeStatus)
     current?.promise?.fail(error)
     while let next = queue.popFirst() { next.promise?.fail(error) }
   }
@@ -114,12 +114,12 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     let frame = unwrapInboundIn(data)
     guard state != .closed else { return }
-    do throws(WebSocketFault) {
+    do throws(WebSocketProtocolError) {
       switch frame.opcode {
       case .text, .binary, .continuation:
         if let message = try assembler.append(frame), state == .open { inbox.put(message) }
       case .ping: pendingPong = frame.data
-      case .connectionClose: receiveClose(try WebSocketClosure(payload: frame.data))
+      case .connectionClose: receiveClose(try WebSocketCloseStatus(payload: frame.data))
       default: break
       }
     } catch {
@@ -141,15 +141,17 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
     context.read()
   }
 
-  private func receiveClose(_ closure: WebSocketCloseStatus) {
+  private func receiveClose(_ closeStatus: WebSocketCloseStatus) {
     guard state == .open else {
-      finish(makeError(.ended, "closed"), closure: closure)
+      finish(makeError(.ended, "closed"), closeStatus: closeStatus)
       context?.close(promise: nil)
       return
     }
-    let kind: WebSocketError.Kind = closure.isNormal ? .ended : .closed(code: closure.code ?? 1005)
-    finish(makeError(kind, "the peer closed the connection: \(closure)"), closure: closure)
-    disconnect(sending: WebSocketCloseStatus(code: closure.code))
+    let kind: WebSocketError.Kind =
+      closeStatus.isNormal ? .ended : .closed(code: closeStatus.code ?? 1005)
+    finish(
+      makeError(kind, "the peer closed the connection: \(closeStatus)"), closeStatus: closeStatus)
+    disconnect(sending: WebSocketCloseStatus(code: closeStatus.code))
   }
 
   private func reject(_ violation: WebSocketProtocolError) {
@@ -163,14 +165,14 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   }
 
   /// Closes the channel, after a close frame unless the peer has stalled or a frame is incomplete.
-  private func disconnect(sending closure: WebSocketCloseStatus) {
+  private func disconnect(sending closeStatus: WebSocketCloseStatus) {
     guard let context else { return }
     let channel = context.channel
     guard current == nil, channel.isWritable else { return channel.close(promise: nil) }
     let timer = context.eventLoop.scheduleTask(in: TimeAmount(configuration.closeTimeout)) {
       channel.close(promise: nil)
     }
-    var frame = OutgoingFrame(.close, closure.payload)
+    var frame = OutgoingFrame(.close, closeStatus.payload)
     context.writeAndFlush(wrapOutboundOut(frame.nextChunk())).whenComplete { _ in
       timer.cancel()
       channel.close(promise: nil)
@@ -195,9 +197,9 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
   }
 
   /// Starts the closing handshake after the queued messages.
-  func close(_ closure: WebSocketCloseStatus) {
+  func close(_ closeStatus: WebSocketCloseStatus) {
     guard state == .open, closeTimer == nil else { return }
-    queue.append(.close(closure))
+    queue.append(.close(closeStatus))
     closeTimer = schedule(in: TimeAmount(configuration.closeTimeout)) {
       self.abort(.timedOut, "the peer did not confirm the close")
     }
@@ -244,11 +246,11 @@ final class WebSocketConnectionHandler: ChannelInboundHandler {
       return OutgoingFrame(.text, bytes, promise: promise)
     case .message(.binary(let bytes), let promise):
       return OutgoingFrame(.binary, bytes, promise: promise)
-    case .close(let closure):
+    case .close(let closeStatus):
       state = .closing
       let error = makeError(.ended, "the connection was closed before the message was sent")
       while let next = queue.popFirst() { next.promise?.fail(error) }
-      return OutgoingFrame(.close, closure.payload)
+      return OutgoingFrame(.close, closeStatus.payload)
     }
   }
 

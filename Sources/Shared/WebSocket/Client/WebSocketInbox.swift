@@ -15,7 +15,7 @@ final class WebSocketInbox: Sendable {
     /// Whether the connection has stopped reading because the buffer is full.
     var isPaused = false
     var end: Result<Void, WebSocketError>?
-    var closure: WebSocketCloseStatus?
+    var closeStatus: WebSocketCloseStatus?
     var resume: (@Sendable () -> Void)?
   }
 
@@ -29,7 +29,7 @@ final class WebSocketInbox: Sendable {
   }
 
   /// The code and reason of the peer's close frame.
-  var closure: WebSocketCloseStatus? { state.withLock { $0.closure } }
+  var closeStatus: WebSocketCloseStatus? { state.withLock { $0.closeStatus } }
 
   // MARK: Producing
 
@@ -63,12 +63,12 @@ final class WebSocketInbox: Sendable {
   }
 
   /// Ends the stream. Buffered messages can still be taken.
-  func end(_ end: Result<Void, WebSocketError>, closure: WebSocketCloseStatus? = nil) {
+  func end(_ end: Result<Void, WebSocketError>, closeStatus: WebSocketCloseStatus? = nil) {
     let waiters = state.withLock { state -> CircularBuffer<(UInt64, Continuation)> in
       state.resume = nil
       guard state.end == nil else { return [] }
       state.end = end
-      state.closure = closure
+      state.closeStatus = closeStatus
       defer { state.waiters.removeAll() }
       return CircularBuffer(state.waiters.map { ($0.id, $0.continuation) })
     }

@@ -21,11 +21,16 @@ package struct WebSocketURL: Sendable, Hashable, CustomStringConvertible {
   ///
   /// - Returns: Nil if the URL is invalid or contains `@` or a fragment.
   package init?(_ text: String) {
-    guard !text.contains(where: { "#@".contains($0) }), let url = try? ServerURL(text),
-      let scheme = url.scheme, ["ws", "wss", "http", "https"].contains(scheme)
+    guard text.utf8.allSatisfy({ (0x21...0x7e).contains($0) && !"#@".utf8.contains($0) }),
+      let separator = text.firstRange(of: "://")
+    else { return nil }
+    // The target is sent as written. `ServerURL` would re-encode a query such as `?a[]=1`.
+    let target = text[separator.upperBound...].drop { $0 != "/" && $0 != "?" }
+    guard let url = try? ServerURL(text[..<target.startIndex]), let scheme = url.scheme,
+      ["ws", "wss", "http", "https"].contains(scheme)
     else { return nil }
     let usesTLS = scheme == "wss" || scheme == "https"
-    self.init(usesTLS: usesTLS, host: url.host, port: url.port, target: url.target)
+    self.init(usesTLS: usesTLS, host: url.host, port: url.port, target: String(target))
   }
 
   /// The value of the `Host` header. It omits the scheme's default port.

@@ -25,4 +25,9 @@ import Testing
   func invalidURLsAreRejected(_ text: String) {
     #expect(WebSocketURL(text) == nil)
   }
+
+  @Test func theTargetIsNotReencoded() {
+    let target = #"/a|b?token=a%2Bb&c[]=1&launch={"headless":true}"#
+    #expect(WebSocketURL("ws://h" + target)?.target == target)
+  }
 }
