@@ -33,7 +33,7 @@ package struct EtcdAddress: Sendable, Hashable, CustomStringConvertible {
         addresses.append(
           try EtcdAddress(
             parsing: part, subject: "address \(index + 1)", mayQuote: !text.contains("@"),
-            unlike: addresses))
+            existing: addresses))
       } catch {
         problems.append(error.message)
       }
@@ -45,7 +45,7 @@ package struct EtcdAddress: Sendable, Hashable, CustomStringConvertible {
   }
 
   private init(
-    parsing text: Substring, subject: String, mayQuote: Bool, unlike others: [EtcdAddress] = []
+    parsing text: Substring, subject: String, mayQuote: Bool, existing addresses: [EtcdAddress] = []
   ) throws(EtcdError) {
     var text = text.drop(while: \.isWhitespace)
     while text.last?.isWhitespace == true { text.removeLast() }
@@ -71,7 +71,7 @@ package struct EtcdAddress: Sendable, Hashable, CustomStringConvertible {
       throw invalid("has a path, a query or a fragment: write host:port or https://host:port")
     }
     self.init(host: url.host, port: url.port ?? Self.defaultPort, usesTLS: url.scheme == "https")
-    guard !others.map(\.description).contains(description) else {
+    guard !addresses.map(\.description).contains(description) else {
       throw invalid("names a member that is already in the list")
     }
   }

@@ -46,14 +46,14 @@ package final class EtcdClient: Service, Sendable {
 
   /// Runs a transaction.
   ///
-  /// If `isRepeatable` is true, it is retried on another member even if an unresponsive one may
+  /// If `isIdempotent` is true, it is retried on another member even if an unresponsive one may
   /// have applied it. ``EtcdTransactionResult/mayHaveRunBefore`` reports that case.
   package func transaction(
-    _ transaction: EtcdTransaction, isRepeatable: Bool, timeout: Duration
+    _ transaction: EtcdTransaction, isIdempotent: Bool, timeout: Duration
   ) async throws(EtcdError) -> EtcdTransactionResult {
     let result: EtcdCluster.CallResult<Etcdserverpb_TxnResponse> = try await cluster.call(
       Etcdserverpb_KV.Method.Txn.descriptor, transaction.message, timeout: timeout,
-      isRepeatable: isRepeatable)
+      isIdempotent: isIdempotent)
     let expected = result.response.succeeded ? transaction.success : transaction.failure
     guard result.response.responses.count == expected.count else {
       throw EtcdError(
@@ -177,6 +177,7 @@ package final class EtcdClient: Service, Sendable {
     }
   }
 
+  /// Reads a lease's remaining TTL without renewing it.
   package func timeToLive(
     of lease: EtcdLease, timeout: Duration
   ) async throws(EtcdError) -> EtcdLeaseState {

@@ -1,5 +1,6 @@
 /// A failed etcd call.
 package struct EtcdError: Error, Sendable, CustomStringConvertible {
+  /// Why the call failed.
   package enum Kind: Sendable, Hashable {
     /// No member completed the call before its deadline. See ``EtcdError/failures``.
     case unavailable

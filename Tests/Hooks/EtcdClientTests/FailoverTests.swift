@@ -59,7 +59,7 @@ import Testing
         let error = try await eventually("the error names all members") { () -> EtcdError? in
           let error = await #expect(throws: EtcdError.self) {
             try await client.transaction(
-              EtcdTransaction(then: [.put("key", "2")]), isRepeatable: true, timeout: .seconds(2))
+              EtcdTransaction(then: [.put("key", "2")]), isIdempotent: true, timeout: .seconds(2))
           }
           try #require(error?.kind == .unavailable)
           return Set(error?.failures.map(\.member) ?? []).count == 3 ? error : nil
@@ -73,7 +73,7 @@ import Testing
     }
   }
 
-  @Test func onlyARepeatableTransactionIsRetried() async throws {
+  @Test func onlyAnIdempotentTransactionIsRetried() async throws {
     try await withEtcdServers(count: 3) { servers in
       let follower = try await memberIndex(of: servers, isLeader: false)
       let (port, tried) = (servers[follower].port, Observed<[Int]>([]))
@@ -82,7 +82,7 @@ import Testing
         try await withConnectedClient(servers, preferring: follower) { other in
           try await servers[follower].pause()
           let error = await #expect(throws: EtcdError.self) {
-            try await client.transaction(put, isRepeatable: false, timeout: testTimeout)
+            try await client.transaction(put, isIdempotent: false, timeout: testTimeout)
           }
           #expect(error?.kind == .unavailable)
           #expect(error?.mayHaveRun == true)
@@ -92,7 +92,7 @@ import Testing
           try await client.put("key", "2")
           #expect(tried.current[1] != port)
 
-          let repeated = try await other.transaction(put, isRepeatable: true, timeout: testTimeout)
+          let repeated = try await other.transaction(put, isIdempotent: true, timeout: testTimeout)
           #expect(repeated.mayHaveRunBefore)
         }
       }

@@ -10,10 +10,10 @@ import Testing
       let create = EtcdTransaction(
         if: [.isEmpty(.prefix("lock/"))], then: [.put("lock/a", "1")],
         else: [.range(EtcdRange(.prefix("lock/"), limit: 1, order: .createRevision))])
-      let first = try await client.transaction(create, isRepeatable: true, timeout: testTimeout)
+      let first = try await client.transaction(create, isIdempotent: true, timeout: testTimeout)
       #expect(first.succeeded)
       #expect(!first.mayHaveRunBefore)
-      let second = try await client.transaction(create, isRepeatable: true, timeout: testTimeout)
+      let second = try await client.transaction(create, isIdempotent: true, timeout: testTimeout)
       #expect(!second.succeeded)
       let owner = try #require(second.keyValues(at: 0).first)
       #expect(owner.keyText == "lock/a")
@@ -25,13 +25,13 @@ import Testing
       let changed = try await client.transaction(
         EtcdTransaction(
           if: [.value(of: "lock/a", is: Array("1".utf8)), .exists("lock/a")],
-          then: [.put("lock/a", "2"), .get("lock/a")]), isRepeatable: true, timeout: testTimeout)
+          then: [.put("lock/a", "2"), .get("lock/a")]), isIdempotent: true, timeout: testTimeout)
       #expect(changed.succeeded)
       #expect(changed.keyValues(at: 1).first?.createRevision == owner.createRevision)
       #expect(changed.keyValues(at: 1).first?.valueText == "2")
 
       let deleted = try await client.transaction(
-        EtcdTransaction(then: [.delete(.prefix("lock/"))]), isRepeatable: true,
+        EtcdTransaction(then: [.delete(.prefix("lock/"))]), isIdempotent: true,
         timeout: testTimeout)
       guard case .deleted(let count)? = deleted.results.first else {
         Issue.record("\(deleted)")
@@ -75,7 +75,7 @@ import Testing
       let key = Array(UInt8.min...UInt8.max)
       let value = Array(key.reversed())
       _ = try await client.transaction(
-        EtcdTransaction(then: [.put(key: key, value: value, lease: nil)]), isRepeatable: true,
+        EtcdTransaction(then: [.put(key: key, value: value, lease: nil)]), isIdempotent: true,
         timeout: testTimeout)
       let result = try await client.range(EtcdRange(.key(key)), timeout: testTimeout)
       #expect(result.keyValues.first?.key == key)
@@ -84,7 +84,7 @@ import Testing
       // A prefix that ends in 0xFF bytes needs a carry to find the end of its range.
       _ = try await client.transaction(
         EtcdTransaction(then: [.put(key: [0xFF, 0xFF, 1], value: [], lease: nil)]),
-        isRepeatable: true, timeout: testTimeout)
+        isIdempotent: true, timeout: testTimeout)
       let last = try await client.range(EtcdRange(.prefix([0xFF, 0xFF])), timeout: testTimeout)
       #expect(last.keyValues.map(\.key) == [[0xFF, 0xFF, 1]])
     }
@@ -94,7 +94,7 @@ import Testing
     try await withCluster(1) { _, client in
       let error = await #expect(throws: EtcdError.self) {
         try await client.transaction(
-          EtcdTransaction(then: [.put("twice", "1"), .put("twice", "2")]), isRepeatable: true,
+          EtcdTransaction(then: [.put("twice", "1"), .put("twice", "2")]), isIdempotent: true,
           timeout: testTimeout)
       }
       #expect(error?.kind == .refused)

@@ -32,12 +32,13 @@ import Testing
         passed += Array(buffer.readableBytesView)
       }
       #expect(passed == others.flatMap(\.self))
-      var answers: [UInt8] = []
+      var acknowledgements: [UInt8] = []
       while let buffer = try channel.readOutbound(as: ByteBuffer.self) {
-        answers += Array(buffer.readableBytesView)
+        acknowledgements += Array(buffer.readableBytesView)
       }
       #expect(
-        answers == (0..<8).flatMap { _ in Self.frame(6, flags: 1, opaque) }, "cut by \(size)")
+        acknowledgements == (0..<8).flatMap { _ in Self.frame(6, flags: 1, opaque) },
+        "cut by \(size)")
       _ = try channel.finish()
     }
   }

@@ -39,9 +39,9 @@ import Testing
   @Test func anUntrustedCertificateIsRejected() async throws {
     try await withTLSServer { server, _ in
       try await withLocalProcesses { processes in
-        let stranger = try TestCertificates(directory: processes.newDirectory("stranger"))
+        let untrusted = try TestCertificates(directory: processes.newDirectory("stranger"))
         try await expectFailure(
-          server, EtcdTLS(authorityFile: stranger.authorityPath), "CERTIFICATE_VERIFY_FAILED")
+          server, EtcdTLS(authorityFile: untrusted.authorityPath), "CERTIFICATE_VERIFY_FAILED")
       }
     }
   }
@@ -59,7 +59,7 @@ import Testing
   }
 
   /// The files are read again when calls fail.
-  @Test func filesThatAppearAreUsed() async throws {
+  @Test func tlsFilesCreatedLaterAreUsed() async throws {
     try await withTLSServer { server, certificates in
       let path = certificates.directory + "/later.crt"
       try await withClient([server], configure: { $0.tls = EtcdTLS(authorityFile: path) }) {

@@ -11,7 +11,7 @@ import Testing
       for number in 1...50 { try await client.put("w/a", "\(number)") }
       try await client.put("other", "")
       _ = try await client.transaction(
-        EtcdTransaction(then: [.delete(.key("w/a")), .put("w/b", "")]), isRepeatable: true,
+        EtcdTransaction(then: [.delete(.key("w/a")), .put("w/b", "")]), isIdempotent: true,
         timeout: testTimeout)
       let seen = Mutex<[EtcdEvent]>([])
       try await client.watch(.prefix("w/"), from: before) { batch in
@@ -91,11 +91,11 @@ import Testing
   }
 
   @Test func aHandlerErrorEndsTheWatch() async throws {
-    struct Enough: Error {}
+    struct HandlerError: Error {}
     try await withCluster(1) { _, client in
       let revision = try await client.put("w/a", "").header.revision
-      await #expect(throws: Enough.self) {
-        try await client.watch(.prefix("w/"), from: revision) { _ in throw Enough() }
+      await #expect(throws: HandlerError.self) {
+        try await client.watch(.prefix("w/"), from: revision) { _ in throw HandlerError() }
       }
     }
   }

@@ -11,6 +11,7 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     }
   }
 
+  /// Why the operation failed.
   package enum Kind: Sendable, Hashable {
     /// Too few members responded.
     case noQuorum
@@ -43,8 +44,8 @@ package struct StoreError: Error, Sendable, CustomStringConvertible {
     switch kind {
     case .cancelled: return subject + "cancelled before the store responded"
     case .contended:
-      return subject + "the answers were split (contenders at once, or a stale lock that runs out"
-        + " by itself); try again" + (list.isEmpty ? "" : "; did not answer: \(list)")
+      return subject + "the answers were split (concurrent contenders, or a stale lock that"
+        + " will expire); try again" + (list.isEmpty ? "" : "; no response from \(list)")
     case .noQuorum:
       let need = members == 1 ? "the store" : "\(quorum) of \(members) members of the store"
       return "\(subject)\(need) must answer, but \(list.isEmpty ? "too few did" : list)"

@@ -1,5 +1,6 @@
 /// A problem with a server of a store, for the operator's log.
 package struct StoreFinding: Sendable, Hashable {
+  /// How the problem affects the store.
   package enum Kind: Sendable, Hashable {
     /// The server works, but it may lose data, or that could not be ruled out.
     case unsafe
@@ -19,6 +20,7 @@ package struct StoreFinding: Sendable, Hashable {
   }
 
   static func unreachable(_ server: String) -> StoreFinding {
-    StoreFinding(.unreachable, server: server, "it does not respond, and is checked when it does")
+    StoreFinding(
+      .unreachable, server: server, "it is unreachable and will be checked when it responds")
   }
 }

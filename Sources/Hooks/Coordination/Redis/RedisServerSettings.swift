@@ -41,12 +41,14 @@ struct RedisServerSettings {
     if info["cluster_enabled"] == "1" { warnings.append(Self.clusterModeAdvice) }
     if info["role"] == "slave" || info["role"] == "replica" {
       warnings.append(
-        "it is a writable replica, and loses its own writes when it resynchronizes: give the"
+        "it is a writable replica, and loses its own writes when it resynchronizes: use the"
           + " address of a primary, or run REPLICAOF NO ONE")
     }
     return warnings
   }
 
+  /// Warnings about persistence and eviction settings that can lose data.
+  ///
   /// - Parameter contents: What the store keeps, for the messages.
   func dataLossWarnings(for contents: String) -> [String] {
     [persistenceWarning(for: contents), evictionWarning(for: contents)].compactMap { $0 }
@@ -54,7 +56,7 @@ struct RedisServerSettings {
 
   private func persistenceWarning(for contents: String) -> String? {
     if isAppendOnly == false || (fsyncPolicy != nil && fsyncPolicy != "always") {
-      return "it may forget \(contents) when it restarts: set appendonly yes and appendfsync always"
+      return "it may lose \(contents) when it restarts: set appendonly yes and appendfsync always"
     }
     if isAppendOnly == true, fsyncPolicy == "always" { return nil }
     return "its persistence could not be checked: allow CONFIG GET, or verify that it has"

@@ -131,7 +131,7 @@ struct RedisStoreCheck: Sendable {
   private func advice(for message: String) -> String {
     func mentions(_ phrases: String...) -> Bool { phrases.contains { message.contains($0) } }
     if mentions("unknown command") {
-      return "it does not run Lua scripts: enable EVAL and EVALSHA, and give the address of a"
+      return "it does not run Lua scripts: enable EVAL and EVALSHA, and use the address of a"
         + " Redis server, not of a Sentinel"
     }
     if mentions("CROSSSLOT", "CLUSTERDOWN", "MOVED", "cluster mode") {
@@ -142,7 +142,7 @@ struct RedisStoreCheck: Sendable {
         + " is in cluster mode, set cluster-enabled no"
     }
     if mentions("READONLY", "MASTERDOWN") {
-      return "it is a read-only replica: give the address of a primary, or run REPLICAOF NO ONE"
+      return "it is a read-only replica: use the address of a primary, or run REPLICAOF NO ONE"
     }
     if mentions("OOM command") {
       return "it is out of memory and refuses writes: raise maxmemory or delete other data"

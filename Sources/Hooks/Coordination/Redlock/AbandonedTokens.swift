@@ -10,16 +10,16 @@ final class AbandonedTokens: Sendable {
   /// connection is closed, and longer on slow links (`tcp_orphan_retries` in tcp(7)).
   private static let lifetime = Duration.seconds(240)
 
-  private let since = Mutex<[Token: Duration]>([:])
+  private let abandonedAt = Mutex<[Token: Duration]>([:])
 
   func add(_ token: Token, now: Duration) {
-    since.withLock { since in
-      since = since.filter { now - $0.value < Self.lifetime }
-      since[token] = now
+    abandonedAt.withLock { abandonedAt in
+      abandonedAt = abandonedAt.filter { now - $0.value < Self.lifetime }
+      abandonedAt[token] = now
     }
   }
 
   func contains(_ token: Token, now: Duration) -> Bool {
-    since.withLock { $0[token].map { now - $0 < Self.lifetime } ?? false }
+    abandonedAt.withLock { $0[token].map { now - $0 < Self.lifetime } ?? false }
   }
 }

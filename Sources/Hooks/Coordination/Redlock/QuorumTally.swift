@@ -1,5 +1,6 @@
 /// Counts the servers' votes on one lock and reports as soon as the outcome is decided.
 struct QuorumTally {
+  /// The outcome of a vote.
   enum Decision {
     /// A quorum holds the lock for this client.
     case ours

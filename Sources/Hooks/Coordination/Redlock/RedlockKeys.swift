@@ -8,9 +8,8 @@ struct RedlockKeys: Sendable {
   let waitQueue: RedisWaitQueueKeys
   private let startRecordPrefix: String
 
-  /// No Kubernetes namespace starts with an underscore, so auxiliary keys never collide with a
-  /// lock.
   init(prefix: String, key: NamespacedKey) {
+    // No Kubernetes namespace starts with `_`, so auxiliary keys never collide with a lock.
     lock = "\(prefix)\(key)"
     fence = "\(prefix)_fence/\(key)"
     waitQueue = RedisWaitQueueKeys(prefix: "\(prefix)_line", key: key)

@@ -68,6 +68,8 @@ struct RedlockNode: Sendable {
         ], timeout))
   }
 
+  /// Raises the fencing counter to at least `counter`.
+  ///
   /// - Returns: The resulting counter, or nil if the token does not hold the lock on this server.
   func raiseCounter(
     _ keys: RedlockKeys, token: Token, to counter: UInt64, ttl: Duration, timeout: Duration
@@ -78,6 +80,8 @@ struct RedlockNode: Sendable {
     return reply.integer.flatMap { UInt64(exactly: $0) }
   }
 
+  /// Writes the lock to a server that lost it.
+  ///
   /// - Parameter stale: A token that may be overwritten.
   /// - Returns: Whether the lock was written.
   func restore(
@@ -109,6 +113,8 @@ struct RedlockNode: Sendable {
     _ = try await server.send(RESPCommand("DEL", .string(keys.startRecord(of: podUID))), timeout)
   }
 
+  /// Deletes the lock and the start record. Returns false if there was nothing to release.
+  ///
   /// - Parameter wakesWaiter: Whether to notify the first waiter.
   func release(
     _ keys: RedlockKeys, token: Token, podUID: String?, wakesWaiter: Bool, timeout: Duration

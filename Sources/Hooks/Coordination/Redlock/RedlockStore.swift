@@ -211,7 +211,7 @@ package final class RedlockStore: LockStore {
 
   // MARK: Holding
 
-  /// Also restores the lock on servers that restarted empty or that hold a stale token.
+  /// Renews the lock, and restores it on servers that restarted empty or hold a stale token.
   ///
   /// A stale token remains when a server was unavailable during a release, and would make the
   /// quorum depend on every other server. A minority token can still gain a quorum only if its
@@ -357,6 +357,8 @@ package final class RedlockStore: LockStore {
       key, token: token, podUID: podUID, on: Array(nodes.indices), loop: connections.currentIndex)
   }
 
+  /// Releases the lock on some servers in the background.
+  ///
   /// - Parameter loop: The event loop that sent the original request. A connection preserves
   ///   order, so the release cannot overtake it.
   private func scheduleRelease(

@@ -6,6 +6,7 @@ import Synchronization
 /// the lock join its batch and receive its result. Later callers wait for the next batch. If the
 /// leader times out or is cancelled, the longest-waiting follower takes over.
 final class RequestCoalescer: Sendable {
+  /// A caller's part in a reconciliation.
   enum Role: Sendable {
     /// The caller reconciles, and must end with `finish(_:)` or `fail(_:_:deadline:)`.
     case leader
@@ -19,6 +20,7 @@ final class RequestCoalescer: Sendable {
     let continuation: CheckedContinuation<Role, Never>
   }
 
+  /// The followers of one key. A group exists for as long as the key has a leader.
   private struct Group {
     /// The followers that receive the result of the running reconciliation.
     var inBatch: [Follower] = []

@@ -113,6 +113,8 @@ package final class Semaphore: Sendable {
 
   // MARK: Reconciling
 
+  /// Reconciles under the semaphore's lock, or shares a concurrent caller's result.
+  ///
   /// - Returns: The counts, and the lock's token if this call was the leader and must release it.
   private func reconcile(
     _ key: NamespacedKey, length: Int, lockTTL: Duration, deadline: Duration

@@ -15,10 +15,10 @@ package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
     case .store(let error): return error.description
     case .lockHeld(let key, let record, let timeLeft):
       let holder = record.holder?.owner ?? "another implementation"
-      let end =
-        timeLeft.map { "if that crashed, the lock frees itself in \($0.wholeSeconds) s" }
-        ?? "the lock has no time to live: delete it if that crashed"
-      return "\(key): \(holder) holds the lock around the semaphore; try again (\(end))"
+      let advice =
+        timeLeft.map { "if it has crashed, the lock expires in \($0.secondsRoundedUp) s" }
+        ?? "the lock has no TTL: delete it if its holder has crashed"
+      return "\(key): \(holder) holds the lock around the semaphore; try again (\(advice))"
     case .foreignLock(let key, let holder):
       let pod = holder.displayName.isEmpty ? "a Pod" : "Pod \(holder.displayName)"
       return
@@ -31,6 +31,7 @@ package enum SemaphoreError: Error, Sendable, CustomStringConvertible {
 }
 
 extension Duration {
-  /// Rounded up.
-  fileprivate var wholeSeconds: Int64 { components.seconds + (components.attoseconds > 0 ? 1 : 0) }
+  fileprivate var secondsRoundedUp: Int64 {
+    components.seconds + (components.attoseconds > 0 ? 1 : 0)
+  }
 }

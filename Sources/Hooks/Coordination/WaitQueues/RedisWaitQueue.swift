@@ -49,19 +49,19 @@ enum RedisWaitQueueScripts {
       return time[1] * 1000000 + time[2]
     end
     local function prune(now)
-      local ahead = redis.call(
+      local future = redis.call(
         'ZRANGEBYSCORE', seen, '(' .. string.format('%.0f', now), '+inf', 'LIMIT', 0, 1000)
-      for _, id in ipairs(ahead) do redis.call('ZADD', seen, now, id) end
+      for _, id in ipairs(future) do redis.call('ZADD', seen, now, id) end
       repeat
-        local gone = redis.call(
+        local expired = redis.call(
           'ZRANGEBYSCORE', seen, '-inf', '(' .. string.format('%.0f', now - lifetime), 'LIMIT', 0,
           1000)
-        if #gone > 0 then
-          redis.call('ZREM', arrivals, unpack(gone))
-          redis.call('HDEL', names, unpack(gone))
-          redis.call('ZREM', seen, unpack(gone))
+        if #expired > 0 then
+          redis.call('ZREM', arrivals, unpack(expired))
+          redis.call('HDEL', names, unpack(expired))
+          redis.call('ZREM', seen, unpack(expired))
         end
-      until #gone < 1000
+      until #expired < 1000
     end
     local function join(id, arrival, holder, now)
       if arrival ~= '' then

@@ -2,6 +2,7 @@ import GRPCCore
 
 /// The failure of one attempt of a call on one member.
 struct AttemptFailure: Error {
+  /// Decides whether and where the call is retried.
   enum Kind {
     /// The member is unreachable or has no leader. Another member may succeed.
     case transient

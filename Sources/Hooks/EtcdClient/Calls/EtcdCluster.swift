@@ -83,7 +83,7 @@ final class EtcdCluster: Sendable {
   ///   request.
   func call<Request: Message, Response: Message>(
     _ method: MethodDescriptor, _ request: Request, timeout: Duration,
-    isRepeatable: Bool = true, isAuthenticated: Bool = true
+    isIdempotent: Bool = true, isAuthenticated: Bool = true
   ) async throws(EtcdError) -> CallResult<Response> {
     let deadline = NIODeadline.now() + TimeAmount(timeout)
     let endpoints = endpoints
@@ -134,7 +134,7 @@ final class EtcdCluster: Sendable {
               }
             case .transient: endpoints[index].recordFailure(failure.reason)
             }
-            if attempts.mayHaveRun, !isRepeatable { throw attempts.unavailable(endpoints) }
+            if attempts.mayHaveRun, !isIdempotent { throw attempts.unavailable(endpoints) }
           }
           break
         } while true

@@ -45,7 +45,7 @@ final class EtcdEndpoint: Sendable {
     self.logger = logger
     failures = AsyncStream.makeStream(bufferingPolicy: .bufferingNewest(1))
     var state = State(settings: nil, transport: .failure(EtcdError(.configuration, "")))
-    Self.renew(&state, configuration, address, eventLoop)
+    Self.reloadTransport(&state, configuration, address, eventLoop)
     self.state = Mutex(state)
   }
 
@@ -88,7 +88,7 @@ final class EtcdEndpoint: Sendable {
           // Only cancellation interrupts the sleep, and it also ends the stream.
           try? await Task.sleep(for: configuration.probeInterval)
           if Task.isCancelled { break }
-          if let transport = renewTransport() {
+          if let transport = replaceTransport() {
             group.addTask(executorPreference: executor) { try? await transport.connect() }
           }
           await probe()
@@ -102,10 +102,10 @@ final class EtcdEndpoint: Sendable {
   }
 
   /// Returns a new transport if the TLS files have changed or there is no transport yet.
-  private func renewTransport() -> Transport? {
+  private func replaceTransport() -> Transport? {
     let (old, new) = state.withLock { state in
       let old = try? state.transport.get()
-      return Self.renew(&state, configuration, address, eventLoop)
+      return Self.reloadTransport(&state, configuration, address, eventLoop)
         ? (old, try? state.transport.get()) : (nil, nil)
     }
     old?.beginGracefulShutdown()
@@ -115,7 +115,8 @@ final class EtcdEndpoint: Sendable {
 
   /// - Returns: Whether a new transport was created.
   @discardableResult
-  private static func renew(
+  /// Reads the TLS files, and creates a transport if they have changed or there is none.
+  private static func reloadTransport(
     _ state: inout State, _ configuration: EtcdConfiguration, _ address: EtcdAddress,
     _ eventLoop: any EventLoop
   ) -> Bool {

@@ -38,13 +38,13 @@ struct TransportSettings: Sendable, Equatable {
   }
 
   private static func read(
-    _ what: String, _ path: String?
+    _ contents: String, _ path: String?
   ) throws(EtcdError) -> [UInt8]? {
     guard let path else { return nil }
     do {
       return Array(try Data(contentsOf: URL(filePath: path)))
     } catch {
-      throw EtcdError(.configuration, "cannot read the \(what) from \(path)")
+      throw EtcdError(.configuration, "cannot read the \(contents) from \(path)")
     }
   }
 
@@ -95,8 +95,8 @@ struct TransportSettings: Sendable, Equatable {
       }
       throw EtcdError(
         .configuration,
-        "TLS cannot be set up with \(paths?.joined(separator: ", ") ?? "the system's authorities")"
-          + " as PEM (do the client certificate and its key belong together?): \(error)")
+        "TLS cannot be set up with \(paths?.joined(separator: ", ") ?? "the system's trust roots")"
+          + " as PEM (does the key match the client certificate?): \(error)")
     }
   }
 

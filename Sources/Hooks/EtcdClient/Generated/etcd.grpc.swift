@@ -1,5 +1,5 @@
-/// The part of etcd's interface (package etcdserverpb) that this client uses. Names and numbers are
-/// those that etcd publishes and never change: https://etcd.io/docs/latest/dev-guide/api_reference_v3/
+/// The subset of etcd's API (package etcdserverpb) that this client uses. Names and field numbers
+/// must match etcd's: https://etcd.io/docs/latest/dev-guide/api_reference_v3/
 
 // DO NOT EDIT.
 // swift-format-ignore-file

@@ -8,8 +8,8 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// The part of etcd's interface (package etcdserverpb) that this client uses. Names and numbers are
-/// those that etcd publishes and never change: https://etcd.io/docs/latest/dev-guide/api_reference_v3/
+/// The subset of etcd's API (package etcdserverpb) that this client uses. Names and field numbers
+/// must match etcd's: https://etcd.io/docs/latest/dev-guide/api_reference_v3/
 
 internal import FoundationEssentials
 internal import SwiftProtobuf
@@ -28,7 +28,7 @@ nonisolated enum Etcdserverpb_AlarmType: SwiftProtobuf.Enum, Swift.CaseIterable 
   typealias RawValue = Int
   case none // = 0
 
-  /// The quota of the store is used up: it only reads and deletes.
+  /// The space quota is exceeded. Only reads and deletes are accepted.
   case nospace // = 1
   case corrupt // = 2
   case UNRECOGNIZED(Int)
@@ -90,20 +90,20 @@ nonisolated struct Etcdserverpb_RangeRequest: Sendable {
 
   var key: Data = Data()
 
-  /// The end of the range, which is not part of it; empty for the key alone.
+  /// The exclusive end of the range. Empty for a single key.
   var rangeEnd: Data = Data()
 
   /// 0 for all.
   var limit: Int64 = 0
 
-  /// 0 for the newest.
+  /// 0 for the latest revision.
   var revision: Int64 = 0
 
   var sortOrder: Etcdserverpb_RangeRequest.SortOrder = .none
 
   var sortTarget: Etcdserverpb_RangeRequest.SortTarget = .key
 
-  /// Answered by one member from what it has, which may be old.
+  /// Reads the member's local data, which may be stale.
   var serializable: Bool = false
 
   var keysOnly: Bool = false
@@ -215,10 +215,10 @@ nonisolated struct Etcdserverpb_RangeResponse: Sendable {
 
   var kvs: [Mvccpb_KeyValue] = []
 
-  /// Whether the limit left some out.
+  /// Whether the limit excluded any keys.
   var more: Bool = false
 
-  /// All in the range, whatever the limit.
+  /// The number of keys in the range, regardless of the limit.
   var count: Int64 = 0
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -241,7 +241,7 @@ nonisolated struct Etcdserverpb_PutRequest: Sendable {
 
   var prevKv: Bool = false
 
-  /// Keep what the key has, which must exist then.
+  /// Keeps the current value. The key must exist.
   var ignoreValue: Bool = false
 
   var ignoreLease: Bool = false
@@ -480,7 +480,7 @@ nonisolated struct Etcdserverpb_Compare: Sendable {
     set {targetUnion = .lease(newValue)}
   }
 
-  /// With it, all keys from `key` to before this one have to satisfy the comparison.
+  /// If set, every key in [key, range_end) must satisfy the comparison.
   var rangeEnd: Data = Data()
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -590,7 +590,7 @@ nonisolated struct Etcdserverpb_TxnRequest: Sendable {
   // `Message` and `Message+*Additions` files in the SwiftProtobuf library for
   // methods supported on all messages.
 
-  /// All have to hold.
+  /// All conditions must hold.
   var compare: [Etcdserverpb_Compare] = []
 
   var success: [Etcdserverpb_RequestOp] = []
@@ -680,10 +680,10 @@ nonisolated struct Etcdserverpb_WatchCreateRequest: Sendable {
 
   var rangeEnd: Data = Data()
 
-  /// Inclusive; 0 for what comes from now on.
+  /// Inclusive; 0 for future changes only.
   var startRevision: Int64 = 0
 
-  /// Empty responses now and then tell how far the watch has got.
+  /// Requests periodic empty responses with the current revision.
   var progressNotify: Bool = false
 
   var filters: [Etcdserverpb_WatchCreateRequest.FilterType] = []
@@ -776,7 +776,7 @@ nonisolated struct Etcdserverpb_WatchResponse: Sendable {
 
   var canceled: Bool = false
 
-  /// Not 0: the watch was to start at a revision that is gone; this is the oldest that is there.
+  /// If not 0, the start revision was compacted and this is the oldest available one.
   var compactRevision: Int64 = 0
 
   var cancelReason: String = String()
@@ -896,7 +896,7 @@ nonisolated struct Etcdserverpb_LeaseKeepAliveResponse: Sendable {
 
   var id: Int64 = 0
 
-  /// 0: the lease has ended.
+  /// 0: the lease has expired.
   var ttl: Int64 = 0
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -936,7 +936,7 @@ nonisolated struct Etcdserverpb_LeaseTimeToLiveResponse: Sendable {
 
   var id: Int64 = 0
 
-  /// Seconds left; -1: the lease has ended.
+  /// Seconds left; -1: the lease has expired.
   var ttl: Int64 = 0
 
   var grantedTtl: Int64 = 0
@@ -1116,7 +1116,7 @@ nonisolated struct Etcdserverpb_AuthenticateResponse: Sendable {
   /// Clears the value of `header`. Subsequent reads from it will return its default value.
   mutating func clearHeader() {self._header = nil}
 
-  /// To be sent as `token` with each call.
+  /// Sent as the `token` metadata of each call.
   var token: String = String()
 
   var unknownFields = SwiftProtobuf.UnknownStorage()

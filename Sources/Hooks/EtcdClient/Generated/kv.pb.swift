@@ -8,8 +8,8 @@
 // For information on using the generated types, please see the documentation:
 //   https://github.com/apple/swift-protobuf/
 
-/// What etcd stores: the package mvccpb of its interface, as far as this client reads it.
-/// Names and numbers are those that etcd publishes and never change.
+/// The subset of etcd's key-value messages (package mvccpb) that this client uses.
+/// Names and field numbers must match etcd's.
 
 internal import FoundationEssentials
 internal import SwiftProtobuf
@@ -31,17 +31,17 @@ nonisolated struct Mvccpb_KeyValue: Sendable {
 
   var key: Data = Data()
 
-  /// The revision of the store at which the key came to be; it stays until the key is deleted.
+  /// The revision at which the key was created. Updates do not change it.
   var createRevision: Int64 = 0
 
   var modRevision: Int64 = 0
 
-  /// Changes of the key since it came to be, from 1.
+  /// The number of writes since the key was created, starting at 1.
   var version: Int64 = 0
 
   var value: Data = Data()
 
-  /// The lease that the key ends with; 0 for none.
+  /// The lease that the key is attached to; 0 for none.
   var lease: Int64 = 0
 
   var unknownFields = SwiftProtobuf.UnknownStorage()
@@ -56,7 +56,7 @@ nonisolated struct Mvccpb_Event: Sendable {
 
   var type: Mvccpb_Event.EventType = .put
 
-  /// Of a deleted key: its name and the revision of the deletion.
+  /// For a deletion, only the key and the deletion's revision are set.
   var kv: Mvccpb_KeyValue {
     get {_kv ?? Mvccpb_KeyValue()}
     set {_kv = newValue}

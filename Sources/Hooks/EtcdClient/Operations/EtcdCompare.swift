@@ -2,13 +2,14 @@ import FoundationEssentials
 
 /// A condition of a transaction.
 package struct EtcdCompare: Sendable, Hashable {
+  /// The comparison operator.
   package enum Relation: Sendable, Hashable {
     case equal, notEqual, less, greater
   }
 
   /// The property to compare and its operand. A missing key has revision and lease 0, and every
   /// comparison of its value fails.
-  package enum Subject: Sendable, Hashable {
+  package enum Target: Sendable, Hashable {
     case createRevision(Int64)
     case modRevision(Int64)
     case value([UInt8])
@@ -17,14 +18,14 @@ package struct EtcdCompare: Sendable, Hashable {
 
   package let range: EtcdKeyRange
   package let relation: Relation
-  package let subject: Subject
+  package let target: Target
 
   /// Creates a condition that must hold for every key in the range. An empty range is treated as
   /// one missing key.
-  package init(_ range: EtcdKeyRange, _ relation: Relation, _ subject: Subject) {
+  package init(_ range: EtcdKeyRange, _ relation: Relation, _ target: Target) {
     self.range = range
     self.relation = relation
-    self.subject = subject
+    self.target = target
   }
 
   /// The condition that the range has no keys.
@@ -51,7 +52,7 @@ package struct EtcdCompare: Sendable, Hashable {
       case .less: .less
       case .greater: .greater
       }
-    switch subject {
+    switch target {
     case .createRevision(let revision):
       message.target = .create
       message.createRevision = revision

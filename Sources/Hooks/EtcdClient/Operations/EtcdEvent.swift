@@ -1,5 +1,6 @@
 /// A change to a key, as a watch reports it.
 package struct EtcdEvent: Sendable, Hashable {
+  /// The new state of the key.
   package enum Change: Sendable, Hashable {
     case put(EtcdKeyValue)
     case deleted(key: [UInt8])

@@ -2,6 +2,7 @@ import FoundationEssentials
 
 /// A request to read a range of keys.
 package struct EtcdRange: Sendable {
+  /// The property by which the keys are sorted.
   package enum Order: Sendable, Hashable {
     case key, createRevision, modRevision
   }

@@ -2,6 +2,7 @@ import FoundationEssentials
 
 /// An atomic transaction. It runs `success` if all conditions hold, and `failure` otherwise.
 package struct EtcdTransaction: Sendable {
+  /// One request in a branch of a transaction.
   package indirect enum Operation: Sendable {
     case range(EtcdRange)
     case put(key: [UInt8], value: [UInt8], lease: EtcdLease?)
@@ -67,6 +68,7 @@ extension EtcdTransaction.Operation {
 
 /// The response to an ``EtcdTransaction``.
 package struct EtcdTransactionResult: Sendable {
+  /// The response to one operation. A deletion returns the number of deleted keys.
   package indirect enum OperationResult: Sendable {
     case range(EtcdRangeResult)
     case put

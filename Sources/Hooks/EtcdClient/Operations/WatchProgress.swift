@@ -3,6 +3,7 @@ import Synchronization
 
 /// Tracks a watch's revision across reconnects, and reassembles fragmented responses.
 final class WatchProgress: Sendable {
+  /// What one response means for the watch.
   enum Step {
     case started
     /// A fragment of a larger response, or a progress notification.

@@ -63,12 +63,12 @@ package struct AdmissionResponse: Sendable {
     return writer.bytes
   }
 
-  private static func write(_ refusal: Denial, to response: inout JSONWriter) {
+  private static func write(_ denial: Denial, to response: inout JSONWriter) {
     response.object("status") { status in
       status.field("status", "Failure")
-      status.field("code", refusal.code)
-      status.field("reason", refusal.code == 403 ? "Forbidden" : "InternalError")
-      status.field("message", refusal.message)
+      status.field("code", denial.code)
+      status.field("reason", denial.code == 403 ? "Forbidden" : "InternalError")
+      status.field("message", denial.message)
     }
   }
 }

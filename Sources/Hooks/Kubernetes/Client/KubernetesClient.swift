@@ -28,8 +28,10 @@ package final class KubernetesClient: Sendable {
       configuration, eventLoopGroup: eventLoopGroup, readFile: readFile)
   }
 
+  /// Returns the API server's version.
   package func version() async throws(KubernetesError) -> KubernetesVersion {
-    let body = try await perform(Request(target: "/version", limit: 64 << 10, timeout: .seconds(5)))
+    let body = try await perform(
+      Request(target: "/version", maximumResponseBytes: 64 << 10, timeout: .seconds(5)))
     guard let version = KubernetesVersion(parsing: body) else {
       throw KubernetesError(.malformed, "the response of /version has no version")
     }
@@ -39,12 +41,12 @@ package final class KubernetesClient: Sendable {
   // MARK: Pods
 
   /// Whether any Pod matches the selector. This is a consistent read.
-  package func hasPod(_ selection: PodSelector) async throws(KubernetesError) -> Bool {
+  package func hasPod(_ selector: PodSelector) async throws(KubernetesError) -> Bool {
     let body = try await perform(
       Request(
-        target: selection.target(("limit", "1")),
+        target: selector.target(("limit", "1")),
         accept: "application/json;as=PartialObjectMetadataList;g=meta.k8s.io;v=v1,application/json",
-        limit: 8 << 20, timeout: .seconds(10)))
+        maximumResponseBytes: 8 << 20, timeout: .seconds(10)))
     return try !PodPage(parsing: body).pods.isEmpty
   }
 
@@ -67,7 +69,8 @@ package final class KubernetesClient: Sendable {
     do throws(KubernetesError) {
       let body = try await perform(
         Request(
-          target: PodSelector.path(pod.namespace, pod: pod.name), accept: accept, limit: 8 << 20,
+          target: PodSelector.path(pod.namespace, pod: pod.name), accept: accept,
+          maximumResponseBytes: 8 << 20,
           timeout: .seconds(5)))
       guard let root = try? JSONDocument(parsing: body).root,
         let uid = (try? root.field("metadata", "uid"))?.string
@@ -99,7 +102,7 @@ package final class KubernetesClient: Sendable {
       _ = try await perform(
         Request(
           method: .DELETE, target: PodSelector.path(pod.namespace, pod: pod.name),
-          body: options.bytes, limit: 8 << 20, timeout: .seconds(10)))
+          body: options.bytes, maximumResponseBytes: 8 << 20, timeout: .seconds(10)))
       return true
     } catch {
       if error.kind == .notFound || error.kind == .conflict { return false }
@@ -113,17 +116,18 @@ package final class KubernetesClient: Sendable {
   /// - Parameter receive: Called with the JSON of each Pod.
   /// - Returns: The list's resource version.
   func list(
-    _ selection: PodSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
+    _ selector: PodSelector, _ receive: (JSONNode) async throws(KubernetesError) -> Void
   ) async throws(KubernetesError) -> String {
     var size = Self.pageSize
-    var next: String?
+    var continueToken: String?
     while true {
       let target =
-        next.map { selection.target(("limit", String(size)), ("continue", $0)) }
-        ?? selection.target(("limit", String(size)))
+        continueToken.map { selector.target(("limit", String(size)), ("continue", $0)) }
+        ?? selector.target(("limit", String(size)))
       let page: PodPage
       do throws(KubernetesError) {
-        page = try PodPage(parsing: await perform(Request(target: target, limit: Self.pageBytes)))
+        page = try PodPage(
+          parsing: await perform(Request(target: target, maximumResponseBytes: Self.pageBytes)))
       } catch {
         guard error.kind == .tooLarge, size > 1 else { throw error }
         // A Pod can be as large as 1 MiB. Retry from the same position with a smaller page.
@@ -131,8 +135,8 @@ package final class KubernetesClient: Sendable {
         continue
       }
       for pod in page.pods { try await receive(pod) }
-      guard let more = page.next else { return page.resourceVersion }
-      next = more
+      continueToken = page.continueToken
+      if continueToken == nil { return page.resourceVersion }
     }
   }
 
@@ -144,6 +148,8 @@ package final class KubernetesClient: Sendable {
 
   private static let events = "/apis/events.k8s.io/v1/namespaces/"
 
+  /// Creates an Event.
+  ///
   /// - Parameter time: The current time in RFC 3339 with microseconds.
   func create(
     _ event: PodEvent, name: String, by reporter: EventReporter, time: String
@@ -177,8 +183,8 @@ package final class KubernetesClient: Sendable {
   }
 
   /// Updates the series count of an existing Event.
-  func `repeat`(
-    _ event: PodEvent, name: String, count: Int, time: String
+  func updateSeries(
+    of event: PodEvent, name: String, count: Int, time: String
   ) async throws(KubernetesError) {
     var body = JSONWriter()
     body.object {
@@ -204,7 +210,7 @@ package final class KubernetesClient: Sendable {
     var accept = "application/json"
     var body: [UInt8]?
     var contentType = "application/json"
-    var limit = 1 << 20
+    var maximumResponseBytes = 1 << 20
     var timeout = KubernetesClient.requestTimeout
   }
 
@@ -213,7 +219,7 @@ package final class KubernetesClient: Sendable {
     do {
       return try await withDeadline(.now + request.timeout) {
         let response = try await self.open(request)
-        return try await Self.collect(response, upTo: request.limit)
+        return try await Self.collect(response, upTo: request.maximumResponseBytes)
       }
     } catch is DeadlineExceededError {
       throw KubernetesError(
@@ -262,8 +268,8 @@ package final class KubernetesClient: Sendable {
       case 404: .notFound
       case 409: .conflict
       case 410: .expired
-      case 429: .busy
-      default: .refused(status: status)
+      case 429: .tooManyRequests
+      default: .unexpectedStatus(status)
       }
     return KubernetesError(kind, message)
   }

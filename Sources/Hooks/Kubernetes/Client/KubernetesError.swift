@@ -1,5 +1,6 @@
 /// A failed request to the Kubernetes API server.
 package struct KubernetesError: Error, Sendable, CustomStringConvertible {
+  /// Why the request failed.
   package enum Kind: Sendable, Hashable {
     /// The configuration is invalid. Retrying will not help until it is changed.
     case configuration
@@ -14,9 +15,9 @@ package struct KubernetesError: Error, Sendable, CustomStringConvertible {
     /// The resource version is too old (410).
     case expired
     /// Too many requests (429).
-    case busy
+    case tooManyRequests
     /// Any other error status.
-    case refused(status: Int)
+    case unexpectedStatus(Int)
     /// The response is invalid.
     case malformed
     /// The response exceeds the size limit.

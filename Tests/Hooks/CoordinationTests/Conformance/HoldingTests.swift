@@ -33,8 +33,8 @@ import Testing
 
     let copy = try await store.extend(key, claim.token, as: .pod("copy", uid: "u2"))
     #expect(copy.owner?.record.holder == .pod("a", uid: "u1"))
-    let nobody = try await store.extend(key, claim.token, as: .pod("nobody"))
-    #expect(nobody.owner?.record.holder == .pod("a", uid: "u1"))
+    let withoutUID = try await store.extend(key, claim.token, as: .pod("nobody"))
+    #expect(withoutUID.owner?.record.holder == .pod("a", uid: "u1"))
     let again = try await store.extend(key, claim.token, as: .pod("a", uid: "u1"))
     #expect(again.lease?.fencingToken == claim.fencingToken)
   }

@@ -4,7 +4,7 @@ import Testing
 
 @Suite(.sharedServers) struct LockInspectionTests {
   /// Keys with characters that are special in shells, patterns, paths or Unicode.
-  static let oddKeys = [
+  static let specialKeys = [
     "*", "a*", "[ab]", "?", "\\", "\\*", "^", "a b", " ", "a/b", "a/", "/a", "//", "é", "e\u{301}",
     "\u{301}x", "鍵", "🔑", "\"", "'", "{a}", "a\nb", "a\r\nb", "\u{0}", "-", "_fence", "$", "%2F",
     String(repeating: "k", count: 5000),
@@ -13,7 +13,7 @@ import Testing
   @Test(arguments: StoreKind.allCases)
   func keysMayContainSpecialCharacters(kind: StoreKind) async throws {
     let store = try store(kind)
-    let keys = Self.oddKeys.map { NamespacedKey(namespace: "odd", key: $0) }
+    let keys = Self.specialKeys.map { NamespacedKey(namespace: "odd", key: $0) }
     var leases: [NamespacedKey: LockLease] = [:]
     // Hold all at once, to show that none collide.
     for key in keys { leases[key] = try await store.take(key, as: .pod(key.key)) }

@@ -14,15 +14,15 @@ import Testing
     if kind == .threeServers {
       // A grant needs only two servers. One without the lock would grant it instead of queuing.
       let cluster = try #require(SharedServers.three)
-      try await cluster.spread(held, key, of: .pod("holder", uid: "u0"))
+      try await cluster.replicate(held, key, of: .pod("holder", uid: "u0"))
     }
     var waiters = ["a", "b", "c"].map { Waiter(id: "\($0)1") }
     for index in waiters.indices {
       waiters[index] = try await store.enqueue(key, waiters[index], expecting: index)
-      if kind == .threeServers { try await spread(waiters[index], key) }
+      if kind == .threeServers { try await replicate(waiters[index], key) }
     }
-    let line = try await store.inspect(key, podUID: nil, deadline: later).waiters
-    #expect(line.map(\.pod) == ["a1", "b1", "c1"])
+    let queued = try await store.inspect(key, podUID: nil, deadline: later).waiters
+    #expect(queued.map(\.pod) == ["a1", "b1", "c1"])
 
     var holder = Holder.pod("holder", uid: "u0")
     for index in waiters.indices {
@@ -55,7 +55,7 @@ import Testing
   }
 
   /// Copies a queue entry from a quorum to every server, as the waiter's next requests would.
-  private func spread(_ waiter: Waiter, _ key: NamespacedKey) async throws {
+  private func replicate(_ waiter: Waiter, _ key: NamespacedKey) async throws {
     let store = try store(.threeServers)
     try await waitUntil("every server knows \(waiter.id)") {
       _ = try await store.enqueue(key, waiter)
@@ -76,14 +76,14 @@ import Testing
   @Test(arguments: StoreKind.allCases)
   func aReleaseWakesTheFirstWaiter(kind: StoreKind) async throws {
     let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "told")
+    let key = NamespacedKey(namespace: "team", key: "wakeup")
     let turns = Observed(0)
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
       group.addTask {
         await store.watchWaitQueue(key, Waiter(id: "a1")) { turns.update { $0 += 1 } }
       }
-      try await withDeadline(.seconds(60), "the first in line is told") {
+      try await withDeadline(.seconds(60), "the first waiter is woken") {
         // A release before the watch has started may be missed, so repeat it.
         while turns.current == 0 {
           let lease = try await store.take(key, as: .pod("holder", uid: "u0"))

@@ -61,17 +61,17 @@ import Testing
         #expect(error.quorum == 2 && error.members == 3)
         return error.failures.count == 3
       }
-      let soon = { time.now + .milliseconds(600) }
+      let shortDeadline = { time.now + .milliseconds(600) }
       let claim = try await storeError {
-        try await store.acquire(key, as: .pod("c"), ttl: .seconds(60), deadline: soon())
+        try await store.acquire(key, as: .pod("c"), ttl: .seconds(60), deadline: shortDeadline())
       }
       #expect(claim.kind == .noQuorum)
       _ = try await storeError {
         try await store.extend(
           key, .init(token: lease.token), as: .pod("a", uid: "u1"), ttl: .seconds(300),
-          deadline: soon())
+          deadline: shortDeadline())
       }
-      _ = try await storeError { try await store.check(deadline: soon()) }
+      _ = try await storeError { try await store.check(deadline: shortDeadline()) }
       try servers[1].resume()
       try await servers[0].restart()
       let again = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"))
@@ -102,7 +102,7 @@ import Testing
     try await withEtcdStore(3, configure: { $0.attemptTimeout = .milliseconds(400) }) {
       servers, store in
       let key = NamespacedKey(namespace: "team", key: "contended")
-      let witness = Witness()
+      let detector = OverlapDetector()
       try await withThrowingTaskGroup(of: Void.self) { group in
         defer { group.cancelAll() }
         for number in 0..<Soak.size(3, soaking: 6) {
@@ -115,10 +115,10 @@ import Testing
                 try await Task.sleep(for: .milliseconds(100))
                 continue
               }
-              await witness.enter(lease.fencingToken)
+              await detector.enter(lease.fencingToken)
               // Long enough for a second holder to be seen.
               try await Task.sleep(for: .milliseconds(50))
-              await witness.leave()
+              await detector.leave()
               while (try? await store.release(
                 key, token: lease.token, podUID: uid, deadline: time.now + .seconds(5))) == nil
               { try Task.checkCancellation() }
@@ -130,21 +130,21 @@ import Testing
           try await Task.sleep(for: .milliseconds(700))
           try servers[turn % 3].resume()
         }
-        let entries = await witness.entries
+        let entries = await detector.entries
         try await waitUntil("the lock has another owner again") {
-          await witness.entries > entries + 1
+          await detector.entries > entries + 1
         }
       }
-      #expect(await witness.overlaps == 0)
-      #expect(await witness.isGrowing)
+      #expect(await detector.overlaps == 0)
+      #expect(await detector.tokensIncrease)
     }
   }
 
   /// Tracks how many holders are in the critical section.
-  private actor Witness {
+  private actor OverlapDetector {
     private(set) var overlaps = 0
     private(set) var entries = 0
-    private(set) var isGrowing = true
+    private(set) var tokensIncrease = true
     private var inside = 0
     private var last: UInt64 = 0
 
@@ -152,7 +152,7 @@ import Testing
       inside += 1
       entries += 1
       if inside > 1 { overlaps += 1 }
-      if fencingToken <= last { isGrowing = false }
+      if fencingToken <= last { tokensIncrease = false }
       last = fencingToken
     }
 

@@ -81,9 +81,10 @@ import Testing
       let lease = try await store.take(key, as: .pod("a", uid: "u1"))
       #expect(
         try await store.writeStartRecord(key, token: lease.token, podUID: "u1", deadline: later))
-      _ = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"), isOpened: true)
+      _ = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"), hasStartRecord: true)
       try await servers[0].etcdctl("del", lease.token.text)
-      let late = try await store.extend(key, lease.token, as: .pod("a", uid: "u1"), isOpened: true)
+      let late = try await store.extend(
+        key, lease.token, as: .pod("a", uid: "u1"), hasStartRecord: true)
       #expect(late.isNotHeld && late.owner == nil)
       #expect(try await store.inspect(key, podUID: "u1", deadline: later).hasStartRecord)
       try await store.deleteStartRecord(key, podUID: "u1", deadline: later)

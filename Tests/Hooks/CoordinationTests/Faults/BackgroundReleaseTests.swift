@@ -77,7 +77,7 @@ import Testing
   @Test func aReleaseReachesAServerThatWasUnavailable() async throws {
     try await withCluster(3, settings: .init(appendOnly: true), clock: StoppedTime()) { cluster in
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-      try await cluster.spread(lease, key)
+      try await cluster.replicate(lease, key)
       try await cluster.servers[2].kill()
       #expect(
         try await cluster.store.release(key, token: lease.token, podUID: "u1", deadline: later))
@@ -121,7 +121,7 @@ import Testing
   @Test func gracefulShutdownRunsQueuedReleases() async throws {
     try await withCluster(3) { cluster in
       let store = RedlockStore(
-        clients: [lane(cluster.servers.map(client))], configuration: .withoutTimeout,
+        clients: [eventLoopClients(cluster.servers.map(client))], configuration: .withoutTimeout,
         logger: .silent)
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)
       let keys = (0..<Soak.size(50, soaking: 300)).map {
@@ -144,7 +144,7 @@ import Testing
   @Test func shutdownCompletesWhenNoServerIsReachable() async throws {
     try await withCluster(3) { cluster in
       let store = RedlockStore(
-        clients: [lane(cluster.servers.map(client))], configuration: .withoutTimeout,
+        clients: [eventLoopClients(cluster.servers.map(client))], configuration: .withoutTimeout,
         logger: .silent)
       for server in cluster.servers { try await server.kill() }
       let services = ServiceGroup(services: [StoreService(store: store)], logger: .silent)

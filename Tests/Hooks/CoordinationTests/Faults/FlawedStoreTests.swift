@@ -47,7 +47,7 @@ import Testing
                 register: register)
               group.addTask {
                 var random = SeededRandom(seed: UInt64(number))
-                while !Task.isCancelled { try? await worker.live(using: &random) }
+                while !Task.isCancelled { try? await worker.runRound(using: &random) }
               }
             }
             try await body(register)
@@ -63,7 +63,7 @@ import Testing
     let store: FlawedStore
     let register: FencedRegister
 
-    func live(using random: inout SeededRandom) async throws {
+    func runRound(using random: inout SeededRandom) async throws {
       try await Task.sleep(for: .milliseconds(Int.random(in: 1...40, using: &random)))
       let holder = Holder.pod(name, uid: name)
       guard var lease = try await store.acquire(as: holder) else { return }

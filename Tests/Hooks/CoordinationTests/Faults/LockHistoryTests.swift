@@ -11,7 +11,9 @@ import Testing
     return history.violations(bound).map(\.kind)
   }
 
-  private func said(_ holder: String, _ token: UInt64, at second: Int) -> LockHistory.HolderReport {
+  private func statement(_ holder: String, _ token: UInt64, at second: Int)
+    -> LockHistory.HolderReport
+  {
     LockHistory.HolderReport(
       holder, token: token, requestedAt: .seconds(second),
       respondedAt: .milliseconds(second * 1000 + 500))
@@ -26,7 +28,8 @@ import Testing
       ]
       // A single holder's fencing token may grow, or stay the same across a restart.
       $0.reports = [
-        said("a", 1, at: 1), said("a", 2, at: 2), said("b", 4, at: 3), said("a", 5, at: 5),
+        statement("a", 1, at: 1), statement("a", 2, at: 2), statement("b", 4, at: 3),
+        statement("a", 5, at: 5),
       ]
       $0.writes = [
         .init("a", token: 1), .init("a", token: 2), .init("b", token: 4), .init("b", token: 4),
@@ -59,13 +62,15 @@ import Testing
 
   @Test func holdingAfterASuccessorIsReported() {
     #expect(
-      kinds { $0.reports = [said("a", 1, at: 1), said("b", 2, at: 2), said("a", 1, at: 3)] }
+      kinds {
+        $0.reports = [statement("a", 1, at: 1), statement("b", 2, at: 2), statement("a", 1, at: 3)]
+      }
         == [.twoHeld])
     // Concurrent requests may complete in any order.
     #expect(
       kinds {
         $0.reports = [
-          said("a", 1, at: 1), said("b", 2, at: 3),
+          statement("a", 1, at: 1), statement("b", 2, at: 3),
           .init("a", token: 1, requestedAt: .seconds(2), respondedAt: .seconds(4)),
         ]
       }.isEmpty)
@@ -74,7 +79,7 @@ import Testing
   @Test(arguments: [1, 2] as [UInt64])
   func aNonIncreasingFencingTokenIsReported(token: UInt64) {
     #expect(
-      kinds { $0.reports = [said("a", 2, at: 1), said("b", token, at: 2)] }
+      kinds { $0.reports = [statement("a", 2, at: 1), statement("b", token, at: 2)] }
         == [.tokenDidNotGrow])
   }
 

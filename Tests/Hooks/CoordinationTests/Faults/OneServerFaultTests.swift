@@ -15,7 +15,7 @@ import Testing
       let free = NamespacedKey(namespace: "team", key: "free")
       let held = NamespacedKey(namespace: "team", key: "held")
       let before = try await store.take(held, as: .pod("a", uid: "u1"))
-      try await cluster.spread(before, held)
+      try await cluster.replicate(before, held)
       try await cluster.with(fault, at: node) {
         try await withDeadline(.seconds(60), "all decisions are made") {
           let lease = try await store.take(free, as: .pod("b", uid: "u2"))
@@ -47,7 +47,7 @@ import Testing
       let key = NamespacedKey(namespace: "team", key: "held")
       let holder = Holder.pod("a", uid: "u1")
       let lease = try await cluster.store.take(key, as: holder)
-      try await cluster.spread(lease, key)
+      try await cluster.replicate(lease, key)
       #expect(
         try await store.writeStartRecord(key, token: lease.token, podUID: "u1", deadline: later))
       try await cluster.with(fault, at: node) {
@@ -76,7 +76,7 @@ import Testing
       let key = NamespacedKey(namespace: "team", key: "restored")
       let holder = Holder.pod("a", uid: "u1")
       let lease = try await cluster.store.take(key, as: holder)
-      try await cluster.spread(lease, key)
+      try await cluster.replicate(lease, key)
       for node in 0..<3 {
         try await cluster.servers[node].restart(empty: true)
         try await cluster.waitUntilConnected()
@@ -91,7 +91,7 @@ import Testing
           try await cluster.values(of: key)[node] == nil
         }
         let next = try await cluster.store.extend(
-          key, lease.token, as: holder, knowing: lease.fencingToken, isOpened: true)
+          key, lease.token, as: holder, knowing: lease.fencingToken, hasStartRecord: true)
         #expect(next.lease?.fencingToken == lease.fencingToken)
         let text = LockRecord(token: lease.token, holder: holder).text
         #expect(try await cluster.values(of: key) == [text, text, text])
@@ -107,7 +107,7 @@ import Testing
     try await withCluster(3) { cluster in
       let key = NamespacedKey(namespace: "team", key: "forgotten")
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-      try await cluster.spread(lease, key)
+      try await cluster.replicate(lease, key)
       for redis in cluster.direct[..<2] { try await redis.command("DEL", key.description) }
       let next = try await cluster.store.extend(
         key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)

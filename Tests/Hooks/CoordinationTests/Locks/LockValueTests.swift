@@ -45,23 +45,23 @@ import Testing
   @Test func errorsNameTheFailedMembersAndReasons() {
     let key = NamespacedKey(namespace: "team", key: "a")
     let failures = [
-      StoreError.MemberFailure(member: "r1:6379", reason: "no answer in time"),
+      StoreError.MemberFailure(member: "r1:6379", reason: "timed out"),
       StoreError.MemberFailure(member: "r2:6379", reason: "refused"),
     ]
     #expect(
       StoreError(.noQuorum, key: key, quorum: 2, members: 3, failures: failures).description
-        == "team/a: 2 of 3 members of the store must answer, but r1:6379: no answer in time; "
+        == "team/a: 2 of 3 members of the store must answer, but r1:6379: timed out; "
         + "r2:6379: refused")
     #expect(
       StoreError(.noQuorum, key: nil, quorum: 1, members: 1).description
         == "the store must answer, but too few did")
     #expect(
       StoreError(.contended, key: key, quorum: 2, members: 3).description
-        == "team/a: the answers were split (contenders at once, or a stale lock that runs out"
-        + " by itself); try again")
+        == "team/a: the answers were split (concurrent contenders, or a stale lock that"
+        + " will expire); try again")
     #expect(
       StoreError(.contended, key: key, quorum: 2, members: 3, failures: [failures[1]])
-        .description.hasSuffix("; try again; did not answer: r2:6379: refused"))
+        .description.hasSuffix("; try again; no response from r2:6379: refused"))
     #expect(
       StoreError(.cancelled, key: key, quorum: 2, members: 3).description
         == "team/a: cancelled before the store responded")

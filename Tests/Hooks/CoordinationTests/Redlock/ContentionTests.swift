@@ -48,7 +48,7 @@ import Testing
   @Test func everyContenderEventuallyHoldsTheLock() async throws {
     let stores = Array(repeating: RedlockStore.Configuration.withoutTimeout, count: 8)
     try await withCluster(3, stores: stores) { cluster in
-      let hands = Observed(Hands())
+      let holderCounter = Observed(HolderCounter())
       let contenders = Soak.size(16, soaking: 40)
       try await withThrowingDiscardingTaskGroup { group in
         for contender in 0..<contenders {
@@ -60,9 +60,9 @@ import Testing
                 try await Task.sleep(for: .milliseconds(Int.random(in: 1...40)))
                 continue
               }
-              #expect(hands.update { $0.take(lease) } == 1)
+              #expect(holderCounter.update { $0.take(lease) } == 1)
               await Task.yield()
-              hands.update { $0.holders -= 1 }
+              holderCounter.update { $0.holders -= 1 }
               #expect(
                 try await store.release(
                   Self.key, token: lease.token, podUID: nil, deadline: later))
@@ -71,13 +71,13 @@ import Testing
           }
         }
       }
-      let given = hands.current.tokens
+      let given = holderCounter.current.tokens
       #expect(given.count == contenders)
       #expect(zip(given, given.dropFirst()).allSatisfy { $0 < $1 }, "\(given)")
     }
   }
 
-  private struct Hands: Sendable {
+  private struct HolderCounter: Sendable {
     var holders = 0
     var tokens: [UInt64] = []
 

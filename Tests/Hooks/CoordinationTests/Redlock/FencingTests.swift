@@ -43,7 +43,7 @@ import Testing
         try await cluster.direct[node].command("SET", "_fence/\(key)", counter)
       }
       let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-      try await cluster.spread(lease, key)
+      try await cluster.replicate(lease, key)
       try await cluster.direct[2].command("SET", "_fence/\(key)", "1")
       let next = try await cluster.store.extend(
         key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken)
@@ -100,7 +100,7 @@ import Testing
             key, lease.token, as: .pod("a", uid: "u1"), knowing: lease.fencingToken
           ).lease
         }
-        try await cluster.spread(lease, key)
+        try await cluster.replicate(lease, key)
         #expect(try await extend() != nil)
         try await cluster.servers[round % 3].restart(empty: true)
         #expect(try await cluster.direct[round % 3].exists(key) == false)
@@ -118,7 +118,7 @@ import Testing
         #expect(next.fencingToken > last)
         last = next.fencingToken
         cluster.servers[(round + 1) % 3].resume()
-        try await cluster.spread(next, key, of: .pod("b", uid: "u2"))
+        try await cluster.replicate(next, key, of: .pod("b", uid: "u2"))
         _ = try await cluster.store.release(
           key, token: next.token, podUID: "u2", deadline: later)
         try await cluster.waitUntilNothingIsLeft(of: key)

@@ -6,10 +6,10 @@ import Testing
 
 /// The Redis layout, which existing installations and other implementations share.
 @Suite(.sharedServers) struct LayoutTests {
-  private func lone() throws -> Cluster { try #require(SharedServers.one) }
+  private func singleServerCluster() throws -> Cluster { try #require(SharedServers.one) }
 
   @Test func aLockHasATTLAndALongerLivedCounter() async throws {
-    let cluster = try lone()
+    let cluster = try singleServerCluster()
     let key = NamespacedKey(namespace: "team", key: "layout")
     let lease = try await cluster.store.take(
       key, as: .pod("a", uid: "u1"), ttl: .seconds(1000))
@@ -18,13 +18,13 @@ import Testing
     let redis = cluster.direct[0]
     let value = try await redis.command("GET", "team/layout").string
     #expect(value == LockRecord(token: lease.token, holder: .pod("a", uid: "u1")).text)
-    let lockLife = try await redis.command("PTTL", "team/layout").integer
-    #expect((800_000...1_000_000).contains(try #require(lockLife)))
+    let lockTTL = try await redis.command("PTTL", "team/layout").integer
+    #expect((800_000...1_000_000).contains(try #require(lockTTL)))
     let month: Int64 = 30 * 24 * 3_600_000
     #expect(try await redis.command("GET", "_fence/team/layout").integer == 1)
     for key in ["_fence/team/layout", "_opened/team/layout/u1"] {
-      let life = try #require(try await redis.command("PTTL", key).integer)
-      #expect((month - 200_000...month + 1_000_000).contains(life), "\(key)")
+      let remainingTTL = try #require(try await redis.command("PTTL", key).integer)
+      #expect((month - 200_000...month + 1_000_000).contains(remainingTTL), "\(key)")
     }
     #expect(
       try await redis.command("GET", "_opened/team/layout/u1").string == lease.token.text)
@@ -32,7 +32,7 @@ import Testing
 
   /// One step of `SCAN` covers about 1,000 keys.
   @Test func locksAreListedAcrossScanSteps() async throws {
-    let cluster = try lone()
+    let cluster = try singleServerCluster()
     try await cluster.direct[0].command(
       "EVAL", "for number = 1, 2500 do redis.call('SET', 'scanned/' .. number, 'token') end", "0")
     let keys = try await cluster.store.keys(deadline: later)
@@ -40,7 +40,7 @@ import Testing
   }
 
   @Test func aBareTokenOfAnotherImplementationIsALock() async throws {
-    let cluster = try lone()
+    let cluster = try singleServerCluster()
     let store = cluster.store
     let key = NamespacedKey(namespace: "team", key: "legacy")
     try await cluster.direct[0].command("SET", "team/legacy", "bare-token")
@@ -58,7 +58,7 @@ import Testing
 
   @Test(arguments: ["", " ", "a b c", "-", "%S+", "\u{FFFF}", "\u{0}\u{1}", "{}"])
   func anyValueAtTheKeyIsAForeignLock(value: String) async throws {
-    let cluster = try lone()
+    let cluster = try singleServerCluster()
     let key = NamespacedKey(namespace: "hostile", key: "value-\(value)")
     try await cluster.direct[0].command("SET", key.description, value)
     #expect(
@@ -74,7 +74,7 @@ import Testing
   }
 
   @Test func invalidUTF8IsAForeignLock() async throws {
-    let cluster = try lone()
+    let cluster = try singleServerCluster()
     let key = NamespacedKey(namespace: "hostile", key: "bytes")
     try await cluster.direct[0].command(
       "EVAL", "return redis.call('SET', KEYS[1], '\\255\\254\\0\\128 \\200')", "1",
@@ -85,7 +85,7 @@ import Testing
   }
 
   @Test func aNonNumericCounterDoesNotHideTheLock() async throws {
-    let cluster = try lone()
+    let cluster = try singleServerCluster()
     let key = NamespacedKey(namespace: "hostile", key: "counter")
     let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
     try await cluster.direct[0].command("SET", "_fence/\(key)", "nonsense")

@@ -54,7 +54,7 @@ import Testing
     (5, "ooo", .ours), (5, "xxx", .unavailable), (5, "xxoo", .open), (5, "xxooo", .ours),
     (5, "xxooA", .split), (5, "ooAAB", .split), (5, "BAoBB", .second),
   ])
-  func theOutcomeIs(members: Int, responses: String, expected: Outcome) {
+  func votesProduceTheExpectedOutcome(members: Int, responses: String, expected: Outcome) {
     let responses = responses.compactMap { Response(rawValue: $0) }
     #expect(Self.outcome(Self.tally(responses, members: members)) == expected)
   }
@@ -82,7 +82,7 @@ import Testing
     check((outcome == .second) == (count(.secondOther) >= majority), "the second other's")
     check((outcome == .unavailable) == (count(.failure) > members - majority), "unavailable")
     check(left > 0 || outcome != .open, "open although all have answered")
-    check(outcome != .split || left == 0, "split although some are silent")
+    check(outcome != .split || left == 0, "split although some have not responded")
     let lost = count(.free) + count(.firstOther) + count(.secondOther)
     check(tally.isCertainlyNotOurs == (lost > members - majority), "certainly not ours")
     if left == 0 { return }

@@ -61,8 +61,8 @@ import Testing
     #expect(try await raiseCounter(token, 3) == 5)
     #expect(try await raiseCounter(.random(), 9) == nil)
     #expect(try await raiseCounter(token, 1 << 53) == 1 << 53)
-    let life = try await subject.redis.command("PTTL", subject.keys.fence).integer
-    #expect(try #require(life) > 29 * 24 * 3_600_000)
+    let remainingTTL = try await subject.redis.command("PTTL", subject.keys.fence).integer
+    #expect(try #require(remainingTTL) > 29 * 24 * 3_600_000)
   }
 
   @Test func restoringNeverReplacesALockNorLowersACounter() async throws {

@@ -11,10 +11,11 @@ import Testing
   private let clock = ShiftedTime()
 
   private func extend(
-    _ cluster: Cluster, _ lease: LockLease, isOpened: Bool = false
+    _ cluster: Cluster, _ lease: LockLease, hasStartRecord: Bool = false
   ) async throws -> LockLease? {
     try await cluster.store.extend(
-      key, .init(token: lease.token, fencingToken: lease.fencingToken, hasStartRecord: isOpened),
+      key,
+      .init(token: lease.token, fencingToken: lease.fencingToken, hasStartRecord: hasStartRecord),
       as: .pod("b", uid: "u2"), ttl: .seconds(300), deadline: clock.now + .seconds(60)
     ).lease
   }
@@ -34,7 +35,7 @@ import Testing
       // The store stops with the holder, so the release never reaches the third server.
       let first = try await withStores(on: servers) { cluster in
         let lease = try await cluster.store.take(key, as: .pod("a", uid: "u1"))
-        try await cluster.spread(lease, key)
+        try await cluster.replicate(lease, key)
         try await servers[2].kill()
         #expect(
           try await cluster.store.release(key, token: lease.token, podUID: "u1", deadline: later))
@@ -49,7 +50,7 @@ import Testing
         #expect(try await extend(cluster, lease) != nil)
         #expect(try await cluster.values(of: key)[2]?.hasPrefix(first.token.text) == true)
         advancePastAttempts()
-        #expect(try await extend(cluster, lease, isOpened: true) != nil)
+        #expect(try await extend(cluster, lease, hasStartRecord: true) != nil)
         let text = LockRecord(token: lease.token, holder: .pod("b", uid: "u2")).text
         #expect(try await cluster.values(of: key) == [text, text, text])
         #expect(try await cluster.counters(of: key)[2] >= Int64(lease.fencingToken))
@@ -86,20 +87,20 @@ import Testing
 
   @Test func aTokenIsStaleOnceItIsKnownForLongEnough() {
     var strays = StrayTokens()
-    func see(_ tokens: String..., at now: Duration) -> Set<String> {
-      let settled = strays.observe(
+    func observe(_ tokens: String..., at now: Duration) -> Set<String> {
+      let replaceable = strays.observe(
         Set(tokens.map(Token.init)), of: key, start: now, now: now + .seconds(1),
         minimumAge: .seconds(5))
-      return Set(settled.map(\.text))
+      return Set(replaceable.map(\.text))
     }
-    #expect(see("a", at: .seconds(0)) == [])
+    #expect(observe("a", at: .seconds(0)) == [])
     // The age counts from 1 s, when the responses arrived.
-    #expect(see("a", "b", at: .seconds(5)) == [])
-    #expect(see("a", "b", at: .seconds(6)) == ["a"])
-    #expect(see("b", at: .seconds(11)) == ["b"])
-    #expect(see("a", at: .seconds(100)) == [])
-    #expect(see(at: .seconds(200)) == [])
-    #expect(see("a", at: .seconds(300)) == [])
+    #expect(observe("a", "b", at: .seconds(5)) == [])
+    #expect(observe("a", "b", at: .seconds(6)) == ["a"])
+    #expect(observe("b", at: .seconds(11)) == ["b"])
+    #expect(observe("a", at: .seconds(100)) == [])
+    #expect(observe(at: .seconds(200)) == [])
+    #expect(observe("a", at: .seconds(300)) == [])
   }
 
   @Test func extendingCopiesTheStartRecordToEveryServer() async throws {
@@ -119,11 +120,11 @@ import Testing
         }
         #expect(try await records() == [nil, nil, nil])
         try await cluster.direct[0].command("SET", "_opened/\(key)/u2", lease.token.text)
-        #expect(try await extend(cluster, lease, isOpened: true) != nil)
+        #expect(try await extend(cluster, lease, hasStartRecord: true) != nil)
         #expect(try await records().allSatisfy { $0 == lease.token.text })
         for redis in cluster.direct {
-          let life = try await redis.command("PTTL", "_opened/\(key)/u2").integer
-          #expect(try #require(life) > 29 * 24 * 3_600_000)
+          let remainingTTL = try await redis.command("PTTL", "_opened/\(key)/u2").integer
+          #expect(try #require(remainingTTL) > 29 * 24 * 3_600_000)
         }
       }
     }

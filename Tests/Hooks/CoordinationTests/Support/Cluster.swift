@@ -38,7 +38,7 @@ func withStores<Result: Sendable>(
     servers.indices.map { client(of: servers[($0 + turn) % servers.count]) }
   }
   let stores = zip(sets, configurations).map {
-    RedlockStore(clients: [lane($0)], configuration: $1, time: clock, logger: .silent)
+    RedlockStore(clients: [eventLoopClients($0)], configuration: $1, time: clock, logger: .silent)
   }
   return try await withThrowingTaskGroup(of: Void.self) { group in
     defer { group.cancelAll() }
@@ -53,7 +53,7 @@ func withStores<Result: Sendable>(
 }
 
 /// All connections on one event loop.
-func lane(_ clients: [RedisClient]) -> RedlockStore.EventLoopClients {
+func eventLoopClients(_ clients: [RedisClient]) -> RedlockStore.EventLoopClients {
   RedlockStore.EventLoopClients(
     eventLoop: MultiThreadedEventLoopGroup.singleton.any(), clients: clients)
 }
@@ -120,7 +120,7 @@ extension Cluster {
   }
 
   /// Copies a lock from a quorum to every server, as its holder's first renewal would.
-  func spread(
+  func replicate(
     _ lease: LockLease, _ key: NamespacedKey, of holder: Holder = .pod("a", uid: "u1")
   ) async throws {
     let store = store

@@ -37,10 +37,11 @@ extension LockStore {
 
   func extend(
     _ key: NamespacedKey, _ token: Token, as holder: Holder, knowing fencingToken: UInt64? = nil,
-    isOpened: Bool = false, ttl: Duration = .seconds(300)
+    hasStartRecord: Bool = false, ttl: Duration = .seconds(300)
   ) async throws -> LockExtension {
     try await extend(
-      key, .init(token: token, fencingToken: fencingToken, hasStartRecord: isOpened), as: holder,
+      key, .init(token: token, fencingToken: fencingToken, hasStartRecord: hasStartRecord),
+      as: holder,
       ttl: ttl, deadline: later)
   }
 

@@ -82,5 +82,5 @@ import Testing
   }
 
   @Test(arguments: ["a", "/~", "/~2", "a/b"])
-  func refusesBadPointers(text: String) { #expect(JSONPointer(parsing: text) == nil) }
+  func rejectsInvalidPointers(text: String) { #expect(JSONPointer(parsing: text) == nil) }
 }

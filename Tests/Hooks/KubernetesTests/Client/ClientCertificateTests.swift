@@ -24,26 +24,29 @@ struct ClientCertificateTests {
       let transport = ScriptedTransport { channel in
         try channel.pipeline.syncOperations.addHandler(NIOSSLServerHandler(context: context))
       }
-      let me = try files.issue(commonName: "me")
+      let identity = try files.issue(commonName: "me")
       try await withScriptedServer(over: transport) { connection in
         _ = try await connection.readHead()
         try await connection.write("HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\n{}")
       } _: { port in
-        var access = KubernetesConfiguration(
+        var clientConfiguration = KubernetesConfiguration(
           server: HTTPOrigin(usesTLS: true, host: "127.0.0.1", port: port))
-        access.authorities = .bytes(Array(files.authority.utf8))
-        let refusal = await response(access)
+        clientConfiguration.authorities = .bytes(Array(files.authority.utf8))
+        let refusal = await response(clientConfiguration)
         #expect(refusal == nil)
-        access.certificate = (.bytes(Array(me.certificate.utf8)), .bytes(Array(me.key.utf8)))
-        let response = await response(access)
+        clientConfiguration.certificate = (
+          .bytes(Array(identity.certificate.utf8)), .bytes(Array(identity.key.utf8))
+        )
+        let response = await response(clientConfiguration)
         #expect(response == Array("{}".utf8))
       }
     }
   }
 
-  private func response(_ access: KubernetesConfiguration) async -> [UInt8]? {
+  private func response(_ clientConfiguration: KubernetesConfiguration) async -> [UInt8]? {
     let client = KubernetesClient(
-      access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, readFile: { _ in [] })
+      clientConfiguration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
+      readFile: { _ in [] })
     return try? await client.perform(.init(target: "/"))
   }
 }

@@ -22,27 +22,27 @@ struct KubeconfigTests {
 
   @Test func theCurrentContextGivesServerAndCredentials() throws {
     let authority = Data("PEM".utf8).base64EncodedString()
-    let access = try read(
+    let configuration = try read(
       cluster: """
         {"server":"https://10.0.0.1:6443/k8s/","certificate-authority-data":"\(authority)"}
         """,
       user: #"{"token":"secret","client-certificate":"me.crt","client-key":"/keys/me.key"}"#)
-    #expect(access.server == HTTPOrigin(usesTLS: true, host: "10.0.0.1", port: 6443))
-    #expect(access.path == "/k8s")
-    #expect(access.authorities == .bytes(Array("PEM".utf8)))
-    #expect(access.token == .bytes(Array("secret".utf8)))
-    #expect(access.certificate?.chain == .file("/etc/kube/me.crt"))
-    #expect(access.certificate?.key == .file("/keys/me.key"))
-    #expect("\(access)" == "https://10.0.0.1:6443/k8s")
+    #expect(configuration.server == HTTPOrigin(usesTLS: true, host: "10.0.0.1", port: 6443))
+    #expect(configuration.path == "/k8s")
+    #expect(configuration.authorities == .bytes(Array("PEM".utf8)))
+    #expect(configuration.token == .bytes(Array("secret".utf8)))
+    #expect(configuration.certificate?.chain == .file("/etc/kube/me.crt"))
+    #expect(configuration.certificate?.key == .file("/keys/me.key"))
+    #expect("\(configuration)" == "https://10.0.0.1:6443/k8s")
   }
 
   @Test func aTokenFileTakesPrecedence() throws {
-    let access = try read(
+    let configuration = try read(
       cluster: #"{"server":"https://a","tls-server-name":"b"}"#,
       user: #"{"token":"old","tokenFile":"token"}"#)
-    #expect(access.token == .file("/etc/kube/token"))
-    #expect(access.server.host == "b")
-    #expect(access.address == "a")
+    #expect(configuration.token == .file("/etc/kube/token"))
+    #expect(configuration.server.host == "b")
+    #expect(configuration.address == "a")
   }
 
   @Test(
@@ -94,14 +94,16 @@ struct KubeconfigTests {
   @Test("YAML files are merged, and relative paths are resolved against their own file")
   func files() throws {
     let files = ["/a/config": Self.cluster, "/b/config": Self.user]
-    let access = try KubernetesConfiguration(kubeconfigs: ["/a/config", "/gone", "/b/config"]) {
+    let configuration = try KubernetesConfiguration(kubeconfigs: [
+      "/a/config", "/gone", "/b/config",
+    ]) {
       path in
       guard let text = files[path] else { throw CancellationError() }
       return Array(text.utf8)
     }
-    #expect("\(access)" == "https://127.0.0.1:40000")
-    #expect(access.authorities == .file("/a/ca.crt"))
-    #expect(access.token == .file("/b/token"))
+    #expect("\(configuration)" == "https://127.0.0.1:40000")
+    #expect(configuration.authorities == .file("/a/ca.crt"))
+    #expect(configuration.token == .file("/b/token"))
   }
 
   @Test("An error mentions the missing file")
@@ -116,7 +118,7 @@ struct KubeconfigTests {
   }
 
   @Test("Unsupported YAML is rejected with its line and a workaround")
-  func unreadable() {
+  func rejectsUnsupportedYAML() {
     let error = #expect(throws: KubernetesError.self) {
       try KubernetesConfiguration(kubeconfig: "config") { _ in
         Array("kind: Config\nusers: *all\n".utf8)
@@ -128,11 +130,11 @@ struct KubeconfigTests {
 
   @Test func loadsTheInClusterConfiguration() throws {
     let variables = ["KUBERNETES_SERVICE_HOST": "fd00::1", "KUBERNETES_SERVICE_PORT": "443"]
-    let access = try #require(
+    let configuration = try #require(
       KubernetesConfiguration.inCluster(environment: variables, directory: "/sa") { _ in [] })
-    #expect("\(access)" == "https://[fd00::1]")
-    #expect(access.token == .file("/sa/token"))
-    #expect(access.authorities == .file("/sa/ca.crt"))
+    #expect("\(configuration)" == "https://[fd00::1]")
+    #expect(configuration.token == .file("/sa/token"))
+    #expect(configuration.authorities == .file("/sa/ca.crt"))
     #expect(KubernetesConfiguration.inCluster(environment: [:]) { _ in [] } == nil)
     // A Pod that gets no token (`automountServiceAccountToken: false`).
     #expect(

@@ -20,9 +20,9 @@ struct KubeconfigYAMLTests {
       ),
       (#"a: "\u0041 #b: c""# + "\r\n'x: y': z", #"{"a":"A #b: c","x: y":"z"}"#),
       ("a: [\"b\",\n  \"c\"]", #"{"a":["b","c"]}"#),
-      ("", "null"),
+      ("", "null"), ("---\n", "null"), ("# nothing\n", "null"),
     ])
-  func texts(_ yaml: String, _ json: String) throws {
+  func parsesValidInput(_ yaml: String, _ json: String) throws {
     #expect(try KubeconfigYAML.parse(yaml) == JSONValue(parsing: json))
   }
 
@@ -31,19 +31,20 @@ struct KubeconfigYAMLTests {
     arguments: [
       ("a: 1\nb: |\n  c", 2, "block scalars"), ("a: &b c", 1, "anchors"),
       ("a: b: c", 1, "mapping values"), ("a:\n\tb: c", 2, "cannot start any token"),
-      ("a: 1\na: 2", 2, "twice"),
+      ("a: 1\na: 2", 2, "twice"), ("a: !!str b", 1, "tags"),
+      ("a: 1\nb: \u{1}", 2, "control characters"),
       ("a: 1\n  b: 2", 2, "mapping values"), ("a:\n    b: 1\n  c: 2", 3, "expected key"),
       ("a: 'b", 1, "end of stream"), ("a: 'b' c", 1, "expected key"),
       ("a: b\n\n  c", 3, "empty line"), ("a: {b: c}", 1, "not JSON"), ("hello", 1, "name: value"),
       ("a: 1\n---\nb: 2", 2, "more than one document"),
       (String(repeating: "- ", count: 100) + "a", 1, "nested"),
     ])
-  func rejectsInvalidInput(_ yaml: String, _ line: Int, _ words: String) {
-    let configurationError = #expect(throws: KubeconfigYAML.ParseError.self) {
+  func rejectsInvalidInput(_ yaml: String, _ line: Int, _ reason: String) {
+    let error = #expect(throws: KubeconfigYAML.ParseError.self) {
       try KubeconfigYAML.parse(yaml)
     }
-    #expect(configurationError?.line == line)
+    #expect(error?.line == line)
     #expect(
-      configurationError?.reason.contains(words) == true, "\(configurationError?.reason ?? "")")
+      error?.reason.contains(reason) == true, "\(error?.reason ?? "")")
   }
 }

@@ -17,12 +17,12 @@ struct PodEventTests {
     #expect(first == .create(name: "a.ab"))
     #expect(deduplicator.record(event, now: .seconds(1), suffix: 2) == .suppress)
     #expect(
-      deduplicator.record(event, now: .seconds(31), suffix: 3) == .repeat(name: "a.ab", count: 3))
+      deduplicator.record(event, now: .seconds(31), suffix: 3) == .update(name: "a.ab", count: 3))
     #expect(deduplicator.record(event, now: .seconds(700), suffix: 4) == .create(name: "a.4"))
   }
 
   @Test("An Event is created, and its repeats update its series")
-  func wire() async throws {
+  func sendsCreateAndPatchRequests() async throws {
     let time = FakeTime()
     try await StubAPIServer.with([.json(201, "{}"), .json("{}")]) { client, api in
       let events = PodEventRecorder(

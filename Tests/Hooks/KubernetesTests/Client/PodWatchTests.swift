@@ -10,7 +10,7 @@ struct PodWatchTests {
   private let time = FakeTime()
 
   /// Returns the changes up to `last`, and the requests that produced them.
-  private func follow(
+  private func runWatch(
     _ responses: [Response], until last: String, count: Int = 1
   ) async throws -> (changes: [String], requests: [String]) {
     try await StubAPIServer.with(responses) { client, api in
@@ -45,8 +45,8 @@ struct PodWatchTests {
   }
 
   @Test("Pages form one list, and the watch starts from its version")
-  func pages() async throws {
-    let seen = try await follow(
+  func listsPagesThenWatches() async throws {
+    let seen = try await runWatch(
       [
         .json(Pods.list([Pods.pod("a"), Pods.pod("b")], version: 7, next: "more/1")),
         .json(Pods.list([Pods.pod("c")], version: 7)),
@@ -59,12 +59,12 @@ struct PodWatchTests {
     #expect(seen.requests[0] == "GET /api/v1/pods?limit=100&labelSelector=managed%3Dtrue")
     #expect(seen.requests[1].contains("continue=more%2F1"))
     #expect(seen.requests[2].contains("watch=1&allowWatchBookmarks=true&resourceVersion=7&"))
-    #expect(time.naps.isEmpty)
+    #expect(time.sleeps.isEmpty)
   }
 
   @Test("A watch resumes from the last version, including a bookmark's")
-  func bookmarks() async throws {
-    let seen = try await follow(
+  func resumesFromBookmarks() async throws {
+    let seen = try await runWatch(
       [
         .json(Pods.list([], version: 7)), .watch([Pods.bookmark(20)]),
         .watch([Pods.event("MODIFIED", Pods.pod("a", version: 31))]),
@@ -73,7 +73,7 @@ struct PodWatchTests {
     #expect(seen.changes == ["listing", "listed", "+a", "-a"])
     #expect(seen.requests[2].contains("resourceVersion=20&"))
     #expect(seen.requests[3].contains("resourceVersion=31&"))
-    #expect(time.naps.isEmpty)
+    #expect(time.sleeps.isEmpty)
   }
 
   @Test(
@@ -82,10 +82,10 @@ struct PodWatchTests {
       StubAPIServer.Response.json(410, #"{"code":410,"message":"too old resource version"}"#),
       .watch([Pods.event("ERROR", #"{"code":410,"message":"too old resource version"}"#)]),
     ])
-  func expired(_ refusal: StubAPIServer.Response) async throws {
-    let seen = try await follow(
+  func relistsAfterExpiry(_ expiry: StubAPIServer.Response) async throws {
+    let seen = try await runWatch(
       [
-        .json(Pods.list([Pods.pod("a")], version: 7)), refusal,
+        .json(Pods.list([Pods.pod("a")], version: 7)), expiry,
         .json(Pods.list([Pods.pod("b")], version: 90)),
       ], until: "listed", count: 2)
     #expect(seen.changes == ["listing", "+a", "listed", "listing", "+b", "listed"])
@@ -93,7 +93,7 @@ struct PodWatchTests {
 
   @Test("An unavailable server is retried with backoff from the same version")
   func unavailableServer() async throws {
-    let seen = try await follow(
+    let seen = try await runWatch(
       [
         // A request that fails on a reused connection is retried once immediately.
         .json(Pods.list([], version: 7)), .nothing, .nothing, .json(429, "{}"), .watch([]),
@@ -101,22 +101,22 @@ struct PodWatchTests {
       ], until: "+a")
     #expect(seen.changes == ["listing", "listed", "+a"])
     #expect(seen.requests.dropFirst().allSatisfy { $0.contains("resourceVersion=7&") })
-    let naps = time.naps
-    #expect(naps.count >= 3)
-    for (number, nap) in naps.prefix(3).enumerated() {
+    let sleeps = time.sleeps
+    #expect(sleeps.count >= 3)
+    for (number, delay) in sleeps.prefix(3).enumerated() {
       let base = Duration.milliseconds(800 << number)
-      #expect(nap >= base && nap <= base * 2, "\(nap)")
+      #expect(delay >= base && delay <= base * 2, "\(delay)")
     }
   }
 
   @Test("A list that fails midway restarts")
-  func brokenList() async throws {
-    let seen = try await follow(
+  func restartsAFailedList() async throws {
+    let seen = try await runWatch(
       [
         .json(Pods.list([Pods.pod("a")], version: 7, next: "x")), .json(500, "no JSON"),
         .json(Pods.list([Pods.pod("a")], version: 8)),
       ], until: "listed")
     #expect(seen.changes == ["listing", "+a", "listing", "+a", "listed"])
-    #expect(time.naps.count == 1)
+    #expect(time.sleeps.count == 1)
   }
 }

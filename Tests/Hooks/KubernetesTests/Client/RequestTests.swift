@@ -61,7 +61,7 @@ struct RequestTests {
   }
 
   @Test("A Pod with the same name and another UID does not match")
-  func presence() async throws {
+  func matchesByUID() async throws {
     let other = #"{"metadata":{"uid":"uid-b"}}"#
     try await StubAPIServer.with([
       .json(Pods.pod("a")), .json(other), .json(404, "{}"), .json("[]"),
@@ -75,11 +75,12 @@ struct RequestTests {
   }
 
   @Test("A Pod is read consistently")
-  func current() async throws {
-    let ending = #"{"metadata":{"uid":"uid-a","name":"a","deletionTimestamp":"2026-11-21T09Z"}}"#
+  func readsAPod() async throws {
+    let terminating =
+      #"{"metadata":{"uid":"uid-a","name":"a","deletionTimestamp":"2026-11-21T09Z"}}"#
     let other = #"{"metadata":{"uid":"uid-b","name":"a"}}"#
     try await StubAPIServer.with(
-      [.json(Pods.pod("a", version: 7)), .json(ending), .json(other), .json(404, "{}")]
+      [.json(Pods.pod("a", version: 7)), .json(terminating), .json(other), .json(404, "{}")]
     ) { client, _ in
       let found = try #require(try await client.pod(pod))
       #expect(found.resourceVersion == "7")
@@ -90,12 +91,12 @@ struct RequestTests {
   }
 
   @Test("A label finds the Pods of one namespace")
-  func selection() async throws {
+  func findsPodsByLabel() async throws {
     try await StubAPIServer.with(
       [.json(Pods.list([Pods.pod("a")], version: 1)), .json(Pods.list([], version: 1))]
     ) { client, api in
-      let selection = PodSelector(namespace: "shop", label: "x/lock-id=1f")
-      let found = [try await client.hasPod(selection), try await client.hasPod(selection)]
+      let selector = PodSelector(namespace: "shop", label: "x/lock-id=1f")
+      let found = [try await client.hasPod(selector), try await client.hasPod(selector)]
       #expect(found == [true, false])
       #expect(
         api.requests[0].line

@@ -9,8 +9,8 @@ struct WatchEventTests {
     try WatchEvent.parse(Array(text.utf8))
   }
 
-  @Test func errorsAreThoseOfTheServer() {
-    for (code, kind) in [(410, KubernetesError.Kind.expired), (500, .refused(status: 500))] {
+  @Test func errorEventsCarryTheServersStatus() {
+    for (code, kind) in [(410, KubernetesError.Kind.expired), (500, .unexpectedStatus(500))] {
       let line = Pods.event("ERROR", #"{"code":\#(code),"message":"because"}"#)
       let error = #expect(throws: KubernetesError.self) { try parse(line) }
       #expect(error?.kind == kind)
@@ -19,7 +19,7 @@ struct WatchEventTests {
   }
 
   @Test("Invalid events cause an error and no crash")
-  func garbage() throws {
+  func rejectsInvalidEvents() throws {
     for text in ["", "{}", "[]", #"{"type":"ADDED"}"#, Pods.event("NEW", "{}")] {
       let error = #expect(throws: KubernetesError.self) { try parse(text) }
       #expect(error?.kind == .malformed, "\(text)")
@@ -62,7 +62,7 @@ struct WatchEventTests {
   }
 
   @Test("An unterminated line is rejected at the size limit")
-  func tooLong() throws {
+  func rejectsLongLines() throws {
     var splitter = LineSplitter(limit: 10)
     splitter.append([UInt8](repeating: 0x61, count: 10))
     #expect(try splitter.next() == nil)

@@ -79,6 +79,8 @@ struct EtcdSemaphoreKeys: Sendable {
     }
   }
 
+  /// Picks a random position in the queue of free permits.
+  ///
   /// - Parameter expected: The expected number of placeholders, or 0 to search the whole queue.
   func sample(expecting expected: Int) -> Sample {
     let name = Token.uuid().text

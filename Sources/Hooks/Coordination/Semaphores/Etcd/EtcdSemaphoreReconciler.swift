@@ -32,7 +32,7 @@ struct EtcdSemaphoreReconciler: Sendable {
       let isSuperseded = hasWrittenLength && state.record?.length != length
       guard !isSuperseded,
         let change = EtcdSemaphoreRecord.change(
-          of: state.record, queue: snapshot.free, inFlight: snapshot.inFlight, length: length,
+          of: state.record, free: snapshot.free, inFlight: snapshot.inFlight, length: length,
           step: EtcdSemaphoreRecord.step(nameLength: keys.newPlaceholder().count))
       else {
         await renewRecord(keys, lease: state.lease, deadline: deadline)

@@ -11,7 +11,7 @@ struct EtcdSemaphoreRecord: Sendable, Hashable {
   var length: Int
   /// The number of free and in-flight permits.
   var total: Int
-  /// How many missing permits, at most, the last step trimmed. They do not count as reclaimed.
+  /// The most permits that the last step may have trimmed. They do not count as reclaimed.
   var trimmed = 0
   var reclaimed = 0
   var lost = 0
@@ -36,17 +36,17 @@ struct EtcdSemaphoreRecord: Sendable, Hashable {
   ///   - known: The current record, if there is one.
   ///   - step: The maximum number of permits to add or trim.
   static func change(
-    of known: EtcdSemaphoreRecord?, queue: Int, inFlight: Int, length: Int, step: Int = 1000
+    of current: EtcdSemaphoreRecord?, free: Int, inFlight: Int, length: Int, step: Int = 1000
   ) -> Change? {
-    let total = queue + inFlight
+    let total = free + inFlight
     let filled = min(max(0, length - total), step)
-    let trimmed = min(max(0, total - length), queue, step)
-    var next = known ?? EtcdSemaphoreRecord(length: length, total: total)
+    let trimmed = min(max(0, total - length), free, step)
+    var next = current ?? EtcdSemaphoreRecord(length: length, total: total)
     next.reclaimed += max(0, next.total - total - next.trimmed)
     next.length = length
     next.total = total + filled
     next.trimmed = trimmed
-    if next == known, filled == 0, trimmed == 0 { return nil }
+    if next == current, filled == 0, trimmed == 0 { return nil }
     return Change(record: next, filled: filled, trimmed: trimmed)
   }
 }

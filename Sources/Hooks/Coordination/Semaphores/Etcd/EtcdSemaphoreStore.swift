@@ -87,6 +87,8 @@ package final class EtcdSemaphoreStore: SemaphoreStore {
     }
   }
 
+  /// Takes a free permit.
+  ///
   /// Waiters are counted in a separate request. If more permits are free than there are waiters,
   /// several concurrent callers that are not queued may therefore take one meant for a waiter.
   package func pop(

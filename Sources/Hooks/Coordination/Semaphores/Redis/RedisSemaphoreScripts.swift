@@ -27,7 +27,7 @@ enum RedisSemaphoreScripts {
   /// - `clock()`: The Unix time in seconds.
   /// - `formatSeconds(seconds)`: The text of a time. Lua's default conversion would round it.
   /// - `refreshTTLs()`: Makes an unused semaphore expire after a day, or after 30 days if permits
-  ///   are in flight. It writes only TTLs that are off by a tenth, so most calls write nothing.
+  ///   are in flight. It skips TTLs that are within 10 %, so most calls write nothing.
   private static let prelude = """
     local queue, inFlight, holders, metadata, tombstones = KEYS[1], KEYS[2], KEYS[3], KEYS[4], KEYS[5]
     local arrivals, seen, names = KEYS[6], KEYS[7], KEYS[8]
@@ -77,23 +77,23 @@ enum RedisSemaphoreScripts {
 
     """
 
-  /// Defines `counts(now, limit)`, which returns {length, reclaimed, lost, over-length ms, free, in
+  /// Defines `counts(now, staleAfter)`, which returns {length, reclaimed, lost, over-length ms, free, in
   /// flight, stale, oldest token or nil, its heartbeat age in µs, its holder or nil, waiters}.
   private static let counting =
     RedisWaitQueueScripts.prelude + """
-      local function counts(now, limit)
-        local known = redis.call('HMGET', metadata, 'length', 'reclaimed', 'lost', 'over-length-ms')
+      local function counts(now, staleAfter)
+        local stored = redis.call('HMGET', metadata, 'length', 'reclaimed', 'lost', 'over-length-ms')
         local oldest = redis.call('ZRANGE', inFlight, 0, 0, 'WITHSCORES')
-        local silence, holder = 0, false
+        local age, holder = 0, false
         if oldest[1] then
-          silence = math.floor(math.max(0, now - oldest[2]) * 1000000)
+          age = math.floor(math.max(0, now - oldest[2]) * 1000000)
           holder = redis.call('HGET', holders, oldest[1])
         end
         return {
-          known[1], known[2], known[3], known[4], redis.call('LLEN', queue),
+          stored[1], stored[2], stored[3], stored[4], redis.call('LLEN', queue),
           redis.call('ZCARD', inFlight),
-          redis.call('ZCOUNT', inFlight, '-inf', '(' .. formatSeconds(now - limit)),
-          oldest[1] or false, silence, holder, length()
+          redis.call('ZCOUNT', inFlight, '-inf', '(' .. formatSeconds(now - staleAfter)),
+          oldest[1] or false, age, holder, length()
         }
       end
 
@@ -154,29 +154,29 @@ enum RedisSemaphoreScripts {
       return {page, texts, formatSeconds(clock())}
       """)
 
-  /// Defines `reclaim(now, limit)`, which replaces the permits of stale holders with tombstones.
+  /// Defines `reclaim(now, staleAfter)`, which replaces the permits of stale holders with tombstones.
   ///
   /// It also resets heartbeats that lie in the future to now, so that a client with a wrong clock
   /// does not keep its permit longer than others.
   private static let reclaiming = """
-    local function reclaim(now, limit)
+    local function reclaim(now, staleAfter)
       local count = 0
       repeat
         local stale = redis.call(
-          'ZRANGEBYSCORE', inFlight, '-inf', '(' .. formatSeconds(now - limit), 'LIMIT', 0, 1000)
+          'ZRANGEBYSCORE', inFlight, '-inf', '(' .. formatSeconds(now - staleAfter), 'LIMIT', 0, 1000)
         if #stale > 0 then
           -- Start with a write that fails when the server is out of memory. Such a server may also
           -- have refused heartbeats, so it must not reclaim anything.
           redis.call('HINCRBY', metadata, 'reclaimed', #stale)
-          local marks = {}
+          local entries = {}
           for index, token in ipairs(stale) do
             -- The offset keeps permits that are reclaimed together in heartbeat order.
-            marks[#marks + 1] = formatSeconds(-now - (count + index) / 1000000)
-            marks[#marks + 1] = token
+            entries[#entries + 1] = formatSeconds(-now - (count + index) / 1000000)
+            entries[#entries + 1] = token
           end
           redis.call('ZREM', inFlight, unpack(stale))
           redis.call('HDEL', holders, unpack(stale))
-          redis.call('ZADD', tombstones, unpack(marks))
+          redis.call('ZADD', tombstones, unpack(entries))
         end
         count = count + #stale
       until #stale < 1000
@@ -197,10 +197,10 @@ enum RedisSemaphoreScripts {
         redis.call('EXPIRE', tombstones, day)
       end
       repeat
-        local ahead = redis.call(
+        local future = redis.call(
           'ZRANGEBYSCORE', inFlight, '(' .. formatSeconds(now), '+inf', 'LIMIT', 0, 1000)
-        for _, token in ipairs(ahead) do redis.call('ZADD', inFlight, formatSeconds(now), token) end
-      until #ahead < 1000
+        for _, token in ipairs(future) do redis.call('ZADD', inFlight, formatSeconds(now), token) end
+      until #future < 1000
     end
 
     """
@@ -212,9 +212,9 @@ enum RedisSemaphoreScripts {
   static let reconcile = RedisScript(
     name: "reconcile",
     source: prelude + counting + reclaiming + """
-      local size, limit, now = tonumber(ARGV[1]), tonumber(ARGV[2]), clock()
+      local size, staleAfter, now = tonumber(ARGV[1]), tonumber(ARGV[2]), clock()
       local free = redis.call('LLEN', queue)
-      reclaim(now, limit)
+      reclaim(now, staleAfter)
       local target = math.max(0, size - redis.call('ZCARD', inFlight))
       if free > target then
         if target == 0 then
@@ -225,12 +225,12 @@ enum RedisSemaphoreScripts {
       end
       local serial = 0
       while free < target do
-        local fresh = {}
+        local placeholders = {}
         for index = 1, math.min(1000, target - free) do
           serial = serial + 1
-          fresh[index] = ARGV[3] .. string.format('%012x', serial)
+          placeholders[index] = ARGV[3] .. string.format('%012x', serial)
         end
-        free = redis.call('RPUSH', queue, unpack(fresh))
+        free = redis.call('RPUSH', queue, unpack(placeholders))
       end
       -- Other implementations release permits without deleting their holders.
       if redis.call('HLEN', holders) > redis.call('ZCARD', inFlight) then
@@ -242,7 +242,7 @@ enum RedisSemaphoreScripts {
         redis.call('HSET', metadata, 'length', ARGV[1])
       end
       refreshTTLs()
-      return counts(now, limit)
+      return counts(now, staleAfter)
       """)
 
   /// Takes a free permit.

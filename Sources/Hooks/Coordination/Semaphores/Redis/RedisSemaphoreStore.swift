@@ -78,7 +78,7 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     let now = ContinuousClock.now
     let hasJustRecovered = connections.all.contains { node in
       node.client.lastOutage.map {
-        Self.outageExplainsSilence(
+        Self.outageExplainsMissedHeartbeats(
           $0.duration, endedAgo: $0.end.duration(to: now), staleAfter: staleAfter)
       } ?? false
     }
@@ -91,7 +91,9 @@ package final class RedisSemaphoreStore: SemaphoreStore {
   ///
   /// Holders send more than two heartbeats per `staleAfter`, so a shorter outage cannot make them
   /// stale. Clients reconnect within two seconds of its end.
-  static func outageExplainsSilence(_ outage: Duration, endedAgo: Duration, staleAfter: Duration)
+  static func outageExplainsMissedHeartbeats(
+    _ outage: Duration, endedAgo: Duration, staleAfter: Duration
+  )
     -> Bool
   {
     outage >= staleAfter / 4 && endedAgo < max(staleAfter / 8, .seconds(5))
@@ -155,6 +157,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     scheduleRelease(key, token: token, podUID: podUID, loop: connections.currentIndex)
   }
 
+  /// Releases a permit in the background.
+  ///
   /// - Parameter loop: The event loop that sent the original request. A connection preserves
   ///   order, so the release cannot overtake it.
   private func scheduleRelease(_ key: NamespacedKey, token: Token, podUID: String?, loop: Int) {
@@ -225,17 +229,20 @@ package final class RedisSemaphoreStore: SemaphoreStore {
     return Permit(token: token.text, holder: parts[1], heartbeatAge: parts[0])
   }
 
+  /// Reads all permits, one page at a time.
+  ///
   /// A permit whose heartbeat arrives between two pages is read twice. The later entry wins.
   package func permits(
     _ key: NamespacedKey, deadline: Duration
   ) async throws(StoreError) -> [Permit] {
     let pageSize = 1000
     var found: [Token: (score: Double, permit: Permit)] = [:]
-    var from = "-inf"
-    var known = 0
+    var minimumScore = "-inf"
+    var alreadyRead = 0
     while true {
       let reply = try await run(
-        RedisSemaphoreScripts.permits, key, [from, String(known), String(pageSize)], deadline)
+        RedisSemaphoreScripts.permits, key, [minimumScore, String(alreadyRead), String(pageSize)],
+        deadline)
       guard let parts = reply.array, parts.count == 3, let page = parts[0].entries,
         let holders = parts[1].array, let now = parts[2].string.flatMap(Double.init)
       else { break }
@@ -248,8 +255,8 @@ package final class RedisSemaphoreStore: SemaphoreStore {
       }
       guard page.count == pageSize, let last = page.last?.value.string else { break }
       let ties = page.reversed().prefix { $0.value.string == last }.count
-      known = last == from ? known + ties : ties
-      from = last
+      alreadyRead = last == minimumScore ? alreadyRead + ties : ties
+      minimumScore = last
     }
     return found.values.sorted {
       ($0.score, $0.permit.token.text) < ($1.score, $1.permit.token.text)

@@ -30,7 +30,7 @@ struct Kubeconfig {
     if try cluster.setting("insecure-skip-tls-verify")?.bool == true {
       throw KubeconfigFile.configurationError(
         "cluster \(clusterName) has insecure-skip-tls-verify, which allows man-in-the-middle attacks: "
-          + "give certificate-authority-data instead")
+          + "use certificate-authority-data instead")
     }
     if try cluster.text("proxy-url") != nil {
       throw KubeconfigFile.configurationError(
@@ -50,7 +50,7 @@ struct Kubeconfig {
   ) throws(KubernetesError) {
     if let method = try unsupportedAuthMethod(user) {
       throw KubeconfigFile.configurationError(
-        "user \(name) has \(method), which is not supported: give a token, a tokenFile or a client "
+        "user \(name) has \(method), which is not supported: use a token, a tokenFile or a client "
           + "certificate, for example from `kubectl create token`")
     }
     // As in kubectl, the file takes precedence, because it is the one that is rotated.

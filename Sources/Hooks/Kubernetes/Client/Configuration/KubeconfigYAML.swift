@@ -18,9 +18,15 @@ final class KubeconfigYAML {
 
   /// libyaml keeps pointers to its parser, so the address must be stable.
   private let parser = UnsafeMutablePointer<yaml_parser_t>.allocate(capacity: 1)
+  private let input: UnsafeBufferPointer<UInt8>
   private var event = yaml_event_t()
 
-  private init() { yaml_parser_initialize(parser) }
+  /// - Parameter input: Must stay valid while the document is read.
+  private init(_ input: UnsafeBufferPointer<UInt8>) {
+    self.input = input
+    yaml_parser_initialize(parser)
+    yaml_parser_set_input_string(parser, input.baseAddress, input.count)
+  }
 
   deinit {
     yaml_event_delete(&event)
@@ -32,9 +38,7 @@ final class KubeconfigYAML {
   static func parse(_ text: String) throws(ParseError) -> JSONValue {
     if text.isEmpty { return .null }
     return try Array(text.utf8).withUnsafeBufferPointer { bytes throws(ParseError) in
-      let reader = KubeconfigYAML()
-      yaml_parser_set_input_string(reader.parser, bytes.baseAddress, bytes.count)
-      return try reader.document()
+      try KubeconfigYAML(bytes).document()
     }
   }
 
@@ -126,7 +130,12 @@ final class KubeconfigYAML {
     yaml_event_delete(&event)
     guard yaml_parser_parse(parser, &event) == 1 else {
       let problem = parser.pointee.problem.map { String(cString: $0) } ?? "invalid YAML"
-      throw ParseError(line: parser.pointee.problem_mark.line + 1, reason: problem)
+      // For an invalid character, libyaml reports only a byte offset.
+      let line =
+        parser.pointee.error == YAML_READER_ERROR
+        ? input.prefix(parser.pointee.problem_offset).count { $0 == UInt8(ascii: "\n") }
+        : parser.pointee.problem_mark.line
+      throw ParseError(line: line + 1, reason: problem)
     }
     return event.type
   }

@@ -1,8 +1,9 @@
 /// Folds repeats of a recent Event into its series count, and rate-limits the updates.
 struct EventDeduplicator {
+  /// The request to send for one occurrence of an Event.
   enum Action: Equatable {
     case create(name: String)
-    case `repeat`(name: String, count: Int)
+    case update(name: String, count: Int)
     /// The repeat is counted and will be included in the next update.
     case suppress
   }
@@ -21,6 +22,8 @@ struct EventDeduplicator {
 
   private var series: [PodEvent: Series] = [:]
 
+  /// Counts one occurrence of an Event and decides what to send.
+  ///
   /// - Parameter suffix: Makes the Event's name unique among those of its Pod.
   mutating func record(_ event: PodEvent, now: Duration, suffix: UInt64) -> Action {
     if var current = series[event], now - current.lastSeen < Self.expiry {
@@ -29,7 +32,7 @@ struct EventDeduplicator {
       let isDue = now - current.lastSent >= Self.interval
       if isDue { current.lastSent = now }
       series[event] = current
-      return isDue ? .repeat(name: current.name, count: current.count) : .suppress
+      return isDue ? .update(name: current.name, count: current.count) : .suppress
     }
     if series.count >= Self.capacity {
       series = series.filter { now - $0.value.lastSeen < Self.expiry }

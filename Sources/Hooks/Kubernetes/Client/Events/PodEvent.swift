@@ -1,5 +1,6 @@
 /// A Kubernetes Event about a Pod, as `kubectl describe` shows it.
 package struct PodEvent: Sendable, Hashable {
+  /// The Event's `type`.
   package enum Severity: String, Sendable {
     case normal = "Normal"
     case warning = "Warning"

@@ -55,8 +55,8 @@ package struct PodEventRecorder: Sendable {
       switch action {
       case .create(let name):
         try await client.create(event, name: name, by: reporter, time: wallClock())
-      case .repeat(let name, let count):
-        try await client.repeat(event, name: name, count: count, time: wallClock())
+      case .update(let name, let count):
+        try await client.updateSeries(of: event, name: name, count: count, time: wallClock())
       case .suppress: break
       }
     } catch {

@@ -10,6 +10,7 @@ import NIOCore
 /// the Pods are listed again. A watch that ends within a second without an event counts as a
 /// failure, and failures are retried with backoff. No Pods are cached here.
 package struct PodWatch: Sendable {
+  /// An update to the set of matching Pods.
   package enum Change: Sendable {
     /// A full list starts. Known Pods that do not appear before it finishes have been deleted.
     case listStarted
@@ -35,18 +36,18 @@ package struct PodWatch: Sendable {
   }
 
   private let client: KubernetesClient
-  private let selection: PodSelector
+  private let selector: PodSelector
   private let time: Time
   private let logger: Logger
   private let onFailure: @Sendable () -> Void
 
   /// Creates a watch that calls `onFailure` after each failed list or watch request.
   package init(
-    _ client: KubernetesClient, _ selection: PodSelector, time: Time, logger: Logger,
+    _ client: KubernetesClient, _ selector: PodSelector, time: Time, logger: Logger,
     onFailure: @escaping @Sendable () -> Void = {}
   ) {
     self.client = client
-    self.selection = selection
+    self.selector = selector
     self.time = time
     self.logger = logger
     self.onFailure = onFailure
@@ -85,7 +86,7 @@ package struct PodWatch: Sendable {
       } catch {
         if error.kind == .cancelled { throw CancellationError() }
         // The resource version is still valid after an outage or rate limiting.
-        if error.kind != .unreachable, error.kind != .busy { version = nil }
+        if error.kind != .unreachable, error.kind != .tooManyRequests { version = nil }
         // An expired version is normal, so relist at once, unless it came from a fresh list.
         if error.kind == .expired, let listedAt, start - listedAt > Self.freshListAge { continue }
         onFailure()
@@ -102,7 +103,7 @@ package struct PodWatch: Sendable {
     _ receive: (Change) async -> Void
   ) async throws(KubernetesError) -> String {
     await receive(.listStarted)
-    let version = try await client.list(selection) { node throws(KubernetesError) in
+    let version = try await client.list(selector) { node throws(KubernetesError) in
       await receive(.upserted(try KubernetesPod(decoding: node)))
     }
     await receive(.listFinished)
@@ -115,7 +116,7 @@ package struct PodWatch: Sendable {
   private func watch(
     _ version: inout String?, _ receive: (Change?) async -> Void
   ) async throws(KubernetesError) {
-    let target = selection.target(
+    let target = selector.target(
       ("watch", "1"), ("allowWatchBookmarks", "true"), ("resourceVersion", version ?? ""),
       ("timeoutSeconds", String(Int.random(in: Self.watchSeconds))))
     let response = try await client.open(.init(target: target))

@@ -13,6 +13,8 @@ enum WatchEvent {
   /// The size limit of an event. A Kubernetes object has at most a few MiB.
   static let maximumBytes = 8 << 20
 
+  /// Parses one line of a watch response.
+  ///
   /// - Returns: The event, and the resource version from which to resume after it.
   /// - Throws: The status of an `ERROR` event, such as an expired resource version.
   static func parse(

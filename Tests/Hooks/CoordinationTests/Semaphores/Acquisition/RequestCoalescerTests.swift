@@ -15,13 +15,13 @@ import Testing
 
   init() { semaphore = Semaphore(store: store, locks: locks, name: "test", time: clock) }
 
-  private func follow(_ count: Int) async throws {
+  private func waitForFollowers(_ count: Int) async throws {
     let (semaphore, key) = (semaphore, key)
     try await waitUntil("\(count) callers wait") { semaphore.coalescer.followers(of: key) == count }
   }
 
-  private func asked(_ count: Int) async throws {
-    try await store.state.first { $0.asked.count == count ? () : nil }
+  private func waitForReconciliations(_ count: Int) async throws {
+    try await store.state.first { $0.requestedLengths.count == count ? () : nil }
   }
 
   /// Starts a caller.
@@ -43,40 +43,40 @@ import Testing
   @Test func callersDuringAReconciliationShareTheNextOne() async throws {
     store.state.update { $0.isOpen = false }
     let leader = caller(60)
-    try await asked(1)
+    try await waitForReconciliations(1)
     var others: [Task<Result<Semaphore.Acquisition, SemaphoreError>, Never>] = []
     for index in 0..<50 {
       others.append(caller(61 + index))
-      try await follow(index + 1)
+      try await waitForFollowers(index + 1)
     }
     store.state.update { $0.isOpen = true }
     #expect(await leader.value.token != nil)
     for other in others { #expect(await other.value.token != nil) }
     // The last caller's length wins.
-    #expect(store.state.current.asked == [60, 110])
+    #expect(store.state.current.requestedLengths == [60, 110])
     #expect(try await store.counts(key).numbers == [110, 59, 51])
   }
 
   @Test func callersDuringTheLockWaitJoinTheBatch() async throws {
     let token = try await holdLock()
     let leader = caller(10)
-    try await follow(0)
+    try await waitForFollowers(0)
     let others = (0..<20).map { _ in caller(30) }
-    try await follow(20)
+    try await waitForFollowers(20)
     try await freeLock(token)
     #expect(await leader.value.token != nil)
     for other in others { #expect(await other.value.token != nil) }
-    #expect(store.state.current.asked == [30])
+    #expect(store.state.current.requestedLengths == [30])
     #expect(try await locks.isFree(key))
   }
 
   @Test func keysDoNotWaitForEachOther() async throws {
     store.state.update { $0.isOpen = false }
     let leader = caller()
-    try await asked(1)
+    try await waitForReconciliations(1)
     let other = NamespacedKey(namespace: "team", key: "other")
     async let second = semaphore.result(other, 3)
-    try await asked(2)
+    try await waitForReconciliations(2)
     store.state.update { $0.isOpen = true }
     #expect(await second.token != nil)
     #expect(await leader.value.token != nil)
@@ -85,13 +85,17 @@ import Testing
   // MARK: Leader timeouts and cancellation
 
   @Test(arguments: [true, false])
-  func aCancelledLeaderPromotesAFollower(whileSettling: Bool) async throws {
-    let token = whileSettling ? nil : try await holdLock()
+  func aCancelledLeaderPromotesAFollower(whileReconciling: Bool) async throws {
+    let token = whileReconciling ? nil : try await holdLock()
     store.state.update { $0.isOpen = false }
     let leader = caller()
-    if whileSettling { try await asked(1) } else { try await follow(0) }
+    if whileReconciling {
+      try await waitForReconciliations(1)
+    } else {
+      try await waitForFollowers(0)
+    }
     let others = (0..<10).map { _ in caller() }
-    try await follow(10)
+    try await waitForFollowers(10)
     leader.cancel()
     #expect(await leader.value.error?.isCancelled == true)
     if let token { try await freeLock(token) }
@@ -104,9 +108,9 @@ import Testing
   @Test func aTimedOutLeaderPromotesAFollower() async throws {
     let token = try await holdLock()
     let leader = caller(deadline: clock.now + .seconds(10))
-    try await follow(0)
+    try await waitForFollowers(0)
     let others = (0..<10).map { _ in caller() }
-    try await follow(10)
+    try await waitForFollowers(10)
     clock.advance(by: .seconds(10))
     let error = try #require(await leader.value.error)
     #expect(error.isLockHeld && error.description.contains("other"))
@@ -124,14 +128,14 @@ import Testing
       ]
     }
     let leader = caller()
-    try await asked(1)
+    try await waitForReconciliations(1)
     let others = (0..<10).map { _ in caller() }
-    try await follow(10)
+    try await waitForFollowers(10)
     store.state.update { $0.isOpen = true }
     for caller in [leader] + others {
       #expect(await caller.value.error?.description.contains("redis-1: gone") == true)
     }
-    #expect(store.state.current.asked.count == 1)
+    #expect(store.state.current.requestedLengths.count == 1)
     #expect(await caller().value.token != nil)
   }
 
@@ -141,9 +145,9 @@ import Testing
       $0.failures = [StoreError(.contended, key: nil, quorum: 1, members: 1)]
     }
     let leader = caller()
-    try await asked(1)
+    try await waitForReconciliations(1)
     let others = (0..<10).map { _ in caller() }
-    try await follow(10)
+    try await waitForFollowers(10)
     store.state.update { $0.isOpen = true }
     #expect(await leader.value.error != nil)
     for other in others { #expect(await other.value.token != nil) }
@@ -154,12 +158,12 @@ import Testing
   @Test func aCancelledFollowerLeavesTheOthersAlone() async throws {
     store.state.update { $0.isOpen = false }
     let leader = caller()
-    try await asked(1)
+    try await waitForReconciliations(1)
     let others = (0..<10).map { _ in caller() }
-    try await follow(10)
+    try await waitForFollowers(10)
     for other in others[..<5] { other.cancel() }
     for other in others[..<5] { #expect(await other.value.error?.isCancelled == true) }
-    try await follow(5)
+    try await waitForFollowers(5)
     store.state.update { $0.isOpen = true }
     #expect(await leader.value.token != nil)
     for other in others[5...] { #expect(await other.value.token != nil) }
@@ -169,9 +173,9 @@ import Testing
   @Test func aFollowerDoesNotWaitBeyondItsDeadline() async throws {
     store.state.update { $0.isOpen = false }
     let leader = caller()
-    try await asked(1)
+    try await waitForReconciliations(1)
     let follower = caller(deadline: clock.now + .seconds(10))
-    try await follow(1)
+    try await waitForFollowers(1)
     clock.advance(by: .seconds(10))
     let error = try #require(await follower.value.error)
     #expect(error.isBusy && error.description.contains("try again"))
@@ -186,7 +190,7 @@ import Testing
     // The leader has then seen who holds the lock.
     try await clock.waitForPause()
     let follower = caller(deadline: clock.now + .seconds(10))
-    try await follow(1)
+    try await waitForFollowers(1)
     clock.advance(by: .seconds(10))
     let error = try #require(await follower.value.error)
     #expect(error.isLockHeld && error.description.contains("other"))
@@ -199,7 +203,7 @@ import Testing
     var callers: [Task<Result<Semaphore.Acquisition, SemaphoreError>, Never>] = []
     for index in 0...10 {
       callers.append(caller(deadline: clock.now + .seconds(5 * (index + 1))))
-      try await follow(index)
+      try await waitForFollowers(index)
     }
     // Each step passes the deadlines of the leader and of its successor.
     for index in stride(from: 0, to: 10, by: 2) {

@@ -11,12 +11,12 @@ import Testing
   /// - Parameter lockServers: With 0, the lock is on the semaphore's Redis server, under a prefix.
   private func withReplicas(
     _ count: Int, lockServers: Int = 1, clock: any MonotonicTime = SystemTime(),
-    _ body: ([Semaphore], QueueRedis, Cluster) async throws -> Void
+    _ body: ([Semaphore], SemaphoreRedis, Cluster) async throws -> Void
   ) async throws {
     let locks = Array(repeating: RedlockStore.Configuration.withoutTimeout, count: count)
     let queues = Array(repeating: RedisSemaphoreStore.Configuration.withoutTimeout, count: count)
     try await withCluster(lockServers, stores: locks) { cluster in
-      try await withQueue(stores: queues) { queue in
+      try await withSemaphoreRedis(stores: queues) { queue in
         let replicas = zip(queue.stores, cluster.stores).map {
           Semaphore(store: $0, locks: $1, name: "at-least-semaphore-pod-hook", time: clock)
         }
@@ -114,7 +114,7 @@ import Testing
     }
   }
 
-  @Test func aStaleHolderMakesRoomForTheNext() async throws {
+  @Test func aStaleHoldersPermitGoesToTheNextCaller() async throws {
     try await withReplicas(1) { replicas, queue, _ in
       let first = try #require(try await replicas[0].take(key, 1, as: .pod("a", uid: "u1")).token)
       #expect(try await replicas[0].take(key, 1).token == nil)
@@ -152,7 +152,7 @@ import Testing
       }
       #expect(error.isLockHeld)
       #expect(error.description.contains("somebody") && error.description.contains("\(key)"))
-      #expect((400...600).contains { error.description.contains("frees itself in \($0) s") })
+      #expect((400...600).contains { error.description.contains("expires in \($0) s") })
       #expect(try await queue.store.counts(key).length == nil)
       // A lock of another implementation is waited for too.
       try await cluster.direct[0].command("SET", "\(key)", "bare-token")
@@ -160,7 +160,7 @@ import Testing
         try await replicas[0].take(key, 3)
       }
       #expect(other.description.contains("another implementation"))
-      #expect(other.description.contains("no time to live"))
+      #expect(other.description.contains("has no TTL"))
       try await cluster.direct[0].command("DEL", "\(key)")
       #expect(try await replicas[0].take(key, 3).token != nil)
     }

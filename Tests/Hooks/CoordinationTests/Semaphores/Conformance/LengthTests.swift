@@ -2,7 +2,7 @@ import Coordination
 import TestSupport
 import Testing
 
-@Suite(.sharedQueues) struct LengthTests {
+@Suite(.sharedSemaphoreServers) struct LengthTests {
   @Test(arguments: SemaphoreKind.allCases)
   func aLoweredLengthDrainsWithoutEvictingAnyone(kind: SemaphoreKind) async throws {
     let store = try store(kind)

@@ -2,7 +2,7 @@ import Coordination
 import TestSupport
 import Testing
 
-@Suite(.sharedQueues) struct PermitTests {
+@Suite(.sharedSemaphoreServers) struct PermitTests {
   @Test(arguments: SemaphoreKind.allCases)
   func lengthPermitsCanBeTakenAndReleased(kind: SemaphoreKind) async throws {
     let store = try store(kind)

@@ -3,7 +3,7 @@ import Core
 import LocalServers
 import Testing
 
-@Suite(.sharedQueues) struct PermitWaitQueueTests {
+@Suite(.sharedSemaphoreServers) struct PermitWaitQueueTests {
   @Test(arguments: SemaphoreKind.allCases)
   func freePermitsAreReservedForWaiters(kind: SemaphoreKind) async throws {
     let store = try store(kind)
@@ -34,14 +34,14 @@ import Testing
   @Test(arguments: SemaphoreKind.allCases)
   func aFreePermitWakesAWaiter(kind: SemaphoreKind) async throws {
     let store = try store(kind)
-    let key = NamespacedKey(namespace: "team", key: "told")
+    let key = NamespacedKey(namespace: "team", key: "wakeup")
     let turns = Observed(0)
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
       group.addTask {
         await store.watchWaitQueue(key, Waiter(id: "a1")) { turns.update { $0 += 1 } }
       }
-      try await withDeadline(.seconds(60), "who waits is told") {
+      try await withDeadline(.seconds(60), "the waiter is woken") {
         // A release before the watch has started may be missed, so repeat it.
         while turns.current == 0 {
           let token = try await store.permit(key, of: 1, as: .pod("x", uid: "x"))

@@ -2,11 +2,11 @@ import Coordination
 import TestSupport
 import Testing
 
-@Suite(.sharedQueues) struct SemaphoreInspectionTests {
+@Suite(.sharedSemaphoreServers) struct SemaphoreInspectionTests {
   @Test(arguments: SemaphoreKind.allCases)
   func keysMayContainSpecialCharacters(kind: SemaphoreKind) async throws {
     let store = try store(kind)
-    let keys = LockInspectionTests.oddKeys.map { NamespacedKey(namespace: "odd", key: $0) }
+    let keys = LockInspectionTests.specialKeys.map { NamespacedKey(namespace: "odd", key: $0) }
     var tokens: [NamespacedKey: Token] = [:]
     for key in keys { tokens[key] = try await store.permit(key, of: 1, as: .pod(key.key)) }
     let listed = try await store.keys(deadline: later).filter { $0.namespace == "odd" }
@@ -29,7 +29,7 @@ import Testing
     var tokens: [Token] = []
     for pod in 0..<4 {
       tokens.append(try await store.permit(key, of: 9, as: .pod("p\(pod)", uid: "p\(pod)")))
-      try await subject.pass(store.staleAfter * 0.1, key)
+      try await subject.advanceTime(store.staleAfter * 0.1, key)
     }
     // etcd measures heartbeat age in whole seconds on its own clock, so the order changes with a
     // delay.

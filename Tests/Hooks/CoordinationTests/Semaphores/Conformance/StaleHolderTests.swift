@@ -2,7 +2,7 @@ import Coordination
 import Testing
 
 /// Holders that have stopped sending heartbeats.
-@Suite(.sharedQueues) struct StaleHolderTests {
+@Suite(.sharedSemaphoreServers) struct StaleHolderTests {
   private let holder = Holder.pod("a", uid: "u1")
   private let next = Holder.pod("b", uid: "u2")
 
@@ -12,9 +12,9 @@ import Testing
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "silent")
     let token = try await store.permit(key, of: 2, as: holder)
-    try await subject.pass(store.staleAfter * 0.5, key)
+    try await subject.advanceTime(store.staleAfter * 0.5, key)
     let other = try await store.permit(key, of: 2, as: next)
-    try await subject.pass(store.staleAfter * 0.6, key)
+    try await subject.advanceTime(store.staleAfter * 0.6, key)
     let before = try await store.counts(key)
     if !kind.usesLeases {
       #expect(before.numbers == [2, 0, 2])
@@ -23,10 +23,10 @@ import Testing
     }
     #expect(try await store.pop(key, 2) == nil)
 
-    let settled = try await store.reconcile(key, 2)
-    #expect(settled.numbers == [2, 1, 1])
-    #expect(settled.stale == 0 && settled.reclaimed == 1)
-    #expect(settled.oldest?.token == other)
+    let reconciled = try await store.reconcile(key, 2)
+    #expect(reconciled.numbers == [2, 1, 1])
+    #expect(reconciled.stale == 0 && reconciled.reclaimed == 1)
+    #expect(reconciled.oldest?.token == other)
     #expect(try await !store.isInFlight(key, token))
     #expect(try await store.reconcile(key, 2).reclaimed == 1)
   }
@@ -38,12 +38,12 @@ import Testing
     let key = NamespacedKey(namespace: "team", key: "saved")
     let token = try await store.permit(key, of: 1, as: holder)
     for _ in 0..<3 {
-      try await subject.pass(store.staleAfter * 0.7, key)
+      try await subject.advanceTime(store.staleAfter * 0.7, key)
       #expect(try await store.heartbeat(key, token, as: holder) == .alive)
       #expect(try await store.reconcile(key, 1).reclaimed == 0)
     }
     if kind.usesLeases { return }
-    try await subject.pass(store.staleAfter * 1.5, key)
+    try await subject.advanceTime(store.staleAfter * 1.5, key)
     #expect(try await store.counts(key).stale == 1)
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
     #expect(try await store.reconcile(key, 1).numbers == [1, 0, 1])
@@ -59,15 +59,15 @@ import Testing
     let bound = try await store.pop(key, 2, lifetime: store.staleAfter * 0.5)
     let token = try #require(bound)
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
-    try await subject.pass(store.staleAfter * 0.3, key)
+    try await subject.advanceTime(store.staleAfter * 0.3, key)
     #expect(try await store.reconcile(key, 2).reclaimed == 0)
-    try await subject.pass(store.staleAfter * 0.3, key)
+    try await subject.advanceTime(store.staleAfter * 0.3, key)
     #expect(try await store.reconcile(key, 2).numbers == [2, 1, 1])
     #expect(try await store.heartbeat(key, try #require(claim), as: .pod("a")).isLost)
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
     // The lifetime is capped at `staleAfter`.
     _ = try await store.pop(key, 2, lifetime: store.staleAfter * 9)
-    try await subject.pass(store.staleAfter * 1.1, key)
+    try await subject.advanceTime(store.staleAfter * 1.1, key)
     #expect(try await store.reconcile(key, 2).numbers == [2, 2, 0])
   }
 
@@ -80,7 +80,7 @@ import Testing
     let token = try #require(
       try await store.pop(key, 1, as: holder, lifetime: store.staleAfter * 0.2))
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
-    try await subject.pass(store.staleAfter * 0.5, key)
+    try await subject.advanceTime(store.staleAfter * 0.5, key)
     #expect(try await store.reconcile(key, 1).numbers == [1, 0, 1])
     #expect(try await store.heartbeat(key, token, as: holder) == .alive)
   }
@@ -93,15 +93,15 @@ import Testing
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "lost")
     let token = try await store.permit(key, of: 1, as: holder)
-    try await subject.pass(store.staleAfter * 1.1, key)
+    try await subject.advanceTime(store.staleAfter * 1.1, key)
     let retaken = try await store.permit(key, of: 1, as: next)
-    try await subject.pass(store.staleAfter * 0.5, key)
-    let told = try #require(try await store.heartbeat(key, token, as: holder).overLength)
-    #expect(told >= store.staleAfter * 0.5 && told < store.staleAfter)
+    try await subject.advanceTime(store.staleAfter * 0.5, key)
+    let overLength = try #require(try await store.heartbeat(key, token, as: holder).overLength)
+    #expect(overLength >= store.staleAfter * 0.5 && overLength < store.staleAfter)
     let counts = try await store.counts(key)
     #expect(counts.numbers == [1, 0, 1])
     #expect(counts.lost == 1)
-    #expect(counts.overLength >= told - .milliseconds(1) && counts.overLength <= told)
+    #expect(counts.overLength >= overLength - .milliseconds(1) && counts.overLength <= overLength)
     for _ in 0..<2 {
       #expect(try await store.heartbeat(key, token, as: holder) == .lost(overLength: .zero))
       #expect(try await !store.release(key, token, "u1"))
@@ -117,11 +117,11 @@ import Testing
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "not-retaken")
     let first = try await store.permit(key, of: 3, as: holder)
-    try await subject.pass(store.staleAfter * 1.1, key)
+    try await subject.advanceTime(store.staleAfter * 1.1, key)
     // Other permits were free the whole time.
     _ = try await store.reconcile(key, 3)
     let second = try await store.permit(key, of: 3, as: next)
-    try await subject.pass(store.staleAfter * 0.5, key)
+    try await subject.advanceTime(store.staleAfter * 0.5, key)
     #expect(try await store.heartbeat(key, first, as: holder) == .lost(overLength: .zero))
     #expect(try await store.counts(key).lost == 1)
     #expect(try await store.counts(key).overLength == .zero)
@@ -138,19 +138,19 @@ import Testing
     var tokens: [Token] = []
     for pod in 0..<3 {
       tokens.append(try await store.permit(key, of: 3, as: .pod("p\(pod)", uid: "p\(pod)")))
-      try await subject.pass(store.staleAfter * 0.4, key)
+      try await subject.advanceTime(store.staleAfter * 0.4, key)
     }
     #expect(try await store.reconcile(key, 3).reclaimed == 1)
     #expect(try await store.heartbeat(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
-    try await subject.pass(store.staleAfter * 0.4, key)
+    try await subject.advanceTime(store.staleAfter * 0.4, key)
     #expect(try await store.reconcile(key, 3).reclaimed == 2)
     // With one live and one new holder, only one of the two reclaimed slots is retaken.
     #expect(try await store.pop(key, 3, as: next) != nil)
-    try await subject.pass(store.staleAfter * 0.1, key)
-    let told = try await store.heartbeat(key, tokens[0], as: .pod("p0", uid: "p0")).overLength
+    try await subject.advanceTime(store.staleAfter * 0.1, key)
+    let overLength = try await store.heartbeat(key, tokens[0], as: .pod("p0", uid: "p0")).overLength
     // With leases the slot's previous owner is unknown. One is free, so it counts as this holder's.
     #expect(
-      kind.usesLeases ? told == .zero : try #require(told) >= store.staleAfter * 0.1)
+      kind.usesLeases ? overLength == .zero : try #require(overLength) >= store.staleAfter * 0.1)
     let other = try await store.heartbeat(key, tokens[1], as: .pod("p1", uid: "p1"))
     #expect(other == .lost(overLength: .zero))
     #expect(try await store.heartbeat(key, tokens[2], as: .pod("p2", uid: "p2")) == .alive)
@@ -164,9 +164,9 @@ import Testing
     let store = subject.store
     let key = NamespacedKey(namespace: "team", key: "ended")
     let token = try await store.permit(key, of: 1, as: holder)
-    try await subject.pass(store.staleAfter * 1.1, key)
+    try await subject.advanceTime(store.staleAfter * 1.1, key)
     let retaken = try await store.permit(key, of: 1, as: next)
-    try await subject.pass(store.staleAfter * 0.5, key)
+    try await subject.advanceTime(store.staleAfter * 0.5, key)
     // A release without a Pod UID is only cleanup, and is not counted.
     #expect(try await !store.release(key, token))
     #expect(try await store.counts(key).lost == 0)

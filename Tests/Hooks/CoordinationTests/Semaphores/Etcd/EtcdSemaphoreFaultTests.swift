@@ -66,8 +66,8 @@ import Testing
     let key = key
     try await waitUntil("all others are free") {
       for (token, uid) in kept {
-        let beat = try await store.heartbeat(key, token, as: .pod("p", uid: uid))
-        #expect(beat == .alive)
+        let heartbeatResult = try await store.heartbeat(key, token, as: .pod("p", uid: uid))
+        #expect(heartbeatResult == .alive)
       }
       try await store.expirePermits(of: key) { name, _ in
         !kept.keys.contains { name.hasSuffix($0.text) }
@@ -95,15 +95,15 @@ import Testing
         #expect(error.quorum == 2 && error.members == 3)
         return error.failures.count == 3
       }
-      let soon = { time.now + .milliseconds(600) }
+      let shortDeadline = { time.now + .milliseconds(600) }
       _ = try await storeError {
-        try await store.reconcile(key, length: 3, deadline: soon())
+        try await store.reconcile(key, length: 3, deadline: shortDeadline())
       }
       _ = try await storeError {
         try await store.heartbeat(
-          key, token: token, as: .pod("a", uid: "u1"), deadline: soon())
+          key, token: token, as: .pod("a", uid: "u1"), deadline: shortDeadline())
       }
-      _ = try await storeError { try await store.check(deadline: soon()) }
+      _ = try await storeError { try await store.check(deadline: shortDeadline()) }
       try servers[1].resume()
       try await servers[0].restart()
       #expect(try await store.heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)

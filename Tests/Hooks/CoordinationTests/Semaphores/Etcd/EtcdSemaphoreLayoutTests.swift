@@ -18,7 +18,7 @@ import Testing
   }
 
   /// A semaphore's keys never parse as a lock, for any namespace and key.
-  @Test(arguments: LockInspectionTests.oddKeys + ["team", "queue", "a/2f"])
+  @Test(arguments: LockInspectionTests.specialKeys + ["team", "queue", "a/2f"])
   func semaphoreKeysNeverCollideWithLocks(text: String) {
     for namespace in ["team", "queue", "heartbeat", "semaphore"] {
       let key = NamespacedKey(namespace: namespace, key: text)
@@ -104,9 +104,9 @@ import Testing
       #expect(try await stores[0].counts(key).numbers == [nil, 0, 1])
       #expect(try await stores[0].pop(key, 300) == nil)
       #expect(try await stores[0].heartbeat(key, token, as: .pod("a", uid: "u1")) == .alive)
-      let settled = try await stores[0].reconcile(key, 300)
-      #expect(settled.numbers == [300, 299, 1])
-      #expect(settled.reclaimed == 0)
+      let reconciled = try await stores[0].reconcile(key, 300)
+      #expect(reconciled.numbers == [300, 299, 1])
+      #expect(reconciled.reclaimed == 0)
     }
   }
 

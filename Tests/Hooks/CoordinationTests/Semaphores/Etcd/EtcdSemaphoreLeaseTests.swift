@@ -24,8 +24,8 @@ import Testing
         #expect(try await other.counts(key).numbers == [2, 1, 1])
         #expect(time.now >= start + .seconds(6))
         #expect(try await other.pop(key, 2, as: .pod("c", uid: "u3")) != nil)
-        let told = try await store.heartbeat(key, token, as: holder).overLength
-        #expect(try #require(told) > .zero)
+        let overLength = try await store.heartbeat(key, token, as: holder).overLength
+        #expect(try #require(overLength) > .zero)
         #expect(try await store.heartbeat(key, token, as: holder) == .lost(overLength: .zero))
         #expect(try await !store.release(key, token, "u1"))
         let counts = try await other.counts(key)

@@ -36,9 +36,9 @@ import Testing
           guard let index else { continue }
           let uid = [known[index].uid, known[index].uid, "other"].randomElement(using: &random)
           let holder = Holder.pod("p", uid: uid)
-          let beat = try await store.heartbeat(key, known[index].etcd, as: holder)
+          let heartbeatResult = try await store.heartbeat(key, known[index].etcd, as: holder)
           #expect(
-            try await model.heartbeat(key, known[index].memory, as: holder) == beat,
+            try await model.heartbeat(key, known[index].memory, as: holder) == heartbeatResult,
             "step \(step)")
         default:
           guard let index else { continue }

@@ -20,15 +20,15 @@ import Testing
 
   @Test func aReconciledSemaphoreNeedsNoChange() {
     #expect(
-      Record.change(of: Record(length: 3, total: 3), queue: 1, inFlight: 2, length: 3) == nil)
+      Record.change(of: Record(length: 3, total: 3), free: 1, inFlight: 2, length: 3) == nil)
     // Draining.
     #expect(
-      Record.change(of: Record(length: 1, total: 3), queue: 0, inFlight: 3, length: 1) == nil)
+      Record.change(of: Record(length: 1, total: 3), free: 0, inFlight: 3, length: 1) == nil)
   }
 
   @Test func missingPermitsCountAsReclaimed() {
     let change = Record.change(
-      of: Record(length: 5, total: 5, reclaimed: 4), queue: 1, inFlight: 2, length: 5)
+      of: Record(length: 5, total: 5, reclaimed: 4), free: 1, inFlight: 2, length: 5)
     #expect(change?.filled == 2 && change?.trimmed == 0)
     #expect(change?.record == Record(length: 5, total: 5, reclaimed: 6))
   }
@@ -41,25 +41,25 @@ import Testing
 
   @Test func aLongQueueIsFilledAndTrimmedStepByStep() {
     var record: Record?
-    var queue = 0
+    var free = 0
     var steps = 0
     func reconcile(_ length: Int, inFlight: Int = 0) {
       while let change = Record.change(
-        of: record, queue: queue, inFlight: inFlight, length: length)
+        of: record, free: free, inFlight: inFlight, length: length)
       {
         #expect(change.filled <= 1000 && change.trimmed <= 1000)
         record = change.record
-        queue += change.filled - change.trimmed
-        #expect(record.map { $0.total >= queue + inFlight } == true)
+        free += change.filled - change.trimmed
+        #expect(record.map { $0.total >= free + inFlight } == true)
         steps += 1
       }
     }
     reconcile(2500)
-    #expect(queue == 2500 && steps == 3)
+    #expect(free == 2500 && steps == 3)
     reconcile(10)
-    #expect(queue == 10)
+    #expect(free == 10)
     reconcile(7, inFlight: 2)
-    #expect(queue == 5)
+    #expect(free == 5)
     // Trimmed permits do not count as reclaimed.
     #expect(record == Record(length: 7, total: 7))
   }
@@ -67,9 +67,9 @@ import Testing
   /// Permits are reclaimed between two trimming steps.
   @Test func trimmingDoesNotHideReclaimedPermits() {
     let trimming = Record.change(
-      of: Record(length: 10, total: 10), queue: 6, inFlight: 4, length: 7)
+      of: Record(length: 10, total: 10), free: 6, inFlight: 4, length: 7)
     #expect(trimming?.trimmed == 3)
-    let after = Record.change(of: trimming?.record, queue: 3, inFlight: 3, length: 7)
+    let after = Record.change(of: trimming?.record, free: 3, inFlight: 3, length: 7)
     #expect(after?.record == Record(length: 7, total: 7, reclaimed: 1))
     #expect(after?.filled == 1)
   }

@@ -4,7 +4,7 @@ import Redis
 /// Simulates another implementation of the same layout. It releases the value that it took, uses
 /// its own clock, and writes whole seconds.
 struct OtherImplementation {
-  let queue: QueueRedis
+  let queue: SemaphoreRedis
   let key: NamespacedKey
   /// How far its clock is ahead.
   var skew: Int = 0

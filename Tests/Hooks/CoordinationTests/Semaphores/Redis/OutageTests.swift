@@ -10,7 +10,7 @@ import Testing
 @Suite(.timeLimit(.minutes(3))) struct OutageTests {
   private let key = NamespacedKey(namespace: "team", key: "outage")
 
-  private func makeStale(_ token: Token, _ queue: QueueRedis) async throws {
+  private func makeStale(_ token: Token, _ queue: SemaphoreRedis) async throws {
     try await queue.direct.command("ZADD", "heartbeat/\(key)", "1", token.text)
   }
 
@@ -21,14 +21,15 @@ import Testing
     outage: Int, endedAgo: Int, isExcuse: Bool
   ) {
     #expect(
-      RedisSemaphoreStore.outageExplainsSilence(
+      RedisSemaphoreStore.outageExplainsMissedHeartbeats(
         .seconds(outage), endedAgo: .seconds(endedAgo), staleAfter: .seconds(120)) == isExcuse)
   }
 
   @Test func reclaimingIsSuspendedAfterAnOutage() async throws {
     var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
     configuration.staleAfter = .seconds(4)
-    try await withQueue(stores: [configuration], settings: .init(appendOnly: true)) { queue in
+    try await withSemaphoreRedis(stores: [configuration], settings: .init(appendOnly: true)) {
+      queue in
       let store = queue.store
       let token = try await store.permit(key, of: 1, as: .pod("a", uid: "a"))
       try await makeStale(token, queue)
@@ -46,7 +47,7 @@ import Testing
 
   /// Heartbeats still succeed, and no holder is reclaimed while writes are refused.
   @Test func aServerThatIsOutOfMemoryReclaimsNothing() async throws {
-    try await withQueue { queue in
+    try await withSemaphoreRedis { queue in
       let store = queue.store
       let silent = try await store.permit(key, of: 3, as: .pod("silent", uid: "silent"))
       let token = try await store.permit(key, of: 3, as: .pod("a", uid: "a"))
@@ -68,7 +69,8 @@ import Testing
   @Test func aHolderThatStaysStaleIsReclaimed() async throws {
     var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
     configuration.staleAfter = .seconds(2)
-    try await withQueue(stores: [configuration], settings: .init(appendOnly: true)) { queue in
+    try await withSemaphoreRedis(stores: [configuration], settings: .init(appendOnly: true)) {
+      queue in
       let store = queue.store
       let token = try await store.permit(key, of: 1, as: .pod("a", uid: "a"))
       try await makeStale(token, queue)

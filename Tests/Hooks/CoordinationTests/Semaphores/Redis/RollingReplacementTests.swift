@@ -3,11 +3,11 @@ import Redis
 import Testing
 
 /// This implementation and another one share the same keys.
-@Suite(.sharedQueues) struct RollingReplacementTests {
+@Suite(.sharedSemaphoreServers) struct RollingReplacementTests {
   private func other(
     _ name: String, skew: Int = 0
   ) throws -> (other: OtherImplementation, store: RedisSemaphoreStore, key: NamespacedKey) {
-    let queue = try #require(SharedQueues.redis)
+    let queue = try #require(SharedSemaphoreServers.redis)
     let key = NamespacedKey(namespace: "rolling", key: name)
     return (OtherImplementation(queue: queue, key: key, skew: skew), queue.store, key)
   }

@@ -4,21 +4,21 @@ import TestSupport
 import Testing
 
 /// With random operations, Redis matches the in-memory store and never exceeds the length.
-@Suite(.sharedQueues) struct SemaphoreModelTests {
+@Suite(.sharedSemaphoreServers) struct SemaphoreModelTests {
   /// With one client, every result equals that of the in-memory store.
   @Test(arguments: SemaphoreKind.redisVersions, [UInt64.random(in: 0 ... .max)])
   func redisMatchesTheInMemoryModel(kind: SemaphoreKind, seed: UInt64) async throws {
-    let queue = try #require(SharedQueues.queues[kind])
+    let queue = try #require(SharedSemaphoreServers.queues[kind])
     var configuration = RedisSemaphoreStore.Configuration.withoutTimeout
     // Long enough that the test's real duration cannot make a holder stale.
     configuration.staleAfter = .seconds(100_000)
-    try await withQueueStores(on: queue.server, [configuration]) { queue in
+    try await withSemaphoreStores(on: queue.server, [configuration]) { queue in
       try await compare(queue, with: NamespacedKey(namespace: "model", key: "same-\(seed)"), seed)
     }
   }
 
   private func compare(
-    _ queue: QueueRedis, with key: NamespacedKey, _ seed: UInt64
+    _ queue: SemaphoreRedis, with key: NamespacedKey, _ seed: UInt64
   ) async throws {
     let clock = ShiftedTime()
     let store = queue.store
@@ -49,12 +49,12 @@ import Testing
         guard let index else { continue }
         let uid = [known[index].uid, known[index].uid, "other"].randomElement(using: &random)
         let holder = Holder.pod("p", uid: uid)
-        let answers = (
+        let results = (
           try await store.heartbeat(key, known[index].redis, as: holder),
           try await model.heartbeat(key, known[index].memory, as: holder)
         )
-        #expect(answers.0.isLost == answers.1.isLost, "step \(step)")
-        expect(answers.0.overLength ?? .zero, like: answers.1.overLength ?? .zero, step)
+        #expect(results.0.isLost == results.1.isLost, "step \(step)")
+        expect(results.0.overLength ?? .zero, like: results.1.overLength ?? .zero, step)
       case 14..<17:
         guard let index else { continue }
         let uid = [known[index].uid, nil, "other"].randomElement(using: &random) ?? nil
@@ -67,10 +67,10 @@ import Testing
       }
       let counts = try await store.counts(key)
       expect(counts, like: try await model.counts(key), step)
-      let places = try await (store.permits(key).map(\.token), model.permits(key).map(\.token))
+      let orders = try await (store.permits(key).map(\.token), model.permits(key).map(\.token))
       #expect(
-        places.0.map { token in known.firstIndex { $0.redis == token } }
-          == places.1.map { token in known.firstIndex { $0.memory == token } }, "step \(step)")
+        orders.0.map { token in known.firstIndex { $0.redis == token } }
+          == orders.1.map { token in known.firstIndex { $0.memory == token } }, "step \(step)")
     }
   }
 
@@ -125,7 +125,7 @@ import Testing
                 store.releaseInBackground(key, token: token, podUID: "u\(client)")
               }
             default:
-              if client == 0 { try await subject.pass(store.staleAfter * 0.6, key) }
+              if client == 0 { try await subject.advanceTime(store.staleAfter * 0.6, key) }
             }
             let counts = try await store.counts(key)
             #expect(counts.inFlight <= length && counts.free + counts.inFlight <= length)
@@ -134,7 +134,7 @@ import Testing
         }
       }
     }
-    try await subject.pass(store.staleAfter * 1.1, key)
+    try await subject.advanceTime(store.staleAfter * 1.1, key)
     try await waitUntil("the released permits are free") {
       try await store.reconcile(key, length).numbers == [length, length, 0]
     }

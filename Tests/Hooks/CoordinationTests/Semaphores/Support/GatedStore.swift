@@ -7,7 +7,7 @@ final class GatedStore: SemaphoreStore {
   struct State: Sendable {
     var isOpen = true
     /// The length of each reconciliation request, recorded on arrival.
-    var asked: [Int] = []
+    var requestedLengths: [Int] = []
     /// The errors for the next reconciliations.
     var failures: [StoreError] = []
   }
@@ -20,7 +20,7 @@ final class GatedStore: SemaphoreStore {
   func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
-    state.update { $0.asked.append(length) }
+    state.update { $0.requestedLengths.append(length) }
     do {
       try await state.first { $0.isOpen ? () : nil }
     } catch {

@@ -32,16 +32,16 @@ struct SemaphoreSubject: Sendable {
 
   let store: any SemaphoreStore
   /// Ages all of a key's timestamps by this much.
-  let pass: @Sendable (Duration, NamespacedKey) async throws -> Void
+  let advanceTime: @Sendable (Duration, NamespacedKey) async throws -> Void
 }
 
 /// The servers of every ``SemaphoreKind``, shared by the tests of a suite, which use different keys.
-struct SharedQueues: SuiteTrait, TestScoping {
+struct SharedSemaphoreServers: SuiteTrait, TestScoping {
   /// Each has two stores: one with the default `staleAfter`, and one for ``SemaphoreSubject``.
-  @TaskLocal static var queues: [SemaphoreKind: QueueRedis] = [:]
+  @TaskLocal static var queues: [SemaphoreKind: SemaphoreRedis] = [:]
   @TaskLocal static var etcd: EtcdSemaphoreStore?
 
-  static var redis: QueueRedis? { queues[.redis] }
+  static var redis: SemaphoreRedis? { queues[.redis] }
 
   func provideScope(
     for test: Test, testCase: Test.Case?,
@@ -50,9 +50,9 @@ struct SharedQueues: SuiteTrait, TestScoping {
     var slow = RedisSemaphoreStore.Configuration.withoutTimeout
     slow.staleAfter = SemaphoreSubject.staleAfter
     let stores = [.withoutTimeout, slow]
-    try await withQueue(stores: stores) { redis in
-      try await withQueue(stores: stores, settings: .redis6()) { redis6 in
-        try await withQueue(stores: stores, settings: .redis8()) { redis8 in
+    try await withSemaphoreRedis(stores: stores) { redis in
+      try await withSemaphoreRedis(stores: stores, settings: .redis6()) { redis6 in
+        try await withSemaphoreRedis(stores: stores, settings: .redis8()) { redis8 in
           try await withEtcdSemaphores(Soak.size(1, soaking: 3)) { _, etcd in
             try await Self.$queues.withValue([.redis: redis, .redis6: redis6, .redis8: redis8]) {
               try await Self.$etcd.withValue(etcd[0]) { try await function() }
@@ -64,17 +64,17 @@ struct SharedQueues: SuiteTrait, TestScoping {
   }
 }
 
-extension Trait where Self == SharedQueues {
-  static var sharedQueues: SharedQueues { SharedQueues() }
+extension Trait where Self == SharedSemaphoreServers {
+  static var sharedSemaphoreServers: SharedSemaphoreServers { SharedSemaphoreServers() }
 }
 
-/// A store of this kind in which no time passes. Needs ``SharedQueues`` around it.
+/// A store of this kind in which no time passes. Needs ``SharedSemaphoreServers`` around it.
 func store(_ kind: SemaphoreKind) throws -> any SemaphoreStore {
-  if kind == .etcd { return try #require(SharedQueues.etcd) }
+  if kind == .etcd { return try #require(SharedSemaphoreServers.etcd) }
   return try subject(kind).store
 }
 
-/// A store of this kind in which time can pass. Needs ``SharedQueues`` around it.
+/// A store of this kind in which time can pass. Needs ``SharedSemaphoreServers`` around it.
 func subject(_ kind: SemaphoreKind) throws -> SemaphoreSubject {
   switch kind {
   case .memory:
@@ -82,9 +82,9 @@ func subject(_ kind: SemaphoreKind) throws -> SemaphoreSubject {
     let store = MemorySemaphoreStore(staleAfter: SemaphoreSubject.staleAfter, time: clock)
     return SemaphoreSubject(store: store) { duration, _ in clock.advance(by: duration) }
   case .redis, .redis6, .redis8:
-    let queue = try #require(SharedQueues.queues[kind])
+    let queue = try #require(SharedSemaphoreServers.queues[kind])
     return SemaphoreSubject(store: queue.stores[1]) { try await queue.age($1, by: $0) }
-  case .etcd: return etcdSubject(client: try #require(SharedQueues.etcd).etcd.client)
+  case .etcd: return etcdSubject(client: try #require(SharedSemaphoreServers.etcd).etcd.client)
   }
 }
 

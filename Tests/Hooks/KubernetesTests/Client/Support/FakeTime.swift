@@ -3,9 +3,9 @@ import Synchronization
 
 /// A clock on which only sleeping takes time.
 final class FakeTime: Sendable {
-  private let state = Mutex<(now: Duration, naps: [Duration])>((.seconds(1000), []))
+  private let state = Mutex<(now: Duration, sleeps: [Duration])>((.seconds(1000), []))
 
-  var naps: [Duration] { state.withLock { $0.naps } }
+  var sleeps: [Duration] { state.withLock { $0.sleeps } }
 
   func advance(by duration: Duration) { state.withLock { $0.now += duration } }
 
@@ -16,7 +16,7 @@ final class FakeTime: Sendable {
         try Task.checkCancellation()
         self.state.withLock { state in
           state.now += duration
-          state.naps.append(duration)
+          state.sleeps.append(duration)
         }
       })
   }

@@ -50,11 +50,11 @@ final class StubAPIServer: Sendable {
     return try await withScriptedServer { connection in
       while true { try await api.serve(connection) }
     } _: { port in
-      var access = KubernetesConfiguration(
+      var configuration = KubernetesConfiguration(
         server: HTTPOrigin(usesTLS: false, host: "127.0.0.1", port: port))
-      access.token = token
+      configuration.token = token
       let client = KubernetesClient(
-        access, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, readFile: readFile)
+        configuration, eventLoopGroup: MultiThreadedEventLoopGroup.singleton, readFile: readFile)
       return try await body(client, api)
     }
   }

@@ -6,7 +6,7 @@ import Redis
 import TestSupport
 
 /// A Redis server, semaphore stores on it, and a client for inspecting it directly.
-struct QueueRedis: Sendable {
+struct SemaphoreRedis: Sendable {
   let server: RedisServer
   let stores: [RedisSemaphoreStore]
   let direct: RedisClient
@@ -15,20 +15,20 @@ struct QueueRedis: Sendable {
 }
 
 /// Runs `body` once all stores, each with a connection of its own, are connected to a new server.
-func withQueue<Result: Sendable>(
+func withSemaphoreRedis<Result: Sendable>(
   stores: [RedisSemaphoreStore.Configuration] = [.withoutTimeout],
   settings: RedisServer.Settings = RedisServer.Settings(), clock: any MonotonicTime = SystemTime(),
-  _ body: (QueueRedis) async throws -> Result
+  _ body: (SemaphoreRedis) async throws -> Result
 ) async throws -> Result {
   try await withRedisServers(count: 1, settings: settings) { servers in
-    try await withQueueStores(on: servers[0], stores, clock: clock) { try await body($0) }
+    try await withSemaphoreStores(on: servers[0], stores, clock: clock) { try await body($0) }
   }
 }
 
-/// Like ``withQueue(stores:settings:clock:_:)``, on a server that runs already.
-func withQueueStores<Result: Sendable>(
+/// Like ``withSemaphoreRedis(stores:settings:clock:_:)``, on a server that runs already.
+func withSemaphoreStores<Result: Sendable>(
   on server: RedisServer, _ configurations: [RedisSemaphoreStore.Configuration] = [.withoutTimeout],
-  clock: any MonotonicTime = SystemTime(), _ body: (QueueRedis) async throws -> Result
+  clock: any MonotonicTime = SystemTime(), _ body: (SemaphoreRedis) async throws -> Result
 ) async throws -> Result {
   let direct = client(of: server)
   let clients = configurations.map { _ in client(of: server) }
@@ -41,7 +41,7 @@ func withQueueStores<Result: Sendable>(
     defer { group.cancelAll() }
     group.addTask { try await direct.run() }
     for store in stores { group.addTask { try await store.run() } }
-    let queue = QueueRedis(server: server, stores: stores, direct: direct)
+    let queue = SemaphoreRedis(server: server, stores: stores, direct: direct)
     try await waitUntil("all stores are connected") {
       (clients + [direct]).allSatisfy(\.isConnected)
     }
@@ -66,7 +66,7 @@ extension RedisSemaphoreStore.Configuration {
   }
 }
 
-extension QueueRedis {
+extension SemaphoreRedis {
   /// The server's clock in seconds.
   func serverTime() async throws -> Double {
     let parts = try await direct.command("TIME").array ?? []

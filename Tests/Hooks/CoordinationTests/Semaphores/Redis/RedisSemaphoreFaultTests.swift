@@ -7,7 +7,7 @@ import ServiceLifecycle
 import TestSupport
 import Testing
 
-@Suite(.timeLimit(.minutes(5))) struct QueueFaultTests {
+@Suite(.timeLimit(.minutes(5))) struct RedisSemaphoreFaultTests {
   private let key = NamespacedKey(namespace: "team", key: "fault")
 
   private struct StoreService: Service {
@@ -15,13 +15,13 @@ import Testing
     func run() async throws { try await store.run() }
   }
 
-  private func waitUntilAllAreFree(_ queue: QueueRedis, of length: Int) async throws {
+  private func waitUntilAllAreFree(_ queue: SemaphoreRedis, of length: Int) async throws {
     let key = key
     try await waitUntil("all permits are free") { try await queue.numbers(key) == [length, 0] }
   }
 
   @Test func acknowledgedWritesSurviveAServerCrash() async throws {
-    try await withQueue(settings: .init(appendOnly: true)) { queue in
+    try await withSemaphoreRedis(settings: .init(appendOnly: true)) { queue in
       let store = queue.store
       var held: [Token: Holder] = [:]
       for round in 0..<4 {
@@ -56,7 +56,7 @@ import Testing
   }
 
   @Test func aPopWithALostResponseIsReleased() async throws {
-    try await withQueue(stores: [.commandTimeout(.milliseconds(300))]) { queue in
+    try await withSemaphoreRedis(stores: [.commandTimeout(.milliseconds(300))]) { queue in
       let store = queue.store
       let key = key
       try await waitUntil("the queue is reconciled") {
@@ -86,7 +86,7 @@ import Testing
   }
 
   @Test func popsCancelledAtAnyMomentLeaveNothing() async throws {
-    try await withQueue { queue in
+    try await withSemaphoreRedis { queue in
       let store = queue.store
       _ = try await store.reconcile(key, 200)
       for yields in stride(from: 0, to: 450, by: Soak.size(15, soaking: 3)) {
@@ -106,7 +106,7 @@ import Testing
 
   @Test func aPermitReleaseIsRetriedAfterAServerRestart() async throws {
     // On a stopped clock, a slow restart cannot use up the time for which a release is retried.
-    try await withQueue(settings: .init(appendOnly: true), clock: StoppedTime()) { queue in
+    try await withSemaphoreRedis(settings: .init(appendOnly: true), clock: StoppedTime()) { queue in
       let token = try await queue.store.permit(key, of: 3)
       try await queue.server.kill()
       try await waitUntil("the connection is gone") {
@@ -120,7 +120,7 @@ import Testing
 
   @Test func gracefulShutdownRunsQueuedReleases() async throws {
     let length = Soak.size(50, soaking: 300)
-    try await withQueue { queue in
+    try await withSemaphoreRedis { queue in
       let store = RedisSemaphoreStore(
         clients: [
           .init(
@@ -143,7 +143,7 @@ import Testing
   }
 
   @Test func theDeadlineBoundsCallsToAnUnreachableServer() async throws {
-    try await withQueue { queue in
+    try await withSemaphoreRedis { queue in
       _ = try await queue.store.reconcile(key, 3)
       try await queue.server.pause()
       // The command timeout is an hour, so only the deadlines can end the calls.
@@ -166,7 +166,7 @@ import Testing
   }
 }
 
-extension QueueRedis {
+extension SemaphoreRedis {
   /// Returns once all clients have reconnected.
   func restart() async throws {
     try await server.restart()

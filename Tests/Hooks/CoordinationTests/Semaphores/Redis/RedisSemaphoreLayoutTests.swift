@@ -5,10 +5,10 @@ import TestSupport
 import Testing
 
 /// The Redis layout, which existing installations and other implementations share.
-@Suite(.sharedQueues) struct QueueLayoutTests {
+@Suite(.sharedSemaphoreServers) struct RedisSemaphoreLayoutTests {
   private static let day: Int64 = 24 * 3_600_000
 
-  private func ttl(_ queue: QueueRedis, _ key: String) async throws -> Int64 {
+  private func ttl(_ queue: SemaphoreRedis, _ key: String) async throws -> Int64 {
     try await queue.direct.command("PTTL", key).integer ?? 0
   }
 
@@ -19,7 +19,7 @@ import Testing
   }
 
   @Test func aSemaphoreIsAListAndASortedSetOfUUIDs() async throws {
-    let queue = try #require(SharedQueues.redis)
+    let queue = try #require(SharedSemaphoreServers.redis)
     let key = NamespacedKey(namespace: "team", key: "layout")
     let holder = Holder.pod("a", uid: "u1")
     _ = try await queue.store.reconcile(key, 2500)
@@ -62,7 +62,7 @@ import Testing
 
   /// A tenant with write access to its namespace's keys can store any value there.
   @Test func corruptValuesCauseNoOverflowAndHideNoHolder() async throws {
-    let queue = try #require(SharedQueues.redis)
+    let queue = try #require(SharedSemaphoreServers.redis)
     let key = NamespacedKey(namespace: "team", key: "spoilt")
     _ = try await queue.store.reconcile(key, 2)
     for name in ["length", "reclaimed", "lost", "over-length-ms"] {
@@ -84,7 +84,7 @@ import Testing
   }
 
   @Test func aTombstoneRecordsItsTimeAndExpires() async throws {
-    let queue = try #require(SharedQueues.redis)
+    let queue = try #require(SharedSemaphoreServers.redis)
     let key = NamespacedKey(namespace: "team", key: "tombstone")
     func score(_ token: Token) async throws -> Double? {
       try await queue.direct.command("ZSCORE", "reclaimed/\(key)", token.text).seconds
@@ -106,7 +106,7 @@ import Testing
   }
 
   @Test func tombstonesAreBoundedInNumberAndTime() async throws {
-    let queue = try #require(SharedQueues.redis)
+    let queue = try #require(SharedSemaphoreServers.redis)
     let store = queue.store
     let key = NamespacedKey(namespace: "team", key: "graveyard")
     let old = try await store.permit(key, of: 3000)
@@ -134,7 +134,7 @@ import Testing
 
   @Test(arguments: SemaphoreKind.redisVersions)
   func callsThatChangeNothingWriteNothing(kind: SemaphoreKind) async throws {
-    try await withQueue(settings: kind.redisSettings) { queue in
+    try await withSemaphoreRedis(settings: kind.redisSettings) { queue in
       func changes() async throws -> Substring? {
         try await queue.direct.command("INFO", "persistence").string?
           .split(whereSeparator: \.isNewline)
@@ -161,7 +161,7 @@ import Testing
   }
 
   @Test func storesWithDifferentPrefixesAreIsolated() async throws {
-    try await withQueue(stores: PrefixTests.prefixes.map { .prefix($0) }) { queue in
+    try await withSemaphoreRedis(stores: PrefixTests.prefixes.map { .prefix($0) }) { queue in
       let key = NamespacedKey(namespace: "team", key: "a*")
       for (index, store) in queue.stores.enumerated() {
         _ = try await store.permit(key, of: index + 2)
@@ -179,7 +179,7 @@ import Testing
 
   @Test(arguments: ["queue", "heartbeat"])
   func aKeyOfTheWrongTypeIsReportedAndNothingIsTaken(name: String) async throws {
-    let queue = try #require(SharedQueues.redis)
+    let queue = try #require(SharedSemaphoreServers.redis)
     let key = NamespacedKey(namespace: "hostile", key: name)
     _ = try await queue.store.reconcile(key, 3)
     try await queue.direct.command("DEL", "\(name)/\(key)")
@@ -199,7 +199,7 @@ import Testing
 
   @Test(arguments: ["", " ", "x", "- x", "-", "u1", "u1 {", "{}", "\u{0}"])
   func anInvalidHolderValueIsIgnored(text: String) async throws {
-    let queue = try #require(SharedQueues.redis)
+    let queue = try #require(SharedSemaphoreServers.redis)
     let key = NamespacedKey(namespace: "hostile", key: "holder-\(text)")
     let token = try await queue.store.permit(key, of: 1)
     try await queue.direct.command("HSET", "holder/\(key)", token.text, text)
@@ -210,7 +210,7 @@ import Testing
 
   @Test(arguments: SemaphoreKind.redisVersions)
   func scriptsAreReloadedAfterAFlush(kind: SemaphoreKind) async throws {
-    try await withQueue(settings: kind.redisSettings) { queue in
+    try await withSemaphoreRedis(settings: kind.redisSettings) { queue in
       let key = NamespacedKey(namespace: "team", key: "flushed")
       func flush() async throws { try await queue.direct.command("SCRIPT", "FLUSH") }
       for _ in 0..<3 {
@@ -236,14 +236,14 @@ import Testing
     let settings = RedisServer.Settings(arguments: [
       "--maxmemory", "64mb", "--maxmemory-policy", "allkeys-lru",
     ])
-    try await withQueue(settings: settings) { queue in
+    try await withSemaphoreRedis(settings: settings) { queue in
       let findings = await queue.store.findings(deadline: later).map(\.message)
       #expect(findings.count == 2)
       #expect(findings.allSatisfy { $0.contains(queue.server.address) })
       #expect(findings[0].contains("appendfsync always"))
       #expect(findings[1].contains("noeviction"))
     }
-    try await withQueue(settings: .init(appendOnly: true)) { queue in
+    try await withSemaphoreRedis(settings: .init(appendOnly: true)) { queue in
       #expect(await queue.store.findings(deadline: later).isEmpty)
     }
   }
