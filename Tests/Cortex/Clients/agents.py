@@ -77,7 +77,7 @@ class Browsers(Process):
             program, "--data-dir", self.data.name,
             "--address", f"127.0.0.1:{self.port}", "--monitor-address",
             f"127.0.0.1:{self.monitor}", "--prewarm", "0", "--lameduck", "0s", *sandbox, *options)
-        eventually(self.serves, "browsers are served")
+        eventually(self.serves, "the browser server is healthy")
 
     @property
     def url(self):
@@ -126,12 +126,12 @@ class AgentCase(SDK):
             **{"messages": PROMPT, "extra_headers": {"Cortex-Mode": "true"}, **more})
 
     def call(self, *calls):
-        """The model calls tools: pairs of a name and a dictionary of arguments."""
+        """Makes the model call tools, given as `(name, arguments)` pairs."""
         self.provider.enqueue(
             shapes.chat(None, tools=[(name, json.dumps(given)) for name, given in calls]))
 
     def open(self, address):
-        """The result of `open_url`, as the model gets it."""
+        """Returns the result of `open_url` that the model receives."""
         self.call(("open_url", {"url": address}))
         self.provider.enqueue(shapes.chat("Done."))
         self.assertEqual(self.agent().choices[0].message.content, "Done.")

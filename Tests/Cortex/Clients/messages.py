@@ -4,10 +4,9 @@ import json
 
 
 def parse(events):
-    """The message that a stream makes: (blocks, stop reason, usage), or an AssertionError.
+    """Validates a stream and returns its `(blocks, stop reason, usage)`.
 
-    Blocks are ("text", text) and ("tool_use", name, input), one after the other, each opened,
-    filled and closed before the next.
+    A block is `("text", text)` or `("tool_use", name, input)`. Blocks must not overlap.
     """
     events = [event for event in events if event.name != "ping"]
     values = [event.json for event in events]
@@ -38,19 +37,19 @@ def block(values, index):
     """Removes the first content block from `values` and returns it."""
     start = values.pop(0)
     assert start["type"] == "content_block_start" and start["index"] == index, start
-    kind, filling = start["content_block"]["type"], []
+    kind, deltas = start["content_block"]["type"], []
     while values[0]["type"] == "content_block_delta":
         delta = values.pop(0)
         assert delta["index"] == index, delta
-        filling.append(delta["delta"])
+        deltas.append(delta["delta"])
     end = values.pop(0)
     assert end == {"type": "content_block_stop", "index": index}, end
     if kind == "text":
         assert start["content_block"]["text"] == "", start
-        assert all(delta["type"] == "text_delta" for delta in filling), filling
-        return "text", "".join(delta["text"] for delta in filling)
+        assert all(delta["type"] == "text_delta" for delta in deltas), deltas
+        return "text", "".join(delta["text"] for delta in deltas)
     assert kind == "tool_use" and start["content_block"]["input"] == {}, start
     assert start["content_block"]["id"] and start["content_block"]["name"], start
-    assert all(delta["type"] == "input_json_delta" for delta in filling), filling
-    text = "".join(delta["partial_json"] for delta in filling)
+    assert all(delta["type"] == "input_json_delta" for delta in deltas), deltas
+    text = "".join(delta["partial_json"] for delta in deltas)
     return "tool_use", start["content_block"]["name"], json.loads(text or "{}")

@@ -161,7 +161,7 @@ class Connection(asyncio.Protocol):
         while size := int((await self.until(b"\r\n")).split(b";")[0], 16):
             chunks.append(await self.exactly(size))
             if await self.exactly(2) != b"\r\n":
-                raise ValueError("a chunk without its end")
+                raise ValueError("a chunk has no trailing CRLF")
         await self.until(b"\r\n")
         return b"".join(chunks)
 
@@ -279,7 +279,7 @@ class Provider:
                 raise AssertionError(f"the provider got {len(self.requests)} requests")
             request = self.requests[index]
         if not request.complete.wait(timeout):
-            raise AssertionError("the request to the provider has no end")
+            raise AssertionError("the request to the provider is incomplete")
         return request
 
     def wait_until_closed(self, request):

@@ -44,7 +44,7 @@ class Event:
 
 
 class Wire:
-    """One connection."""
+    """A raw HTTP/1.1 client connection."""
 
     def __init__(self, address, timeout=TIMEOUT):
         host, port = address.rsplit(":", 1)
@@ -72,14 +72,14 @@ class Wire:
         self.end = time.monotonic() + seconds
         return self
 
-    # Asking.
+    # Sending.
 
     def send(self, data):
         self.socket.sendall(data)
         return self
 
     def post(self, path, body, *headers, **more):
-        """A request with a length; more headers as "Name: value" or, with underscores, by name."""
+        """Sends a POST. Headers are "Name: value" strings, or keywords with underscores."""
         return self.request("POST", path, body, *headers, **more)
 
     def request(self, method, path, body=b"", *headers, **more):
@@ -119,7 +119,7 @@ class Wire:
         return self.take(at + len(end))
 
     def head(self):
-        """The status; the headers are kept, by their names in lower case."""
+        """Reads the response head and returns its status. Header names are lowercased."""
         while True:
             first, *headers = self.until(b"\r\n\r\n").decode("latin-1").split("\r\n")
             self.headers = {name.lower(): value.strip() for name, _, value in
@@ -134,7 +134,7 @@ class Wire:
         size = int(self.until(b"\r\n").split(b";")[0], 16)
         data = self.take(size + 2)
         if data[-2:] != b"\r\n":
-            raise ConnectionLost(f"a chunk without its end: {data[-20:]!r}")
+            raise ConnectionLost(f"a chunk has no trailing CRLF: {data[-20:]!r}")
         return data[:-2]
 
     def body(self):
@@ -160,7 +160,7 @@ class Wire:
             raise ConnectionLost(f"half an event: {text!r}")
 
     def is_closed(self):
-        """Whether the other side has closed, once all that it sent is read."""
+        """Reads all remaining data and returns whether the peer has closed the connection."""
         try:
             while True:
                 self.receive()
@@ -171,7 +171,7 @@ class Wire:
 
 
 def text(events):
-    """The text of a chat completion from its events."""
+    """Joins the content deltas of a streamed chat completion."""
     found = ""
     for event in events:
         if event.data != b"[DONE]":

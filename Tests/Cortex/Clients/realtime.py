@@ -13,24 +13,25 @@ USAGE = {
 }
 
 
-def choose(_, offered):
-    """Like OpenAI: "realtime" if it was offered, and never what carries a key."""
+def select_subprotocol(_, offered):
+    """Like OpenAI, selects "realtime" if offered, and never a subprotocol with an API key."""
     return "realtime" if "realtime" in offered else None
 
 
 async def serve_session(connection):
-    """Takes the connection over until one side ends it.
+    """Serves a WebSocket on the connection until either side closes it.
 
-    A text "close CODE" makes the provider close with that code; bytes come back as they are.
+    The text message "close CODE" makes the provider close with that code. Binary messages are
+    echoed.
     """
-    protocol = ServerProtocol(select_subprotocol=choose, max_size=None)
+    protocol = ServerProtocol(select_subprotocol=select_subprotocol, max_size=None)
     # Give the sans-I/O protocol the request head exactly as it arrived.
     protocol.receive_data(connection.request.head + b"\r\n\r\n")
     request = protocol.events_received()[0]
     protocol.send_response(protocol.accept(request))
     session = Session(protocol)
     if protocol.state.name == "OPEN":
-        session.say("session.created", session={"type": "realtime", "model": "gpt-realtime"})
+        session.send_event("session.created", session={"type": "realtime", "model": "gpt-realtime"})
     while True:
         for data in protocol.data_to_send():
             if data:
@@ -53,7 +54,7 @@ class Session:
         self.protocol = protocol
         self.message, self.opcode = b"", None
 
-    def say(self, kind, **more):
+    def send_event(self, kind, **more):
         event = {"type": kind, "event_id": f"event_{uuid.uuid4().hex[:16]}", **more}
         self.protocol.send_text(json.dumps(event).encode())
 
@@ -75,19 +76,20 @@ class Session:
     def respond(self, event):
         kind = event.get("type")
         if kind == "session.update":
-            self.say("session.updated", session=event["session"])
+            self.send_event("session.updated", session=event["session"])
         elif kind == "conversation.item.create":
-            self.say("conversation.item.added", item={**event["item"], "id": "item_1"})
+            self.send_event("conversation.item.added", item={**event["item"], "id": "item_1"})
         elif kind == "response.create":
             response = {"id": "resp_1", "object": "realtime.response", "output": []}
-            self.say("response.created", response={**response, "status": "in_progress"})
+            self.send_event("response.created", response={**response, "status": "in_progress"})
             for delta in ("Hello", " there", "."):
-                self.say("response.output_text.delta", delta=delta, response_id="resp_1",
-                         item_id="item_2", output_index=0, content_index=0)
+                self.send_event("response.output_text.delta", delta=delta, response_id="resp_1",
+                                item_id="item_2", output_index=0, content_index=0)
             if event.get("response", {}).get("metadata") == {"end": "never"}:
                 return
-            self.say("response.done", response={**response, "status": "completed", "usage": USAGE})
+            self.send_event("response.done",
+                            response={**response, "status": "completed", "usage": USAGE})
         else:
-            self.say("error", error={
+            self.send_event("error", error={
                 "type": "invalid_request_error", "code": "invalid_value", "event_id": None,
                 "message": f"Invalid value: '{kind}'.", "param": "type"})

@@ -1,4 +1,4 @@
-"""The gateway and Redis as processes, and what the tests have in common."""
+"""Process fixtures for the gateway and Redis, and the base class of the tests."""
 
 import contextlib
 import ctypes
@@ -25,7 +25,7 @@ LIBC = ctypes.CDLL(None)
 
 
 def get(url):
-    """Status and text, whatever the status."""
+    """Returns the status and body, without raising for an error status."""
     try:
         with urllib.request.urlopen(url, timeout=TIMEOUT) as response:
             return response.status, response.read().decode()
@@ -40,7 +40,7 @@ def end_with_parent():
 
 
 class Process:
-    """A process whose log is a file, killed at the end."""
+    """A child process that logs to a file in a temporary directory."""
 
     def __init__(self, *command, environment=None):
         self.directory = pathlib.Path(tempfile.mkdtemp(prefix="cortex-"))
@@ -72,7 +72,7 @@ class Process:
         shutil.rmtree(self.directory, ignore_errors=True)
 
     def memory(self, what="VmRSS"):
-        """In KiB."""
+        """Returns a memory figure from /proc, in KiB."""
         with open(f"/proc/{self.process.pid}/status") as status:
             return next(int(line.split()[1]) for line in status if line.startswith(what))
 
@@ -103,7 +103,7 @@ class Redis(Process):
 
 
 class Gateway(Process):
-    """The gateway, on ports that it chose, in front of a provider."""
+    """A gateway process on ephemeral ports, in front of a provider."""
 
     def __init__(self, provider, *options, redis=None, **variables):
         environment = {
@@ -115,7 +115,7 @@ class Gateway(Process):
             environment |= {"REDIS_HOST": "127.0.0.1", "REDIS_PORT": str(redis.port)}
         super().__init__(SERVER, *options, environment=environment)
         try:
-            serving = eventually(self.serving, "it serves")
+            serving = eventually(self.serving, "the gateway is listening")
             self.address, self.monitor = serving["address"], serving["monitor"]
             eventually(lambda: get(f"http://{self.monitor}/readyz")[0] == 200, "it is ready")
         except BaseException:

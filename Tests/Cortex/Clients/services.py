@@ -95,14 +95,14 @@ class Handler(Pages):
         self.json({"ok": False, "error": "unknown_method"})
 
     def token(self):
-        """RFC 7523: a token for a claim that the service account has signed."""
+        """Issues an access token for a JWT signed by the service account (RFC 7523)."""
         head, claims, signature = self.form.get("assertion", "..").split(".")
         try:
             self.server.key.public_key().verify(
                 decoded(signature), f"{head}.{claims}".encode(), padding.PKCS1v15(), hashes.SHA256())
-            said = json.loads(decoded(claims))
-            assert said["iss"] == EMAIL and said["aud"] == f"{self.server.url}/token"
-            assert abs(said["iat"] - time.time()) < 60 and said["exp"] <= said["iat"] + 3600
+            jwt = json.loads(decoded(claims))
+            assert jwt["iss"] == EMAIL and jwt["aud"] == f"{self.server.url}/token"
+            assert abs(jwt["iat"] - time.time()) < 60 and jwt["exp"] <= jwt["iat"] + 3600
             assert self.form["grant_type"] == "urn:ietf:params:oauth:grant-type:jwt-bearer"
         except (AssertionError, InvalidSignature):
             return self.json({"error": "invalid_grant"}, 400)

@@ -21,7 +21,7 @@ REASONS = {
     409: "Conflict", 422: "Unprocessable Entity", 429: "Too Many Requests",
     500: "Internal Server Error", 503: "Service Unavailable",
 }
-# A script of its own: the WebSocket of a realtime session.
+# The script that serves a realtime WebSocket session.
 REALTIME = object()
 
 
@@ -65,7 +65,7 @@ def event(value, name=None):
 
 
 def stream(*steps, done=True):
-    """A script: the head of a stream, its events (other steps stay as they are), and its end."""
+    """A script for an event stream. Byte steps become chunks; other steps are unchanged."""
     steps = [http_chunk(step) if isinstance(step, bytes) else step for step in steps]
     end = [http_chunk(event(b"[DONE]")), LAST] if done else [LAST]
     return [head(kind="text/event-stream; charset=utf-8"), *steps, *end]
@@ -75,12 +75,12 @@ def error(status, message="It went wrong.", type="invalid_request_error", param=
           **fields):
     """A script for an error response."""
     value = {"error": {"message": message, "type": type, "param": param, "code": code}}
-    # Indented, as the real one has them.
+    # Indented, like OpenAI's errors.
     return buffered(json.dumps(value, indent=4).encode(), status, **fields)
 
 
 def model(request):
-    """Which model a request is for, wherever it says so."""
+    """Returns the model from a request's JSON body, form or query."""
     try:
         found = request.json["model"]
         return found if isinstance(found, str) else None
@@ -203,7 +203,7 @@ def response(request, text=TEXT):
                     for number, (name, value) in enumerate(events)), done=False)
 
 
-# The others.
+# Other endpoints.
 
 def embeddings(request):
     params = request.json

@@ -7,7 +7,7 @@ from testbed import TIMEOUT
 
 
 class Gate:
-    """A step that waits until the test opens it or the other side has gone."""
+    """A step that waits until the test opens it or the peer disconnects."""
 
     def __init__(self):
         self.reached = threading.Event()
@@ -20,11 +20,11 @@ class Gate:
     def wait(self, timeout=TIMEOUT):
         """Waits until the provider has sent everything before the gate."""
         if not self.reached.wait(timeout):
-            raise AssertionError("the provider has not come to the gate")
+            raise AssertionError("the provider did not reach the gate")
 
 
 class Slowly:
-    """A step: bytes in pieces of a size, each in a packet of its own."""
+    """A step that sends data in separate packets of `size` bytes."""
 
     def __init__(self, data, size=1, pause=0):
         self.pieces = [data[at:at + size] for at in range(0, len(data), size)]
@@ -43,4 +43,4 @@ CLOSE, RESET = "close", "reset"
 
 
 class PeerClosed(Exception):
-    """The other side has closed the connection."""
+    """The peer has closed the connection."""

@@ -1,4 +1,4 @@
-"""An agent (`Cortex-Mode: true`) with a scripted model, and with the real thing behind its tools."""
+"""Agents (`Cortex-Mode: true`) with a scripted model and real tools."""
 
 import json
 import pathlib
@@ -22,7 +22,7 @@ ADD = {"type": "function", "function": {
 
 
 class Pages(AgentCase):
-    """Without browsers: pages are read as they come."""
+    """Without a browser, pages are fetched over plain HTTP."""
 
     def test_page_becomes_text_and_the_response_streams(self):
         self.site.pages["/"] = "text/html", (
@@ -42,9 +42,9 @@ class Pages(AgentCase):
         self.assertNotIn("never", result)
 
     def test_calls_of_one_round_run_concurrently(self):
-        # Each page waits until all three are asked for.
+        # Each response waits until all three pages have been requested.
         def page(handler):
-            eventually(lambda: len(self.site.seen) == 3, "the others are asked for")
+            eventually(lambda: len(self.site.seen) == 3, "the others are requested")
             handler.respond(("text/plain", f"this is {handler.path}"))
 
         self.site.pages |= {f"/{number}": page for number in range(3)}
@@ -70,7 +70,7 @@ class Pages(AgentCase):
             *PROMPT, first.message.to_dict(),
             {"role": "tool", "tool_call_id": call.id, "content": "ok"}])
         self.assertEqual(second.choices[0].message.content, "Noted.")
-        # The model still knows what it has read for this.
+        # The earlier tool result is restored for the model.
         page, note = self.results(2)
         self.assertIn("Bring bread.", page)
         self.assertEqual(note, "ok")
@@ -108,7 +108,7 @@ class Pages(AgentCase):
         # Large documents are requested twice. Each response waits for all three second requests.
         def page(handler):
             if sum(path == handler.path for path, _ in self.site.seen) == 2:
-                eventually(lambda: len(self.site.seen) == 6, "the others are asked for again")
+                eventually(lambda: len(self.site.seen) == 6, "the others are requested again")
             handler.respond(("image/png", b"\x89PNG\r\n\x1a\n" + bytes(2 << 20)))
 
         paths = [f"/{number}.png" for number in range(3)]
@@ -196,7 +196,7 @@ class BodyBudget(AgentCase):
         wire = self.wire().post(
             "/v1/chat/completions", {"model": "gpt-4.1", "messages": PROMPT, "user": "x" * 10_000},
             cortex_mode="true")
-        eventually(lambda: self.site.seen, "the page is asked for")
+        eventually(lambda: self.site.seen, "the page is requested")
         held = "cortex_request_body_bytes"
         self.assertGreater(self.gateway.metrics()[held], 10_000)
         go.set()
@@ -226,7 +226,7 @@ class Limits(AgentCase):
         )(request))
 
         def results():
-            """There are none if the time was over before the first round."""
+            """Returns no results if the time limit expired before the first round."""
             self.assertEqual(self.agent().choices[0].message.content, "No response.")
             return self.results(len(self.provider.requests) - 1)
 
@@ -287,7 +287,7 @@ class RealBrowsers(AgentCase):
         wire = self.wire().post(
             "/v1/chat/completions", {"model": "gpt-4.1", "stream": True, "messages": PROMPT},
             cortex_mode="true", cortex_resumable="false")
-        eventually(lambda: self.site.seen, "the page is asked for")
+        eventually(lambda: self.site.seen, "the page is requested")
         self.assertEqual(float(self.sessions()), 1)
         wire.reset()
         eventually(lambda: float(self.sessions()) == 0, "the browser is gone")
@@ -329,19 +329,19 @@ class LostBrowsers(AgentCase):
         self.assertEqual(self.agent().choices[0].message.content, "Done.")
         _, lost, page = self.results(3)
         self.assertIn("connection to the browser has ended", lost)
-        self.assertNotIn(str(self.browsers.port), lost, "nobody has to know where browsers are")
+        self.assertNotIn(str(self.browsers.port), lost, "the browser's address is not revealed")
         self.assertIn("still here", page)
 
 
 class RemoteTools(AgentCase):
-    """With the server of the protocol's own SDK."""
+    """Tools of a server built with the official MCP SDK."""
 
     @classmethod
     def setUpClass(cls):
         port = free_port()
         server = Process(*ToolServer.command(port))
         cls.addClassCleanup(server.stop)
-        eventually(lambda: ToolServer.serves(server, port), "the server of tools serves")
+        eventually(lambda: ToolServer.serves(server, port), "the MCP server is listening")
         file = server.directory / "servers.json"
         file.write_text(json.dumps({"mcpServers": {"things": {
             "url": f"http://127.0.0.1:{port}/mcp", "headers": {"X-Key": "${THINGS_KEY}"}}}}))
@@ -357,7 +357,7 @@ class RemoteTools(AgentCase):
             self.agent()
             return "things__add" in self.offered()
 
-        # The gateway goes on without a server that is slow to list its tools, and tries again later.
+        # The gateway skips a server that is slow to list its tools, and retries later.
         eventually(is_offered, "the gateway has the list of tools")
         self.provider.reset()
 
@@ -394,7 +394,7 @@ class ToolServer:
 
 
 def pdf(text):
-    """One page with a line of text."""
+    """Returns a PDF with one line of text."""
     content = f"BT /F1 24 Tf 72 700 Td ({text}) Tj ET".encode()
     objects = [
         b"<</Type/Catalog/Pages 2 0 R>>", b"<</Type/Pages/Kids[3 0 R]/Count 1>>",
@@ -469,7 +469,7 @@ class RedisCache(AgentCase):
         self.assertFalse(is_cached("/old"))
 
 
-# Ways to write addresses of this machine, its network, and of clouds' metadata.
+# Spellings of loopback, private and cloud metadata addresses.
 INTERNAL = [
     "127.0.0.1", "localhost", "127.1", "2130706433", "0x7f000001", "0177.0.0.1", "0.0.0.0", "[::1]",
     "[::ffff:127.0.0.1]", "[::ffff:7f00:1]", "[::]", "10.0.0.1", "172.16.0.1", "192.168.1.1",
@@ -512,7 +512,7 @@ class BrowserGuard(AgentCase):
 
 
 class PromptInjection(AgentCase):
-    """Only one address is allowed; the site behind it is not to be trusted."""
+    """Only one address is allowed, and its site is untrusted."""
 
     variables = {"SYSTEM_PROMPT": "Be kind.", "GITHUB_TOKEN": "ghp_s3cret"}
 

@@ -1,4 +1,4 @@
-"""Anthropic's own SDK as a client of models that speak OpenAI's protocol."""
+"""The official Anthropic SDK against a provider that speaks OpenAI's protocol."""
 
 import asyncio
 import base64
@@ -70,6 +70,14 @@ class Messages(AnthropicCase):
         self.assertEqual(message.stop_reason, "end_turn")
         self.assertEqual((message.usage.input_tokens, message.usage.output_tokens), (19, 23))
         self.assertTrue(self.params()["stream_options"]["include_usage"])
+
+    def test_providers_success_status_is_kept(self):
+        choice = {"index": 0, "message": {"role": "assistant", "content": "Hi"},
+                  "finish_reason": "stop"}
+        completion = shapes.completion({"model": "gpt-4.1"}, [choice])
+        self.provider.enqueue(shapes.buffered(completion, 203))
+        body = {"model": "gpt-4.1", "max_tokens": 100, "messages": PROMPT}
+        self.assertEqual(self.wire().post("/v1/messages", body).response()[0], 203)
 
     def test_response_has_a_request_id(self):
         # The SDK reads Anthropic's own header.
@@ -217,7 +225,7 @@ class Models(AnthropicCase):
             self.list(*names)
         models = self.client.models.list(limit=2)
         self.assertEqual([model.id for model in models], names[::-1])
-        # Each page is made of the provider's whole list.
+        # Each page is cut from the provider's full list.
         self.assertEqual({request.target for request in self.provider.requests}, {"/v1/models"})
         for _ in range(3):
             self.list(*names)
@@ -307,7 +315,7 @@ class Errors(AnthropicCase):
 
 
 class Grammar(AnthropicCase):
-    """Generated streams: text, tools that take turns, empty deltas, refusals, length stops."""
+    """Generated streams: text, interleaved tools, empty deltas, refusals, length stops."""
 
     def generate(self, rng):
         """Returns random deltas and the content that they add up to."""

@@ -8,7 +8,7 @@ from test_errors import PROMPT, CHAT, OPEN, STREAM
 from testbed import eventually, size
 
 MIB = 1 << 20
-# The request that holds part of the 32 MiB, and one that does not fit beside it.
+# The sizes of a body that holds part of the 32 MiB budget, and of one that then exceeds it.
 HELD = size(MIB // 4, 20 * MIB)
 TOO_MUCH = 32 * MIB - HELD // 2
 HEAD = shapes.head(kind="text/event-stream")

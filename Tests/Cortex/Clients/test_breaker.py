@@ -148,7 +148,7 @@ class Breaker(BreakerCase):
 
 
 class Replicas(BreakerCase):
-    """One breaker for all that share a Redis."""
+    """Replicas that share a Redis server share one breaker."""
 
     def test_replicas_share_the_state(self):
         redis = Redis()

@@ -26,7 +26,7 @@ class Cancellation(Case):
             gate.wait()
             read(wire)
             request = self.provider.request(number)
-            # With a FIN and with an RST in turn.
+            # Alternate between FIN and RST.
             end = time.monotonic()
             wire.reset() if number % 2 else wire.close()
             self.assertTrue(request.disconnected.wait(TIMEOUT), "the provider did not see the end")

@@ -1,4 +1,4 @@
-"""`cortex-api chat` as people use it: on a terminal, in a pipe, and through broken connections."""
+"""`cortex-api chat` on a terminal, in a pipe, and over failing connections."""
 
 import json
 import os

@@ -206,7 +206,7 @@ class Unavailable(ErrorCase):
         self.assert_error(self.wire(gateway).post(CHAT, PROMPT), 502)
 
     def test_response_head_timeout(self):
-        # A provider of its own, because a request may arrive after its timeout has fired.
+        # Use a separate provider, because a request may arrive after its timeout has fired.
         provider = Provider()
         self.addCleanup(provider.stop)
         provider.script_model("gpt-4.1", [self.gate()])

@@ -1,4 +1,4 @@
-"""Hostile clients and a hostile provider: an error at most, bounded memory, others are served."""
+"""A hostile client or provider gets at most an error, uses bounded memory, and affects no other."""
 
 import shapes
 from raw import ConnectionLost, Wire, text
@@ -11,7 +11,7 @@ MIB = 1 << 20
 
 
 class HostileCase(Case):
-    # KiB that one hostile peer may cost.
+    # The memory growth allowed per hostile peer, in KiB.
     MAX_GROWTH = 96 << 10
 
     def setUp(self):
@@ -114,7 +114,7 @@ class Clients(HostileCase):
             self.assertNotIn("..", request.path)
 
     def test_absolute_form_targets(self):
-        # RFC 9112, section 3.2.2: a server has to take them.
+        # A server must accept absolute-form targets (RFC 9112, section 3.2.2).
         for target, status in (
                 ("http://gateway/v1/models", 200), ("HTTPS://other:1/v1/models", 200),
                 ("http://gateway/healthz", 200), ("http://gateway/v1/../a", 404),

@@ -249,7 +249,7 @@ class BudgetBoundary(LimitCase):
         accepted = [response for response in responses if response.status == 200]
         for response in responses:
             if response.status != 200:
-                # Too few are left for one more.
+                # The remaining tokens do not cover another request.
                 self.assert_rate_limited(response, response.headers["x-ratelimit-remaining-tokens"])
         return len(accepted)
 
@@ -286,7 +286,7 @@ class BudgetBoundary(LimitCase):
 
 
 class Keys(LimitCase):
-    """Bearer keys from a file that has only their hashes."""
+    """API keys, from a file of their hashes."""
 
     ADA, BOB = "sk-ada-0123456789", "sk-bob-0123456789"
 
@@ -377,7 +377,7 @@ class Keys(LimitCase):
 
 
 class Costs(LimitCase):
-    """Nothing that costs tokens is free."""
+    """Every request that uses tokens is charged."""
 
     def test_asynchronous_jobs_need_allow_uncounted(self):
         later = (("/v1/batches", {"input_file_id": "f"}), ("/v1/fine_tuning/jobs", {"model": "m"}),
@@ -487,7 +487,7 @@ class Isolation(LimitCase):
     """One client's large or unusual requests do not affect other clients."""
 
     def test_long_unicode_tool_name(self):
-        # Each of these letters is two scalars, and all of them together are one run.
+        # Each letter is two Unicode scalars, and together they form one unbroken run.
         tool = {"name": "\U0001F1E6" * size(10_000, 100_000), "input_schema": {"type": "object"}}
         with self.limited(10_000_000) as gateway:
             started = time.monotonic()

@@ -1,4 +1,4 @@
-"""OpenAI's own SDK as a client."""
+"""The official OpenAI SDK as a client."""
 
 import asyncio
 import base64
@@ -53,10 +53,9 @@ class Chat(SDK):
                          shapes.TEXT)
         self.assertEqual(chunks[0].choices[0].delta.role, "assistant")
         self.assertEqual(chunks[-1].choices[0].finish_reason, "stop")
-        for assert_complete in ("id", "created", "model"):
-            self.assertEqual(len({getattr(chunk, assert_complete) for chunk in chunks}), 1,
-                             assert_complete)
-        # It was not asked for, so it is not there, and no chunk without a choice either.
+        for field in ("id", "created", "model"):
+            self.assertEqual(len({getattr(chunk, field) for chunk in chunks}), 1, field)
+        # Usage was not requested, so no chunk has usage or lacks a choice.
         self.assertEqual([chunk.usage for chunk in chunks if chunk.usage], [])
 
     def test_usage_of_a_stream_that_asks_for_it(self):
@@ -188,7 +187,7 @@ class Errors(SDK):
         for stream in (False, True):
             for status, kind in self.KINDS.items():
                 with self.subTest(status=status, stream=stream):
-                    # Whatever is retried gets the same.
+                    # Retries get the same response.
                     self.provider.script_model(f"m{status}", shapes.error(
                         status, "That is why.", "some_type", "messages[0].content", "some_code"))
                     with self.assertRaises(kind) as raised:
@@ -255,7 +254,7 @@ class Endpoints(SDK):
                          "ft:gpt-4.1:acme::a1")
 
     def test_embeddings(self):
-        # The SDK asks for base64 by itself.
+        # The SDK requests base64 by default.
         response = self.client.embeddings.create(model="text-embedding-3-small", input=["a", "bc"])
         self.assertEqual([list(one.embedding[:2]) for one in response.data], [[0.5, -0.25]] * 2)
         plain = self.client.embeddings.create(
@@ -383,7 +382,7 @@ class Realtime(SDK):
                 data = bytes(range(256)) * (length // 256) + bytes(length % 256)
                 socket.send(data)
                 self.assertEqual(socket.recv(TIMEOUT), data)
-            # In fragments.
+            # A fragmented message.
             socket.send([b"a", b"b", b"c"])
             self.assertEqual(socket.recv(TIMEOUT), b"abc")
 

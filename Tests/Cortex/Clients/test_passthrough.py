@@ -68,7 +68,7 @@ class Requests(Case):
         self.assertTrue({member, b'"stream_options":{' + member + b"}"} & set(pieces), pieces)
 
     def test_model_names_in_odd_places(self):
-        # Neither text that looks like a member nor a nested one is taken for the member.
+        # Neither a string that looks like the field nor a nested field is mistaken for it.
         body = (b'{"metadata":{"model":"no","stream":true},"messages":[{"role":"user","content":"'
                 b'\\"model\\":\\"x\\",\\"stream\\":true"}],"mod\\u0065l":"gpt-4.1",'
                 b'"stream":false}')

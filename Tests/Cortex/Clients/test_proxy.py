@@ -93,7 +93,7 @@ class Proxies(Case):
                 self.start(HTTPS_PROXY=address)
             self.assertIn("HTTPS_PROXY", str(caught.exception))
             self.assertNotIn(ESCAPED, str(caught.exception))
-        # Every user of the machine can see arguments.
+        # Process arguments are visible to all local users.
         with self.assertRaises(AssertionError) as caught:
             self.start("--https-proxy", f"http://u:{ESCAPED}@127.0.0.1:{free_port()}")
         self.assertIn("--https-proxy", str(caught.exception))

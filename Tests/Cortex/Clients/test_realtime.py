@@ -1,4 +1,4 @@
-"""Realtime sessions beyond what the SDK does: what ends them, how soon, and what they cost."""
+"""Realtime sessions over raw connections: handshakes, disconnects, timeouts and usage."""
 
 import base64
 import contextlib
@@ -49,7 +49,7 @@ class Realtime(Case):
                        open_timeout=TIMEOUT, **options)
 
     def raw(self, **headers):
-        """A connection that has asked for a session."""
+        """Returns a connection that has sent an upgrade request."""
         return self.wire().send(self.request(**headers))
 
     def request(self, **headers):
@@ -180,7 +180,7 @@ class Realtime(Case):
         wire.send(self.request())
         self.assertEqual(wire.head(), 101)
         before = gateway.memory()
-        # Time for a missing bound to show. A slower machine cannot make the test fail.
+        # Give unbounded buffering time to show. A slower machine cannot make the test fail.
         time.sleep(1)
         self.assertLess(gateway.memory() - before, 32 << 10)
 

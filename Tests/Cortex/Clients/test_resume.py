@@ -53,7 +53,7 @@ class ResumeCase(Case):
         gate = self.gate()
         sent = events_of(*WORDS)
         self.provider.reset()
-        # What comes behind the cut does not exist yet when the client leaves.
+        # The remaining events are generated only after the client has disconnected.
         self.provider.enqueue(shapes.stream(*sent[:at], gate, *sent[at:]))
         wire, events = self.begin(first)
         head = [next(events) for _ in range(at)]
@@ -81,7 +81,7 @@ class ResumeCase(Case):
         for event in wire.events():
             received.append(event)
             time.sleep(0.02)
-        self.assertTrue(text(received) == "".join(words), "nothing is lost, nothing twice")
+        self.assertTrue(text(received) == "".join(words), "every event arrives once")
 
     def assert_complete(self, events):
         """Asserts that these are all events of the stream, each once."""
@@ -105,7 +105,7 @@ class Resuming(ResumeCase):
         self.provider.enqueue(shapes.stream(*sent[:5], gate, *sent[5:]))
         wire, events = self.begin()
         head = [next(events) for _ in range(3)]
-        # What came of the fourth and fifth is thrown away.
+        # Discard whatever arrived of the fourth and fifth events.
         wire.reset()
         gate.open()
         self.assert_complete(head + self.rest(head[-1].id))
@@ -181,7 +181,7 @@ class Resuming(ResumeCase):
         self.assertEqual(errors, ["It broke."])
         self.assertIn(b"It broke.", self.rest(first.id)[0].data)
 
-    def test_responses_too(self):
+    def test_responses_api_is_resumable(self):
         body = {"model": "gpt-4.1", "input": "Hi", "stream": True}
         wire = self.wire().post("/v1/responses", body)
         wire.head()
@@ -203,7 +203,9 @@ class Slow(ResumeCase):
         sent = [shapes.event(shapes.chunk(STREAM, {"content": word})) for word in words]
         self.provider.enqueue(shapes.stream(
             *(b"".join(sent[at:at + 100]) for at in range(0, len(sent), 100))))
-        wire = self.wire()
+        # A new gateway, so that its buffer holds no streams of other tests.
+        gateway = self.start()
+        wire = self.wire(gateway)
         wire.socket.setsockopt(socket.SOL_SOCKET, socket.SO_RCVBUF, 1 << 16)
         wire.post(CHAT, STREAM)
         self.assertEqual(wire.head(), 200)
@@ -212,12 +214,12 @@ class Slow(ResumeCase):
 
         def is_stalled():
             time.sleep(0.1)
-            sizes.append(self.gateway.metrics()["cortex_buffer_bytes"])
+            sizes.append(gateway.metrics()["cortex_buffer_bytes"])
             return sizes[-1] > 400_000 and len(set(sizes[-10:])) == 1 and len(sizes) > 10
 
-        eventually(is_stalled, "the provider is read no more")
+        eventually(is_stalled, "the gateway stops reading")
         self.assertFalse(self.provider.request().disconnected.is_set())
-        self.assertTrue(text(wire.events()) == "".join(words), "nothing is lost, nothing twice")
+        self.assertTrue(text(wire.events()) == "".join(words), "every event arrives once")
 
     def test_resumed_client_reads_more_than_the_buffer_holds(self):
         self.resume_slowly(self.gateway, self.gateway)
@@ -275,7 +277,7 @@ class InvalidIDs(ResumeCase):
             forged = last[:at] + ("A" if last[at] != "A" else "B") + last[at + 1:]
             wire = self.again(forged, X_Auth_Request_User="ada")
             status, body = wire.response()
-            # A number may be another event's; the secret parts may not.
+            # A changed sequence number may name another event; a changed secret must not work.
             self.assertIn(status, (200, 400, 403, 410), forged)
             events = [event for event in map(Event, body.split(b"\n\n")) if event.data]
             self.assertTrue(status != 200 or not text(events).startswith(WORDS[0]))
@@ -313,7 +315,7 @@ class Unattended(ResumeCase):
             eventually(lambda: self.unattended(gateway) == number, "it is counted")
         for user in ("ada", "cyd"):
             _, last, request = self.disconnect(gateway, user)
-            self.assertTrue(request.disconnected.wait(TIMEOUT), "this one ends with its client")
+            self.assertTrue(request.disconnected.wait(TIMEOUT), "the stream is cancelled")
             self.assert_error(self.again(last, gateway, X_Auth_Request_User=user), 410)
         broken = 'cortex_broken_streams_total{cause="client_left"}'
         eventually(lambda: gateway.metrics()[broken] == 2, "both are counted")
@@ -321,8 +323,8 @@ class Unattended(ResumeCase):
             gate.open()
             self.assertEqual(len(self.rest(last, gateway, X_Auth_Request_User=user)),
                              len(WORDS) + 1)
-        eventually(lambda: self.unattended(gateway) == 0, "they are over")
-        # There is room again.
+        eventually(lambda: self.unattended(gateway) == 0, "the streams have ended")
+        # The slots are free again.
         gate, last, _ = self.disconnect(gateway, "ada")
         gate.open()
         self.assertTrue(self.rest(last, gateway, X_Auth_Request_User="ada"))
@@ -348,7 +350,7 @@ class Replicas(ResumeCase):
                           ignoring=() if SOAK else (NotResumable,))
 
     def whole(self, gateway):
-        """All events of a stream that has come to its end."""
+        """Returns all events of a finished stream."""
         self.provider.enqueue(shapes.stream(*events_of(*WORDS)))
         return list(self.begin(gateway)[1])
 
@@ -378,7 +380,7 @@ class Replicas(ResumeCase):
         first = next(events)
         gateway.kill()
 
-        def told():
+        def reports_failure():
             """Expects the stored events and then an error event, or else a 410."""
             wire = self.again(first.id, self.two)
             if wire.head() == 200:
@@ -387,7 +389,7 @@ class Replicas(ResumeCase):
                 return b'"error"' in rest[-1].data
             return wire.status == 410
 
-        eventually(told, "the client is told")
+        eventually(reports_failure, "the client gets an error")
 
     def test_redis_restarts_in_between(self):
         events = self.whole(self.one)

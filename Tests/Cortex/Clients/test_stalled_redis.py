@@ -66,7 +66,7 @@ class StalledRedis(Case):
         self.assertEqual(self.limited.metrics()["cortex_unlimited_requests_total"], before + 8)
         self.unpause()
         eventually(self.is_all_counted, "what was spent meanwhile is counted")
-        # An admission has seven arguments beside its three keys. Each one was waited for.
+        # An admission has three keys and seven arguments. Each one made a request wait.
         admissions = [words for words in self.scripts() if len(words) == 2 + 3 + 7]
         self.assertLessEqual(len(admissions), 2)
         eventually(self.is_limited, "tokens are limited again")

@@ -32,7 +32,7 @@ class Upstreams(Case):
         self.assertEqual(self.second.errors, [])
 
     def behind(self, *entries):
-        """A gateway with a file of providers."""
+        """Starts a gateway with an `--upstreams` file."""
         directory = tempfile.TemporaryDirectory()
         self.addCleanup(directory.cleanup)
         path = pathlib.Path(directory.name) / "upstreams.json"

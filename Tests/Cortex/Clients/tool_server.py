@@ -1,4 +1,4 @@
-"""A server of tools, made with the SDK of the Model Context Protocol: `tool_server.py PORT`."""
+"""An MCP server built with the official SDK. Usage: `tool_server.py PORT`."""
 
 import sys
 

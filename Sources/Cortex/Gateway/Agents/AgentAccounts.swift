@@ -6,31 +6,31 @@ import WebTools
 /// is fetched like any other website.
 struct AgentAccounts: Sendable {
   var github: Secret?
-  /// Each site replaces the service's public address, if set.
-  var githubSite: WebAddress?
+  /// Each URL replaces the service's public one, if set.
+  var githubURL: WebAddress?
   var slack: Secret?
-  var slackSite: WebAddress?
+  var slackURL: WebAddress?
   var google: GoogleCredentials?
-  var googleSite: WebAddress?
+  var googleURL: WebAddress?
 
   func connectors(_ client: some WebClient) -> [any Opener] {
     var connectors: [any Opener] = []
     if let token = github?.reveal {
       connectors.append(
-        githubSite.map {
+        githubURL.map {
           GitHubOpener(
             client: client, token: token, api: $0.appending("/api/v3"), site: $0.origin)
         } ?? GitHubOpener(client: client, token: token))
     }
     if let token = slack?.reveal {
       connectors.append(
-        slackSite.map {
+        slackURL.map {
           SlackOpener(client: client, token: token, api: $0.appending("/api"), files: $0.origin)
         } ?? SlackOpener(client: client, token: token))
     }
     if let google {
       connectors.append(
-        googleSite.map {
+        googleURL.map {
           GoogleOpener(
             client: client, credentials: google, drive: $0.appending("/drive/v3"),
             sheets: $0.appending("/v4"), tokens: $0.appending("/token"))

@@ -29,10 +29,10 @@ struct AgentFactory: Sendable {
       tools: ToolBox(try Self.search(configuration, proxies, eventLoopGroup)),
       instructions: configuration.instructions, limits: configuration.limits,
       store: EncryptedAgentStore(blobs: blobs), logger: logger, report: { metrics.count($0) })
-    browsers = configuration.browsers.map {
+    browsers = configuration.browserURL.map {
       BrowserEndpoint($0, token: configuration.browserToken?.reveal)
     }
-    lookup = GuardedLookup(rules: AddressGuard(allowed: configuration.networks))
+    lookup = GuardedLookup(rules: AddressGuard(allowed: configuration.allowedNetworks))
     var web = GuardedWebClient.Configuration()
     web.lookup = lookup
     web.proxies = proxies
@@ -75,7 +75,7 @@ struct AgentFactory: Sendable {
   private static func clients(
     _ configuration: AgentConfiguration, _ proxies: ProxyRules?, _ group: any EventLoopGroup
   ) throws(FatalError) -> [MCPClient] {
-    try configuration.remoteServers.map { server throws(FatalError) in
+    try configuration.mcpServers.map { server throws(FatalError) in
       var server = server
       server.authorityFile = configuration.caFile
       let origin = server.address.origin

@@ -27,7 +27,5 @@ struct SHA256Hash: Sendable, Hashable {
   }
 
   /// 64 lowercase hexadecimal digits, as `sha256sum` prints them.
-  var text: String {
-    words.x.hexadecimal + words.y.hexadecimal + words.z.hexadecimal + words.w.hexadecimal
-  }
+  var text: String { String(hexadecimal: words) }
 }

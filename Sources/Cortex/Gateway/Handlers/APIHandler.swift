@@ -12,6 +12,7 @@ protocol APIHandler: Sendable {
   /// Performs an admitted request, usually until a provider has sent its response head.
   func execute(_ request: Request, context: RequestContext) async throws -> Output
 
+  /// Builds the client's response from the result of `execute`.
   func makeResponse(from output: Output, context: RequestContext) async throws -> Response
 }
 

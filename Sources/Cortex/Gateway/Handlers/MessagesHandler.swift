@@ -49,7 +49,9 @@ struct MessagesHandler: APIHandler {
         ?? UsageEstimator.estimate(
           .messages, path: "", promptTokens: expectations.estimatedPromptTokens,
           response: completion.root)
-      return .json(try MessagesResponse(completion, for: expectations).encoded, usage: usage)
+      return .json(
+        try MessagesResponse(completion, for: expectations).encoded, status: reply.response.status,
+        usage: usage)
     }
   }
 

@@ -43,11 +43,11 @@ package struct AgentAccountOptions: ParsableArguments {
 
   func resolve(_ reader: inout OptionReader, _ accounts: inout AgentAccounts) {
     accounts.github = reader.secret("github-token", file: githubTokenFile)
-    accounts.githubSite = address("github-url", githubURL, &reader)
+    accounts.githubURL = address("github-url", githubURL, &reader)
     accounts.slack = reader.secret("slack-bot-token", file: slackBotTokenFile)
-    accounts.slackSite = address("slack-url", slackURL, &reader)
+    accounts.slackURL = address("slack-url", slackURL, &reader)
     accounts.google = google(&reader)
-    accounts.googleSite = address("google-url", googleURL, &reader)
+    accounts.googleURL = address("google-url", googleURL, &reader)
   }
 
   private func address(

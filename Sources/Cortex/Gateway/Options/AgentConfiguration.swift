@@ -10,13 +10,13 @@ struct AgentConfiguration: Sendable {
   /// The operator's addition to the system prompt.
   var instructions = ""
   /// The URL of a Chrome DevTools Protocol server, if any.
-  var browsers: String?
+  var browserURL: String?
   var browserToken: Secret?
   var search: (origin: HTTPOrigin, path: String)?
   /// Private networks that the SSRF guard allows.
-  var networks: [AddressRange] = []
+  var allowedNetworks: [AddressRange] = []
   var accounts = AgentAccounts()
-  var remoteServers: [MCPServer] = []
+  var mcpServers: [MCPServer] = []
   /// The PEM file of the CAs to trust for all agent requests; `nil` uses the system's.
   var caFile: String?
 }

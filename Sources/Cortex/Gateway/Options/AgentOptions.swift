@@ -60,7 +60,7 @@ package struct AgentOptions: ParsableArguments {
       reader.integer(
         "tool-cache-ttl-seconds", flag: toolCacheTTLSeconds, default: 600, in: 0...86_400))
     configuration.instructions = reader.string("system-prompt", flag: systemPrompt, default: "")
-    configuration.browsers = reader.value(
+    configuration.browserURL = reader.value(
       "chrome-devtools-protocol-url", flag: chromeDevtoolsProtocolURL,
       allowed: "http://host:port, https://…, ws://… or wss://…"
     ) { text in
@@ -71,18 +71,18 @@ package struct AgentOptions: ParsableArguments {
     configuration.search = reader.value(
       "search-url", flag: searchURL, allowed: "http://host:port/path or https://…"
     ) { HTTPOrigin.parse($0) }
-    configuration.networks = reader.list(
+    configuration.allowedNetworks = reader.list(
       "agent-networks", flag: agentNetworks, default: [], of: "networks such as 10.1.0.0/16"
     ) { AddressRange($0) }
     accounts.resolve(&reader, &configuration.accounts)
     if let path = reader.string("mcp-servers", flag: mcpServers) {
       do {
-        configuration.remoteServers = try MCPServersFile.read(
+        configuration.mcpServers = try MCPServersFile.read(
           try SmallFile.read(path, limit: MCPServersFile.maximumBytes),
           environment: ProcessEnvironment.current)
       } catch {
         let reason = (error as? SmallFile.Failure)?.reason ?? "\(error)"
-        reader.reject("mcp-servers", value: path, allowed: "a file of servers (\(reason))")
+        reader.reject("mcp-servers", value: path, allowed: "a valid MCP servers file (\(reason))")
       }
     }
   }

@@ -73,7 +73,7 @@ package struct ProviderOptions: ParsableArguments {
           try SmallFile.read(path, limit: ProvidersFile.maximumBytes), defaults: provider,
           environment: ProcessEnvironment.current)
       } catch {
-        reader.reject("upstreams", value: path, allowed: "a file of providers (\(error))")
+        reader.reject("upstreams", value: path, allowed: "a valid providers file (\(error))")
       }
     }
   }

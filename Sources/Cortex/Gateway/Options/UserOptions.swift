@@ -50,7 +50,7 @@ package struct UserOptions: ParsableArguments {
     if !hasAuthentication, !allowsAnonymous, !configuration.address.isLoopback {
       reader.reject(
         "host", value: "\(configuration.address)",
-        allowed: "a loopback address, unless with --trust-user-header, --api-keys-file or "
+        allowed: "a loopback address, unless you set --trust-user-header, --api-keys-file or "
           + "--allow-anonymous")
     }
     // Without authentication the server listens on loopback, and any local process may use it.

@@ -69,6 +69,6 @@ struct DrainingServer: Service {
     group.cancelAll()
     generations.finish()
     // Wait for the cancelled tasks and ignore their errors.
-    while let result = await group.nextResult() { _ = result }
+    while await group.nextResult() != nil {}
   }
 }

@@ -29,14 +29,15 @@ final class GatewayMetrics: Sendable {
     let outcome: String
   }
 
-  private struct Names {
+  /// The series created so far, by model and user label.
+  private struct SeriesTable {
     var models: [String: [Endpoint: ModelSeries]] = [:]
-    var users: [String: [String: Tokens]] = [:]
+    var users: [String: [String: TokenCounters]] = [:]
     var pairs = 0
   }
 
   /// `processed_tokens_total` of one user and model.
-  private struct Tokens: Sendable {
+  private struct TokenCounters: Sendable {
     let input: Counter
     let cached: Counter
     let output: Counter
@@ -52,7 +53,7 @@ final class GatewayMetrics: Sendable {
   private let failedStreams: [StreamFailureCause: Counter]
   private let failovers: [String: Counter]
   private let retries = Counter(label: "cortex_retries_total")
-  private let names = Mutex(Names())
+  private let table = Mutex(SeriesTable())
   private let responses = Mutex<[ResponseKey: Counter]>([:])
 
   private static let statusClasses = ["none", "1xx", "2xx", "3xx", "4xx", "5xx", "499"]
@@ -128,31 +129,31 @@ final class GatewayMetrics: Sendable {
 
   /// A name gets its own label only once a provider has responded to it, so that made-up names do
   /// not use up the limits.
-  private func series(_ record: UsageRecord) -> (ModelSeries, Tokens) {
+  private func series(_ record: UsageRecord) -> (ModelSeries, TokenCounters) {
     let endpoint = record.endpoint
     let isConfirmed = record.firstToken != nil || record.usage.map { !$0.isEstimate } == true
-    return names.withLock { names in
-      var model = Self.label(record.model, names.models.keys, isConfirmed ? Self.maximumModels : 0)
-      let user = Self.label(record.user, names.users.keys, isConfirmed ? Self.maximumUsers : 0)
-      if names.users[user]?[model] == nil {
-        if names.pairs < Self.maximumPairs { names.pairs += 1 } else { model = Self.other }
+    return table.withLock { table in
+      var model = Self.label(record.model, table.models.keys, isConfirmed ? Self.maximumModels : 0)
+      let user = Self.label(record.user, table.users.keys, isConfirmed ? Self.maximumUsers : 0)
+      if table.users[user]?[model] == nil {
+        if table.pairs < Self.maximumPairs { table.pairs += 1 } else { model = Self.other }
       }
-      let series = names.models[model]?[endpoint] ?? Self.newSeries(endpoint, model)
-      names.models[model, default: [:]][endpoint] = series
-      let tokens = names.users[user]?[model] ?? Self.newTokens(user, model)
-      names.users[user, default: [:]][model] = tokens
+      let series = table.models[model]?[endpoint] ?? Self.makeSeries(endpoint, model)
+      table.models[model, default: [:]][endpoint] = series
+      let tokens = table.users[user]?[model] ?? Self.makeTokenCounters(user, model)
+      table.users[user, default: [:]][model] = tokens
       return (series, tokens)
     }
   }
 
   private static func label(
-    _ name: String, _ names: Dictionary<String, some Any>.Keys, _ limit: Int
+    _ name: String, _ labels: Dictionary<String, some Any>.Keys, _ limit: Int
   ) -> String {
-    if names.contains(name) { return name }
-    return names.count < limit && (1...128).contains(name.utf8.count) ? name : other
+    if labels.contains(name) { return name }
+    return labels.count < limit && (1...128).contains(name.utf8.count) ? name : other
   }
 
-  private static func newSeries(_ endpoint: Endpoint, _ model: String) -> ModelSeries {
+  private static func makeSeries(_ endpoint: Endpoint, _ model: String) -> ModelSeries {
     let common = [
       ("gen_ai_operation_name", endpoint.operation), ("gen_ai_request_model", model),
     ]
@@ -171,13 +172,13 @@ final class GatewayMetrics: Sendable {
       input: usage("input"), output: usage("output"))
   }
 
-  private static func newTokens(_ user: String, _ model: String) -> Tokens {
+  private static func makeTokenCounters(_ user: String, _ model: String) -> TokenCounters {
     func counter(_ usage: String) -> Counter {
       Counter(
         label: "processed_tokens_total",
         dimensions: [("usage", usage), ("model", model), ("user", user)])
     }
-    return Tokens(
+    return TokenCounters(
       input: counter("input"), cached: counter("cached_input"), output: counter("output"),
       reasoning: counter("reasoning"))
   }

@@ -36,7 +36,7 @@ package struct GatewayProcess: Sendable {
     }
     let stores = GatewayStores(configuration, eventLoopGroup: eventLoopGroup, logger: logger)
     let agents = try AgentFactory(
-      configuration.agents, proxies: configuration.proxies, blobs: stores.agents,
+      configuration.agents, proxies: configuration.proxies, blobs: stores.agentCache,
       eventLoopGroup: eventLoopGroup, logger: logger)
     let settlements = DeferredSettlements(store: stores.budgets, logger: logger)
     let streams = ResumableStreams(store: stores.streams)

@@ -10,8 +10,7 @@ struct GatewayStores: Sendable {
   let budgets: any TokenBudgetStore
   let streams: any EntryStore
   let circuits: (any CircuitStore)?
-  /// The agents' cache.
-  let agents: any BlobStore
+  let agentCache: any BlobStore
   /// One client per event loop. They must be running before the stores are used.
   let clients: [RedisClient]
 
@@ -24,7 +23,7 @@ struct GatewayStores: Sendable {
       budgets = MemoryTokenBudgetStore()
       streams = MemoryEntryStore(limits: configuration.buffer)
       circuits = nil
-      agents = MemoryBlobStore()
+      agentCache = MemoryBlobStore()
       clients = []
       return
     }
@@ -39,7 +38,7 @@ struct GatewayStores: Sendable {
     streams = RedisEntryStore(
       client: clients[0], connection: redis, limits: configuration.buffer,
       eventLoopGroup: eventLoopGroup, logger: logger)
-    agents = RedisBlobStore(client: clients[0])
+    agentCache = RedisBlobStore(client: clients[0])
     circuits = RedisCircuitStore(client: clients[0], name: "flex")
   }
 }

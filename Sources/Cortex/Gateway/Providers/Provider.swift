@@ -143,16 +143,3 @@ final class Provider: Sendable {
     }
   }
 }
-
-/// A request to a provider, without its headers and body.
-struct ProviderCall: Sendable {
-  var method: HTTPMethod
-  let endpoint: Endpoint
-  /// The path after `/v1/`.
-  let path: String
-  var query: String?
-  /// The client's name for the model.
-  var model: String?
-  /// Whether to retry after a delay when all providers have failed. Failover happens either way.
-  var allowsRetries = true
-}

@@ -106,7 +106,7 @@ struct ProvidersFile {
         report(entry, name, "is unknown; allowed: \(Self.fields.joined(separator: ", "))")
       }
     }
-    if provider.name.isEmpty { report(entry, "name", "is missing, or empty") }
+    if provider.name.isEmpty { report(entry, "name", "is missing or empty") }
     if node.member("base_url") == nil { report(entry, "base_url", "is missing") }
     return provider
   }

@@ -31,7 +31,7 @@ final class RealtimeRelay: WebSocketRelay {
   private(set) var failure: String?
   private var isClosing = false
   /// Whether either peer has sent a close frame.
-  private var isHandshakingClose = false
+  private var isAwaitingCloseHandshake = false
   private var timer: Scheduled<Void>?
   private var done: EventLoopPromise<Void>?
   /// Yields when there is unsettled usage, and finishes when the client's connection closes.
@@ -127,7 +127,7 @@ final class RealtimeRelay: WebSocketRelay {
     let step = min(Timeouts.idle, Timeouts.stall)
     timer = client?.after(.nanoseconds(step.nanoseconds / 2)) { [self] in
       checkLiveness()
-      if !isClosing, !isHandshakingClose { scheduleLivenessCheck() }
+      if !isClosing, !isAwaitingCloseHandshake { scheduleLivenessCheck() }
     }
   }
 
@@ -198,8 +198,8 @@ final class RealtimeRelay: WebSocketRelay {
 
   /// Gives the peers a short time to finish the close handshake themselves.
   private func awaitCloseHandshake() {
-    guard !isHandshakingClose else { return }
-    isHandshakingClose = true
+    guard !isAwaitingCloseHandshake else { return }
+    isAwaitingCloseHandshake = true
     timer?.cancel()
     timer = client?.after(Timeouts.closeHandshake) { [self] in
       if !isClosing { end() }

@@ -7,23 +7,6 @@ enum RequestID {
     {
       return header
     }
-    return "req_" + RandomID().text
-  }
-}
-
-/// 128 random bits.
-struct RandomID: Sendable, Hashable {
-  private let high = UInt64.random(in: .min ... .max)
-  private let low = UInt64.random(in: .min ... .max)
-
-  /// 32 hexadecimal digits.
-  var text: String { high.hexadecimal + low.hexadecimal }
-}
-
-extension UInt64 {
-  /// 16 lowercase hexadecimal digits.
-  var hexadecimal: String {
-    let digits = String(self, radix: 16)
-    return String(repeating: "0", count: 16 - digits.utf8.count) + digits
+    return String(hexadecimal: RandomID().bits, prefix: "req_")
   }
 }

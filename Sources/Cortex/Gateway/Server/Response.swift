@@ -4,6 +4,7 @@ import Logging
 import NIOCore
 import NIOHTTP1
 
+/// Response headers, in the order in which they are sent.
 typealias HeaderList = [(name: String, value: String)]
 
 /// What a handler returns.
@@ -22,9 +23,12 @@ struct Response {
   /// The tokens used, if they are known before the body is sent.
   var usage: UsageMeter.Reading?
 
-  static func json(_ bytes: [UInt8], usage: UsageMeter.Reading? = nil) -> Response {
+  static func json(_ bytes: [UInt8], status: Int = 200, usage: UsageMeter.Reading? = nil)
+    -> Response
+  {
     Response(
-      headers: [("content-type", "application/json")], body: .bytes(ByteBuffer(bytes: bytes)),
+      status: status, headers: [("content-type", "application/json")],
+      body: .bytes(ByteBuffer(bytes: bytes)),
       usage: usage)
   }
 
@@ -32,8 +36,8 @@ struct Response {
   static func error(_ error: APIError, headers: HeaderList, context: RequestContext) -> Response {
     var response = json(
       context.usesAnthropicFormat
-        ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded)
-    response.status = error.status
+        ? MessagesError(error).encoded(requestID: context.id) : error.error.encoded,
+      status: error.status)
     response.headers += headers
     return response
   }

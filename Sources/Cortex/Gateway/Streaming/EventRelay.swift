@@ -44,25 +44,14 @@ struct EventRelay<Translator: EventTranslator>: EventSource {
     }
     await willFinish(usage)
     // Use fixed texts instead of the provider's, because they end up in logs and metric labels.
-    let reported: ErrorObject? = translator.failure.map { $0.blamesRequest ? .refused : .reported }
+    let reported: ErrorObject? = translator.failure.map {
+      $0.blamesRequest ? .providerRejectedRequest : .providerError
+    }
     guard let failure = failure ?? reported else {
       if !events.isEmpty { try await sink.send(events) }
       return nil
     }
     if !events.isEmpty { try await sink.send(failure: events) }
     return APIError(failure)
-  }
-}
-
-extension APIError {
-  /// Gives a stream failure the HTTP status that applies if nothing was sent yet.
-  init(_ failure: ErrorObject) {
-    let status =
-      switch failure.code {
-      case APIError.stopping.error.code: APIError.stopping.status
-      case ErrorObject.stalledStream.code: 504
-      default: failure.blamesRequest ? 400 : 502
-      }
-    self.init(status: status, failure)
   }
 }

@@ -162,30 +162,6 @@ struct PassthroughEventTranslator: EventTranslator {
   }
 }
 
-extension ErrorObject {
-  /// The provider sent something that is not a valid event.
-  static let malformedStream = ErrorObject(
-    "The provider sent a malformed event.", type: "server_error",
-    code: "upstream_error")
-
-  /// The body ended before the final event.
-  static let truncatedStream = ErrorObject(
-    "The provider's response was truncated.", type: "server_error", code: "upstream_error")
-
-  /// The provider sent an error event.
-  static let reported = ErrorObject(
-    "The provider reported an error.", type: "server_error", code: "upstream_error")
-
-  /// The provider sent an error event that blames the request.
-  static let refused = ErrorObject(
-    "The provider refused the request.", type: "invalid_request_error")
-
-  /// The idle timeout expired.
-  static let stalledStream = ErrorObject(
-    "The provider's response stalled.", type: "server_error",
-    code: "upstream_timeout")
-}
-
 /// Translates chat completion chunks into the events of Anthropic's Messages API.
 struct MessagesEventTranslator: EventTranslator {
   private var translator: MessagesStreamTranslator
@@ -222,7 +198,7 @@ struct MessagesEventTranslator: EventTranslator {
 
   private mutating func add(_ events: [MessagesStreamEvent], to output: inout [ServerSentEvent]) {
     for event in events {
-      if event.kind == .error { failure = failure ?? .reported }
+      if event.kind == .error { failure = failure ?? .providerError }
       output.append(ServerSentEvent(name: event.kind.rawValue, data: event.data))
     }
   }

@@ -17,7 +17,7 @@ enum StreamFailureCause: String, CaseIterable, Sendable {
   init(_ failure: ErrorObject) {
     self =
       switch failure {
-      case .reported, .refused: .providerFailed
+      case .providerError, .providerRejectedRequest: .providerFailed
       case .malformedStream: .providerMalformed
       case APIError.stopping.error: .gatewayStopping
       // Compare codes, because an agent's provider failures have other messages.

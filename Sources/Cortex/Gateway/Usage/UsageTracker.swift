@@ -27,6 +27,7 @@ final class UsageTracker: Sendable {
   var record: UsageRecord? { state.withLock { $0.record } }
   var promptTokens: Int { record?.promptTokens ?? 0 }
 
+  /// Starts tracking an admitted request.
   func begin(_ record: UsageRecord, reservation: TokenReservation?) {
     state.withLock { $0 = State(record: record, reservation: reservation) }
   }

@@ -36,7 +36,7 @@ import Testing
   @Test(arguments: [
     ("", "not valid JSON"), ("[]", "an object with only a list"),
     (#"{"upstreams":[]}"#, "an object with"),
-    (#"{"upstreams":[{}]}"#, #"entry 1: "name" is missing, or empty; entry 1: "base_url" is"#),
+    (#"{"upstreams":[{}]}"#, #"entry 1: "name" is missing or empty; entry 1: "base_url" is"#),
     (#"{"upstreams":[{"name":"a","base_url":"ftp://x"}]}"#, "http://host:port/path"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","key_env":"NO"}]}"#, "a variable that"),
     (#"{"upstreams":[{"name":"a","base_url":"http://x","key_file":"/no"}]}"#, "can be read"),

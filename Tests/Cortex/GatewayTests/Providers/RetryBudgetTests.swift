@@ -74,7 +74,7 @@ import Testing
       }
       history.append(last)
       #expect((0...policy.burst).contains(budget.tokens))
-      // From any moment until now.
+      // The bound holds for any interval that ends now.
       let start = history[Int.random(in: 0..<history.count, using: &random)]
       let allowed =
         policy.burst + policy.retriesPerCall * (last.calls - start.calls)
@@ -94,7 +94,7 @@ import Testing
       let waits = try (0..<500).map { _ in try #require(delay(afterAttempt: number)) }
       let limit = Duration.milliseconds(limit)
       #expect(waits.allSatisfy { $0 >= .zero && $0 <= limit })
-      // Full jitter: from one end to the other.
+      // Full jitter covers the whole range.
       #expect(waits.contains { $0 < limit * 0.1 } && waits.contains { $0 > limit * 0.9 })
     }
   }

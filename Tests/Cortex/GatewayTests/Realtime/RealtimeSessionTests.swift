@@ -72,7 +72,7 @@ import WebSocket
     messages.writeFrame(.text, #"{"type":"response.output_text.delta","delta":"response.done"}"#)
     messages.writeFrame(.binary, Self.done)
     messages.writeFrame(.text, "no JSON, response.done")
-    // In parts, with a ping in between.
+    // A fragmented message with a ping in between.
     messages.writeFrame(.text, String(Self.done.prefix(20)), isFinal: false)
     messages.writeFrame(.ping, "response.done")
     messages.writeFrame(.continuation, String(Self.done.dropFirst(20)))

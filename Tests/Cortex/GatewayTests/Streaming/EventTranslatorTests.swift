@@ -128,7 +128,7 @@ import Testing
     #expect(isPart && events.failure == nil)
     let isComplete = events.finish(into: &output)
     #expect(!isComplete && events.failure != nil && events.isFinished)
-    // The client is told once.
+    // The client gets only one error event.
     events.fail(.truncatedStream, into: &output)
     #expect(output.count { $0.name == "error" } == 1)
   }

@@ -7,7 +7,7 @@ import Testing
 @Suite struct StreamFailureCauseTests {
   @Test(arguments: [
     (ErrorObject.truncatedStream, StreamFailureCause.providerDisconnected),
-    (.stalledStream, .providerTimedOut), (.reported, .providerFailed),
+    (.stalledStream, .providerTimedOut), (.providerError, .providerFailed),
     (.malformedStream, .providerMalformed), (APIError.stopping.error, .gatewayStopping),
     (ErrorObject("Too many rounds.", type: "server_error"), .other),
   ])

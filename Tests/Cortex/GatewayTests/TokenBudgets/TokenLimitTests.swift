@@ -38,7 +38,7 @@ import Testing
     #expect(
       SHA256Hash(of: "ann").text
         == "49915e0d7d4b402e3017d010bc1c0e83cac6c797d6c16e66340fe3268693a6a1")
-    // Equal as Swift's strings.
+    // These strings are canonically equivalent, but their bytes differ.
     #expect(SHA256Hash(of: "\u{E9}") != SHA256Hash(of: "e\u{301}"))
     #expect(SHA256Hash(of: String(repeating: "x", count: 1 << 20)).text.utf8.count == 64)
   }

@@ -86,8 +86,8 @@ final class MemoryTokenBudgetStore: TokenBudgetStore {
         now: now)
       let status = window.status(limit, now: now)
       switch decision {
-      case .admitted(let end):
-        reservation.end = end
+      case .admitted(let expiresAt):
+        reservation.expiresAt = expiresAt
         return .admitted(reservation.held(for: holdFor), status)
       case .refused(let reason):
         let wait = window.timeUntilAvailable(reservation.tokens, limit, now: now)

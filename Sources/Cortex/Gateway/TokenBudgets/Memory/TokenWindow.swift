@@ -11,7 +11,7 @@ struct TokenWindow: Sendable {
   private struct Hold: Sendable {
     let tokens: Int
     var charged = 0
-    var end: Int64
+    var expiresAt: Int64
 
     /// The tokens that are held and not yet charged.
     var outstanding: Int { max(0, tokens - charged) }
@@ -25,7 +25,7 @@ struct TokenWindow: Sendable {
   private var holds: [RandomID: Hold] = [:]
   private(set) var held = 0
   /// A lower bound on the expiry of all holds.
-  private var earliestEnd = Int64.max
+  private var earliestExpiry = Int64.max
 
   init(_ limit: TokenLimit) {
     windowMilliseconds = limit.windowMilliseconds
@@ -36,13 +36,13 @@ struct TokenWindow: Sendable {
 
   /// The earliest time at which the window can become empty without a settlement.
   var occupiedUntil: Int64 {
-    max(buckets.last.map { expiry($0.number) } ?? 0, holds.isEmpty ? 0 : earliestEnd)
+    max(buckets.last.map { expiry($0.number) } ?? 0, holds.isEmpty ? 0 : earliestExpiry)
   }
 
   /// The time at which a bucket leaves the window.
   func expiry(_ number: Int64) -> Int64 { (number + 1) * bucketMilliseconds + windowMilliseconds }
 
-  enum Decision { case admitted(end: Int64), refused(TokenRefusal.Reason) }
+  enum Decision { case admitted(expiresAt: Int64), refused(TokenRefusal.Reason) }
 
   mutating func admit(
     _ reservation: TokenReservation, holdFor: Int64, maximumHolds: Int, now: Int64
@@ -52,11 +52,11 @@ struct TokenWindow: Sendable {
     if reservation.tokens > limit { return .refused(.tooLarge) }
     if holds.count >= maximumHolds { return .refused(.tooManyInFlight) }
     if used + held + reservation.tokens > limit { return .refused(.exhausted) }
-    let end = now + holdFor
-    holds[reservation.id] = Hold(tokens: reservation.tokens, end: end)
+    let expiresAt = now + holdFor
+    holds[reservation.id] = Hold(tokens: reservation.tokens, expiresAt: expiresAt)
     held += reservation.tokens
-    earliestEnd = min(earliestEnd, end)
-    return .admitted(end: end)
+    earliestExpiry = min(earliestExpiry, expiresAt)
+    return .admitted(expiresAt: expiresAt)
   }
 
   /// Returns the updated reservation.
@@ -65,16 +65,16 @@ struct TokenWindow: Sendable {
   ) -> TokenReservation {
     removeExpired(now: now)
     var next = reservation
-    next.end = 0
+    next.expiresAt = 0
     if var hold = holds[reservation.id] {
       held -= hold.outstanding
       charge(max(0, used - hold.charged), now: now)
       hold.charged = max(hold.charged, used)
       next.charged = hold.charged
       if let keepFor {
-        hold.end = now + keepFor
-        earliestEnd = min(earliestEnd, hold.end)
-        next.end = hold.end
+        hold.expiresAt = now + keepFor
+        earliestExpiry = min(earliestExpiry, hold.expiresAt)
+        next.expiresAt = hold.expiresAt
         held += hold.outstanding
         holds[reservation.id] = hold
       } else {
@@ -82,7 +82,7 @@ struct TokenWindow: Sendable {
       }
     } else {
       // A hold that is gone before its expiry was already settled, so this is a repetition.
-      if now >= reservation.end { charge(max(0, used - reservation.charged), now: now) }
+      if now >= reservation.expiresAt { charge(max(0, used - reservation.charged), now: now) }
       next.charged = max(reservation.charged, used)
     }
     return next
@@ -104,12 +104,12 @@ struct TokenWindow: Sendable {
     let expired = buckets.prefix { expiry($0.number) <= now }
     used -= expired.reduce(0) { $0 + $1.tokens }
     buckets.removeFirst(expired.count)
-    if now >= earliestEnd {
-      for (id, hold) in holds where hold.end <= now {
+    if now >= earliestExpiry {
+      for (id, hold) in holds where hold.expiresAt <= now {
         held -= hold.outstanding
         holds[id] = nil
       }
-      earliestEnd = holds.values.reduce(Int64.max) { min($0, $1.end) }
+      earliestExpiry = holds.values.reduce(Int64.max) { min($0, $1.expiresAt) }
     }
   }
 

@@ -9,7 +9,7 @@ struct TokenReservation: Sendable, Hashable {
   var charged = 0
   /// When the hold expires, in milliseconds on the store's clock; 0 if there is none or it is
   /// unknown.
-  var end: Int64 = 0
+  var expiresAt: Int64 = 0
   /// Identifies the Redis hash that contains the hold. A different value means that Redis lost it.
   var generation: Int64 = 0
   /// Until when, on the local clock, a hold exists or may still be created by an admission that got
@@ -17,7 +17,7 @@ struct TokenReservation: Sendable, Hashable {
   var mayBeHeldUntil: ContinuousClock.Instant?
 
   /// Whether the store has confirmed the hold. If so, settling is idempotent.
-  var isHeld: Bool { end > 0 }
+  var isHeld: Bool { expiresAt > 0 }
 
   init(_ user: String, limit: TokenLimit, estimate: Int?) {
     self.user = SHA256Hash(of: user)

@@ -10,8 +10,8 @@ struct BudgetScripts: Sendable {
   /// Further ARGV: tokens, hold duration in ms, and the maximum number of holds. The decision is 1
   /// (admitted), 0 (exhausted), -1 (too large) or -2 (too many in flight).
   let admit: RedisScript
-  /// Further ARGV: used, the reservation's `charged` and `end`, ms to keep the remainder (or -1),
-  /// and the reservation's `generation` and `tombstoneMilliseconds`. The decision is always 1.
+  /// Further ARGV: used, the reservation's `charged` and `expiresAt`, ms to keep the remainder (or
+  /// -1), and the reservation's `generation` and `tombstoneMilliseconds`. The decision is always 1.
   let settle: RedisScript
 
   static let atServerTime = BudgetScripts(

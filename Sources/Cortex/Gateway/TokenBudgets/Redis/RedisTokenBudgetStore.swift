@@ -54,7 +54,7 @@ final class RedisTokenBudgetStore: TokenBudgetStore {
       scripts.settle, reservation,
       [
         .integer(Int64(Tokens.clamped(used))), .integer(Int64(reservation.charged)),
-        .integer(reservation.end), .integer(keepFor?.clampedMilliseconds ?? -1),
+        .integer(reservation.expiresAt), .integer(keepFor?.clampedMilliseconds ?? -1),
         .integer(reservation.generation), .integer(reservation.tombstoneMilliseconds),
       ])
     return reply.settlement(of: reservation, keepFor: keepFor)
@@ -137,7 +137,7 @@ private struct BudgetReply: Sendable {
   private func settled(_ reservation: TokenReservation) -> TokenReservation {
     var next = reservation
     next.charged = Int(numbers[6])
-    next.end = numbers[7]
+    next.expiresAt = numbers[7]
     next.generation = numbers[8]
     return next
   }

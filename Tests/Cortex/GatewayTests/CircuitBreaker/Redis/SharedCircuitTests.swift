@@ -33,7 +33,7 @@ import Testing
         now.withLock { $0 += 60_000 }
         let tickets = await probes(breakers)
         try #require(tickets.count == 1)
-        // Failed, so that it opens again.
+        // Fail the probe, so that the circuit reopens.
         await breakers[round % 2].report(tickets[0], .failure)
       }
       now.withLock { $0 += 60_000 }

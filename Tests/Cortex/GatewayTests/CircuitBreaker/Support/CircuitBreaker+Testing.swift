@@ -3,13 +3,13 @@ import Testing
 @testable import Gateway
 
 extension CircuitBreaker {
-  /// The ticket of a call that has to be admitted.
+  /// Returns the ticket of a call that must be admitted.
   func ticket(sourceLocation: SourceLocation = #_sourceLocation) async throws -> Ticket {
     let admission = await admit()
     return try #require(admission.ticket, sourceLocation: sourceLocation)
   }
 
-  /// Calls that are admitted and fail.
+  /// Admits calls and reports them as failed.
   func fail(times: Int, sourceLocation: SourceLocation = #_sourceLocation) async throws {
     for _ in 0..<times { await report(try ticket(sourceLocation: sourceLocation), .failure) }
   }

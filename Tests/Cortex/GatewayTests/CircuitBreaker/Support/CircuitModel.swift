@@ -10,7 +10,7 @@ struct CircuitModel {
 
   let configuration: CircuitConfiguration
   private var epoch: Int64 = 0
-  /// When it opened last; nil: closed.
+  /// When the circuit last opened; `nil` while it is closed.
   private(set) var openedAt: Int64?
   private var probe: (epoch: Int64, until: Int64)?
   private var failures: [Int64] = []

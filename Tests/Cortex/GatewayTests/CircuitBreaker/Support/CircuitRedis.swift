@@ -3,7 +3,7 @@ import Logging
 import NIOPosix
 import Redis
 
-/// A Redis server and clients of it, each with a connection of its own.
+/// A Redis server and clients, each with its own connection.
 struct CircuitRedis: Sendable {
   let server: RedisServer
   let clients: [RedisClient]
@@ -12,7 +12,7 @@ struct CircuitRedis: Sendable {
     try await clients[0].send(command, timeout: .seconds(60))
   }
 
-  /// A hash, as text.
+  /// Returns the fields of a Redis hash.
   func hash(_ key: String) async throws -> [String: String] {
     let entries = try await send(RESPCommand("HGETALL", .string(key))).entries ?? []
     return Dictionary(
@@ -20,7 +20,7 @@ struct CircuitRedis: Sendable {
   }
 }
 
-/// The oldest Redis that is supported, the one that is installed, and the current one.
+/// The oldest supported, the installed, and the latest Redis version.
 enum RedisKind: String, CaseIterable {
   case oldest
   case installed

@@ -1,7 +1,7 @@
 import Logging
 import Synchronization
 
-/// What was logged: the level and the message of each line.
+/// Captures the level and message of each log line.
 final class LogLines: Sendable {
   private let lines = Mutex<[String]>([])
 

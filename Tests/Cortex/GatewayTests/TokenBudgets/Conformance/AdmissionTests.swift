@@ -83,11 +83,11 @@ import Testing
       try await fixture.use("ann", limit, 10)
       try await fixture.advance(by: .seconds(300))
     }
-    // 50 minutes later the first is still there.
+    // After 50 minutes, the first charge is still in the window.
     let refusal = try #require(try await fixture.admit("ann", limit, 20).refusal)
     #expect(refusal.status.used == 100)
     let wait = try #require(refusal.retryAfter)
-    // The second was used 45 minutes ago: it leaves in 15, and part of a minute.
+    // The second charge is 45 minutes old, so it expires in 15 minutes plus part of a bucket.
     #expect((.seconds(900)...(.seconds(960))).contains(wait))
     #expect(try #require(refusal.status.timeUntilAvailable) <= wait - .seconds(300))
     try await fixture.advance(by: wait - .milliseconds(1))
@@ -111,7 +111,7 @@ import Testing
     let whole = try await fixture.admit("ann", limit, 1000).status
     #expect(whole.remaining == 100)
     #expect(whole.timeUntilReset == .zero)
-    // What is held counts as if it was used now.
+    // Held tokens count as if they were used now.
     let held = try await fixture.admit("ann", limit, 1).status
     #expect((.seconds(3600)...(.seconds(3660))).contains(held.timeUntilReset))
   }

@@ -22,7 +22,7 @@ import Testing
       let now = fixture.time.now.millisecondsRoundedDown
       let index = "seed \(seed), step \(step): \(next)"
 
-      // What the model says before the step.
+      // The model's values before the step.
       let held = model.held(now: now)
       let least = model.used(in: limit.windowMilliseconds, now: now)
       let most = model.used(in: limit.windowMilliseconds + limit.bucketMilliseconds, now: now)
@@ -44,11 +44,12 @@ import Testing
         last = (before, before.tokens * fraction / 100)
         model.settled(
           before, used: before.tokens * fraction / 100,
-          keptUntil: keepFor == nil ? nil : outcome.end, now: now)
+          keptUntil: keepFor == nil ? nil : outcome.expiresAt, now: now)
       case .repeatSettlement:
         guard let last else { continue }
         model.settled(
-          last.0, used: last.used, keptUntil: outcome.end > 0 ? outcome.end : nil, now: now)
+          last.0, used: last.used, keptUntil: outcome.expiresAt > 0 ? outcome.expiresAt : nil,
+          now: now)
       }
 
       let status = try #require(outcome.status)

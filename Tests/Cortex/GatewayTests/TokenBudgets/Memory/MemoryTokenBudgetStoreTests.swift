@@ -67,10 +67,10 @@ import Testing
       now += 7
       var reservation = TokenReservation("ann", limit: limit, estimate: 5)
       guard
-        case .admitted(let end) = window.admit(
+        case .admitted(let expiresAt) = window.admit(
           reservation, holdFor: 1000, maximumHolds: 10, now: now)
       else { return #expect(Bool(false), "refused") }
-      reservation.end = end
+      reservation.expiresAt = expiresAt
       _ = window.settle(reservation, used: 3, keepFor: nil, now: now)
     }
     #expect(window.buckets.count <= TokenLimit.bucketCount + 1)

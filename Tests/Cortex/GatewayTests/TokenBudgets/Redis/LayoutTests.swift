@@ -37,7 +37,7 @@ import Testing
     let buckets = try #require(try await redis.command("HLEN", keys[0]).integer)
     // The hash also has the fields `used`, `first` and `last`.
     #expect((60...62).contains(buckets - 3))
-    // Nothing but the sum of all holds, which is 0, and their generation.
+    // Only the total of all holds, which is 0, and their generation remain.
     #expect(try await redis.command("HGETALL", keys[1])["held"]?.integer == 0)
     #expect(try await redis.command("HLEN", keys[1]).integer == 2)
     #expect(try await redis.command("EXISTS", keys[2]).integer == 0)

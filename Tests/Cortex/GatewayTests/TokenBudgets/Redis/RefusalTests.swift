@@ -17,7 +17,7 @@ import Testing
     }
     #expect(admitting?.message.contains(code) == true)
     #expect(admitting?.mayHaveRun == false)
-    // It was served while there was no connection.
+    // This request was served while the store was unreachable.
     let neverAdmitted = TokenReservation(user, limit: limit, estimate: 10)
     let settling = await #expect(throws: BudgetError.self) {
       try await store.settle(neverAdmitted, used: 123)
@@ -37,7 +37,7 @@ import Testing
   }
 
   @Test func usageWhileLoadingIsChargedAfterwards() async throws {
-    // It answers after each KiB that it has loaded.
+    // While loading, Redis serves commands after every KiB.
     let settings = RedisServer.Settings(arguments: [
       "--enable-debug-command", "yes", "--loading-process-events-interval-bytes", "1024",
       "--rdbcompression", "no",
@@ -65,7 +65,7 @@ import Testing
 
   private static let full: Refusal = ("OOM", "CONFIG SET maxmemory 1", "CONFIG SET maxmemory 0")
   private static let replica: Refusal = ("READONLY", "REPLICAOF 127.0.0.1 1", "REPLICAOF NO ONE")
-  /// Redis 6.2.6 lets scripts write all the same.
+  /// Redis 6.2.6 still lets scripts write in this state.
   private static let alone: Refusal = (
     "NOREPLICAS", "CONFIG SET min-replicas-to-write 1", "CONFIG SET min-replicas-to-write 0"
   )

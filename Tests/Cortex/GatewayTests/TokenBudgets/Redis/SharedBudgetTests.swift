@@ -4,7 +4,7 @@ import Testing
 
 @testable import Gateway
 
-/// Replicas that share a server, by the server's own clock.
+/// Replicas that share a Redis server and use its real clock.
 @Suite(.timeLimit(.minutes(5))) struct SharedBudgetTests {
   private let limit = TokenLimit(tokens: 10_000, interval: .seconds(3600))
 
@@ -25,7 +25,7 @@ import Testing
     }
   }
 
-  /// 64 requests at once, half of them at each replica.
+  /// Sends 64 concurrent requests, half to each replica.
   private func send(
     _ stores: [RedisTokenBudgetStore], _ estimate: Int?
   ) async throws -> [TokenReservation] {

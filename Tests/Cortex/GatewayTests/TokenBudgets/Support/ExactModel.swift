@@ -10,23 +10,23 @@ struct ExactModel {
   struct Hold {
     let tokens: Int
     var charged = 0
-    var end: Int64
+    var expiresAt: Int64
   }
 
   private(set) var charges: [Charge] = []
   private var holds: [RandomID: Hold] = [:]
 
-  /// What was used in the `windowMilliseconds` before `now`.
+  /// The tokens used in the `windowMilliseconds` before `now`.
   func used(in windowMilliseconds: Int64, now: Int64) -> Int {
     charges.filter { $0.time > now - windowMilliseconds }.reduce(0) { $0 + $1.tokens }
   }
 
   func held(now: Int64) -> Int {
-    holds.values.filter { $0.end > now }.reduce(0) { $0 + max(0, $1.tokens - $1.charged) }
+    holds.values.filter { $0.expiresAt > now }.reduce(0) { $0 + max(0, $1.tokens - $1.charged) }
   }
 
   mutating func admitted(_ reservation: TokenReservation) {
-    holds[reservation.id] = Hold(tokens: reservation.tokens, end: reservation.end)
+    holds[reservation.id] = Hold(tokens: reservation.tokens, expiresAt: reservation.expiresAt)
   }
 
   /// - Parameters:
@@ -36,15 +36,15 @@ struct ExactModel {
     _ before: TokenReservation, used: Int, keptUntil: Int64?, now: Int64
   ) {
     var counted = before.charged
-    if var hold = holds[before.id], hold.end > now {
+    if var hold = holds[before.id], hold.expiresAt > now {
       counted = hold.charged
       hold.charged = max(hold.charged, used)
-      if let keptUntil { hold.end = keptUntil }
+      if let keptUntil { hold.expiresAt = keptUntil }
       holds[before.id] = keptUntil == nil ? nil : hold
     } else {
       holds[before.id] = nil
       // The hold was already settled, so this is a repetition.
-      if now < before.end { return }
+      if now < before.expiresAt { return }
     }
     if used > counted { charges.append(Charge(time: now, tokens: used - counted)) }
   }

@@ -6,12 +6,12 @@ import TestSupport
 struct Schedule {
   enum Step: Sendable {
     case advance(Duration)
-    /// Estimates are often near what is left.
+    /// Estimates are often close to the remaining budget.
     case admit(user: Int, tokens: Int?, holdFor: Duration)
     /// Settles the reservation `back` positions before the last, with `fraction` percent of its
     /// tokens.
     case settle(back: Int, fraction: Int, keepFor: Duration?)
-    /// The same settlement once more, with the reservation from before it.
+    /// Repeats the last settlement with its original reservation.
     case repeatSettlement
   }
 
@@ -62,13 +62,13 @@ struct Schedule {
 
 /// Applies the steps of a schedule to a store.
 struct ScheduleRunner {
-  /// What can be compared between stores.
+  /// The result of a step, in a form that is comparable between stores.
   struct Outcome: Equatable {
     var reason: TokenRefusal.Reason?
     var retryAfter: Duration?
     var status: BudgetStatus?
     var charged = 0
-    var end: Int64 = 0
+    var expiresAt: Int64 = 0
   }
 
   let fixture: StoreFixture
@@ -90,7 +90,7 @@ struct ScheduleRunner {
       switch try await fixture.admit("user-\(user)", limit, tokens, holdFor: holdFor) {
       case .admitted(let reservation, let status):
         reservations.append(reservation)
-        return Outcome(status: status, end: reservation.end)
+        return Outcome(status: status, expiresAt: reservation.expiresAt)
       case .refused(let refusal):
         return Outcome(
           reason: refusal.reason, retryAfter: refusal.retryAfter, status: refusal.status)
@@ -115,6 +115,6 @@ extension ScheduleRunner.Outcome {
   fileprivate init(_ settlement: TokenSettlement) {
     status = settlement.status
     charged = settlement.reservation.charged
-    end = settlement.reservation.end
+    expiresAt = settlement.reservation.expiresAt
   }
 }

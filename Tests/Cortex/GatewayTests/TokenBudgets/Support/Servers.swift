@@ -5,7 +5,7 @@ import NIOPosix
 import Redis
 import Testing
 
-/// The kinds of stores that have to obey the same rules.
+/// The store implementations that must follow the same rules.
 enum StoreKind: CaseIterable, CustomTestStringConvertible {
   case memory, redis7, redis6, redis8
 

@@ -1,0 +1,35 @@
+import ServiceKit
+
+/// The settings of one provider.
+struct ProviderConfiguration: Sendable {
+  enum Style: String, CaseIterable, Sendable {
+    case openai
+    /// Models are deployments with their own paths, and the key goes in the `api-key` header.
+    case azure
+  }
+
+  /// The name in metrics and logs.
+  var name: String
+  /// Such as `https://api.openai.com/v1`.
+  var baseURL: String
+  var key: Secret?
+  var style = Style.openai
+  /// Azure's `api-version` parameter.
+  var apiVersion: String?
+  /// The models it serves; empty means all.
+  var models: [ModelPattern] = []
+  /// Maps clients' model names to the provider's.
+  var modelNames: [String: String] = [:]
+  /// The PEM file of the CAs to trust; `nil` uses the system's.
+  var caFile: String?
+  /// The timeout from the end of a request to the response head.
+  var responseTimeout = Duration.seconds(600)
+  /// The timeout between two chunks of a response body.
+  var idleTimeout = Duration.seconds(300)
+
+  /// Every provider serves requests that name no model.
+  func serves(_ model: String?) -> Bool {
+    guard !models.isEmpty, let model else { return true }
+    return models.contains { $0.matches(model) }
+  }
+}

@@ -1,0 +1,14 @@
+import NIOHTTP1
+
+/// A request to a provider, without its headers and body.
+struct ProviderCall: Sendable {
+  var method: HTTPMethod
+  let endpoint: Endpoint
+  /// The path after `/v1/`.
+  let path: String
+  var query: String?
+  /// The client's name for the model.
+  var model: String?
+  /// Whether to retry after a delay when all providers have failed. Failover happens either way.
+  var allowsRetries = true
+}
