@@ -1,3 +1,4 @@
+import HTTPClient
 import LLMProtocols
 import NIOCore
 import NIOHTTP1
