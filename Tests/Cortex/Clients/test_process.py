@@ -132,9 +132,9 @@ class Observability(ProcessCase):
             self.wire(gateway).post(CHAT, {**PROMPT, "messages": messages, "stream": stream},
                                     Authorization=f"Bearer {CLIENT_KEY}").response()
         self.wire(gateway).post(CHAT, f'{{"model": "{SECRET}'.encode()).response()
-        said = gateway.text + get(f"http://{gateway.monitor}/metrics")[1]
+        output = gateway.text + get(f"http://{gateway.monitor}/metrics")[1]
         for secret in (SECRET, CLIENT_KEY, SERVER_KEY):
-            self.assertNotIn(secret, said)
+            self.assertNotIn(secret, output)
 
     def test_tokens_are_counted_by_model_user_and_kind(self):
         gateway = self.start_gateway("--trust-user-header")

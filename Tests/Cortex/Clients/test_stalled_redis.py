@@ -24,7 +24,7 @@ class StalledRedis(Case):
         self.addCleanup(self.redis.stop)
         self.limited = Gateway(self.provider, redis=self.redis)
         self.addCleanup(self.limited.stop)
-        self.everything = self.wire(self.limited)
+        self.client = self.wire(self.limited)
         self.requests = 0
         eventually(self.is_limited, "tokens are limited")
 
@@ -36,9 +36,9 @@ class StalledRedis(Case):
         return self.redis("EVAL", USED, "0") == b":%d" % (self.requests * TOKENS)
 
     def call_api(self, path, body):
-        status, response = self.everything.post(path, body).response()
+        status, response = self.client.post(path, body).response()
         self.assertEqual(status, 200, response)
-        return self.everything.headers
+        return self.client.headers
 
     def stop(self):
         """Pauses Redis, and records the commands that it is sent meanwhile."""
