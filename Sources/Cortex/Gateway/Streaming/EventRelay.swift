@@ -45,7 +45,7 @@ struct EventRelay<Translator: EventTranslator>: EventSource {
     await willFinish(usage)
     // Use fixed texts instead of the provider's, because they end up in logs and metric labels.
     let reported: ErrorObject? = translator.failure.map {
-      $0.blamesRequest ? .providerRejectedRequest : .providerError
+      $0.isClientError ? .providerRejectedRequest : .providerError
     }
     guard let failure = failure ?? reported else {
       if !events.isEmpty { try await sink.send(events) }

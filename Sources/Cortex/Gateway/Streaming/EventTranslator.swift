@@ -166,7 +166,7 @@ struct PassthroughEventTranslator: EventTranslator {
 struct MessagesEventTranslator: EventTranslator {
   private var translator: MessagesStreamTranslator
 
-  init(_ expectations: MessagesResponse.Expectations) {
+  init(_ expectations: MessagesResponse.Context) {
     translator = MessagesStreamTranslator(for: expectations)
   }
 

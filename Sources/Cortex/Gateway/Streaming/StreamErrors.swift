@@ -32,7 +32,7 @@ extension APIError {
       switch failure.code {
       case APIError.stopping.error.code: APIError.stopping.status
       case ErrorObject.stalledStream.code: 504
-      default: failure.blamesRequest ? 400 : 502
+      default: failure.isClientError ? 400 : 502
       }
     self.init(status: status, failure)
   }
