@@ -24,7 +24,7 @@ class StalledRedis(Case):
         self.addCleanup(self.redis.stop)
         self.limited = Gateway(self.provider, redis=self.redis)
         self.addCleanup(self.limited.stop)
-        self.everything = self.wire(self.limited)
+        self.client = self.wire(self.limited)
         self.requests = 0
         eventually(self.is_limited, "tokens are limited")
 
@@ -36,9 +36,9 @@ class StalledRedis(Case):
         return self.redis("EVAL", USED, "0") == b":%d" % (self.requests * TOKENS)
 
     def call_api(self, path, body):
-        status, response = self.everything.post(path, body).response()
+        status, response = self.client.post(path, body).response()
         self.assertEqual(status, 200, response)
-        return self.everything.headers
+        return self.client.headers
 
     def stop(self):
         """Pauses Redis, and records the commands that it is sent meanwhile."""
@@ -66,7 +66,7 @@ class StalledRedis(Case):
         self.assertEqual(self.limited.metrics()["cortex_unlimited_requests_total"], before + 8)
         self.unpause()
         eventually(self.is_all_counted, "what was spent meanwhile is counted")
-        # An admission has seven arguments beside its three keys. Each one was waited for.
+        # An admission has three keys and seven arguments. Each one made a request wait.
         admissions = [words for words in self.scripts() if len(words) == 2 + 3 + 7]
         self.assertLessEqual(len(admissions), 2)
         eventually(self.is_limited, "tokens are limited again")
