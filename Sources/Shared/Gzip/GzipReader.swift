@@ -16,11 +16,8 @@ package final class GzipReader {
     self.limit = limit
     stream = .allocate(capacity: 1)
     stream.initialize(to: z_stream())
-    guard czlib_begin_inflating(stream) == Z_OK else {
-      stream.deallocate()
-      scratch.deallocate()
-      throw .outOfMemory
-    }
+    // `deinit` also runs if this throws.
+    guard czlib_begin_inflating(stream) == Z_OK else { throw .outOfMemory }
   }
 
   deinit {
@@ -36,8 +33,8 @@ package final class GzipReader {
     stream.pointee.next_in = UnsafeMutablePointer(mutating: start)
     stream.pointee.avail_in = UInt32(compressed.count)
     defer { stream.pointee.next_in = nil }
-    var isFull = false
-    while stream.pointee.avail_in > 0 || isFull {
+    var isOutputFull = false
+    while stream.pointee.avail_in > 0 || isOutputFull {
       if isBetweenMembers {
         guard inflateReset(stream) == Z_OK else { throw .malformed }
         isBetweenMembers = false
@@ -48,12 +45,12 @@ package final class GzipReader {
       let written = scratch.count - Int(stream.pointee.avail_out)
       guard bytes.count + written <= limit else { throw .tooLarge(limit: limit) }
       bytes.append(contentsOf: UnsafeBufferPointer(rebasing: scratch[..<written]))
-      isFull = written == scratch.count
+      isOutputFull = written == scratch.count
       switch result {
       case Z_OK: break
       case Z_STREAM_END:
         isBetweenMembers = true
-        isFull = false
+        isOutputFull = false
       case Z_BUF_ERROR: return
       default: throw .malformed
       }

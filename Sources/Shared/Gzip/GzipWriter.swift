@@ -8,10 +8,8 @@ package final class GzipWriter {
   package init(level: Int32 = 1) throws(GzipError) {
     stream = .allocate(capacity: 1)
     stream.initialize(to: z_stream())
-    guard czlib_begin_deflating(stream, level) == Z_OK else {
-      stream.deallocate()
-      throw .outOfMemory
-    }
+    // `deinit` also runs if this throws.
+    guard czlib_begin_deflating(stream, level) == Z_OK else { throw .outOfMemory }
   }
 
   deinit {
@@ -29,15 +27,15 @@ package final class GzipWriter {
     defer { stream.pointee.next_in = nil }
     var output: [UInt8] = []
     let chunkSize = 64 << 10
-    var isFull = true
-    while isFull {
+    var isOutputFull = true
+    while isOutputFull {
       let next = [UInt8](unsafeUninitializedCapacity: chunkSize) { buffer, count in
         stream.pointee.next_out = buffer.baseAddress
         stream.pointee.avail_out = UInt32(chunkSize)
         _ = deflate(stream, isLast ? Z_FINISH : Z_NO_FLUSH)
         count = chunkSize - Int(stream.pointee.avail_out)
       }
-      isFull = next.count == chunkSize
+      isOutputFull = next.count == chunkSize
       output = output.isEmpty ? next : output + next
     }
     return output

@@ -39,9 +39,9 @@ final class ClientConnection: ChannelInboundHandler {
   /// When the current wait times out.
   private(set) var deadline: NIODeadline?
   /// A description of the current wait, for the timeout error.
-  private var awaited = "TLS"
+  private var waitDescription = "TLS"
   /// Whether the connection has been idle or used before. If so, the server may be closing it.
-  var isUsed = false
+  var isReused = false
   private var wantsRead = true
   /// When reading was paused for backpressure.
   private var pausedSince: NIODeadline?
@@ -51,14 +51,14 @@ final class ClientConnection: ChannelInboundHandler {
   private var isHeadSent = false
   /// The socket offset at which the request ends, once it is sent.
   private var requestEnd: Int?
-  private var hasHead = false
+  private var hasResponseHead = false
   /// Whether the response has framing of its own, and does not end with the connection.
-  private var hasKnownEnd = true
+  private var hasFraming = true
   /// `nil` if the length is unknown.
   private var remainingBodyBytes: Int?
   private var keepsAlive = false
   /// The error that is closing the connection, if any.
-  private var reason: (any Error)?
+  private var closeError: (any Error)?
 
   init(
     pool: ConnectionPool, configuration: HTTPUpstreamConfiguration, socket: SocketProgressHandler,
@@ -72,8 +72,8 @@ final class ClientConnection: ChannelInboundHandler {
     self.waitsForTLS = waitsForTLS
   }
 
-  private func expect(_ what: String, within timeout: Duration) {
-    awaited = what
+  private func setTimeout(waitingFor what: String, within timeout: Duration) {
+    waitDescription = what
     deadline = pool.eventLoop.now + TimeAmount(timeout)
   }
 
@@ -85,7 +85,7 @@ final class ClientConnection: ChannelInboundHandler {
   func channelActive(context: ChannelHandlerContext) {
     pool.add(self)
     if waitsForTLS {
-      expect("TLS", within: configuration.connectTimeout)
+      setTimeout(waitingFor: "TLS", within: configuration.connectTimeout)
     } else {
       becomeReady(context)
     }
@@ -111,7 +111,7 @@ final class ClientConnection: ChannelInboundHandler {
   private func becomeIdle() {
     phase = .idle
     wantsRead = true
-    expect("a request", within: configuration.idleTimeout)
+    setTimeout(waitingFor: "a request", within: configuration.idleTimeout)
   }
 
   // MARK: Sending
@@ -124,10 +124,10 @@ final class ClientConnection: ChannelInboundHandler {
   func start(_ exchange: ClientExchange) -> Bool {
     guard case .idle = phase, let context, context.channel.isActive,
       exchange.attach(
-        to: NIOLoopBound(self, eventLoop: pool.eventLoop), isNew: !isUsed)
+        to: NIOLoopBound(self, eventLoop: pool.eventLoop), isNew: !isReused)
     else { return false }
     phase = .busy(exchange)
-    (isRequestSent, hasHead, keepsAlive, wantsRead) = (false, false, false, true)
+    (isRequestSent, hasResponseHead, keepsAlive, wantsRead) = (false, false, false, true)
     (isHeadSent, requestEnd, input.hasReceived) = (false, nil, false)
     pausedSince = nil
     let sent = context.eventLoop.makePromise(of: Void.self)
@@ -139,13 +139,14 @@ final class ClientConnection: ChannelInboundHandler {
 
   /// Writes the available part of the request while the channel is writable.
   func sendMore() {
-    guard !isSending, !isRequestSent, !hasHead else { return }
+    guard !isSending, !isRequestSent, !hasResponseHead else { return }
     isSending = true
     defer { isSending = false }
     // A write can re-enter this handler.
     while case .busy(let exchange) = phase, let context, !isRequestSent {
       guard context.channel.isWritable else {
-        return expect("the server to read the request", within: configuration.bodyIdleTimeout)
+        return setTimeout(
+          waitingFor: "the server to read the request", within: configuration.bodyIdleTimeout)
       }
       switch exchange.takeOutgoing(upTo: Self.maximumChunkBytes) {
       case .part(let part):
@@ -155,9 +156,10 @@ final class ClientConnection: ChannelInboundHandler {
         return context.flush()
       case .end:
         isRequestSent = true
-        expect(
-          "a response", within: exchange.request.answerTimeout ?? configuration.answerTimeout)
-        if let last = exchange.request.deadline { deadline = min(deadline ?? last, last) }
+        setTimeout(
+          waitingFor:
+            "a response", within: exchange.request.answerTimeout ?? configuration.answerTimeout)
+        if let limit = exchange.request.deadline { deadline = min(deadline ?? limit, limit) }
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         requestEnd = socket.written
       }
@@ -173,19 +175,19 @@ final class ClientConnection: ChannelInboundHandler {
 
   func channelRead(context: ChannelHandlerContext, data: NIOAny) {
     switch (unwrapInboundIn(data), phase) {
-    case (.head(let head), .busy(let exchange)) where !hasHead: receive(head, exchange)
-    case (.body(let part), .busy(let exchange)) where hasHead:
+    case (.head(let head), .busy(let exchange)) where !hasResponseHead: receive(head, exchange)
+    case (.body(let part), .busy(let exchange)) where hasResponseHead:
       remainingBodyBytes? -= part.readableBytes
-      expect("more of the response", within: configuration.bodyIdleTimeout)
+      setTimeout(waitingFor: "more of the response", within: configuration.bodyIdleTimeout)
       wantsRead = exchange.receive(part)
       if !wantsRead {
         deadline = nil
         pausedSince = pausedSince ?? pool.eventLoop.now
       }
-    case (.end, .busy(let exchange)) where hasHead:
+    case (.end, .busy(let exchange)) where hasResponseHead:
       // A close-delimited body is complete only after a clean close, not after a reset or TLS
       // truncation.
-      guard hasKnownEnd || (input.hasEnded && reason == nil) else {
+      guard hasFraming || (input.hasEnded && closeError == nil) else {
         phase = .closed
         return handleConnectionLoss(exchange)
       }
@@ -203,22 +205,22 @@ final class ClientConnection: ChannelInboundHandler {
   }
 
   private func receive(_ head: HTTPResponseHead, _ exchange: ClientExchange) {
-    hasHead = true
-    hasKnownEnd = head.hasKnownEnd(after: exchange.request.method)
+    hasResponseHead = true
+    hasFraming = head.hasFraming(after: exchange.request.method)
     remainingBodyBytes = head.headers.first(name: "content-length").flatMap { Int($0) }
-    guard hasKnownEnd || configuration.takesBodiesOfUnknownLength else {
+    guard hasFraming || configuration.takesBodiesOfUnknownLength else {
       return end(
         exchange, .malformed,
         "got a body of unknown length, whose truncation could not be detected")
     }
-    keepsAlive = head.isKeepAlive && isRequestSent && hasKnownEnd
-    expect("more of the response", within: configuration.bodyIdleTimeout)
+    keepsAlive = head.isKeepAlive && isRequestSent && hasFraming
+    setTimeout(waitingFor: "more of the response", within: configuration.bodyIdleTimeout)
     exchange.receive(head)
   }
 
   /// Completes the response, then returns the connection to the pool or closes it.
   private func finish(_ notify: () -> Void) {
-    isUsed = true
+    isReused = true
     if keepsAlive, context?.channel.isActive == true {
       becomeIdle()
       notify()
@@ -240,7 +242,7 @@ final class ClientConnection: ChannelInboundHandler {
     guard case .busy(let current) = phase, current === exchange, !wantsRead else { return }
     wantsRead = true
     pausedSince = nil
-    expect("more of the response", within: configuration.bodyIdleTimeout)
+    setTimeout(waitingFor: "more of the response", within: configuration.bodyIdleTimeout)
     context?.read()
   }
 
@@ -252,7 +254,7 @@ final class ClientConnection: ChannelInboundHandler {
     return pausedSince + TimeAmount(limit) <= now
   }
 
-  /// Closes the connection to free its place for waiting requests.
+  /// Closes the connection to free its pool slot for waiting requests.
   func evict() {
     guard case .busy(let exchange) = phase else { return }
     end(exchange, .gaveWay, "was evicted: its reader stalled while other requests waited")
@@ -270,10 +272,10 @@ final class ClientConnection: ChannelInboundHandler {
       case .drainIfShort: remainingBodyBytes.map { $0 <= maximumBytes } ?? false
       case .drainUntilEnd: remainingBodyBytes.map { $0 <= maximumBytes } ?? true
       }
-    guard isShort, hasHead, keepsAlive else { return close() }
+    guard isShort, hasResponseHead, keepsAlive else { return close() }
     phase = .draining(maximumBytes)
     wantsRead = true
-    expect("the rest of the response", within: configuration.drainTimeout)
+    setTimeout(waitingFor: "the rest of the response", within: configuration.drainTimeout)
     context?.read()
   }
 
@@ -284,7 +286,7 @@ final class ClientConnection: ChannelInboundHandler {
     case .opening:
       close(for: ChannelError.connectTimeout(TimeAmount(configuration.connectTimeout)))
     case .busy(let exchange):
-      end(exchange, .timedOut, "timed out waiting for \(awaited)")
+      end(exchange, .timedOut, "timed out waiting for \(waitDescription)")
     case .idle, .draining, .closed: close()
     }
   }
@@ -306,7 +308,7 @@ final class ClientConnection: ChannelInboundHandler {
 
   /// Closes synchronously: nothing more is read, and no request can get this connection.
   private func close(for error: (any Error)? = nil) {
-    reason = reason ?? error
+    closeError = closeError ?? error
     // Send `close_notify` only (RFC 8446, section 6.1). A full TLS close would wait seconds for the
     // server's.
     if configuration.origin.usesTLS { context?.close(mode: .output, promise: nil) }
@@ -324,7 +326,7 @@ final class ClientConnection: ChannelInboundHandler {
     phase = .closed
     pool.remove(self)
     switch previous {
-    case .opening: pool.connectFailed(reason ?? ChannelError.eof)
+    case .opening: pool.connectFailed(closeError ?? ChannelError.eof)
     case .busy(let exchange): handleConnectionLoss(exchange)
     case .idle, .draining, .closed: break
     }
@@ -346,22 +348,22 @@ final class ClientConnection: ChannelInboundHandler {
   ///   A server that crashed while processing it, or sent a reset, does not get it again.
   /// - Retry once, on a new connection.
   private func handleConnectionLoss(_ exchange: ClientExchange) {
-    let hasResponse = hasHead || input.hasReceived || reason is HTTPParserError
-    if !hasResponse, exchange.detach(wasUnread: isUnread, wasStale: isUsed) {
+    let hasResponse = hasResponseHead || input.hasReceived || closeError is HTTPParserError
+    if !hasResponse, exchange.detach(wasUndelivered: isRequestUndelivered, wasStale: isReused) {
       return pool.restart(exchange)
     }
-    if reason is HTTPParserError, !hasHead {
+    if closeError is HTTPParserError, !hasResponseHead {
       exchange.fail(
-        exchange.error(.malformed, "got a response that is not valid HTTP", cause: reason))
+        exchange.error(.malformed, "got a response that is not valid HTTP", cause: closeError))
     } else {
-      let place = hasHead ? "during the response" : "before a response"
+      let stage = hasResponseHead ? "during the response" : "before a response"
       exchange.fail(
-        exchange.error(.closed, "lost its connection \(place)", cause: reason))
+        exchange.error(.closed, "lost its connection \(stage)", cause: closeError))
     }
   }
 
   /// Whether the server cannot have received the whole request.
-  private var isUnread: Bool {
+  private var isRequestUndelivered: Bool {
     if !isHeadSent { return true }
     guard let received = socket.received else { return false }
     return received < requestEnd ?? .max
@@ -370,7 +372,7 @@ final class ClientConnection: ChannelInboundHandler {
 
 extension HTTPResponseHead {
   /// Whether the body's length is known without waiting for the connection to close.
-  fileprivate func hasKnownEnd(after method: HTTPMethod) -> Bool {
+  fileprivate func hasFraming(after method: HTTPMethod) -> Bool {
     if method == .HEAD || [204, 304].contains(status.code) { return true }
     return headers.contains(name: "content-length") || headers.contains(name: "transfer-encoding")
   }

@@ -100,7 +100,7 @@ final class ClientExchange: Sendable {
 
   /// Streams the request body with backpressure, until it ends or the response begins.
   func send(from source: (any HTTPUpstreamSource)?) async throws(HTTPUpstreamError) {
-    var missing: Int? = if case .stream(let length) = request.body { length } else { 0 }
+    var remainingBytes: Int? = if case .stream(let length) = request.body { length } else { 0 }
     while await waitForCapacity() {
       let part: ByteBuffer?
       do {
@@ -108,14 +108,14 @@ final class ClientExchange: Sendable {
       } catch {
         throw bodyFailure("cannot be sent: its body source failed", cause: error)
       }
-      if let known = missing {
-        missing = known - (part?.readableBytes ?? 0)
-        if known < part?.readableBytes ?? 0 || (part == nil && known > 0) {
+      if let expected = remainingBytes {
+        remainingBytes = expected - (part?.readableBytes ?? 0)
+        if expected < part?.readableBytes ?? 0 || (part == nil && expected > 0) {
           throw bodyFailure("cannot be sent: its body does not have the declared length")
         }
       }
-      guard let part else { return offerOutgoing(nil) }
-      if part.readableBytes > 0 { offerOutgoing(part) }
+      guard let part else { return enqueueOutgoing(nil) }
+      if part.readableBytes > 0 { enqueueOutgoing(part) }
     }
     // The loop also ends on failure, which must not be mistaken for an early response.
     if let failure = state.withLock({ $0.failure }) { throw failure }
@@ -139,7 +139,7 @@ final class ClientExchange: Sendable {
     return state.withLock { !$0.isFinished && $0.head == nil }
   }
 
-  private func offerOutgoing(_ part: ByteBuffer?) {
+  private func enqueueOutgoing(_ part: ByteBuffer?) {
     state.withLock { state in
       if let part { state.outgoing.append(part) } else { state.isOutgoingComplete = true }
     }
@@ -170,16 +170,16 @@ final class ClientExchange: Sendable {
   /// Detaches from a connection that closed before any response, and prepares a retry.
   ///
   /// - Parameters:
-  ///   - wasUnread: Whether the server cannot have received the whole request.
+  ///   - wasUndelivered: Whether the server cannot have received the whole request.
   ///   - wasStale: Whether the server may already have been closing the connection.
   /// - Returns: Whether the request should be retried.
-  func detach(wasUnread: Bool, wasStale: Bool) -> Bool {
+  func detach(wasUndelivered: Bool, wasStale: Bool) -> Bool {
     state.withLock { state in
       state.connection = nil
       guard !state.wasRestarted, !state.isFinished, state.head == nil else { return false }
-      if wasUnread { state.wasSent = false }
+      if wasUndelivered { state.wasSent = false }
       if case .stream = request.body { return false }
-      guard wasStale, wasUnread || request.isRepeatable else { return false }
+      guard wasStale, wasUndelivered || request.isRepeatable else { return false }
       state.wasRestarted = true
       state.outgoing = CircularBuffer(state.retainedBody)
       state.retainedBody = []
@@ -208,10 +208,10 @@ final class ClientExchange: Sendable {
 
   func responseHead() async throws(HTTPUpstreamError) -> HTTPResponseHead {
     while true {
-      let known = state.withLock { ($0.head, $0.failure) }
+      let (head, failure) = state.withLock { ($0.head, $0.failure) }
       // A response that failed after its head is still returned; reading its body throws.
-      if let failure = known.1, known.0 == nil || failure.kind == .cancelled { throw failure }
-      if let head = known.0 { return head }
+      if let failure, head == nil || failure.kind == .cancelled { throw failure }
+      if let head { return head }
       await wait(with: \.reader) { $0.head != nil || $0.failure != nil }
     }
   }
@@ -309,14 +309,14 @@ final class ClientExchange: Sendable {
 
   /// Suspends unless `isReady`, which runs under the lock. Task cancellation fails the exchange.
   private func wait(
-    with place: sending WritableKeyPath<State, CheckedContinuation<Void, Never>?>,
+    with slot: sending WritableKeyPath<State, CheckedContinuation<Void, Never>?>,
     until isReady: @Sendable (State) -> Bool
   ) async {
     await withTaskCancellationHandler {
       await withCheckedContinuation { continuation in
         let isReady = state.withLock { state in
           if isReady(state) { return true }
-          state[keyPath: place] = continuation
+          state[keyPath: slot] = continuation
           return false
         }
         if isReady { continuation.resume() }

@@ -20,6 +20,7 @@ final class ConnectionPool: Sendable {
     var isShutDown = false
   }
 
+  /// How often deadlines are checked. One periodic sweep replaces a timer for each request.
   private static let sweepInterval = TimeAmount.milliseconds(25)
   private static let idleSweepInterval = TimeAmount.seconds(1)
 
@@ -128,7 +129,7 @@ final class ConnectionPool: Sendable {
   /// Gives a connection to the next waiting request, or marks it idle.
   func release(_ connection: ClientConnection) {
     while let index = state.value.waiting.firstIndex(where: {
-      !connection.isUsed || !$0.needsNewConnection
+      !connection.isReused || !$0.needsNewConnection
     }) {
       let next = state.value.waiting.remove(at: index)
       if connection.start(next.exchange) { return }
@@ -138,7 +139,7 @@ final class ConnectionPool: Sendable {
       }
     }
     guard !state.value.isShutDown else { return connection.closeIfIdle() }
-    connection.isUsed = true
+    connection.isReused = true
     state.value.idle.append(connection)
     if !state.value.waiting.isEmpty { openAsNeeded() }
   }

@@ -94,7 +94,7 @@ struct HTTPConnector: Sendable {
           if let tls {
             try pipeline.addHandler(
               NIOSSLClientHandler(
-                context: tls, serverHostname: origin.isAddress ? nil : origin.host))
+                context: tls, serverHostname: origin.isIPAddress ? nil : origin.host))
           }
           let input = InputObserver(socket)
           try pipeline.addHandler(input)

@@ -41,5 +41,5 @@ package struct HTTPOrigin: Sendable, Hashable, CustomStringConvertible {
   package var description: String { "\(usesTLS ? "https" : "http")://\(authority)" }
 
   /// Whether the host is an IP address, which must not be sent as a TLS server name (SNI).
-  var isAddress: Bool { (try? SocketAddress(ipAddress: host, port: port)) != nil }
+  var isIPAddress: Bool { (try? SocketAddress(ipAddress: host, port: port)) != nil }
 }

@@ -74,8 +74,8 @@ final class OTLPDelivery: Sendable {
       initial: configuration.retryDelay, maximum: configuration.maximumRetryDelay)
     var attempt = 0
     while true {
-      let left = end.map { max(.zero, $0 - .now) } ?? configuration.timeout
-      switch await post(body, timeout: min(left, configuration.timeout)) {
+      let remaining = end.map { max(.zero, $0 - .now) } ?? configuration.timeout
+      switch await post(body, timeout: min(remaining, configuration.timeout)) {
       case .final(let result, let reason):
         logTransition(result == .accepted ? nil : reason)
         return result
@@ -109,6 +109,8 @@ final class OTLPDelivery: Sendable {
         try await response.collect(upTo: Self.maximumResponseBytes)
       }
       return Self.outcome(of: response)
+    } catch is DeadlinePassed {
+      return .retry(after: nil, reason: "the request timed out")
     } catch {
       return .retry(after: nil, reason: "\(error)")
     }
@@ -135,11 +137,11 @@ final class OTLPDelivery: Sendable {
     guard changed else { return }
     if let failure {
       logger.warning(
-        "Traces cannot be exported, spans are dropped",
+        "Trace export failed, dropping spans",
         metadata: ["endpoint": "\(configuration.endpoint)", "error": "\(failure)"])
     } else {
       logger.info(
-        "Traces are exported again", metadata: ["endpoint": "\(configuration.endpoint)"])
+        "Trace export recovered", metadata: ["endpoint": "\(configuration.endpoint)"])
     }
   }
 }

@@ -30,7 +30,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
     unreachable = dropped("unreachable")
     exported = Counter(label: "otlp_spans_exported_total", factory: metrics)
     queue = SpanQueue(
-      capacity: configuration.queueCapacity, batch: configuration.batchSize,
+      capacity: configuration.queueCapacity, batchSize: configuration.batchSize,
       onDrop: { full.increment() })
   }
 
@@ -62,7 +62,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
       if !queue.isEmpty { await exportBatches() }
     } onGracefulShutdown: { [queue] in
       queue.arrived.signal()
-      queue.full.signal()
+      queue.batchReady.signal()
     }
   }
 
@@ -84,7 +84,7 @@ package final class OTLPExporter: Service, CustomStringConvertible {
   private func waitForBatch() async {
     if Task.isShuttingDownGracefully { return }
     await withTaskGroup(of: Void.self) { group in
-      group.addTask { [queue] in await queue.full.wait() }
+      group.addTask { [queue] in await queue.batchReady.wait() }
       group.addTask { [delay = configuration.batchDelay] in try? await Task.sleep(for: delay) }
       await group.next()
       group.cancelAll()

@@ -17,18 +17,18 @@ package struct OTLPSpan: Tracing.Span {
 
   package var operationName: String {
     get { recording?.read(\.name) ?? "" }
-    nonmutating set { recording?.change { $0.name = newValue } }
+    nonmutating set { recording?.update { $0.name = newValue } }
   }
 
   package var attributes: SpanAttributes {
     get { recording?.read(\.attributes) ?? [:] }
-    nonmutating set { recording?.change { $0.attributes = newValue } }
+    nonmutating set { recording?.update { $0.attributes = newValue } }
   }
 
-  package func setStatus(_ status: SpanStatus) { recording?.change { $0.status = status } }
+  package func setStatus(_ status: SpanStatus) { recording?.update { $0.status = status } }
 
   package func addEvent(_ event: SpanEvent) {
-    recording?.change { span in
+    recording?.update { span in
       if span.events.count < SpanRecord.maximumItems {
         span.events.append(event)
       } else {
@@ -38,7 +38,7 @@ package struct OTLPSpan: Tracing.Span {
   }
 
   package func addLink(_ link: SpanLink) {
-    recording?.change { span in
+    recording?.update { span in
       if span.links.count < SpanRecord.maximumItems {
         span.links.append(link)
       } else {
@@ -81,7 +81,7 @@ extension OTLPSpan {
       span.withLock { $0.map(value) }
     }
 
-    func change(_ body: (inout SpanRecord) -> Void) {
+    func update(_ body: (inout SpanRecord) -> Void) {
       span.withLock { span in
         if var open = span.take() {
           body(&open)

@@ -4,17 +4,17 @@ import Synchronization
 final class SpanQueue: Sendable {
   private let spans: Mutex<[SpanRecord]>
   private let capacity: Int
-  private let batch: Int
+  private let batchSize: Int
   private let onDrop: @Sendable () -> Void
 
   /// Signalled when the queue becomes non-empty.
   let arrived = WakeupSignal()
   /// Signalled when the queue holds a full batch.
-  let full = WakeupSignal()
+  let batchReady = WakeupSignal()
 
-  init(capacity: Int, batch: Int, onDrop: @escaping @Sendable () -> Void) {
+  init(capacity: Int, batchSize: Int, onDrop: @escaping @Sendable () -> Void) {
     self.capacity = capacity
-    self.batch = batch
+    self.batchSize = batchSize
     self.onDrop = onDrop
     spans = Mutex([])
   }
@@ -32,13 +32,13 @@ final class SpanQueue: Sendable {
     case 1?: arrived.signal()
     default: break
     }
-    if count == batch { full.signal() }
+    if count == batchSize { batchReady.signal() }
   }
 
   /// Removes and returns up to one batch of the oldest spans.
   func take() -> [SpanRecord] {
     spans.withLock { spans in
-      let taken = Array(spans.prefix(batch))
+      let taken = Array(spans.prefix(batchSize))
       spans.removeFirst(taken.count)
       return taken
     }

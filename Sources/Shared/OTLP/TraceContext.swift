@@ -64,8 +64,8 @@ package struct TraceContext: Hashable, Sendable {
   /// The `traceparent` header, in version 00.
   package var traceparent: String { "00-\(traceID)-\(spanID)-\(isSampled ? "01" : "00")" }
 
-  /// Section 3.2.2: `version "-" trace-id "-" parent-id "-" trace-flags`, lower case only; later
-  /// versions may go on after another dash.
+  /// Parses `version "-" trace-id "-" parent-id "-" trace-flags` (section 3.2.2). Only lowercase is
+  /// valid. Later versions may append fields after another dash.
   private static func parse(_ bytes: UnsafeBufferPointer<UInt8>) -> TraceContext? {
     let dash = UInt8(ascii: "-")
     guard bytes.count >= 55, bytes[2] == dash, bytes[35] == dash, bytes[52] == dash,

@@ -12,7 +12,7 @@ package struct TraceState: Hashable, Sendable {
   private static let maximumLength = 512
 
   /// Members longer than this are removed first when the header is too long (section 3.3.1.5).
-  private static let longMember = 128
+  private static let longMemberBytes = 128
 
   package init() {}
 
@@ -29,7 +29,7 @@ package struct TraceState: Hashable, Sendable {
       else { return nil }
       members.append(member)
     }
-    shorten()
+    truncate()
   }
 
   package var isEmpty: Bool { members.isEmpty }
@@ -37,11 +37,11 @@ package struct TraceState: Hashable, Sendable {
   /// The header's value; empty if there is nothing to send.
   package var header: String { members.joined(separator: ",") }
 
-  private mutating func shorten() {
+  private mutating func truncate() {
     var length = members.reduce(members.count - 1) { $0 + $1.utf8.count }
     guard length > Self.maximumLength else { return }
     for index in members.indices.reversed() where length > Self.maximumLength {
-      if members[index].utf8.count > Self.longMember {
+      if members[index].utf8.count > Self.longMemberBytes {
         length -= members.remove(at: index).utf8.count + 1
       }
     }
@@ -54,25 +54,25 @@ package struct TraceState: Hashable, Sendable {
     return trimmed
   }
 
-  /// 3.3.1.3.1: a simple key, or a tenant and a system with `@` between.
+  /// Section 3.3.1.3.1: a simple key, or `tenant@system`.
   private static func isKey(_ key: Substring.UTF8View) -> Bool {
     let parts = key.split(separator: UInt8(ascii: "@"), omittingEmptySubsequences: false)
     switch parts.count {
-    case 1: return isKeyPart(parts[0], maximumLength: 256, startsWithDigit: false)
+    case 1: return isKeyPart(parts[0], maximumLength: 256, allowsLeadingDigit: false)
     case 2:
-      return isKeyPart(parts[0], maximumLength: 241, startsWithDigit: true)
-        && isKeyPart(parts[1], maximumLength: 14, startsWithDigit: false)
+      return isKeyPart(parts[0], maximumLength: 241, allowsLeadingDigit: true)
+        && isKeyPart(parts[1], maximumLength: 14, allowsLeadingDigit: false)
     default: return false
     }
   }
 
   private static func isKeyPart(
-    _ part: Substring.UTF8View, maximumLength: Int, startsWithDigit: Bool
+    _ part: Substring.UTF8View, maximumLength: Int, allowsLeadingDigit: Bool
   ) -> Bool {
     guard let first = part.first, part.count <= maximumLength else { return false }
     let isDigit = (UInt8(ascii: "0")...UInt8(ascii: "9")).contains(first)
     let isLetter = (UInt8(ascii: "a")...UInt8(ascii: "z")).contains(first)
-    guard isLetter || (isDigit && startsWithDigit) else { return false }
+    guard isLetter || (isDigit && allowsLeadingDigit) else { return false }
     return part.allSatisfy { byte in
       switch byte {
       case UInt8(ascii: "a")...UInt8(ascii: "z"), UInt8(ascii: "0")...UInt8(ascii: "9"),

@@ -16,8 +16,8 @@ import Synchronization
 package final class ServingCertificates: Service, CustomStringConvertible {
   private struct State {
     /// The version of the files at the last attempt, successful or not.
-    var seen: [FileStamp]?
-    var isLastAttemptGood = true
+    var fingerprint: [FileStamp]?
+    var lastLoadSucceeded = true
     var lastFailure: String?
     /// Seconds since 1970.
     var expiry = 0
@@ -27,7 +27,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     "certificate_expiry_timestamp_seconds":
       "When the certificate in use expires, in seconds since 1970.",
     "certificate_reloads_total": "Certificates reloaded from changed files.",
-    "certificate_reload_failures_total": "Changed files that could not be used.",
+    "certificate_reload_failures_total": "Certificate reloads that failed.",
   ]
 
   private let files: CertificateFiles
@@ -139,8 +139,8 @@ package final class ServingCertificates: Service, CustomStringConvertible {
 
   /// Loads the files if they have changed since the last attempt, or if that failed.
   package func reloadIfChanged() {
-    let (seen, isGood) = state.withLock { ($0.seen, $0.isLastAttemptGood) }
-    guard !isGood || files.fingerprint != seen else { return }
+    let (previous, succeeded) = state.withLock { ($0.fingerprint, $0.lastLoadSucceeded) }
+    guard !succeeded || files.fingerprint != previous else { return }
     do {
       try load()
       reloads.increment()
@@ -168,8 +168,8 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     // Taken before reading, so that a concurrent change is detected next time.
     let fingerprint = files.fingerprint
     state.withLock { state in
-      state.seen = fingerprint
-      state.isLastAttemptGood = false
+      state.fingerprint = fingerprint
+      state.lastLoadSucceeded = false
     }
     do {
       try reloader.reload()
@@ -181,7 +181,7 @@ package final class ServingCertificates: Service, CustomStringConvertible {
     let chain = reloader.sslContextConfigurationOverride.certificateChain
     guard case .certificate(let leaf)? = chain?.first else { return }
     state.withLock { state in
-      state.isLastAttemptGood = true
+      state.lastLoadSucceeded = true
       state.lastFailure = nil
       state.expiry = leaf.notValidAfter
     }

@@ -228,7 +228,7 @@ class Tokens(unittest.TestCase):
             self.assertEqual(asks(self.token), 401)
             # An invalid file changes nothing.
             self.write("")
-            until(lambda: self.server.logged("A file cannot be used"), "the file is rejected")
+            until(lambda: self.server.logged("File is invalid"), "the file is rejected")
             self.assertEqual(asks("another-one"), 200)
         finally:
             self.write(self.token + "\n")

@@ -65,9 +65,9 @@ class Limits(ServerCase):
         self.assertEqual(self.increase(f'chromium_sessions_total{{end="{reason}"}}'), count)
 
     def load(self, limits):
-        reloads = self.server.logged("File read again")
+        reloads = self.server.logged("File reloaded")
         write(self.file, **limits)
-        until(lambda: self.server.logged("File read again") > reloads, "the file is reloaded")
+        until(lambda: self.server.logged("File reloaded") > reloads, "the file is reloaded")
 
     @contextlib.contextmanager
     def short(self, timeout):
@@ -200,7 +200,7 @@ class Reloading(ServerCase):
         # An invalid file is logged and changes nothing.
         write(file, concurrency=-3)
         server.process.send_signal(signal.SIGHUP)
-        until(lambda: server.logged("A file cannot be used"), "the file is rejected")
+        until(lambda: server.logged("File is invalid"), "the file is rejected")
         self.assertEqual(self.refusal().status_code, 429)
         # No signal is needed. A lower concurrency ends no session; the idle timeout does.
         write(file, concurrency=1, queue=0, idleTimeout="1s")
@@ -243,7 +243,7 @@ class Shutdown(ServerCase):
         closures = [client.closed() for client in clients]
         status = server.process.wait(TIMEOUT)
         # The server always leaves 3 s for the cleanup, which a stalled machine can exceed.
-        if not SOAK and server.logged("Shutdown takes too long"):
+        if not SOAK and server.logged("Graceful shutdown timed out"):
             self.assertNotEqual(status, 0)
             return
         self.assertEqual(set(closures), {(1001, "the server is shutting down")})

@@ -179,10 +179,11 @@ import Testing
           #expect(try await prometheus.value("histogram_sum(\(series))", at: time) == 3.5)
         }
         #expect(prometheus.warnings == [])
-        // Only a busy machine excuses a warning or a failed scrape.
-        let excuses = Soak.isOn ? [] : ["\"timeout\"", "Scraper too slow", "Too many scrapes"]
+        // Only a busy machine justifies a warning or a failed scrape.
+        let toleratedWarnings =
+          Soak.isOn ? [] : ["\"timeout\"", "Scraper too slow", "Too many concurrent scrapes"]
         for line in merger.process.output where line.contains("\"warning\"") {
-          #expect(excuses.contains { line.contains($0) }, "\(line)")
+          #expect(toleratedWarnings.contains { line.contains($0) }, "\(line)")
         }
         if Soak.isOn { #expect(try await prometheus.value("min(min_over_time(up[1h]))") == 1) }
       }

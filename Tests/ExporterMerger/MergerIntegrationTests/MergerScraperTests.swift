@@ -60,7 +60,8 @@ import Testing
         let wasCutOff = try await eventually("the reader or the source times out") { () -> Bool? in
           let log = merger.process.output
           if log.contains(where: { $0.contains("Scraper too slow") }) { return true }
-          return log.count(where: { $0.contains("Source left out") }) > attempt ? false : nil
+          return log.count(where: { $0.contains("Scrape failed, source omitted") }) > attempt
+            ? false : nil
         }
         if wasCutOff { break }
       }

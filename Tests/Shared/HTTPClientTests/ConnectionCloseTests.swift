@@ -104,7 +104,7 @@ struct ConnectionCloseTests {
   }
 
   @Test(
-    "A rest that nobody reads keeps its connection only if it is short, or its end is due",
+    "An unread remainder keeps its connection only if it is short or about to end",
     arguments: [
       ("Content-Length: 8\r\n\r\nhalf", "half", [true, true]),
       ("Content-Length: 100000\r\n\r\nhalf", "half", [false, false]),

@@ -8,7 +8,7 @@ import Testing
 struct RequestBodyTests {
   private static let ok = "HTTP/1.1 200 OK\r\nContent-Length: 2\r\n\r\nok"
 
-  @Test("Bytes, streams of known and of unknown length arrive as they are framed")
+  @Test("In-memory, fixed-length and chunked bodies are framed correctly")
   func framings() async throws {
     let heads = Mutex<[String]>([])
     try await ScriptedServer.with { connection in

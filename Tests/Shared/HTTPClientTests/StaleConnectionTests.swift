@@ -59,7 +59,7 @@ struct StaleConnectionTests {
   }
 
   @Test("An idempotent request is retried exactly once", arguments: End.allCases)
-  func repeatable(_ end: End) async throws {
+  func idempotent(_ end: End) async throws {
     let seen = try await requests {
       if end == .resets { try await $0.reset() }
     } _: { upstream in
@@ -71,11 +71,11 @@ struct StaleConnectionTests {
   }
 
   @Test(
-    "After the first byte nothing is repeated",
+    "A request is not retried after the first byte of a response",
     arguments: [
       "H", "HTTP/1.1 100 Continue\r\n\r\n", "HTTP/1.1 200 OK\r\nX: y", "no HTTP\r\n\r\n",
     ], End.allCases)
-  func answered(_ response: String, _ end: End) async throws {
+  func partialResponse(_ response: String, _ end: End) async throws {
     let seen = try await requests { connection in
       try await connection.send(response)
       if end == .resets { try await connection.reset() }

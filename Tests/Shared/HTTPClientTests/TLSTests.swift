@@ -8,7 +8,7 @@ import Testing
 @Suite("Upstream: TLS")
 struct TLSTests {
   @Test(
-    "Requests and large bodies go both ways on one connection",
+    "Large request and response bodies share one connection",
     arguments: ["127.0.0.1", "localhost"])
   func works(_ host: String) async throws {
     let size = Soak.size(1 << 20, soaking: 8 << 20)
@@ -89,7 +89,7 @@ struct TLSTests {
   }
 
   @Test("A plaintext peer and invalid CA files are reported")
-  func wrong() async throws {
+  func misconfigured() async throws {
     try await ScriptedServer.with { connection in
       try await connection.send("HTTP/1.1 400 Bad Request\r\n\r\n")
     } _: { server in

@@ -85,7 +85,7 @@ import Tracing
       #expect(request.headers["authorization"] == ["Bearer abc"])
       #expect(request.headers["content-type"] == ["application/json"])
       #expect(request.headers["traceparent"].isEmpty)
-      let wanted = """
+      let expected = """
         {"resourceSpans":[{"resource":{"attributes":[
         {"key":"service.name","value":{"stringValue":"hook"}},
         {"key":"k8s.pod.name","value":{"stringValue":"p"}}]},
@@ -101,7 +101,7 @@ import Tracing
         "links":[{"traceId":"0af7651916cd43dd8448eb211c80319c","spanId":"b7ad6b7169203331",
         "traceState":"a=1"}],"status":{"code":2,"message":"no quorum"}}]}]}]}
         """
-      #expect(try JSONValue(parsing: request.body) == JSONValue(parsing: wanted))
+      #expect(try JSONValue(parsing: request.body) == JSONValue(parsing: expected))
       #expect(collector.requests.current.count == 1)
       #expect(exposed("otlp_spans_exported_total 1"))
     }
@@ -176,7 +176,7 @@ import Tracing
         #expect(requests[0].body == requests[2].body)
       }
       #expect(exposed("otlp_spans_exported_total 1"))
-      #expect(lines.current.count == 2 && lines.current[0].contains("cannot be exported"))
+      #expect(lines.current.count == 2 && lines.current[0].contains("Trace export failed"))
     }
   }
 

@@ -54,8 +54,8 @@ import Tracing
     ("foo=1,,bar=2,", "foo=1,bar=2"), ("", ""), ("t-1@sys=a b", "t-1@sys=a b"),
     ("0t@sys=1", "0t@sys=1"), ("a_-*/0=!~", "a_-*/0=!~"),
   ])
-  func readsTracestate(header: String, wanted: String) throws {
-    #expect(try #require(TraceState(header: header)).header == wanted)
+  func readsTracestate(header: String, expected: String) throws {
+    #expect(try #require(TraceState(header: header)).header == expected)
   }
 
   @Test(arguments: [

@@ -14,9 +14,9 @@ struct FamilyMember {
   }
 }
 
-/// A family while it is assembled.
+/// A metric family of the response, while samples from the inputs are being added to it.
 struct FamilyGroup {
-  /// Its name is already escaped.
+  /// The family's name, type, help and unit. The name is already escaped.
   private(set) var head: FamilyHead
   private(set) var members: [FamilyMember] = []
   /// Whether no single type describes all members.
@@ -62,8 +62,9 @@ struct FamilyGroup {
     return one.isSortOfGauge && other.isSortOfGauge ? FamilyKind.gauge : nil
   }
 
-  /// Whether the scraper would normalize bounds that it leaves alone in the source, where they are
-  /// separated from their `# TYPE` line.
+  /// Whether merging would make the scraper normalize `le` or `quantile` values that it stores
+  /// verbatim from the source. That happens if the source separates the samples from their `# TYPE`
+  /// line.
   private static func wouldChangeBounds(
     of member: FamilyMember, for output: NegotiatedFormat
   ) -> Bool {

@@ -4,7 +4,7 @@ import Prometheus
 /// names collide, the samples become untyped families under their own names.
 struct FamilyGroups {
   private struct Key: Hashable {
-    /// Escaped.
+    /// The escaped family name.
     let name: ExactText
     /// Separates protobuf families of one name; 0 in the text formats. See `variant(of:)`.
     var variant = 0
@@ -65,20 +65,22 @@ struct FamilyGroups {
   ///   OpenMetrics cannot name are not among them.
   mutating func resolveConflicts() -> [FamilyMember] {
     var conflicting = Set(groups.filter { $0.value.hasConflict }.keys)
-    var unnamed: Set<Key> = []
+    var unnameable: Set<Key> = []
     if output.format != .protobuf {
-      var users: [ExactText: Int] = [:]
+      var useCounts: [ExactText: Int] = [:]
       for group in groups.values {
-        for name in group.names { users[name, default: 0] += 1 }
+        for name in group.names { useCounts[name, default: 0] += 1 }
       }
       for (key, group) in groups where !group.head.kind.isSimple {
-        if Self.isShared(group, users) { conflicting.insert(key) }
+        if Self.isShared(group, useCounts) { conflicting.insert(key) }
       }
-      if output.format == .openMetrics { unnamed = withoutStem(users) }
+      if output.format == .openMetrics { unnameable = familiesWithoutFreeStem(useCounts) }
     }
-    let counted = conflicting.flatMap { groups[$0]?.members ?? [] }.filter { $0.kind != .unknown }
+    let conflictingMembers = conflicting.flatMap { groups[$0]?.members ?? [] }.filter {
+      $0.kind != .unknown
+    }
     var members: [FamilyMember] = []
-    for key in conflicting.union(unnamed) {
+    for key in conflicting.union(unnameable) {
       members += groups.removeValue(forKey: key)?.members ?? []
     }
     members.sort {
@@ -88,31 +90,32 @@ struct FamilyGroups {
     for member in members {
       for suffix in member.suffixes.each { add(member, only: suffix, as: .unknown) }
     }
-    return counted
+    return conflictingMembers
   }
 
   /// Whether another family uses a name that `group` reserves.
   ///
-  /// - Parameter users: How many families use each name.
-  private static func isShared(_ group: FamilyGroup, _ users: [ExactText: Int]) -> Bool {
+  /// - Parameter useCounts: How many families use each name.
+  private static func isShared(_ group: FamilyGroup, _ useCounts: [ExactText: Int]) -> Bool {
     group.reservedNames.contains { name in
-      let ownMetrics = group.names.contains(name) ? 1 : 0
-      return users[name, default: 0] > ownMetrics
+      let ownUses = group.names.contains(name) ? 1 : 0
+      return useCounts[name, default: 0] > ownUses
     }
   }
 
-  /// OpenMetrics names a counter without `_total` and an info without `_info`.
+  /// Finds the families that OpenMetrics cannot name. It names a counter or info by its stem: the
+  /// name without `_total` or `_info`.
   ///
-  /// - Returns: The families for which that name, or that of their `_created` samples, is taken. Of
-  ///   two families with one stem, the one from the earlier source keeps it.
-  private func withoutStem(_ users: [ExactText: Int]) -> Set<Key> {
+  /// - Returns: The families whose stem, or the name of whose `_created` samples, is taken. Of two
+  ///   families with one stem, the one from the earlier source keeps it.
+  private func familiesWithoutFreeStem(_ useCounts: [ExactText: Int]) -> Set<Key> {
     var candidates: [(input: Int, key: Key, stem: ExactText)] = []
-    var unnamed: Set<Key> = []
+    var unnameable: Set<Key> = []
     for (key, group) in groups {
       guard let text = group.head.kind.stem(of: group.head.name) else { continue }
       let stem = ExactText(text)
-      if users[stem] != nil || Self.isShared(group, users) {
-        unnamed.insert(key)
+      if useCounts[stem] != nil || Self.isShared(group, useCounts) {
+        unnameable.insert(key)
       } else {
         candidates.append((input: group.members.first?.input ?? 0, key: key, stem: stem))
       }
@@ -120,9 +123,9 @@ struct FamilyGroups {
     candidates.sort { ($0.input, $0.key.name) < ($1.input, $1.key.name) }
     var claimed: Set<ExactText> = []
     for candidate in candidates where !claimed.insert(candidate.stem).inserted {
-      unnamed.insert(candidate.key)
+      unnameable.insert(candidate.key)
     }
-    return unnamed
+    return unnameable
   }
 
   /// The families, sorted by their names in the response.

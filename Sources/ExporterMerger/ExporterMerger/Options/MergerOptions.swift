@@ -32,7 +32,7 @@ package struct MergerOptions: ParsableArguments {
     help: "The maximum bytes held by all concurrent scrapes (default: 268435456).")
   package var maxTotalBytes: String?
 
-  @Option(help: "The label that names a sample's source; empty: none (default: merger_url).")
+  @Option(help: "The label that names a sample's source, or empty for none (default: merger_url).")
   package var sourceLabel: String?
 
   @Option(help: "How long responses may take to finish after SIGTERM (default: 10s).")
@@ -67,8 +67,8 @@ package struct MergerOptions: ParsableArguments {
         "max-total-bytes", flag: maxTotalBytes, default: 256 << 20, in: 1024...(1 << 40)),
       sourceLabel: reader.value(
         "source-label", flag: sourceLabel, default: MergerConfiguration.sourceLabel,
-        allowed: "a label name: letters, digits and '_', no digit in front, not '__' in front; "
-          + "not 'le' and not 'quantile'; or nothing"
+        allowed: "a label name (letters, digits and '_') that does not start with a digit or '__' "
+          + "and is not 'le' or 'quantile', or an empty string"
       ) { text in
         let isName =
           (try? MetricLabel(text, "")) != nil && !text.hasPrefix("__")
@@ -86,7 +86,7 @@ package struct MergerOptions: ParsableArguments {
 
   private func port(_ reader: inout OptionReader, _ environment: [String: String]) -> Int {
     let fallback = 8080
-    // Kubernetes sets it to an address where there is a Service named `merger`.
+    // Kubernetes sets `MERGER_PORT` to a `tcp://` address if a Service is named `merger`.
     guard port == nil, let text = environment["MERGER_PORT"], !text.isEmpty,
       !text.hasPrefix("tcp://")
     else {
@@ -105,7 +105,7 @@ package struct MergerOptions: ParsableArguments {
     let values = isFlag ? url : [environment["MERGER_URLS"] ?? ""]
     let urls = values.flatMap { $0.split(whereSeparator: \.isWhitespace).map(String.init) }
     if urls.isEmpty {
-      reader.reject("url", value: nil, allowed: "at least one source, also in MERGER_URLS")
+      reader.reject("url", value: nil, allowed: "at least one source, here or in MERGER_URLS")
     }
     var addresses: [SourceAddress] = []
     for text in urls {

@@ -1,6 +1,5 @@
 import Core
 import FoundationEssentials
-import Glibc
 import Gzip
 import HTTPClient
 import NIOCore
@@ -149,7 +148,7 @@ struct DefaultSourceReader: SourceReader {
     }
     switch (error.kind, error.cause) {
     case (.timedOut, _), (.busy, _), (.cancelled, _), (_, ChannelError.connectTimeout?):
-      return ScrapeFailure(.timeout, "the response was not complete in time")
+      return ScrapeFailure(.timeout, "the response timed out")
     case (_, let cause as NIOConnectionError):
       let reason = cause.connectionErrors.first.map { describe($0.error) } ?? "unknown host"
       return ScrapeFailure(.connection, "cannot connect to \(cause.host):\(cause.port): \(reason)")
@@ -160,6 +159,6 @@ struct DefaultSourceReader: SourceReader {
 
   private static func describe(_ error: any Error) -> String {
     guard let error = error as? IOError else { return "\(error)" }
-    return String(cString: strerror(error.errnoCode)).lowercased()
+    return SystemError.text(error.errnoCode)
   }
 }

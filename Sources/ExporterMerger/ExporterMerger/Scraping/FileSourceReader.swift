@@ -1,5 +1,6 @@
 import Glibc
 import Prometheus
+import ServiceKit
 
 /// Reads `file:` sources.
 enum FileSourceReader {
@@ -40,6 +41,6 @@ enum FileSourceReader {
   }
 
   private static func failure(_ what: String, _ code: Int32) -> ScrapeFailure {
-    ScrapeFailure(.file, "it \(what): \(String(cString: strerror(code)).lowercased())")
+    ScrapeFailure(.file, "it \(what): \(SystemError.text(code))")
   }
 }

@@ -29,14 +29,14 @@ struct Scraper: Sendable {
   /// If the task is cancelled, the results are meaningless.
   func scrape(accept: String, timeout: Duration) async -> [Scrape] {
     await withTaskGroup(of: (Int, Scrape).self) { group in
-      for (number, source) in sources.enumerated() {
+      for (index, source) in sources.enumerated() {
         // Parsing is CPU-bound and must stay off the event loops.
         group.addTask(executorPreference: globalConcurrentExecutor) {
-          (number, await scrape(source, accept: accept, timeout: timeout))
+          (index, await scrape(source, accept: accept, timeout: timeout))
         }
       }
       var scrapes: [Scrape?] = sources.map { _ in nil }
-      for await (number, scrape) in group { scrapes[number] = scrape }
+      for await (index, scrape) in group { scrapes[index] = scrape }
       return scrapes.compactMap { $0 }
     }
   }
@@ -77,7 +77,7 @@ struct Scraper: Sendable {
       return try await withDeadline(.now + timeout) { try await reader.read(source, request) }
     } catch {
       throw error as? ScrapeFailure
-        ?? ScrapeFailure(.timeout, "the response was not complete after \(timeout.seconds) s")
+        ?? ScrapeFailure(.timeout, "the response timed out after \(timeout.seconds) s")
     }
   }
 }

@@ -8,10 +8,11 @@ actor MergedResponse {
   private var writer: FamilyWriter
   private let gzip: GzipWriter?
 
-  private var family = 0
-  private var selection = 0
+  private var familyIndex = 0
+  private var selectionIndex = 0
+  /// Where to resume within the current selection; `nil` at its start.
   private var record: Int?
-  private var hasBegun = false
+  private var hasBegunFamily = false
   private var isFinished = false
 
   /// - Parameter gzip: Compresses the body, if not `nil`.
@@ -37,21 +38,21 @@ actor MergedResponse {
 
   /// Encodes until one chunk is full or the body is complete.
   private func fill() {
-    while family < plan.families.count {
-      let current = plan.families[family]
-      if !hasBegun {
+    while familyIndex < plan.families.count {
+      let current = plan.families[familyIndex]
+      if !hasBegunFamily {
         writer.begin(current.head)
-        hasBegun = true
+        hasBegunFamily = true
       }
-      while selection < current.selections.count {
-        record = writer.append(current.selections[selection], from: record)
-        if record == nil { selection += 1 }
+      while selectionIndex < current.selections.count {
+        record = writer.append(current.selections[selectionIndex], from: record)
+        if record == nil { selectionIndex += 1 }
         if writer.isFull { return }
       }
       writer.end()
-      family += 1
-      selection = 0
-      hasBegun = false
+      familyIndex += 1
+      selectionIndex = 0
+      hasBegunFamily = false
       if writer.isFull { return }
     }
     writer.finish()

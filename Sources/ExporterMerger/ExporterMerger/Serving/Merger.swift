@@ -36,7 +36,7 @@ package struct Merger: Sendable {
     scrapes.forEach(record)
     // The merger's own metrics come first, so that no source can override them.
     var inputs = ownMetrics(scrapes).map { [MergeInput($0, label: nil)] } ?? []
-    let first = inputs.count
+    let firstSource = inputs.count
     var sources: [Source] = []
     for scrape in scrapes {
       guard case .success(let exposition) = scrape.result else { continue }
@@ -44,16 +44,16 @@ package struct Merger: Sendable {
       let label = sourceLabel.isEmpty ? nil : SeriesLabel(sourceLabel, scrape.source.label)
       inputs.append(MergeInput(exposition, label: label, reservation: scrape.reservation))
     }
-    let duplicates = markDuplicates(&inputs, from: first)
+    let duplicates = markDuplicates(&inputs, from: firstSource)
     let plan = MergePlan(inputs, for: output)
     var hasNewCounts = false
     for (number, source) in sources.enumerated() {
-      let conflicts = plan.conflicts[first + number]
+      let conflicts = plan.conflicts[firstSource + number]
       if conflicts == 0, duplicates[number] == 0 { continue }
       statistics.record(conflicts: conflicts, duplicates: duplicates[number], of: source)
       hasNewCounts = true
     }
-    guard hasNewCounts, first > 0, let ownMetrics = ownMetrics(scrapes) else { return plan }
+    guard hasNewCounts, firstSource > 0, let ownMetrics = ownMetrics(scrapes) else { return plan }
     inputs[0].exposition = ownMetrics
     return MergePlan(inputs, for: output)
   }
@@ -62,7 +62,7 @@ package struct Merger: Sendable {
     statistics.record(scrape)
     guard case .failure(let failure) = scrape.result else { return }
     logger.warning(
-      "Source left out",
+      "Scrape failed, source omitted",
       metadata: [
         "source": "\(scrape.source.label)", "reason": "\(failure.reason.rawValue)",
         "detail": "\(failure.detail)",
@@ -104,7 +104,9 @@ package struct Merger: Sendable {
     do throws(ExpositionError) {
       return try Exposition(parsing: bytes, format: .text)
     } catch {
-      if error != .late { logger.error("Own metrics left out", metadata: ["error": "\(error)"]) }
+      if error != .late {
+        logger.error("Cannot encode the merger's own metrics", metadata: ["error": "\(error)"])
+      }
       return nil
     }
   }

@@ -30,7 +30,7 @@ package final class MergerEndpoint: Sendable {
     switch path {
     case "/metrics": try await metrics(exchange)
     case "/healthz": try await text("OK\n", .ok, exchange)
-    default: try await text("not found: there are /metrics and /healthz\n", .notFound, exchange)
+    default: try await text("not found: the paths are /metrics and /healthz\n", .notFound, exchange)
     }
   }
 
@@ -47,12 +47,12 @@ package final class MergerEndpoint: Sendable {
     defer { activeScrapes.subtract(1, ordering: .relaxed) }
     guard activeScrapes.add(1, ordering: .relaxed).newValue <= Self.maximumConcurrentScrapes else {
       logger.warning("Too many concurrent scrapes, one was refused")
-      return try await text("too many scrapes at one time\n", .serviceUnavailable, exchange)
+      return try await text("too many concurrent scrapes\n", .serviceUnavailable, exchange)
     }
     let headers = exchange.request.headers
     let output = NegotiatedFormat(
-      accept: Self.all("accept", headers), userAgent: headers.first(name: "user-agent"))
-    let usesGzip = Self.acceptsGzip(Self.all("accept-encoding", headers))
+      accept: Self.joinedHeader("accept", headers), userAgent: headers.first(name: "user-agent"))
+    let usesGzip = Self.acceptsGzip(Self.joinedHeader("accept-encoding", headers))
     var head = HTTPAnswerHead(.ok)
     head.add("content-type", output.contentType)
     head.add("vary", "accept, accept-encoding")
@@ -102,7 +102,7 @@ package final class MergerEndpoint: Sendable {
     }
   }
 
-  private static func all(_ name: String, _ headers: HTTPHeaders) -> String {
+  private static func joinedHeader(_ name: String, _ headers: HTTPHeaders) -> String {
     headers[name].joined(separator: ",")
   }
 

@@ -27,6 +27,6 @@ package struct HTTPProxyError: Error, Sendable, Hashable, CustomStringConvertibl
       case .closed: "closed the connection"
       case .timedOut: "did not respond in time"
       }
-    return "the proxy \(proxy) opened no tunnel to \(target): it \(reason)"
+    return "the proxy \(proxy) did not open a tunnel to \(target): it \(reason)"
   }
 }

@@ -37,7 +37,7 @@ package struct ProxyRules: Sendable {
     let address = IPAddress(host)
     let name = Self.name(host[...])
     let isException = exceptions.contains { exception in
-      if let wanted = exception.port, wanted != port { return false }
+      if let exceptedPort = exception.port, exceptedPort != port { return false }
       return switch exception.hosts {
       case .all: true
       case .domain(let domain):

@@ -22,6 +22,8 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   let channel: any Channel
   /// The connection's task while it runs. It is cancelled if the client disconnects mid-response.
   var task: UnsafeCurrentTask?
+  /// The TLS handler's place in the pipeline; `nil` without TLS.
+  var tlsContext: ChannelHandlerContext?
   private(set) var state: HTTPConnectionStateMachine
 
   private let entry: ConnectionRegistry.Entry
@@ -61,6 +63,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
   func handlerRemoved(context: ChannelHandlerContext) {
     tearDown()
     self.context = nil
+    tlsContext = nil
   }
 
   func channelInactive(context: ChannelHandlerContext) {
@@ -101,7 +104,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
       state.quiesce()
       resumeReader()
     case let eviction as ConnectionRegistry.Eviction:
-      if entry.isEvictable(headStart: meter.start) { close() } else { eviction.decline() }
+      if entry.isEvictable(headStart: meter.start) { closeSocket() } else { eviction.decline() }
     default: context.fireUserInboundEventTriggered(event)
     }
   }
@@ -112,7 +115,7 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
       state.parserFailed(error)
       resumeReader()
     } else if !(error is ByteToMessageDecoderError) || !meter.isStopped {
-      close()
+      closeSocket()
     }
   }
 
@@ -335,6 +338,13 @@ final class HTTPConnectionHandler: ChannelDuplexHandler, RemovableChannelHandler
     // With TLS the channel stays open until the peer's `close_notify`.
     state.disableKeepAlive()
     context?.close(promise: nil)
+  }
+
+  /// Closes without waiting for the client's `close_notify`, which TLS would do for seconds. An
+  /// evicted connection no longer counts toward the limit, and a failed one will never get the alert.
+  private func closeSocket() {
+    close()
+    tlsContext?.close(promise: nil)
   }
 
   private func closeAfterFlush() {

@@ -2,7 +2,8 @@ import NIOCore
 import NIOHTTP1
 
 /// Limits the size of a request head, because NIO's parser limits headers but not the request line.
-/// Use it only on the connection's event loop.
+/// It also records when the head began, for its timeout. Use it only on the connection's event
+/// loop.
 final class HTTPHeadMeter {
   private let limit: Int
   private var bytes = 0
@@ -36,7 +37,7 @@ final class HTTPHeadMeter {
     start = nil
   }
 
-  /// Returns `false` if the head exceeds the limit.
+  /// Counts received bytes. Returns `false` if the head exceeds the limit.
   func add(_ count: Int) -> Bool {
     guard isMeasuring else { return true }
     if start == nil { start = .now() }

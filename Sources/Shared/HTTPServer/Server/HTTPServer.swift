@@ -113,7 +113,10 @@ package struct HTTPServer: Service {
     let handler = HTTPConnectionHandler(
       channel, limits: limits, entry: entry, meter: meter, onRefusal: onRefusal)
     let pipeline = channel.pipeline.syncOperations
-    if let tls { try pipeline.addHandler(tls()) }
+    if let tlsHandler = tls?() {
+      try pipeline.addHandler(tlsHandler)
+      handler.tlsContext = try pipeline.context(handler: tlsHandler)
+    }
     try pipeline.addHandlers(
       HTTPHeadMeterHandler(meter, uppercasesMethods: limits.acceptsLowercaseMethods),
       ByteToMessageHandler(

@@ -77,7 +77,7 @@ private struct Binding {
   /// Binds a socket file, replacing a stale one.
   func bind(path: String) throws(FatalError) -> Int32 {
     let name = Array(path.utf8) + [0]
-    if case .refused = connect(to: name) { unlink(path) }
+    if isConnectionRefused(name) { unlink(path) }
     return try bind(socketName: name)
   }
 
@@ -93,14 +93,12 @@ private struct Binding {
 
   private struct Failure: Error { let code: Int32 }
 
-  private enum Peer { case refused, other }
-
-  private func connect(to name: [UInt8]) -> Peer {
+  private func isConnectionRefused(_ name: [UInt8]) -> Bool {
     let descriptor = socket(AF_UNIX, Int32(SOCK_STREAM.rawValue) | O_CLOEXEC, 0)
-    guard descriptor >= 0 else { return .other }
+    guard descriptor >= 0 else { return false }
     defer { close(descriptor) }
     let result = withUnixAddress(name) { Glibc.connect(descriptor, $0, $1) }
-    return result != 0 && errno == ECONNREFUSED ? .refused : .other
+    return result != 0 && errno == ECONNREFUSED
   }
 
   private func bind(

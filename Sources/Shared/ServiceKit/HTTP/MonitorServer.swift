@@ -82,6 +82,7 @@ package final class MonitorServer: Service, CustomStringConvertible {
     defer { socket.removeFile() }
     var serverLimits = HTTPServerLimits()
     serverLimits.connections = limits.connections
+    // Stalled clients are evicted at once, so that they cannot lock out a probe.
     serverLimits.evictionTime = .zero
     serverLimits.headBytes = limits.headerBytes
     serverLimits.headTimeout = limits.headTimeout

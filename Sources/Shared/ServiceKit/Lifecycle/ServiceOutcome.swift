@@ -2,20 +2,20 @@ import Synchronization
 
 /// The result of a process's services. The first failure or exit code wins.
 final class ServiceOutcome: Sendable {
-  enum Ending: Sendable {
+  enum Termination: Sendable {
     /// A service that is allowed to finish has done so.
     case finished
     case exit(ExitWithCode)
     case failed(service: String, any Error)
   }
 
-  private let ending = Mutex<Ending?>(nil)
+  private let termination = Mutex<Termination?>(nil)
 
-  /// Records an ending, unless a failure or exit code is already recorded.
-  func record(_ new: Ending) {
-    ending.withLock { ending in
-      switch ending {
-      case nil, .finished: ending = new
+  /// Records how a service ended, unless a failure or exit code is already recorded.
+  func record(_ new: Termination) {
+    termination.withLock { termination in
+      switch termination {
+      case nil, .finished: termination = new
       case .exit, .failed: break
       }
     }
@@ -23,7 +23,7 @@ final class ServiceOutcome: Sendable {
 
   /// Throws the recorded failure or exit code, if any.
   func get() throws {
-    switch ending.withLock({ $0 }) {
+    switch termination.withLock({ $0 }) {
     case nil, .finished: return
     case .exit(let error): throw error
     case .failed(let service, let error): throw Self.failure(of: service, error)

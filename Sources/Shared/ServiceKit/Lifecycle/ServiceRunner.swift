@@ -41,7 +41,7 @@ package struct ServiceRunner: Sendable {
     }
   }
 
-  private let parts: [Part]
+  private let entries: [Part]
   private let readiness: Readiness
   private let lameDuck: Duration
   private let grace: Duration
@@ -53,7 +53,7 @@ package struct ServiceRunner: Sendable {
   private static let cancellationTimeout: Duration = .seconds(2)
 
   /// - Parameters:
-  ///   - parts: The services, in start order.
+  ///   - entries: The services, in start order.
   ///   - readiness: Made unready as soon as the shutdown begins.
   ///   - lameDuck: How long to keep serving after a signal, while load balancers remove this
   ///     endpoint.
@@ -62,11 +62,11 @@ package struct ServiceRunner: Sendable {
   ///   - logger: Receives the progress of the shutdown.
   ///   - abandon: Exits the process without waiting for the services.
   package init(
-    _ parts: [Part], readiness: Readiness = Readiness(), lameDuck: Duration = .zero,
+    _ entries: [Part], readiness: Readiness = Readiness(), lameDuck: Duration = .zero,
     grace: Duration = .seconds(20), handlesSignals: Bool = true, logger: Logger,
     abandon: @escaping @Sendable () -> Void = { _exit(1) }
   ) {
-    self.parts = parts
+    self.entries = entries
     self.readiness = readiness
     self.lameDuck = lameDuck
     self.grace = grace
@@ -111,14 +111,14 @@ package struct ServiceRunner: Sendable {
   }
 
   private func configuration(
-    _ outcome: ServiceOutcome, ended: @escaping @Sendable () -> Void
+    _ outcome: ServiceOutcome, onEnd: @escaping @Sendable () -> Void
   ) -> ServiceGroupConfiguration {
-    let services = parts.map { part in
+    let services = entries.map { entry in
       ServiceGroupConfiguration.ServiceConfiguration(
-        service: SupervisedService(part: part, outcome: outcome, ended: ended),
+        service: SupervisedService(entry: entry, outcome: outcome, onEnd: onEnd),
         successTerminationBehavior: .ignore,
         failureTerminationBehavior: .gracefullyShutdownGroup,
-        serviceName: part.name)
+        serviceName: entry.name)
     }
     var quiet = logger
     quiet.logLevel = .critical
@@ -146,10 +146,11 @@ package struct ServiceRunner: Sendable {
       let error = FatalError(
         "the graceful shutdown took longer than \(grace.text)", code: .serviceFailed)
       outcome.record(.failed(service: "shutdown", error))
-      logger.error("Shutdown takes too long, cancelling", metadata: ["grace": "\(grace.text)"])
+      logger.error(
+        "Graceful shutdown timed out, cancelling services", metadata: ["grace": "\(grace.text)"])
       cancelServices()
       try await Task.sleep(for: Self.cancellationTimeout)
-      logger.critical("Services ignore cancellation, exiting without them")
+      logger.critical("Services did not stop after cancellation, exiting")
       abandon()
     } catch {
       // Cancelled because all services have ended.

@@ -42,8 +42,10 @@ package final class PrometheusRegistry: Sendable {
     self.component = component
     self.seriesLimit = seriesLimit
     describe(
-      Self.dropped.text, help: "Requests for series beyond the limit of their metric, by metric.")
-    describe(Self.conflicts.text, help: "Requests for a metric of another kind, by metric.")
+      Self.dropped.text, help: "Label sets that exceeded their metric's series limit, by metric.")
+    describe(
+      Self.conflicts.text,
+      help: "Attempts to register a metric name with a different type, by metric.")
   }
 
   /// Sets a metric's help text and buckets. Call it at startup: buckets apply only to later series.
@@ -61,13 +63,13 @@ package final class PrometheusRegistry: Sendable {
 
   /// Returns the current values, including the process metrics.
   private func families() -> [MetricFamily] {
-    let own = state.withLock { state in
+    let registered = state.withLock { state in
       state.metrics.map { name, series in
         series.family(name, help: state.descriptions[name]?.help ?? "")
       }
     }
     let build = component.map { [BuildInfo.family(component: $0)] } ?? []
-    return own + build + ProcessMetrics.families()
+    return registered + build + ProcessMetrics.families()
   }
 
   /// Returns all metrics and `others` in the Prometheus text format, sorted by name.

@@ -97,7 +97,7 @@ package struct OptionReader: Sendable {
   }
 
   package mutating func string(_ name: String, flag: String?) -> String? {
-    value(name, flag: flag, allowed: "any text") { $0 }
+    value(name, flag: flag, allowed: "any string") { $0 }
   }
 
   package mutating func integer(
@@ -164,7 +164,7 @@ package struct OptionReader: Sendable {
   package mutating func list(
     _ name: String, flag: String?, default fallback: [String]
   ) -> [String] {
-    list(name, flag: flag, default: fallback, of: "texts") { $0 }
+    list(name, flag: flag, default: fallback, of: "strings") { $0 }
   }
 
   /// Reads a comma-separated list. `kind` describes the entries in the plural, such as "host:port

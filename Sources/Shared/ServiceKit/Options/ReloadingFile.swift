@@ -76,7 +76,7 @@ package final class ReloadingFile<Value: Sendable>: Service, CustomStringConvert
     do {
       let value = try parse(try SmallFile.read(path, limit: limit))
       state.withLock { $0 = State(value: value, stamp: stamp) }
-      logger.notice("File read again", metadata: ["file": "\(description)", "path": "\(path)"])
+      logger.notice("File reloaded", metadata: ["file": "\(description)", "path": "\(path)"])
       onChange(value)
       return true
     } catch {

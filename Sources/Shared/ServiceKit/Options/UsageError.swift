@@ -19,7 +19,8 @@ package struct OptionFault: Hashable, Sendable, CustomStringConvertible {
       case (let name?, nil), (nil, let name?): name
       case (nil, nil): "options"
       }
-    let shown = value.map { "'\(OneLine.text(of: $0, limit: 200))' is not allowed" } ?? "not usable"
+    let shown =
+      value.map { "'\(OneLine.text(of: $0, limit: 200))' is not allowed" } ?? "missing or invalid"
     return OneLine.text(of: "\(source): \(shown); allowed: \(allowed)", limit: 1000)
   }
 }

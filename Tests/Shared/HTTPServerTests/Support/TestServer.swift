@@ -15,9 +15,9 @@ struct TestServer: Sendable {
   let refusals = Observed<[UInt]>([])
   private let group: ServiceGroup
 
-  /// - Parameter change: Adjusts the limits.
   private init(
-    _ change: (inout HTTPServerLimits) -> Void, _ respond: @escaping HTTPServer.Responder
+    _ change: (inout HTTPServerLimits) -> Void, tls: HTTPServer.TLSHandlerFactory?,
+    _ respond: @escaping HTTPServer.Responder
   ) throws {
     var limits = HTTPServerLimits()
     // A timeout fires only in a test that shortens it.
@@ -29,7 +29,7 @@ struct TestServer: Sendable {
     self.port = port
     let logger = Logger(label: "test", factory: { _ in SwiftLogNoOpLogHandler() })
     let server = HTTPServer(
-      descriptor: descriptor, limits: limits,
+      descriptor: descriptor, limits: limits, tls: tls,
       eventLoopGroup: MultiThreadedEventLoopGroup.singleton, logger: logger,
       onRefusal: { [refusals] status in refusals.update { $0.append(status.code) } },
       respond: respond)
@@ -63,18 +63,19 @@ struct TestServer: Sendable {
       return bind(descriptor, start, size) == 0 && Glibc.listen(descriptor, 64) == 0
         && getsockname(descriptor, start, &size) == 0
     }
-    guard isBound else { throw LocalServersError(.system, "no port could be had") }
+    guard isBound else { throw LocalServersError(.system, "cannot bind a port") }
     return (descriptor, Int(UInt16(bigEndian: address.sin_port)))
   }
 
-  /// Runs `body` with a server; at most for two minutes.
+  /// Runs `body` with a server, for at most two minutes.
   static func with(
     _ change: (inout HTTPServerLimits) -> Void = { _ in },
+    tls: HTTPServer.TLSHandlerFactory? = nil,
     respond: @escaping HTTPServer.Responder,
     _ body: @escaping @Sendable (TestServer) async throws -> Void
   ) async throws {
-    let server = try TestServer(change, respond)
-    try await withDeadline(.seconds(120), "a server has done its work") {
+    let server = try TestServer(change, tls: tls, respond)
+    try await withDeadline(.seconds(120), "the test body finishes") {
       try await withThrowingTaskGroup(of: Void.self) { group in
         group.addTask { try await server.group.run() }
         defer { group.cancelAll() }

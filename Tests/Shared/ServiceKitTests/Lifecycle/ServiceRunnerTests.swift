@@ -6,7 +6,7 @@ import Testing
 
 @Suite(.timeLimit(.minutes(2))) struct ServiceRunnerTests {
   /// A scripted service that records its start and end.
-  private struct Part: Service, CustomStringConvertible {
+  private struct ScriptedService: Service, CustomStringConvertible {
     let description: String
     let log: Collected<String>
     var body: @Sendable () async throws -> Void = { try? await gracefulShutdown() }
@@ -22,26 +22,26 @@ import Testing
 
   private let log = Collected<String>()
 
-  private func part(
+  private func service(
     _ name: String, _ finish: ServiceRunner.WhenFinished = .fail,
     body: @escaping @Sendable () async throws -> Void = { try? await gracefulShutdown() }
   ) -> ServiceRunner.Part {
-    .init(Part(description: name, log: log, body: body), whenFinished: finish)
+    .init(ScriptedService(description: name, log: log, body: body), whenFinished: finish)
   }
 
   private func runner(
-    _ parts: [ServiceRunner.Part], readiness: Readiness = Readiness(),
+    _ services: [ServiceRunner.Part], readiness: Readiness = Readiness(),
     lameDuck: Duration = .zero, grace: Duration = .seconds(3600),
     abandon: @escaping @Sendable () -> Void = { Issue.record("abandoned") }
   ) -> ServiceRunner {
     ServiceRunner(
-      parts, readiness: readiness, lameDuck: lameDuck, grace: grace,
+      services, readiness: readiness, lameDuck: lameDuck, grace: grace,
       handlesSignals: false, logger: .silent, abandon: abandon)
   }
 
   @Test func servicesStopInReverse() async throws {
     let runner = runner([
-      part("a"), part("b"), part("c", .stop) { [log] in _ = await log.first(3) },
+      service("a"), service("b"), service("c", .stop) { [log] in _ = await log.first(3) },
     ])
     try await runner.run()
     #expect(log.all.filter { $0.hasSuffix("ends") } == ["c ends", "b ends", "a ends"])
@@ -50,35 +50,35 @@ import Testing
   @Test func anExitCodePassesThroughAfterAShutdown() async {
     let readiness = Readiness()
     let runner = runner(
-      [part("a"), part("b") { throw ExitWithCode(42) }, part("c")], readiness: readiness)
+      [service("a"), service("b") { throw ExitWithCode(42) }, service("c")], readiness: readiness)
     await #expect(throws: ExitWithCode(42)) { try await runner.run() }
     #expect(readiness.isStopping)
     #expect(log.all.filter { $0.hasSuffix("ends") }.count == 3)
   }
 
   @Test func aFailedServiceIsNamedInTheError() async {
-    let runner = runner([part("a"), part("store") { throw Broken() }])
+    let runner = runner([service("a"), service("store") { throw Broken() }])
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.code == .serviceFailed)
     #expect(error?.message == "the service 'store' failed: Broken()")
   }
 
   @Test func aFatalErrorKeepsItsMessage() async {
-    let runner = runner([part("a") { throw FatalError("in words", code: .certificates) }])
+    let runner = runner([service("a") { throw FatalError("in words", code: .certificates) }])
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.message == "in words" && error?.code == .certificates)
   }
 
   @Test func anUnexpectedEndIsAFailure() async {
-    let runner = runner([part("a"), part("b") {}])
+    let runner = runner([service("a"), service("b") {}])
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.message == "the service 'b' ended unexpectedly")
   }
 
   @Test func aServiceMayEndWhileOthersContinue() async throws {
     let runner = runner([
-      part("a", .goOn) {},
-      part("b", .stop) { [log] in while !log.all.contains("a ends") { await Task.yield() } },
+      service("a", .goOn) {},
+      service("b", .stop) { [log] in while !log.all.contains("a ends") { await Task.yield() } },
     ])
     try await runner.run()
     #expect(log.all.contains("b ends"))
@@ -87,9 +87,9 @@ import Testing
   @Test func servicesMayEndOutOfOrderDuringShutdown() async throws {
     // `a` ends on its own while the later `c` is being stopped.
     let runner = runner([
-      part("a", .stop) { [log] in while !log.all.contains("c stopping") { await Task.yield() } },
-      part("b", .stop) { [log] in _ = await log.first(3) },
-      part("c") { [log] in
+      service("a", .stop) { [log] in while !log.all.contains("c stopping") { await Task.yield() } },
+      service("b", .stop) { [log] in _ = await log.first(3) },
+      service("c") { [log] in
         try? await gracefulShutdown()
         log.append("c stopping")
         while !log.all.contains("a ends") { await Task.yield() }
@@ -101,7 +101,7 @@ import Testing
 
   @Test func aShutdownThatTakesTooLongIsCancelledAndFails() async {
     let runner = runner(
-      [part("slow") { try await Task.sleep(for: .seconds(3600)) }, part("b", .stop) {}],
+      [service("slow") { try await Task.sleep(for: .seconds(3600)) }, service("b", .stop) {}],
       grace: .milliseconds(50), abandon: {})
     let error = await #expect(throws: FatalError.self) { try await runner.run() }
     #expect(error?.message == "the graceful shutdown took longer than 50ms")
@@ -110,13 +110,13 @@ import Testing
   @Test func servicesThatIgnoreCancellationAreAbandoned() async {
     let abandoned = Collected<Void>()
     let runner = runner(
-      [part("deaf") { _ = await abandoned.first(1) }, part("b", .stop) {}],
+      [service("deaf") { _ = await abandoned.first(1) }, service("b", .stop) {}],
       grace: .milliseconds(10), abandon: { abandoned.append(()) })
     await #expect(throws: FatalError.self) { try await runner.run() }
   }
 
   @Test func cancellationEndsAllServices() async throws {
-    let runner = runner([part("a"), part("b") { try await Task.sleep(for: .seconds(3600)) }])
+    let runner = runner([service("a"), service("b") { try await Task.sleep(for: .seconds(3600)) }])
     try await withThrowingTaskGroup(of: Void.self) { tasks in
       tasks.addTask { try await runner.run() }
       _ = await log.first(2)

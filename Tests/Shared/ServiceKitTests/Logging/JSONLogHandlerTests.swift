@@ -73,7 +73,7 @@ import Testing
     (951_782_399, 999, "2000-02-28T23:59:59.999Z"), (951_782_400, 0, "2000-02-29T00:00:00.000Z"),
     (4_107_542_399, 5, "2100-02-28T23:59:59.005Z"), (-1, 0, "1969-12-31T23:59:59.000Z"),
   ])
-  func timesAreUTC(seconds: Int, milliseconds: Int, wanted: String) {
-    #expect(LogTimestamp.text(seconds: seconds, milliseconds: milliseconds) == wanted)
+  func timesAreUTC(seconds: Int, milliseconds: Int, expected: String) {
+    #expect(LogTimestamp.text(seconds: seconds, milliseconds: milliseconds) == expected)
   }
 }

@@ -9,8 +9,8 @@ import Testing
     ("10µs", .microseconds(10)), ("7ns", .nanoseconds(7)), ("1h0m1s", .seconds(3601)),
     ("0.000000001s", .nanoseconds(1)), ("0.1234567891s", .nanoseconds(123_456_789)),
   ])
-  func readsGoDurations(text: String, wanted: Duration) {
-    #expect(Duration(text: text) == wanted)
+  func readsGoDurations(text: String, expected: Duration) {
+    #expect(Duration(text: text) == expected)
   }
 
   @Test(arguments: [

@@ -8,9 +8,9 @@ import Testing
     ("localhost:0", .tcp(host: "localhost", port: 0)), ("unix:/run/a b", .unix(path: "/run/a b")),
     ("unix:@lock", .abstract(name: "lock")),
   ])
-  func readsAndWritesAddresses(text: String, wanted: ListenAddress) {
-    #expect(ListenAddress(text) == wanted)
-    #expect(wanted.description == text)
+  func readsAndWritesAddresses(text: String, expected: ListenAddress) {
+    #expect(ListenAddress(text) == expected)
+    #expect(expected.description == text)
   }
 
   @Test(arguments: [

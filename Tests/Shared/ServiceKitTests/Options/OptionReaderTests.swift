@@ -89,12 +89,12 @@ import Testing
           + "allowed: redlock, etcd, memory",
         "--wait (from the environment variable WAIT): 'soon' is not allowed; "
           + "allowed: a duration such as 1m30s or 500ms, from 1s to 1h",
-        "--names: 'a,,b' is not allowed; allowed: texts, separated by commas, none empty",
+        "--names: 'a,,b' is not allowed; allowed: strings, separated by commas, none empty",
         "--bind: 'nowhere' is not allowed; "
           + "allowed: host:port, [::1]:port, :port, unix:/path or unix:@name",
         "--fast (from the environment variable FAST): 'maybe' is not allowed; "
           + "allowed: true or false",
-        "--key: not usable; allowed: a key",
+        "--key: missing or invalid; allowed: a key",
         "--node (from the environment variable NODE): 'n1' is not allowed; "
           + "allowed: a node beside --names",
       ])
@@ -137,7 +137,7 @@ import Testing
       }
       #expect(
         lines == [
-          "--a-file (from the environment variable A_FILE): not usable; "
+          "--a-file (from the environment variable A_FILE): missing or invalid; "
             + "allowed: either A or A_FILE, not both",
           "--b-file: '\(directory)/missing' is not allowed; "
             + "allowed: a file that can be read (no such file or directory)",

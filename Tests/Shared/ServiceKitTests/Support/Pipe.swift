@@ -10,7 +10,7 @@ final class Pipe: Sendable {
   let reader: Int32
   let writer: Int32
 
-  /// - Parameter capacity: in bytes, a power of two of at least a page.
+  /// - Parameter capacity: In bytes; a power of two of at least a page.
   init(capacity: Int32? = nil) throws {
     var ends: [Int32] = [-1, -1]
     guard pipe(&ends) == 0 else { throw FileFailure(path: "pipe", code: errno) }

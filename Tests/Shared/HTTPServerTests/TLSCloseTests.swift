@@ -1,0 +1,50 @@
+import Core
+import NIOCore
+import Testing
+
+@testable import HTTPServer
+
+/// Connections that must close without waiting for the client's `close_notify`.
+@Suite struct TLSCloseTests {
+  /// Closes like a TLS handler whose client never sends `close_notify`, but does not encrypt.
+  private final class StalledShutdown: ChannelDuplexHandler {
+    typealias InboundIn = ByteBuffer
+    typealias OutboundIn = ByteBuffer
+
+    private struct UncleanShutdown: Error {}
+
+    func close(context: ChannelHandlerContext, mode: CloseMode, promise: EventLoopPromise<Void>?) {
+      context.channel.closeFuture.cascade(to: promise)
+    }
+
+    func userInboundEventTriggered(context: ChannelHandlerContext, event: Any) {
+      if case ChannelEvent.inputClosed = event { context.fireErrorCaught(UncleanShutdown()) }
+      context.fireUserInboundEventTriggered(event)
+    }
+  }
+
+  private static let request = "GET / HTTP/1.1\r\nhost: x\r\n\r\n"
+
+  @Test func aClientThatLeavesWithoutCloseNotifyIsClosed() async throws {
+    try await TestServer.with({ _ in }, tls: { StalledShutdown() }, respond: respondOK) { server in
+      let client = try await server.connect()
+      try await client.write(Self.request)
+      _ = try await client.text(containing: "\r\n\r\nOK")
+      try await client.closeWriting()
+      _ = try await client.textUntilClosed()
+    }
+  }
+
+  @Test func anEvictedConnectionIsClosed() async throws {
+    try await TestServer.with(
+      { $0.connections = 1 }, tls: { StalledShutdown() }, respond: respondOK,
+      { server in
+        // Either may be registered first, and is then evicted by the other.
+        let clients = [try await server.connect(), try await server.connect()]
+        while !clients.contains(where: \.received.current.isEnded) {
+          try await Task.sleep(for: .milliseconds(10))
+        }
+        for client in clients { try? await client.closeWriting() }
+      })
+  }
+}
