@@ -2,19 +2,19 @@
 
 import unittest
 
-from pages import follow
+from pages import run_pages
 
 START = """
 redis
 cluster
 hook exactly-one-pod-hook 8081
-# Of a Pod, by its port and name: it waits for its lock or permit, and has it when /lock says so.
+# Starts a Pod's sidecar, given its port and name. /lock reports when it holds its lock or permit.
 sidecar() {
   POD_UID=$2 POD_NAME=$2 POD_NAMESPACE=${3%%/*} NODE_NAME=node-1 "$hook" sidecar "$3" "token-of-$2" --fence none \\
     --shared-directory "$SCRATCH" --probe-address "127.0.0.1:$1" "${@:4}" >"$SCRATCH/$2.log" 2>&1 &
 }
 holds() { curl -f "http://127.0.0.1:$1/lock" | grep '"held":true'; }
-# Two Pods of the tenant, one after the other.
+# Two of the tenant's Pods, in sequence.
 take_turns() {
   sidecar 7001 first team-a/shared "$@"; first=$!
   await holds 7001
@@ -31,7 +31,7 @@ REDIS = """
 export REDIS_USERNAME=team-a REDIS_PASSWORD=PASSWORD
 take_turns --log-level debug
 unset REDIS_USERNAME REDIS_PASSWORD
-# What it was refused.
+# The operations that were denied.
 if redis-cli acl log | grep .; then exit 1; fi
 """
 ETCD = """
@@ -66,12 +66,12 @@ class Hooks(unittest.TestCase):
     """The permissions that the pages give a tenant are enough for its sidecars."""
 
     def test_exactly_one(self):
-        follow(self, "cluster/applications/exactly-one-pod-hook/README.md", START + ETCD + "hook=exactly-one-pod-hook",
-               after=REDIS + ROLES % "",
-               left_out=BENCHMARKS)
+        run_pages(self, "cluster/applications/exactly-one-pod-hook/README.md", START + ETCD + "hook=exactly-one-pod-hook",
+                  after=REDIS + ROLES % "",
+                  skipped=BENCHMARKS)
 
     def test_at_least_semaphore(self):
-        follow(self, "cluster/applications/at-least-semaphore-pod-hook/README.md", START + ETCD + """
+        run_pages(self, "cluster/applications/at-least-semaphore-pod-hook/README.md", START + ETCD + """
 hook=at-least-semaphore-pod-hook
 hook $hook 8082 --port 9444
 kubectl apply -k cluster/manifests/exactly-one-pod-hook/overlays/dev
@@ -81,13 +81,13 @@ sidecar 7004 renderer-6d5c9c7b8f-zq4wd demo/licence --length 2
 await holds 7003
 await holds 7004
 """, after=REDIS + ROLES % "--queue-mode etcd --key-prefix _semaphore/",
-               # The one whose permit was released takes another with its next heartbeat.
-               changing={r"\d in flight, \d free": "SOME in flight, OTHERS free"})
+               # The sidecar whose permit was released acquires another with its next heartbeat.
+               placeholders={r"\d in flight, \d free": "SOME in flight, OTHERS free"})
 
 
 class Operations(unittest.TestCase):
     def test_install_and_operate(self):
-        follow(self, {
+        run_pages(self, {
             "docs/install.md": "",
             "docs/upgrade.md": """
 kubectl -n $component set env deployment/$component FENCE=liveness
@@ -96,12 +96,12 @@ kubectl apply -f cluster/applications/$component/examples/deployment.yaml
 """,
             "docs/observability.md": "",
             "docs/guarantees.md": "kubectl apply -k cluster/manifests/at-least-semaphore-pod-hook/overlays/dev",
-        }, OPERATIONS, replaced={
+        }, OPERATIONS, substitutions={
             "NAMESPACE patch deployment NAME": "default patch deployment blue",
             "kubectl -n default create --dry-run": "until_injected kubectl -n default create --dry-run"})
 
     def test_manifests(self):
-        follow(self, "cluster/manifests/README.md", OPERATIONS + """
+        run_pages(self, "cluster/manifests/README.md", OPERATIONS + """
 export OPENAI_API_KEY=sk-ours
 kubectl create namespace shop
 for name in http-kvs cortex-api; do kubectl apply -k cluster/manifests/$name/overlays/dev; done

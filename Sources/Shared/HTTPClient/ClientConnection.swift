@@ -158,7 +158,7 @@ final class ClientConnection: ChannelInboundHandler {
         isRequestSent = true
         setTimeout(
           waitingFor:
-            "a response", within: exchange.request.answerTimeout ?? configuration.answerTimeout)
+            "a response", within: exchange.request.responseTimeout ?? configuration.responseTimeout)
         if let limit = exchange.request.deadline { deadline = min(deadline ?? limit, limit) }
         context.writeAndFlush(wrapOutboundOut(.end(nil)), promise: nil)
         requestEnd = socket.written
@@ -208,7 +208,7 @@ final class ClientConnection: ChannelInboundHandler {
     hasResponseHead = true
     hasFraming = head.hasFraming(after: exchange.request.method)
     remainingBodyBytes = head.headers.first(name: "content-length").flatMap { Int($0) }
-    guard hasFraming || configuration.takesBodiesOfUnknownLength else {
+    guard hasFraming || configuration.allowsCloseDelimitedBodies else {
       return end(
         exchange, .malformed,
         "got a body of unknown length, whose truncation could not be detected")
@@ -248,7 +248,7 @@ final class ClientConnection: ChannelInboundHandler {
 
   /// Whether reading has been paused for so long that the connection may be evicted.
   func isPaused(at now: NIODeadline) -> Bool {
-    guard case .busy = phase, let pausedSince, let limit = configuration.pauseLimit else {
+    guard case .busy = phase, let pausedSince, let limit = configuration.stalledReaderTimeout else {
       return false
     }
     return pausedSince + TimeAmount(limit) <= now
@@ -257,7 +257,7 @@ final class ClientConnection: ChannelInboundHandler {
   /// Closes the connection to free its pool slot for waiting requests.
   func evict() {
     guard case .busy(let exchange) = phase else { return }
-    end(exchange, .gaveWay, "was evicted: its reader stalled while other requests waited")
+    end(exchange, .evicted, "was evicted: its reader stalled while other requests waited")
   }
 
   // MARK: Closing

@@ -7,9 +7,9 @@ import Testing
     var compressed: [UInt8] = []
     for start in stride(from: 0, to: bytes.count, by: 100_000) {
       let piece = bytes[start..<min(bytes.count, start + 100_000)]
-      compressed += piece.withUnsafeBytes { writer.pack($0, isLast: false) }
+      compressed += piece.withUnsafeBytes { writer.compress($0, isLast: false) }
     }
-    return compressed + [].withUnsafeBytes { writer.pack($0, isLast: true) }
+    return compressed + [].withUnsafeBytes { writer.compress($0, isLast: true) }
   }
 
   private func decompress(_ compressed: [UInt8], by size: Int, limit: Int = 1 << 30) throws

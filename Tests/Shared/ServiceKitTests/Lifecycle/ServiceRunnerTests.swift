@@ -25,12 +25,12 @@ import Testing
   private func service(
     _ name: String, _ finish: ServiceRunner.WhenFinished = .fail,
     body: @escaping @Sendable () async throws -> Void = { try? await gracefulShutdown() }
-  ) -> ServiceRunner.Part {
+  ) -> ServiceRunner.Entry {
     .init(ScriptedService(description: name, log: log, body: body), whenFinished: finish)
   }
 
   private func runner(
-    _ services: [ServiceRunner.Part], readiness: Readiness = Readiness(),
+    _ services: [ServiceRunner.Entry], readiness: Readiness = Readiness(),
     lameDuck: Duration = .zero, grace: Duration = .seconds(3600),
     abandon: @escaping @Sendable () -> Void = { Issue.record("abandoned") }
   ) -> ServiceRunner {
@@ -77,7 +77,7 @@ import Testing
 
   @Test func aServiceMayEndWhileOthersContinue() async throws {
     let runner = runner([
-      service("a", .goOn) {},
+      service("a", .keepRunning) {},
       service("b", .stop) { [log] in while !log.all.contains("a ends") { await Task.yield() } },
     ])
     try await runner.run()
