@@ -109,7 +109,7 @@ final class OTLPDelivery: Sendable {
         try await response.collect(upTo: Self.maximumResponseBytes)
       }
       return Self.outcome(of: response)
-    } catch is DeadlinePassed {
+    } catch is DeadlineExceededError {
       return .retry(after: nil, reason: "the request timed out")
     } catch {
       return .retry(after: nil, reason: "\(error)")
