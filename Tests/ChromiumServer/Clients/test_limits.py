@@ -65,9 +65,9 @@ class Limits(ServerCase):
         self.assertEqual(self.increase(f'chromium_sessions_total{{end="{reason}"}}'), count)
 
     def load(self, limits):
-        reloads = self.server.logged("File read again")
+        reloads = self.server.logged("File reloaded")
         write(self.file, **limits)
-        until(lambda: self.server.logged("File read again") > reloads, "the file is reloaded")
+        until(lambda: self.server.logged("File reloaded") > reloads, "the file is reloaded")
 
     @contextlib.contextmanager
     def short(self, timeout):
@@ -243,7 +243,7 @@ class Shutdown(ServerCase):
         closures = [client.closed() for client in clients]
         status = server.process.wait(TIMEOUT)
         # The server always leaves 3 s for the cleanup, which a stalled machine can exceed.
-        if not SOAK and server.logged("Shutdown takes too long"):
+        if not SOAK and server.logged("Graceful shutdown timed out"):
             self.assertNotEqual(status, 0)
             return
         self.assertEqual(set(closures), {(1001, "the server is shutting down")})
