@@ -2,12 +2,14 @@ import Glibc
 
 /// Formats and parses the dates in HTTP headers (RFC 9110, section 5.6.7).
 ///
-/// Times are whole seconds since 1970.
+/// Times are whole seconds since 1970. Both directions run once per request, so they work on bytes
+/// and allocate nothing but the resulting string. `gmtime_r` and `timegm` take a process-wide lock.
 package enum HTTPDate {
-  private static let weekdays = [
-    "Sunday", "Monday", "Tuesday", "Wednesday", "Thursday", "Friday", "Saturday",
+  /// Starts with the weekday of 1 January 1970.
+  private static let weekdays: [StaticString] = [
+    "Thursday", "Friday", "Saturday", "Sunday", "Monday", "Tuesday", "Wednesday",
   ]
-  private static let months = [
+  private static let months: [StaticString] = [
     "Jan", "Feb", "Mar", "Apr", "May", "Jun", "Jul", "Aug", "Sep", "Oct", "Nov", "Dec",
   ]
 
@@ -20,13 +22,26 @@ package enum HTTPDate {
 
   /// Formats a time in the years 0 to 9999 as an IMF-fixdate: `Sun, 06 Nov 1994 08:49:37 GMT`.
   package static func text(_ seconds: Int64) -> String {
-    var time = time_t(seconds)
-    var parts = tm()
-    gmtime_r(&time, &parts)
-    return String(unsafeUninitializedCapacity: 32) { text in
-      // The process never sets a locale, so the names are English.
-      guard let start = text.baseAddress else { return 0 }
-      return strftime(start, text.count, "%a, %d %b %4Y %T GMT", &parts)
+    let (days, time) = Int(seconds).dividedRoundingDown(by: 86_400)
+    let date = CivilDate(daysSince1970: days)
+    return String(unsafeUninitializedCapacity: 29) { text in
+      func write(_ bytes: UnsafeBufferPointer<UInt8>, at offset: Int, count: Int) {
+        for index in 0..<count { text[offset + index] = bytes[index] }
+      }
+      func write(_ number: Int, at offset: Int) {
+        text[offset] = UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: number / 10 % 10)
+        text[offset + 1] = UInt8(ascii: "0") &+ UInt8(truncatingIfNeeded: number % 10)
+      }
+      write(("Www, DD Mmm YYYY hh:mm:ss GMT" as StaticString).bytes, at: 0, count: 29)
+      write(weekdays[days.dividedRoundingDown(by: 7).remainder].bytes, at: 0, count: 3)
+      write(date.day, at: 5)
+      write(months[date.month - 1].bytes, at: 8, count: 3)
+      write(date.year / 100, at: 12)
+      write(date.year % 100, at: 14)
+      write(time / 3600, at: 17)
+      write(time / 60 % 60, at: 20)
+      write(time % 60, at: 23)
+      return 29
     }
   }
 
@@ -37,46 +52,130 @@ package enum HTTPDate {
   ///   - now: A two-digit year is taken to be at most 50 years after this time.
   /// - Returns: Nil if the text has another format or the date does not exist.
   package static func seconds(parsing text: String, now: Int64 = now) -> Int64? {
-    let words = text.split(separator: " ", maxSplits: 7, omittingEmptySubsequences: false)
-    func startsWithWeekday(length: Int = 3, suffix: String) -> Bool {
-      weekdays.contains { words[0] == $0.prefix(length) + suffix }
+    var text = text
+    return text.withUTF8 { bytes -> Int64? in
+      var scanner = Scanner(rest: bytes[...])
+      guard let weekday = scanner.abbreviation(in: weekdays) else { return nil }
+      if scanner.skip(", ") { return scanner.imfFixdate() }
+      if scanner.skip(" ") { return scanner.asctime() }
+      guard scanner.skip(weekdays[weekday].bytes.dropFirst(3)), scanner.skip(", ") else {
+        return nil
+      }
+      return scanner.rfc850(now: now)
     }
-    if words.count == 6, startsWithWeekday(suffix: ","), words[5] == "GMT" {
-      // Sun, 06 Nov 1994 08:49:37 GMT
-      return seconds(number(words[3], digits: 4), words[2], number(words[1]), words[4])
-    }
-    if words.count == 4, startsWithWeekday(length: .max, suffix: ","), words[3] == "GMT" {
-      // Sunday, 06-Nov-94 08:49:37 GMT
-      let date = words[1].split(separator: "-", omittingEmptySubsequences: false)
-      guard date.count == 3, let year = number(date[2]) else { return nil }
-      return [2200, 2100, 2000, 1900].lazy
-        .compactMap { seconds($0 + year, date[1], number(date[0]), words[2]) }
-        .first { $0 <= now + 50 * 31_556_952 }
-    }
-    // Sun Nov  6 08:49:37 1994
-    guard startsWithWeekday(suffix: ""), words.count == 5 || words.count == 6 && words[2].isEmpty
-    else { return nil }
-    let day = words.count == 5 ? number(words[2]) : number(words[3], digits: 1)
-    return seconds(number(words[words.count - 1], digits: 4), words[1], day, words[words.count - 2])
   }
 
-  private static func seconds(
-    _ year: Int32?, _ month: Substring, _ day: Int32?, _ time: Substring
-  ) -> Int64? {
-    let clock = time.split(separator: ":", omittingEmptySubsequences: false)
-    guard let year, let day, let month = months.firstIndex(of: String(month)), clock.count == 3,
-      let hour = number(clock[0]), let minute = number(clock[1]), let second = number(clock[2]),
-      hour < 24, minute < 60, second <= 60
-    else { return nil }
-    var parts = tm()
-    (parts.tm_year, parts.tm_mon, parts.tm_mday) = (year - 1900, Int32(month), day)
-    let midnight = timegm(&parts)
-    // `timegm` moves a day that does not exist into another month.
-    guard parts.tm_mon == month else { return nil }
-    return Int64(midnight) + Int64(hour * 3600 + minute * 60 + second)
+  /// Reads the part of a date that follows the weekday.
+  private struct Scanner {
+    var rest: Slice<UnsafeBufferPointer<UInt8>>
+
+    /// `06 Nov 1994 08:49:37 GMT`
+    mutating func imfFixdate() -> Int64? {
+      guard let day = number(digits: 2), skip(" "), let month = month(), skip(" "),
+        let year = number(digits: 4), skip(" "), let time = time(), skip(" GMT"), rest.isEmpty
+      else { return nil }
+      return CivilDate(year: year, month: month, day: day).seconds(at: time)
+    }
+
+    /// `06-Nov-94 08:49:37 GMT`
+    mutating func rfc850(now: Int64) -> Int64? {
+      guard let day = number(digits: 2), skip("-"), let month = month(), skip("-"),
+        let year = number(digits: 2), skip(" "), let time = time(), skip(" GMT"), rest.isEmpty
+      else { return nil }
+      for century in stride(from: 2200, through: 1900, by: -100) {
+        let seconds = CivilDate(year: century + year, month: month, day: day).seconds(at: time)
+        if let seconds, seconds <= now + 50 * 31_556_952 { return seconds }
+      }
+      return nil
+    }
+
+    /// `Nov  6 08:49:37 1994`
+    mutating func asctime() -> Int64? {
+      guard let month = month(), skip(" "),
+        let day = skip(" ") ? number(digits: 1) : number(digits: 2), skip(" "), let time = time(),
+        skip(" "), let year = number(digits: 4), rest.isEmpty
+      else { return nil }
+      return CivilDate(year: year, month: month, day: day).seconds(at: time)
+    }
+
+    mutating func skip(_ text: StaticString) -> Bool { skip(text.bytes[...]) }
+
+    mutating func skip(_ bytes: Slice<UnsafeBufferPointer<UInt8>>) -> Bool {
+      guard rest.starts(with: bytes) else { return false }
+      rest = rest.dropFirst(bytes.count)
+      return true
+    }
+
+    /// Reads the first three letters of one of `names`, and returns its index.
+    mutating func abbreviation(in names: [StaticString]) -> Int? {
+      for index in names.indices where skip(names[index].bytes.prefix(3)) { return index }
+      return nil
+    }
+
+    private mutating func month() -> Int? { abbreviation(in: HTTPDate.months).map { $0 + 1 } }
+
+    /// Returns the seconds since midnight. A leap second is allowed.
+    private mutating func time() -> Int? {
+      guard let hour = number(digits: 2), skip(":"), let minute = number(digits: 2), skip(":"),
+        let second = number(digits: 2), hour < 24, minute < 60, second <= 60
+      else { return nil }
+      return hour * 3600 + minute * 60 + second
+    }
+
+    private mutating func number(digits: Int) -> Int? {
+      var value = 0
+      for _ in 0..<digits {
+        guard let byte = rest.popFirst(), byte &- UInt8(ascii: "0") < 10 else { return nil }
+        value = value * 10 + Int(byte - UInt8(ascii: "0"))
+      }
+      return value
+    }
+  }
+}
+
+/// A Gregorian date. See https://howardhinnant.github.io/date_algorithms.html.
+private struct CivilDate {
+  let year: Int
+  let month: Int
+  let day: Int
+
+  /// Returns the seconds since 1970 at a time of day, or nil if the month has no such day.
+  func seconds(at time: Int) -> Int64? {
+    let days = daysSince1970
+    return CivilDate(daysSince1970: days).month == month ? Int64(days * 86_400 + time) : nil
   }
 
-  private static func number(_ text: Substring, digits: Int = 2) -> Int32? {
-    text.utf8.count == digits && text.first?.isNumber == true ? Int32(text) : nil
+  private var daysSince1970: Int {
+    let (era, yearOfEra) = (month <= 2 ? year - 1 : year).dividedRoundingDown(by: 400)
+    let monthSinceMarch = month > 2 ? month - 3 : month + 9
+    let dayOfYear = (153 * monthSinceMarch + 2) / 5 + day - 1
+    let leapDays = yearOfEra / 4 - yearOfEra / 100
+    return era * 146_097 + yearOfEra * 365 + leapDays + dayOfYear - 719_468
+  }
+}
+
+extension CivilDate {
+  init(daysSince1970 days: Int) {
+    let (era, dayOfEra) = (days + 719_468).dividedRoundingDown(by: 146_097)
+    let leapDays = dayOfEra / 1460 - dayOfEra / 36_524 + dayOfEra / 146_096
+    let yearOfEra = (dayOfEra - leapDays) / 365
+    let dayOfYear = dayOfEra - (365 * yearOfEra + yearOfEra / 4 - yearOfEra / 100)
+    let monthSinceMarch = (5 * dayOfYear + 2) / 153
+    day = dayOfYear - (153 * monthSinceMarch + 2) / 5 + 1
+    month = monthSinceMarch < 10 ? monthSinceMarch + 3 : monthSinceMarch - 9
+    year = era * 400 + yearOfEra + (monthSinceMarch < 10 ? 0 : 1)
+  }
+}
+
+extension Int {
+  fileprivate func dividedRoundingDown(by divisor: Int) -> (quotient: Int, remainder: Int) {
+    let (quotient, remainder) = quotientAndRemainder(dividingBy: divisor)
+    return remainder < 0 ? (quotient - 1, remainder + divisor) : (quotient, remainder)
+  }
+}
+
+extension StaticString {
+  fileprivate var bytes: UnsafeBufferPointer<UInt8> {
+    UnsafeBufferPointer(start: utf8Start, count: utf8CodeUnitCount)
   }
 }

@@ -23,7 +23,7 @@ package struct MetricName: Hashable, Comparable, Sendable, CustomStringConvertib
 
   package var description: String { text }
 
-  package static func < (one: MetricName, other: MetricName) -> Bool { one.text < other.text }
+  package static func < (lhs: MetricName, rhs: MetricName) -> Bool { lhs.text < rhs.text }
 }
 
 /// A label of a series: a name `[a-zA-Z_][a-zA-Z0-9_]*` and any text.

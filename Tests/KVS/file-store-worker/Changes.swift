@@ -6,7 +6,7 @@ import ObjectStore
 ///
 /// A value has its number and size, followed by one repeated byte. Every fifth change is a delete.
 struct Changes {
-  private static let lanes = 3
+  private static let writers = 3
   private static let keys = 3
   private static let sizes = [10, 5_000, 70_000, 600_000]
 
@@ -17,11 +17,11 @@ struct Changes {
     let file = open(log, O_WRONLY | O_APPEND | O_CREAT, 0o600)
     guard file >= 0 else { throw WorkerError("the log cannot be opened") }
     try await withThrowingTaskGroup(of: Void.self) { group in
-      for lane in 0..<Self.lanes {
+      for writer in 0..<Self.writers {
         group.addTask {
           var number = first
           while true {
-            let name = "lane \(lane)/\(number % Self.keys)/key"
+            let name = "lane \(writer)/\(number % Self.keys)/key"
             append("begin \(number) \(name)", to: file)
             try await change(try ObjectKey(name), number)
             append("end \(number) \(name)", to: file)

@@ -9,7 +9,7 @@ import ObjectStore
 ///   logs the start and the end of each
 /// - `increment DIRECTORY KEY COUNT`: increments a shared counter
 /// - `hold DIRECTORY KEY`: starts a write that never ends
-/// - `crowd DIRECTORY`: fills a small file system, then frees space again
+/// - `fill DIRECTORY`: fills a small file system, then frees space again
 /// - `overfill DIRECTORY KEY BYTES`: writes more than `RLIMIT_FSIZE` allows
 @main
 struct FileStoreWorker {
@@ -35,8 +35,8 @@ struct FileStoreWorker {
         try ObjectKey(rest[0]), WriteRequest(length: nil), from: EndlessSource())
     case ("overfill", 2):
       try await overfill(store, try ObjectKey(rest[0]), 4 * (Int(rest[1]) ?? 0))
-    case ("crowd", 0):
-      try await crowd(store)
+    case ("fill", 0):
+      try await fill(store)
     default:
       throw WorkerError("no such task: \(task)")
     }
@@ -75,7 +75,7 @@ struct FileStoreWorker {
     }
   }
 
-  private static func crowd(_ store: FileObjectStore) async throws {
+  private static func fill(_ store: FileObjectStore) async throws {
     let request = WriteRequest(length: 300_000)
     let bytes = ByteBuffer(repeating: 3, count: 300_000)
     var count = 0

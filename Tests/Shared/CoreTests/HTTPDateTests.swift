@@ -44,7 +44,8 @@ import Testing
     "Sun, 06 Nov 1994 08:61:37 GMT", "Sun, 6 Nov 1994 08:49:37 GMT",
     "Son, 06 Nov 1994 08:49:37 GMT",
     "Sun, 06 nov 1994 08:49:37 GMT", "Sun, 06 Nov 1994 08:49:37 GMT ", "784111777",
-    "Sun Nov 6 1994",
+    "Sun Nov 6 1994", "Sunday, 06 Nov 1994 08:49:37 GMT", "Sun, 06-Nov-94 08:49:37 GMT",
+    "Sun, 32 Dec 1994 08:49:37 GMT", "Sun, 99 Nov 1994 08:49:37 GMT",
   ])
   func rejectsInvalidDates(_ text: String) { #expect(HTTPDate.seconds(parsing: text) == nil) }
 }

@@ -2,7 +2,7 @@ import Prometheus
 import Testing
 
 @Suite struct NegotiatedFormatTests {
-  static let answers: [(accept: String?, contentType: String)] = [
+  static let cases: [(accept: String?, contentType: String)] = [
     (nil, "text/plain; version=0.0.4; charset=utf-8"),
     ("*/*", "text/plain; version=0.0.4; charset=utf-8"),
     ("text/html, image/png", "text/plain; version=0.0.4; charset=utf-8"),
@@ -42,7 +42,7 @@ import Testing
     ),
   ]
 
-  @Test(arguments: answers)
+  @Test(arguments: cases)
   func selectsTheRequestedFormat(accept: String?, contentType: String) {
     #expect(NegotiatedFormat(accept: accept).contentType == contentType)
   }

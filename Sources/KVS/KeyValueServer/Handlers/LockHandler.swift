@@ -31,7 +31,7 @@ struct LockHandler {
   /// `lock_method` or `unlock_method` is changed. Treating it as an ordinary change would grant the
   /// lock to every client, and could overwrite or delete the state.
   ///
-  /// The caller has checked the right to write the key.
+  /// The caller has checked the write permission for the key.
   ///
   /// - Returns: False if the request is an ordinary change; `body` can then still be read in full.
   func respondIfLockRequest(

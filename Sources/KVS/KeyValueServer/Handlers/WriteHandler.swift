@@ -70,7 +70,7 @@ struct WriteHandler {
     return length
   }
 
-  /// Fails a request with `Expect: 100-continue` before the client uploads a body in vain. The
+  /// Fails a request with `Expect: 100-continue` before the client uploads the body. The
   /// store checks the condition again when it commits the value.
   private func checkConditionBeforeBody(_ key: ObjectKey, _ condition: WriteCondition) async throws
   {

@@ -10,7 +10,7 @@ import ObjectStore
 /// | `.kvslocks/key-<SHA-256 of the key>` | the holder's ``LockInfo``, or a marker if released |
 /// | `.kvslocks/id-<SHA-256 of the lock ID>` | the locked key, while the lock is held |
 ///
-/// A lock changes hands only by conditional writes, because some stores ignore the condition of a
+/// A lock is acquired and released only by conditional writes, because some stores ignore the condition of a
 /// delete. The second record serves clients whose lock address is not their state address.
 struct StateLocks: Sendable {
   /// The first segment of the records' keys. Clients cannot use keys that begin with it.
@@ -25,7 +25,7 @@ struct StateLocks: Sendable {
 
   /// Locks a key. The holder may repeat the call, as it does after a lost response.
   ///
-  /// - Throws: A ``ErrorResponse`` (423) if another client holds the lock.
+  /// - Throws: An ``ErrorResponse`` (423) if another client holds the lock.
   func acquire(_ key: ObjectKey, for info: LockInfo) async throws {
     try await replaceRecord(of: key) { holder in
       guard let holder else { return info.json }
@@ -39,17 +39,17 @@ struct StateLocks: Sendable {
 
   /// Unlocks a key. Succeeds if the key is not locked.
   ///
-  /// - Throws: A ``ErrorResponse`` (423) if the lock has another ID.
+  /// - Throws: An ``ErrorResponse`` (423) if the lock has another ID.
   func release(_ key: ObjectKey, id: String) async throws {
     try await replaceRecord(of: key) { holder in
       guard let holder else { return nil }
       guard holder.id == id else { throw ErrorResponse.locked(by: holder) }
       return Self.releaseMarker()
     }
-    try await forget(id: id)
+    try await deleteIDRecord(id: id)
   }
 
-  /// Unlocks a key regardless of its holder, even if its record is damaged.
+  /// Unlocks a key regardless of its holder, even if its record is corrupt.
   func forceRelease(_ key: ObjectKey) async throws {
     var holder: LockInfo?
     do {
@@ -59,11 +59,11 @@ struct StateLocks: Sendable {
       // The record is overwritten below.
     }
     try await write(Self.releaseMarker(), to: Self.record("key", key.text), if: .none)
-    if let holder { try await forget(id: holder.id) }
+    if let holder { try await deleteIDRecord(id: holder.id) }
   }
 
   /// Deletes the record of an ID, unless the ID still locks another key.
-  private func forget(id: String) async throws {
+  private func deleteIDRecord(id: String) async throws {
     guard try await lockedKey(id: id) == nil else { return }
     try await store.delete(Self.record("id", id), if: .none)
   }
@@ -71,7 +71,7 @@ struct StateLocks: Sendable {
   /// Checks that a client may write or delete a key.
   ///
   /// - Parameter id: The ID of the lock that the client believes it holds, if any.
-  /// - Throws: A ``ErrorResponse``: 423 if another client holds the lock, 409 if `id` holds no lock.
+  /// - Throws: An ``ErrorResponse``: 423 if another client holds the lock, 409 if `id` holds no lock.
   func checkChange(of key: ObjectKey, id: String?) async throws {
     let current: LockInfo?
     do {

@@ -28,6 +28,7 @@ package struct AccessOptions: ParsableArguments {
 
   package init() {}
 
+  /// Validates the options and stores them in `configuration`. Errors are recorded in `reader`.
   func resolve(_ reader: inout OptionReader, _ configuration: inout KeyValueConfiguration) {
     configuration.tokensFile = reader.string("tokens-file", flag: tokensFile)
     configuration.trustedHeader = reader.value(

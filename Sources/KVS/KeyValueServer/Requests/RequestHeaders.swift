@@ -177,17 +177,7 @@ struct RequestHeaders: Hashable {
   private static func isTypeAndSubtype(_ text: String) -> Bool {
     let parts = text.split(separator: "/", omittingEmptySubsequences: false)
     return parts.count == 2
-      && parts.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy(Self.isTokenByte) }
-  }
-
-  /// `tchar` of RFC 9110, section 5.6.2.
-  private static func isTokenByte(_ byte: UInt8) -> Bool {
-    switch byte {
-    case UInt8(ascii: "0")...UInt8(ascii: "9"), UInt8(ascii: "a")...UInt8(ascii: "z"),
-      UInt8(ascii: "A")...UInt8(ascii: "Z"):
-      true
-    default: "!#$%&'*+-.^_`|~".utf8.contains(byte)
-    }
+      && parts.allSatisfy { !$0.isEmpty && $0.utf8.allSatisfy(\.isHTTPTokenByte) }
   }
 
   /// Whether the client accepts errors as JSON.

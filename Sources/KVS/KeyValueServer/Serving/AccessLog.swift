@@ -18,7 +18,7 @@ struct AccessLog: Sendable {
     metadata["seconds"] = "\((.now - start).seconds)"
     metadata["bytes_in"] = "\(context.bytesReceived)"
     metadata["bytes_out"] = "\(context.bytesSent)"
-    if let failure = context.failure { metadata["fault"] = "\(failure)" }
+    if let failure = context.failure { metadata["error"] = "\(failure)" }
     logger.log(level: logsEveryRequest ? .info : .debug, "request", metadata: metadata)
   }
 

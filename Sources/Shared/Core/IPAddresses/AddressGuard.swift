@@ -16,7 +16,7 @@ package struct AddressGuard: Sendable {
   private let allowed: [AddressRange]
   private let allowsAll: Bool
   /// Ranges that are refused although they are public.
-  private var refused: [BlockedRange] = []
+  private var additionalBlocked: [BlockedRange] = []
 
   /// Creates a guard that also allows the ranges in `allowed`, or everything if `allowsAll` is
   /// true.
@@ -28,7 +28,7 @@ package struct AddressGuard: Sendable {
   /// Returns a guard that also blocks `ranges`. `purpose` describes them in errors.
   package func refusing(_ ranges: [AddressRange], as purpose: String) -> Self {
     var other = self
-    other.refused += ranges.map { BlockedRange(range: $0, purpose: purpose) }
+    other.additionalBlocked += ranges.map { BlockedRange(range: $0, purpose: purpose) }
     return other
   }
 
@@ -43,12 +43,14 @@ package struct AddressGuard: Sendable {
         throw Refusal(address: address, purpose: error.purpose)
       }
     }
-    if let blocked = (refused + Self.specialPurpose).first(where: { $0.range.contains(address) }) {
+    if let blocked = (additionalBlocked + Self.specialPurpose).first(where: {
+      $0.range.contains(address)
+    }) {
       throw Refusal(address: address, purpose: blocked.purpose)
     }
     // Only 2000::/3 is allocated for global unicast.
     guard address.isIPv4 || address.bytes[0] >> 5 == 1 else {
-      throw Refusal(address: address, purpose: "no public address")
+      throw Refusal(address: address, purpose: "not a global unicast address")
     }
   }
 
@@ -61,17 +63,19 @@ package struct AddressGuard: Sendable {
   /// endpoints.
   private static let specialPurpose: [BlockedRange] = [
     ("0.0.0.0/8", "this host"), ("10.0.0.0/8", "a private network"),
-    ("100.100.100.200/32", "a cloud's metadata"), ("100.64.0.0/10", "a carrier's network"),
-    ("127.0.0.0/8", "this host"), ("168.63.129.16/32", "a cloud's metadata"),
+    ("100.100.100.200/32", "a cloud metadata endpoint"),
+    ("100.64.0.0/10", "a carrier-grade NAT address"),
+    ("127.0.0.0/8", "this host"), ("168.63.129.16/32", "a cloud metadata endpoint"),
     ("169.254.0.0/16", "a link-local network"), ("172.16.0.0/12", "a private network"),
-    ("192.0.0.0/24", "reserved for protocols"), ("192.0.2.0/24", "for documentation"),
-    ("192.88.99.0/24", "a relay of IPv6"), ("192.168.0.0/16", "a private network"),
-    ("198.18.0.0/15", "for benchmarks"), ("198.51.100.0/24", "for documentation"),
-    ("203.0.113.0/24", "for documentation"), ("224.0.0.0/4", "a multicast group"),
+    ("192.0.0.0/24", "reserved for IETF protocols"), ("192.0.2.0/24", "reserved for documentation"),
+    ("192.88.99.0/24", "a 6to4 relay address"), ("192.168.0.0/16", "a private network"),
+    ("198.18.0.0/15", "reserved for benchmarking"),
+    ("198.51.100.0/24", "reserved for documentation"),
+    ("203.0.113.0/24", "reserved for documentation"), ("224.0.0.0/4", "a multicast group"),
     ("240.0.0.0/4", "reserved"),
     ("::/128", "this host"), ("::1/128", "this host"), ("64:ff9b:1::/48", "a private network"),
-    ("100::/64", "a discarding network"), ("2001::/23", "reserved for protocols"),
-    ("2001:db8::/32", "for documentation"), ("3fff::/20", "for documentation"),
+    ("100::/64", "a discard-only address"), ("2001::/23", "reserved for IETF protocols"),
+    ("2001:db8::/32", "reserved for documentation"), ("3fff::/20", "reserved for documentation"),
     ("fc00::/7", "a private network"), ("fe80::/10", "a link-local network"),
     ("fec0::/10", "a private network"), ("ff00::/8", "a multicast group"),
   ].compactMap { text, purpose in

@@ -7,8 +7,8 @@ package struct FamilyWriter {
   package let sink: ByteSink
 
   private let output: NegotiatedFormat
-  private var text: TextWriter
-  private var messages: ProtobufFamilyWriter
+  private var textWriter: TextWriter
+  private var protobufWriter: ProtobufFamilyWriter
   private let chunk: Int
 
   /// Creates a writer with an approximate chunk size in bytes. A protobuf message is never split.
@@ -16,15 +16,19 @@ package struct FamilyWriter {
     self.output = output
     self.chunk = chunk
     sink = ByteSink(capacity: output.format == .protobuf ? 4096 : chunk + 8192)
-    text = TextWriter(output, sink: sink)
-    messages = ProtobufFamilyWriter(output, sink: sink)
+    textWriter = TextWriter(output, sink: sink)
+    protobufWriter = ProtobufFamilyWriter(output, sink: sink)
   }
 
   /// Whether the sink holds a full chunk.
   package var isFull: Bool { sink.count >= chunk }
 
-  package mutating func begin(_ head: FamilyHead) {
-    if output.format == .protobuf { messages.begin(head) } else { text.head(head) }
+  package mutating func begin(_ metadata: FamilyHead) {
+    if output.format == .protobuf {
+      protobufWriter.begin(metadata)
+    } else {
+      textWriter.writeMetadata(metadata)
+    }
   }
 
   /// Writes samples until the sink is full, starting at `record`, or at the first one if it is nil.
@@ -32,16 +36,16 @@ package struct FamilyWriter {
   /// - Returns: The record to resume at, or nil if the selection is complete.
   package mutating func append(_ selection: SampleSelection, from record: Int?) -> Int? {
     guard output.format != .protobuf else {
-      messages.append(selection)
+      protobufWriter.append(selection)
       return nil
     }
-    let next = text.samples(
+    let next = textWriter.writeSamples(
       selection, from: record ?? selection.part.records.lowerBound, limit: chunk)
     return next < selection.part.records.upperBound ? next : nil
   }
 
   package mutating func end() {
-    if output.format == .protobuf { messages.end() }
+    if output.format == .protobuf { protobufWriter.end() }
   }
 
   package mutating func finish() {

@@ -33,14 +33,14 @@ struct LabelRewriter {
       } else if case .bytes(let inner) = field.value,
         let child = message.message(in: field.number)
       {
-        copy.field(field.number, self.copy(inner, of: bytes, as: child))
+        copy.writeField(field.number, self.copy(inner, of: bytes, as: child))
       } else if let base = bytes.baseAddress {
         copy.append(base + start, reader.position - start)
       }
       start = reader.position
     }
     let added = message == .metric ? source : nil
-    for label in hasLabels ? rules.labels(labels, source: added) : [] { copy.label(1, label) }
+    for label in hasLabels ? rules.labels(labels, source: added) : [] { copy.writeLabel(1, label) }
     return copy
   }
 }

@@ -1,6 +1,6 @@
 /// The protobuf wire format: https://protobuf.dev/programming-guides/encoding/.
 extension ByteSink {
-  func varint(_ value: UInt64) {
+  func writeVarint(_ value: UInt64) {
     var value = value
     while value >= 0x80 {
       append(UInt8(truncatingIfNeeded: value) | 0x80)
@@ -9,34 +9,34 @@ extension ByteSink {
     append(UInt8(truncatingIfNeeded: value))
   }
 
-  private func key(_ number: UInt64, _ type: UInt64) { varint(number << 3 | type) }
+  private func writeKey(_ number: UInt64, _ type: UInt64) { writeVarint(number << 3 | type) }
 
-  func field(_ number: UInt64, _ value: UInt64) {
-    key(number, 0)
-    varint(value)
+  func writeField(_ number: UInt64, _ value: UInt64) {
+    writeKey(number, 0)
+    writeVarint(value)
   }
 
-  func field(_ number: UInt64, _ value: Double) {
-    key(number, 1)
+  func writeField(_ number: UInt64, _ value: Double) {
+    writeKey(number, 1)
     for shift in 0..<8 { append(UInt8(truncatingIfNeeded: value.bitPattern >> (shift * 8))) }
   }
 
-  func field(_ number: UInt64, _ text: String) {
-    key(number, 2)
-    varint(UInt64(text.utf8.count))
+  func writeField(_ number: UInt64, _ text: String) {
+    writeKey(number, 2)
+    writeVarint(UInt64(text.utf8.count))
     append(text)
   }
 
-  func field(_ number: UInt64, _ message: ByteSink) {
-    key(number, 2)
-    varint(UInt64(message.count))
+  func writeField(_ number: UInt64, _ message: ByteSink) {
+    writeKey(number, 2)
+    writeVarint(UInt64(message.count))
     append(message)
   }
 
   /// Writes the key and length of an embedded message. The caller appends its `count` bytes.
-  func message(_ number: UInt64, count: Int) {
-    key(number, 2)
-    varint(UInt64(count))
+  func beginMessage(_ number: UInt64, count: Int) {
+    writeKey(number, 2)
+    writeVarint(UInt64(count))
   }
 }
 
@@ -48,14 +48,14 @@ extension ByteSink {
     return sink
   }
 
-  func label(_ number: UInt64, _ label: SeriesLabel) {
+  func writeLabel(_ number: UInt64, _ label: SeriesLabel) {
     let name = label.name.utf8.count
     let value = label.value.utf8.count
-    message(
+    beginMessage(
       number,
       count: 2 + Self.varintLength(name) + name + Self.varintLength(value) + value)
-    field(1, label.name)
-    field(2, label.value)
+    writeField(1, label.name)
+    writeField(2, label.value)
   }
 
   private static func varintLength(_ value: Int) -> Int {
@@ -63,71 +63,73 @@ extension ByteSink {
   }
 
   /// Writes a `Metric` message.
-  func metric(_ point: MetricPoint, _ kind: FamilyKind) {
-    for label in point.labels { self.label(1, label) }
+  func writeMetric(_ point: MetricPoint, _ kind: FamilyKind) {
+    for label in point.labels { self.writeLabel(1, label) }
     switch point.content {
     case .value(let value, let exemplar, let created):
       let message = Self.message { message in
-        message.field(1, value)
+        message.writeField(1, value)
         guard kind == .counter else { return }
-        if let exemplar { message.field(2, Self.exemplar(exemplar)) }
-        if let created { message.field(3, Self.time(created)) }
+        if let exemplar { message.writeField(2, Self.exemplar(exemplar)) }
+        if let created { message.writeField(3, Self.time(created)) }
       }
-      field(kind == .counter ? 3 : kind.protobufType == 1 ? 2 : 5, message)
-    case .summary(let summary): field(4, Self.summary(summary))
-    case .histogram(let histogram): field(7, Self.histogram(histogram))
+      writeField(kind == .counter ? 3 : kind.protobufType == 1 ? 2 : 5, message)
+    case .summary(let summary): writeField(4, Self.summary(summary))
+    case .histogram(let histogram): writeField(7, Self.histogram(histogram))
     }
-    if let timestamp = point.timestamp { field(6, UInt64(bitPattern: timestamp)) }
+    if let timestamp = point.timestamp { writeField(6, UInt64(bitPattern: timestamp)) }
   }
 
   private static func summary(_ summary: MetricPoint.Summary) -> ByteSink {
     message { message in
-      if let count = summary.count { message.field(1, count) }
-      if let sum = summary.sum { message.field(2, sum) }
+      if let count = summary.count { message.writeField(1, count) }
+      if let sum = summary.sum { message.writeField(2, sum) }
       for quantile in summary.quantiles {
-        message.field(
+        message.writeField(
           3,
           Self.message {
-            $0.field(1, quantile.quantile)
-            $0.field(2, quantile.value)
+            $0.writeField(1, quantile.quantile)
+            $0.writeField(2, quantile.value)
           })
       }
-      if let created = summary.created { message.field(4, time(created)) }
+      if let created = summary.created { message.writeField(4, time(created)) }
     }
   }
 
   private static func histogram(_ histogram: MetricPoint.Histogram) -> ByteSink {
     message { message in
-      if let count = histogram.count.flatMap({ UInt64(exactly: $0) }) { message.field(1, count) }
-      if let sum = histogram.sum { message.field(2, sum) }
+      if let count = histogram.count.flatMap({ UInt64(exactly: $0) }) {
+        message.writeField(1, count)
+      }
+      if let sum = histogram.sum { message.writeField(2, sum) }
       // Readers add a +Inf bucket unless it is the last one.
       for bucket in histogram.buckets.sorted(by: { $0.upperBound < $1.upperBound }) {
-        message.field(3, self.bucket(bucket))
+        message.writeField(3, self.bucket(bucket))
       }
-      if let created = histogram.created { message.field(15, time(created)) }
+      if let created = histogram.created { message.writeField(15, time(created)) }
     }
   }
 
   private static func bucket(_ bucket: MetricPoint.Bucket) -> ByteSink {
     message { message in
-      if let count = UInt64(exactly: bucket.count) { message.field(1, count) }
-      message.field(2, bucket.upperBound)
-      if let exemplar = bucket.exemplar { message.field(3, self.exemplar(exemplar)) }
+      if let count = UInt64(exactly: bucket.count) { message.writeField(1, count) }
+      message.writeField(2, bucket.upperBound)
+      if let exemplar = bucket.exemplar { message.writeField(3, self.exemplar(exemplar)) }
     }
   }
 
   private static func exemplar(_ exemplar: MetricPoint.Exemplar) -> ByteSink {
     message { message in
-      for label in exemplar.labels { message.label(1, label) }
-      message.field(2, exemplar.value)
-      if let timestamp = exemplar.timestamp { message.field(3, time(timestamp)) }
+      for label in exemplar.labels { message.writeLabel(1, label) }
+      message.writeField(2, exemplar.value)
+      if let timestamp = exemplar.timestamp { message.writeField(3, time(timestamp)) }
     }
   }
 
   private static func time(_ time: UnixTime) -> ByteSink {
     message { message in
-      message.field(1, UInt64(bitPattern: time.seconds))
-      message.field(2, UInt64(UInt32(bitPattern: time.nanoseconds)))
+      message.writeField(1, UInt64(bitPattern: time.seconds))
+      message.writeField(2, UInt64(UInt32(bitPattern: time.nanoseconds)))
     }
   }
 }

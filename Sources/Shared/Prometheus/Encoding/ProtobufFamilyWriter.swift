@@ -4,7 +4,7 @@ struct ProtobufFamilyWriter {
   private let normalizesBounds: Bool
   private let sink: ByteSink
   /// The current family, its encoded fields and its number of metrics.
-  private var head = FamilyHead(name: "", kind: .unknown)
+  private var metadata = FamilyHead(name: "", kind: .unknown)
   private let family = ByteSink()
   private var metrics = 0
   /// Collects the family's text samples from all sources.
@@ -16,21 +16,23 @@ struct ProtobufFamilyWriter {
     self.sink = sink
   }
 
-  mutating func begin(_ head: FamilyHead) {
-    assembler = PointAssembler(head.kind)
-    open(head, name: rules.escaping.escape(metric: head.name))
+  mutating func begin(_ metadata: FamilyHead) {
+    assembler = PointAssembler(metadata.kind)
+    open(metadata, name: rules.escaping.escape(metric: metadata.name))
   }
 
-  private mutating func open(_ head: FamilyHead, name: String) {
-    self.head = head
-    if !head.hasUnit(atEndOf: head.kind == .counter ? head.kind.stem(of: name) ?? name : name) {
-      self.head.unit = ""
+  private mutating func open(_ metadata: FamilyHead, name: String) {
+    self.metadata = metadata
+    if !metadata.hasUnit(
+      atEndOf: metadata.kind == .counter ? metadata.kind.stem(of: name) ?? name : name)
+    {
+      self.metadata.unit = ""
     }
     metrics = 0
     family.removeAll()
-    family.field(1, name)
-    if !head.help.isEmpty { family.field(2, head.help) }
-    family.field(3, head.kind.protobufType)
+    family.writeField(1, name)
+    if !metadata.help.isEmpty { family.writeField(2, metadata.help) }
+    family.writeField(3, metadata.kind.protobufType)
   }
 
   mutating func append(_ selection: SampleSelection) {
@@ -40,7 +42,7 @@ struct ProtobufFamilyWriter {
     }
     if let point = assembler.takePending() { append(point) }
     if part.suffixes.isSubset(of: selection.suffixes),
-      part.kind.protobufType == head.kind.protobufType
+      part.kind.protobufType == metadata.kind.protobufType
     {
       copyMetrics(selection)
     } else {
@@ -52,7 +54,9 @@ struct ProtobufFamilyWriter {
     for point in assembler.finish() { append(point) }
     close()
     // Samples that fit no message become untyped families of their own.
-    let (base, ungrouped) = (head.kind.stem(of: head.name) ?? head.name, assembler.ungrouped)
+    let (base, ungrouped) = (
+      metadata.kind.stem(of: metadata.name) ?? metadata.name, assembler.ungrouped
+    )
     for suffix in SampleSuffix.allCases {
       guard let points = ungrouped[suffix] else { continue }
       let name = rules.escaping.escape(metric: base) + suffix.text
@@ -65,8 +69,8 @@ struct ProtobufFamilyWriter {
 
   private func close() {
     if metrics == 0 { return }
-    if !head.unit.isEmpty { family.field(5, head.unit) }
-    sink.varint(UInt64(family.count))
+    if !metadata.unit.isEmpty { family.writeField(5, metadata.unit) }
+    sink.writeVarint(UInt64(family.count))
     sink.append(family)
   }
 
@@ -74,7 +78,7 @@ struct ProtobufFamilyWriter {
   private mutating func copyMetrics(_ selection: SampleSelection) {
     let exposition = selection.exposition
     let added = ByteSink(capacity: 256)
-    if let label = selection.sourceLabel { added.label(1, label) }
+    if let label = selection.sourceLabel { added.writeLabel(1, label) }
     var needsEncoding: SampleRecord.Flags = .reservedLabel
     if rules.escaping != .allowUTF8 { needsEncoding.insert(.quotedNames) }
     for index in selection.part.records {
@@ -85,7 +89,7 @@ struct ProtobufFamilyWriter {
         rewrite(record, selection)
         continue
       }
-      family.message(4, count: record.range.count + added.count)
+      family.beginMessage(4, count: record.range.count + added.count)
       exposition.bytes.withUnsafeBufferPointer { bytes in
         if let base = bytes.baseAddress {
           family.append(base + record.range.lowerBound, record.range.count)
@@ -99,7 +103,7 @@ struct ProtobufFamilyWriter {
   private func rewrite(_ record: SampleRecord, _ selection: SampleSelection) {
     let rewriter = LabelRewriter(rules: rules, source: selection.sourceLabel)
     selection.exposition.bytes.withUnsafeBufferPointer { bytes in
-      family.field(4, rewriter.copy(record.range, of: bytes, as: .metric))
+      family.writeField(4, rewriter.copy(record.range, of: bytes, as: .metric))
     }
   }
 
@@ -108,7 +112,7 @@ struct ProtobufFamilyWriter {
     for index in selection.part.records {
       let record = selection.exposition.records[index]
       // A `_created` line also sets the creation time in its own family, where it is not a sample.
-      let isCreationTime = record.suffix == .created && selection.part.kind == head.kind
+      let isCreationTime = record.suffix == .created && selection.part.kind == metadata.kind
       guard !record.flags.contains(.duplicate),
         isCreationTime || selection.suffixes.contains(record.suffix)
       else { continue }
@@ -150,8 +154,8 @@ struct ProtobufFamilyWriter {
 
   private mutating func append(_ point: MetricPoint) {
     let message = ByteSink(capacity: 512)
-    message.metric(point, head.kind)
-    family.field(4, message)
+    message.writeMetric(point, metadata.kind)
+    family.writeField(4, message)
     metrics += 1
   }
 }

@@ -15,31 +15,31 @@ struct TextWriter {
   private var format: ExpositionFormat { output.format }
   private var isOpenMetrics: Bool { format == .openMetrics }
 
-  mutating func head(_ head: FamilyHead) {
-    kind = head.kind
-    let name = head.name(in: output)
-    if !head.help.isEmpty {
-      comment("# HELP ", name)
-      escaped(head.help, quotes: isOpenMetrics)
+  mutating func writeMetadata(_ metadata: FamilyHead) {
+    kind = metadata.kind
+    let name = metadata.name(in: output)
+    if !metadata.help.isEmpty {
+      writeComment("# HELP ", name)
+      writeEscaped(metadata.help, quotes: isOpenMetrics)
       sink.append(UInt8(ascii: "\n"))
     }
-    comment("# TYPE ", name)
-    sink.append(head.kind(in: output).word(in: format))
+    writeComment("# TYPE ", name)
+    sink.append(metadata.kind(in: output).word(in: format))
     sink.append(UInt8(ascii: "\n"))
-    if isOpenMetrics, head.hasUnit(atEndOf: name) {
-      comment("# UNIT ", name)
-      sink.append(head.unit)
+    if isOpenMetrics, metadata.hasUnit(atEndOf: name) {
+      writeComment("# UNIT ", name)
+      sink.append(metadata.unit)
       sink.append(UInt8(ascii: "\n"))
     }
   }
 
-  private func comment(_ start: StaticString, _ name: String) {
+  private func writeComment(_ start: StaticString, _ name: String) {
     sink.append(start)
-    if isLegacy(name) { sink.append(name) } else { quoted(name) }
+    if isLegacy(name) { sink.append(name) } else { writeQuoted(name) }
     sink.append(UInt8(ascii: " "))
   }
 
-  private func line(
+  private func writeLine(
     name: String, labels: [SeriesLabel], value: String, timestamp: String?,
     exemplar: SampleLine.Exemplar?
   ) {
@@ -47,8 +47,8 @@ struct TextWriter {
     if !isQuoted { sink.append(name) }
     if isQuoted || !labels.isEmpty {
       sink.append(UInt8(ascii: "{"))
-      if isQuoted { quoted(name) }
-      self.labels(labels, isFirst: !isQuoted)
+      if isQuoted { writeQuoted(name) }
+      writeLabels(labels, isFirst: !isQuoted)
       sink.append(UInt8(ascii: "}"))
     }
     sink.append(UInt8(ascii: " "))
@@ -59,7 +59,7 @@ struct TextWriter {
     }
     if let exemplar, isOpenMetrics {
       sink.append(" # {")
-      self.labels(rules.labels(exemplar.labels, source: nil), isFirst: true)
+      writeLabels(rules.labels(exemplar.labels, source: nil), isFirst: true)
       sink.append("} ")
       sink.append(exemplar.value)
       if let timestamp = exemplar.timestamp {
@@ -70,7 +70,7 @@ struct TextWriter {
     sink.append(UInt8(ascii: "\n"))
   }
 
-  private func labels(_ labels: [SeriesLabel], isFirst: Bool) {
+  private func writeLabels(_ labels: [SeriesLabel], isFirst: Bool) {
     var isFirst = isFirst
     for label in labels {
       if !isFirst { sink.append(UInt8(ascii: ",")) }
@@ -78,10 +78,10 @@ struct TextWriter {
       if LegacyName.accepts(label.name.utf8, allowsColon: false) {
         sink.append(label.name)
       } else {
-        quoted(label.name)
+        writeQuoted(label.name)
       }
       sink.append(UInt8(ascii: "="))
-      quoted(label.value)
+      writeQuoted(label.value)
     }
   }
 
@@ -89,7 +89,7 @@ struct TextWriter {
   static func text(of label: SeriesLabel) -> [UInt8] {
     let sink = ByteSink()
     let writer = TextWriter(NegotiatedFormat(.text, escaping: .allowUTF8), sink: sink)
-    writer.labels([label], isFirst: true)
+    writer.writeLabels([label], isFirst: true)
     return sink.bytes
   }
 
@@ -97,26 +97,26 @@ struct TextWriter {
     LegacyName.accepts(name.utf8, allowsColon: true)
   }
 
-  private func quoted(_ text: String) {
+  private func writeQuoted(_ text: String) {
     sink.append(UInt8(ascii: "\""))
-    escaped(text, quotes: true)
+    writeEscaped(text, quotes: true)
     sink.append(UInt8(ascii: "\""))
   }
 
-  private func escaped(_ text: String, quotes: Bool) {
+  private func writeEscaped(_ text: String, quotes: Bool) {
     TextEscapes.escape(text, quotes: quotes) { sink.append($0) }
   }
 
   /// Writes samples until the sink holds `limit` bytes, and returns the record to resume at.
-  func samples(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+  func writeSamples(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
     if selection.exposition.format == .protobuf {
-      return points(selection, from: start, limit: limit)
+      return writePoints(selection, from: start, limit: limit)
     }
-    return lines(selection, from: start, limit: limit)
+    return writeLines(selection, from: start, limit: limit)
   }
 
   /// Copies lines, with the source's label between the name and the other labels.
-  private func lines(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+  private func writeLines(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
     let exposition = selection.exposition
     var needsEncoding: SampleRecord.Flags = [.irregular, .reservedLabel, .quotedNames, .duplicate]
     if exposition.format != format { needsEncoding.formUnion([.timestamp, .exemplar]) }
@@ -133,11 +133,11 @@ struct TextWriter {
             index &+= 1
             if !selectsAll, !selection.suffixes.contains(record.suffix) { continue }
             if !record.flags.isDisjoint(with: needsEncoding) {
-              if !record.flags.contains(.duplicate) { line(record, selection) }
+              if !record.flags.contains(.duplicate) { writeLine(record, selection) }
               continue
             }
             if let bound, Self.mayHaveLabel(bound, record, bytes) {
-              line(record, selection)
+              writeLine(record, selection)
               continue
             }
             copy(record, bytes, label)
@@ -188,7 +188,7 @@ struct TextWriter {
   }
 
   /// Re-encodes a line that cannot be copied.
-  private func line(_ record: SampleRecord, _ selection: SampleSelection) {
+  private func writeLine(_ record: SampleRecord, _ selection: SampleSelection) {
     var line = selection.exposition.line(record)
     if let name = labelToNormalize(in: selection.part) {
       BoundLabel.normalize(name, in: &line.labels)
@@ -196,7 +196,7 @@ struct TextWriter {
     let isFromOpenMetrics = selection.exposition.format == .openMetrics
     let milliseconds = line.milliseconds(isFromOpenMetrics)
     guard canEncode(milliseconds) else { return }
-    self.line(
+    writeLine(
       name: rules.name(of: selection.part, record.suffix),
       labels: rules.labels(line.labels, source: selection.sourceLabel), value: line.value,
       timestamp: isFromOpenMetrics && isOpenMetrics
@@ -212,7 +212,7 @@ struct TextWriter {
     isOpenMetrics ? UnixTime(milliseconds: milliseconds).text : String(milliseconds)
   }
 
-  private func points(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
+  private func writePoints(_ selection: SampleSelection, from start: Int, limit: Int) -> Int {
     var index = start
     while index < selection.part.records.upperBound, sink.count < limit {
       let record = selection.exposition.records[index]
@@ -228,7 +228,7 @@ struct TextWriter {
         if let (name, bound) = line.bound {
           all.append(SeriesLabel(name, BoundLabel.text(of: bound)))
         }
-        self.line(
+        writeLine(
           name: rules.name(of: selection.part, line.suffix), labels: all,
           value: ExpositionEncoder.text(of: line.value), timestamp: timestamp,
           exemplar: line.exemplar.map(Self.text(of:)))

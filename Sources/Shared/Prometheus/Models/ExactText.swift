@@ -7,8 +7,8 @@ package struct ExactText: Hashable, Comparable, Sendable {
 
   package init(_ text: String) { self.text = text }
 
-  package static func == (one: ExactText, other: ExactText) -> Bool {
-    one.text.utf8.count == other.text.utf8.count && one.text.hasBytePrefix(other.text)
+  package static func == (lhs: ExactText, rhs: ExactText) -> Bool {
+    lhs.text.utf8.count == rhs.text.utf8.count && lhs.text.hasBytePrefix(rhs.text)
   }
 
   package func hash(into hasher: inout Hasher) {
@@ -17,8 +17,8 @@ package struct ExactText: Hashable, Comparable, Sendable {
     hasher.combine(UInt8(0xFF))
   }
 
-  package static func < (one: ExactText, other: ExactText) -> Bool {
-    one.text.utf8.lexicographicallyPrecedes(other.text.utf8)
+  package static func < (lhs: ExactText, rhs: ExactText) -> Bool {
+    lhs.text.utf8.lexicographicallyPrecedes(rhs.text.utf8)
   }
 }
 

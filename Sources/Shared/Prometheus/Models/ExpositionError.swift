@@ -14,7 +14,7 @@ package struct ExpositionError: Error, Hashable, CustomStringConvertible {
 
   /// Parsing passed its deadline or was cancelled.
   package static let late = ExpositionError(
-    place: .whole, reason: "it could not be read in time")
+    place: .whole, reason: "parsing timed out")
 
   package var description: String {
     switch place {

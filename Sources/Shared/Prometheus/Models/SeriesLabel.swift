@@ -8,8 +8,8 @@ package struct SeriesLabel: Hashable, Sendable, Comparable {
     self.value = value
   }
 
-  package static func == (one: SeriesLabel, other: SeriesLabel) -> Bool {
-    ExactText(one.name) == ExactText(other.name) && ExactText(one.value) == ExactText(other.value)
+  package static func == (lhs: SeriesLabel, rhs: SeriesLabel) -> Bool {
+    ExactText(lhs.name) == ExactText(rhs.name) && ExactText(lhs.value) == ExactText(rhs.value)
   }
 
   package func hash(into hasher: inout Hasher) {
@@ -17,8 +17,8 @@ package struct SeriesLabel: Hashable, Sendable, Comparable {
     hasher.combine(ExactText(value))
   }
 
-  package static func < (one: SeriesLabel, other: SeriesLabel) -> Bool {
-    let names = (ExactText(one.name), ExactText(other.name))
-    return names.0 == names.1 ? ExactText(one.value) < ExactText(other.value) : names.0 < names.1
+  package static func < (lhs: SeriesLabel, rhs: SeriesLabel) -> Bool {
+    let names = (ExactText(lhs.name), ExactText(rhs.name))
+    return names.0 == names.1 ? ExactText(lhs.value) < ExactText(rhs.value) : names.0 < names.1
   }
 }

@@ -24,7 +24,7 @@ struct LabelParser {
   ///
   /// Set `expectsComma` if an item inside the braces has already been read.
   @inline(__always)
-  mutating func labels(
+  mutating func readLabels(
     _ scanner: inout TextScanner, _ labels: inout SampleLabels, _ flags: inout Flags,
     expectsComma: Bool
   ) throws(ExpositionError) {
@@ -57,20 +57,20 @@ struct LabelParser {
         scanner.position &+= 1
         return
       }
-      try label(&scanner, &labels, &flags)
+      try readLabel(&scanner, &labels, &flags)
       expectsComma = true
     }
   }
 
   @inline(__always)
-  mutating func label(
+  mutating func readLabel(
     _ scanner: inout TextScanner, _ labels: inout SampleLabels, _ flags: inout Flags
   ) throws(ExpositionError) {
     let start = scanner.position
     let nameHash: UInt64
     if scanner.bytes[start] == UInt8(ascii: "\"") {
       flags.insert(.quotedNames)
-      let name = try scanner.quotedName()
+      let name = try scanner.readQuotedName()
       if name.utf8.elementsEqual(reserved) { flags.insert(.reservedLabel) }
       guard name != "__name__" else { throw scanner.error("a label must not be named __name__") }
       nameHash = SeriesHash.name(name, seed: seeds.name)
@@ -109,7 +109,7 @@ struct LabelParser {
     }
     scanner.position &+= 2
     let valueStart = scanner.position
-    let valueHash = try value(&scanner, &flags)
+    let valueHash = try readValue(&scanner, &flags)
     // A label with an empty value counts as absent.
     if scanner.position &- valueStart > 1 {
       labels.hash = labels.hash &+ SeriesHash.fold(nameHash, valueHash)
@@ -118,7 +118,7 @@ struct LabelParser {
 
   /// Reads a label value, including its closing quote, and returns the hash of the unescaped value.
   @inline(__always)
-  private mutating func value(_ scanner: inout TextScanner, _ flags: inout Flags)
+  private mutating func readValue(_ scanner: inout TextScanner, _ flags: inout Flags)
     throws(ExpositionError) -> UInt64
   {
     let start = scanner.position
@@ -141,7 +141,7 @@ struct LabelParser {
       break
     }
     if scanner.current != UInt8(ascii: "\"") {
-      try escapes(&scanner, &flags)
+      try readEscapedValue(&scanner, &flags)
       high = .max
       hash = unescapedHash(
         UnsafeBufferPointer(start: scanner.bytes + start, count: scanner.position - start))
@@ -156,7 +156,7 @@ struct LabelParser {
   }
 
   /// The slow path: reads from a backslash or newline up to the closing quote.
-  private mutating func escapes(_ scanner: inout TextScanner, _ flags: inout Flags)
+  private mutating func readEscapedValue(_ scanner: inout TextScanner, _ flags: inout Flags)
     throws(ExpositionError)
   {
     let start = scanner.position

@@ -56,15 +56,15 @@ struct TextParser {
       switch scanner.current {
       case UInt8(ascii: "\n"):
         if isOpenMetrics, scanner.position < scanner.end {
-          throw scanner.error("an empty line, which OpenMetrics forbids")
+          throw scanner.error("empty lines are not allowed in OpenMetrics")
         }
         scanner.position += 1
       case UInt8(ascii: "\r")
       where !isOpenMetrics && scanner.bytes[scanner.position + 1] == UInt8(ascii: "\n"):
         scanner.position += 2
       case _ where sawEOF: throw scanner.error("unexpected text after '# EOF'")
-      case UInt8(ascii: "#"): try comment()
-      default: try sample()
+      case UInt8(ascii: "#"): try readComment()
+      default: try readSample()
       }
     }
     if isOpenMetrics, !sawEOF {
@@ -86,7 +86,7 @@ struct TextParser {
   }
 
   /// Reads a line that starts with `#`, including its newline.
-  private mutating func comment() throws(ExpositionError) {
+  private mutating func readComment() throws(ExpositionError) {
     let newline = ByteWords.newline(scanner.bytes, from: scanner.position, end: scanner.end)
     var lineEnd = newline
     if !isOpenMetrics, lineEnd > scanner.position, scanner.bytes[lineEnd - 1] == UInt8(ascii: "\r")
@@ -97,41 +97,41 @@ struct TextParser {
     // Prometheus treats `#TYPE` without a space as a plain comment.
     let isKeyword = scanner.current.isBlank
     scanner.skipBlanks()
-    switch isKeyword ? scanner.word(until: lineEnd) : "" {
+    switch isKeyword ? scanner.readWord(until: lineEnd) : "" {
     case "HELP":
       // A help text with an unusable name is only a comment.
-      guard let name = try? scanner.declaredName(until: lineEnd) else { break }
-      declarations.set(help: try scanner.help(until: lineEnd), of: name)
-      try open(name)
+      guard let name = try? scanner.readDeclaredName(until: lineEnd) else { break }
+      declarations.set(help: try scanner.readHelp(until: lineEnd), of: name)
+      try selectFamily(name)
     case "TYPE" where scanner.position < lineEnd:
-      let name = try scanner.declaredName(until: lineEnd)
-      guard let kind = FamilyKind(scanner.word(until: lineEnd), in: format) else {
-        throw scanner.error("an unknown type of metric")
+      let name = try scanner.readDeclaredName(until: lineEnd)
+      guard let kind = FamilyKind(scanner.readWord(until: lineEnd), in: format) else {
+        throw scanner.error("unknown metric type")
       }
       try scanner.expectEnd(lineEnd)
       declarations.set(kind: kind, of: name)
       lastType = kind
-      try open(name)
+      try selectFamily(name)
     case "UNIT" where isOpenMetrics:
-      let name = try scanner.declaredName(until: lineEnd)
-      let unit = scanner.word(until: lineEnd)
+      let name = try scanner.readDeclaredName(until: lineEnd)
+      let unit = scanner.readWord(until: lineEnd)
       try scanner.expectEnd(lineEnd)
       guard unit.isEmpty || ends(name, with: unit) else {
         throw scanner.error("the name of a metric does not end with its unit")
       }
       declarations.set(unit: unit, of: name)
-      try open(name)
+      try selectFamily(name)
     case "EOF" where isOpenMetrics:
       try scanner.expectEnd(lineEnd)
       sawEOF = true
     default:
-      if isOpenMetrics { throw scanner.error("a comment other than HELP, TYPE, UNIT or EOF") }
+      if isOpenMetrics { throw scanner.error("a comment must be HELP, TYPE, UNIT or EOF") }
     }
     scanner.position = newline + 1
   }
 
   /// Makes the named family the current one.
-  private mutating func open(_ name: String) throws(ExpositionError) {
+  private mutating func selectFamily(_ name: String) throws(ExpositionError) {
     guard declarations.count <= limits.families else {
       throw scanner.error("more than \(limits.families) families")
     }
@@ -145,7 +145,7 @@ struct TextParser {
 
   /// Reads a sample line, including its newline.
   @inline(__always)
-  private mutating func sample() throws(ExpositionError) {
+  private mutating func readSample() throws(ExpositionError) {
     let start = scanner.position
     guard result.records.count < limits.samples else {
       throw scanner.error("more than \(limits.samples) samples")
@@ -157,9 +157,9 @@ struct TextParser {
       scanner.position &+= 1
       labelsOffset = 1
       flags.insert(.quotedNames)
-      try nameInBraces(&labels, &flags)
+      try readNameInBraces(&labels, &flags)
     } else {
-      try plainName()
+      try readPlainName()
       labelsOffset = scanner.position &- start
       if scanner.current != UInt8(ascii: "{") {
         guard scanner.current.isBlank else {
@@ -171,7 +171,7 @@ struct TextParser {
       if scanner.current == UInt8(ascii: "{") {
         scanner.position &+= 1
         labelsOffset = scanner.position &- start
-        try labelParser.labels(&scanner, &labels, &flags, expectsComma: false)
+        try labelParser.readLabels(&scanner, &labels, &flags, expectsComma: false)
         if labels.count == 0 { flags.insert(.irregular) }
       } else {
         flags.insert(.noBraces)
@@ -188,9 +188,9 @@ struct TextParser {
       scanner.skipBlanks()
       if scanner.position != blanks &+ 1 { flags.insert(.irregular) }
     }
-    try scanner.number("the value")
+    try scanner.readNumber("the value")
     var seriesHash = labels.hash
-    let lineEnd = try lineSuffix(&flags, &seriesHash)
+    let lineEnd = try readRestOfLine(&flags, &seriesHash)
     result.records.append(
       SampleRecord(
         start: UInt32(truncatingIfNeeded: start), end: UInt32(truncatingIfNeeded: lineEnd),
@@ -202,7 +202,7 @@ struct TextParser {
 
   /// Reads an unquoted metric name, with a fast path for a repeat of the previous name.
   @inline(__always)
-  private mutating func plainName() throws(ExpositionError) {
+  private mutating func readPlainName() throws(ExpositionError) {
     let start = scanner.position
     let count = lastName.count
     if count > 0, start &+ count < scanner.end,
@@ -220,13 +220,13 @@ struct TextParser {
     }
     guard name.count <= limits.nameBytes else { throw scanner.error("a name is too long") }
     let hash = SeriesHash.name(scanner.bytes + start, count: name.count, seed: seeds.name)
-    try begin(scanner.text(name), hash: hash)
+    try assignToFamily(scanner.text(name), hash: hash)
     lastName.start = start
     lastName.count = name.count
   }
 
   /// Reads the labels of a sample whose quoted metric name is inside the braces.
-  private mutating func nameInBraces(
+  private mutating func readNameInBraces(
     _ labels: inout SampleLabels, _ flags: inout Flags
   ) throws(ExpositionError) {
     var name = ""
@@ -234,27 +234,27 @@ struct TextParser {
       scanner.skipBlanks()
       let start = scanner.position
       if scanner.current == UInt8(ascii: "\"") {
-        name = try scanner.quotedName()
+        name = try scanner.readQuotedName()
         scanner.skipBlanks()
         if scanner.current != UInt8(ascii: "=") { break }
         scanner.position = start
       } else if !scanner.current.isNameByte {
         throw scanner.error("expected the name of a metric, in quotes")
       }
-      try labelParser.label(&scanner, &labels, &flags)
+      try labelParser.readLabel(&scanner, &labels, &flags)
       scanner.skipBlanks()
       if scanner.current == UInt8(ascii: ",") { scanner.position += 1 }
     }
     guard scanner.current == UInt8(ascii: ",") || scanner.current == UInt8(ascii: "}") else {
       throw scanner.error("expected ',' or '}' after the name of a metric")
     }
-    try begin(name, hash: SeriesHash.name(name, seed: seeds.name))
+    try assignToFamily(name, hash: SeriesHash.name(name, seed: seeds.name))
     lastName.count = 0
-    try labelParser.labels(&scanner, &labels, &flags, expectsComma: true)
+    try labelParser.readLabels(&scanner, &labels, &flags, expectsComma: true)
   }
 
   /// Assigns the current sample to a family, and starts a new part if the family changes.
-  private mutating func begin(_ name: String, hash: UInt64) throws(ExpositionError) {
+  private mutating func assignToFamily(_ name: String, hash: UInt64) throws(ExpositionError) {
     lastName.hash = hash
     if !beginsPart, let suffix = family?.suffix(of: name) {
       // The sample continues the last part.
@@ -291,18 +291,18 @@ struct TextParser {
   ///
   /// - Returns: The end of the line, without trailing whitespace.
   @inline(__always)
-  private mutating func lineSuffix(
+  private mutating func readRestOfLine(
     _ flags: inout Flags, _ hash: inout UInt64
   ) throws(ExpositionError) -> Int {
     var lineEnd = scanner.position
     if scanner.current != UInt8(ascii: "\n") {
-      lineEnd = try timestampAndExemplar(&flags, &hash)
+      lineEnd = try readTimestampAndExemplar(&flags, &hash)
     }
     scanner.position &+= 1
     return lineEnd
   }
 
-  private mutating func timestampAndExemplar(
+  private mutating func readTimestampAndExemplar(
     _ flags: inout Flags, _ hash: inout UInt64
   ) throws(ExpositionError) -> Int {
     var lineEnd = scanner.position
@@ -324,11 +324,11 @@ struct TextParser {
       }
       if byte == UInt8(ascii: "#"), isOpenMetrics, !flags.contains(.exemplar) {
         flags.insert(.exemplar)
-        try exemplar(&flags)
+        try readExemplar(&flags)
       } else if !hasTimestamp, !flags.contains(.exemplar) {
         hasTimestamp = true
         flags.insert(.timestamp)
-        try scanner.timestamp()
+        try scanner.readTimestamp()
         // Prometheus rejects a signed timestamp, so the line must be re-encoded.
         if !isOpenMetrics, !byte.isDigit { flags.insert(.irregular) }
         // A series may have several samples with different timestamps.
@@ -344,7 +344,7 @@ struct TextParser {
   }
 
   /// Reads `# {labels} value [timestamp]`.
-  private mutating func exemplar(_ flags: inout Flags) throws(ExpositionError) {
+  private mutating func readExemplar(_ flags: inout Flags) throws(ExpositionError) {
     scanner.position += 1
     if scanner.current != UInt8(ascii: " ") { flags.insert(.irregular) }
     scanner.skipBlanks()
@@ -354,11 +354,11 @@ struct TextParser {
     scanner.position += 1
     var labels = SampleLabels()
     var exemplarFlags: Flags = []
-    try labelParser.labels(&scanner, &labels, &exemplarFlags, expectsComma: false)
+    try labelParser.readLabels(&scanner, &labels, &exemplarFlags, expectsComma: false)
     exemplarFlags.remove(.reservedLabel)
     flags.formUnion(exemplarFlags)
     scanner.skipBlanks()
-    try scanner.number("the value of an exemplar")
+    try scanner.readNumber("the value of an exemplar")
     let end = scanner.position
     scanner.skipBlanks()
     guard scanner.current != UInt8(ascii: "\n") else {
@@ -366,6 +366,6 @@ struct TextParser {
       return
     }
     guard scanner.position > end else { throw scanner.error("unexpected text after a number") }
-    try scanner.timestamp()
+    try scanner.readTimestamp()
   }
 }

@@ -34,7 +34,7 @@ struct TextScanner {
   }
 
   /// Reads a word and skips the whitespace after it. Returns an empty string for invalid UTF-8.
-  mutating func word(until lineEnd: Int) -> String {
+  mutating func readWord(until lineEnd: Int) -> String {
     let start = position
     while position < lineEnd, !current.isBlank { position += 1 }
     let word =
@@ -44,23 +44,23 @@ struct TextScanner {
   }
 
   /// Reads the family name in a `# HELP`, `# TYPE` or `# UNIT` line.
-  mutating func declaredName(until lineEnd: Int) throws(ExpositionError) -> String {
+  mutating func readDeclaredName(until lineEnd: Int) throws(ExpositionError) -> String {
     if position < lineEnd, current == UInt8(ascii: "\"") {
-      let name = try quotedName()
+      let name = try readQuotedName()
       guard position <= lineEnd, position == lineEnd || current.isBlank else {
         throw error("expected a space after a name")
       }
       while position < lineEnd, current.isBlank { position += 1 }
       return name
     }
-    let name = word(until: lineEnd)
+    let name = readWord(until: lineEnd)
     guard LegacyName.accepts(name.utf8, allowsColon: true), name.utf8.count <= limits.nameBytes
     else { throw error("expected the name of a metric") }
     return name
   }
 
   /// Reads a quoted name, which uses the same escapes as a label value.
-  mutating func quotedName() throws(ExpositionError) -> String {
+  mutating func readQuotedName() throws(ExpositionError) -> String {
     let start = position + 1
     position = start
     while current != UInt8(ascii: "\"") {
@@ -80,7 +80,7 @@ struct TextScanner {
     return TextEscapes.resolve(UnsafeBufferPointer(start: bytes + start, count: range.count))
   }
 
-  mutating func help(until lineEnd: Int) throws(ExpositionError) -> String {
+  mutating func readHelp(until lineEnd: Int) throws(ExpositionError) -> String {
     let contents = UnsafeBufferPointer(start: bytes + position, count: max(0, lineEnd - position))
     guard UTF8Validator.accepts(bytes + position, count: contents.count) else {
       throw error("the help of a metric is not UTF-8")
@@ -94,7 +94,7 @@ struct TextScanner {
 
   /// Validates a number, with a fast path for plain decimals. `what` names it in errors.
   @inline(__always)
-  mutating func number(_ what: StaticString) throws(ExpositionError) {
+  mutating func readNumber(_ what: StaticString) throws(ExpositionError) {
     let start = position
     if current == UInt8(ascii: "-") { position &+= 1 }
     let digits = position
@@ -108,12 +108,14 @@ struct TextScanner {
     }
     let byte = current
     if isPlain, position &- start < 300, byte == UInt8(ascii: "\n") || byte.isBlank { return }
-    try generalNumber(what, start)
+    try readGeneralNumber(what, start)
   }
 
-  private mutating func generalNumber(_ what: StaticString, _ start: Int) throws(ExpositionError) {
+  private mutating func readGeneralNumber(_ what: StaticString, _ start: Int)
+    throws(ExpositionError)
+  {
     position = start
-    let number = token()
+    let number = readToken()
     guard FloatSyntax.value(of: number) != nil else {
       position = start
       throw error("\(what) is not a valid number")
@@ -121,7 +123,7 @@ struct TextScanner {
   }
 
   /// Reads up to the next space, tab or line ending.
-  private mutating func token() -> UnsafeBufferPointer<UInt8> {
+  private mutating func readToken() -> UnsafeBufferPointer<UInt8> {
     let start = position
     while !current.isBlank, current != UInt8(ascii: "\n"),
       current != UInt8(ascii: "\r")
@@ -131,8 +133,8 @@ struct TextScanner {
     return UnsafeBufferPointer(start: bytes + start, count: position - start)
   }
 
-  mutating func timestamp() throws(ExpositionError) {
-    let token = token()
+  mutating func readTimestamp() throws(ExpositionError) {
+    let token = readToken()
     if isOpenMetrics {
       guard let seconds = FloatSyntax.value(of: token), abs(seconds) < Double(UnixTime.endOfSeconds)
       else {

@@ -7,7 +7,7 @@ struct ModelTests {
   @Test(
     "A store behaves like a dictionary, or refuses what its server cannot do",
     arguments: StoreKind.allCases, 1...UInt64(Soak.size(2, soaking: 20)))
-  func likeDictionary(_ kind: StoreKind, seed: UInt64) async throws {
+  func matchesModel(_ kind: StoreKind, seed: UInt64) async throws {
     let clock = TestClock()
     try await withObjectStore(kind, clock: clock) { store in
       var model = StoreModel(store, kind: kind, clock: clock, seed: seed)
@@ -147,7 +147,7 @@ private struct StoreModel {
   private mutating func nextKey() -> String {
     while true {
       let known = pick(keys)
-      let segment = pick(pick([SampleKeys.plainSegments, SampleKeys.oddSegments]))
+      let segment = pick(pick([SampleKeys.plainSegments, SampleKeys.reservedSegments]))
       let start = beginning(of: known)
       let key = pick([
         known, known, known, start, segment, "\(known)/\(segment)", "\(start)/\(segment)",

@@ -106,7 +106,7 @@ struct WriteConditionTests {
   }
 
   @Test("Readers see complete values during concurrent writes", arguments: StoreKind.allCases)
-  func readersBesideWriters(_ kind: StoreKind) async throws {
+  func concurrentReadersAndWriters(_ kind: StoreKind) async throws {
     try await withObjectStore(kind) { store in
       let key = try ObjectKey("key")
       let sizes = [1_000, 100_000, 400_000]

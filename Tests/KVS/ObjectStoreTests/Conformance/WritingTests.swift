@@ -25,14 +25,14 @@ struct WritingTests {
       let key = try ObjectKey("key")
       for size in [1, 8_000, 65_536, 262_144, 262_145, 1_000_000] {
         for chunkSize in [1_000, 262_144, 700_000] {
-          var pieces: [ByteBuffer] = []
+          var chunks: [ByteBuffer] = []
           for offset in stride(from: 0, to: size, by: chunkSize) {
-            var piece = ByteBuffer()
-            Pattern.append(min(chunkSize, size - offset), from: offset, seed: 3, to: &piece)
-            pieces.append(piece)
+            var chunk = ByteBuffer()
+            Pattern.append(min(chunkSize, size - offset), from: offset, seed: 3, to: &chunk)
+            chunks.append(chunk)
           }
           let info = try await store.write(
-            key, WriteRequest(length: lengthIsKnown ? size : nil), from: ChunkedSource(pieces))
+            key, WriteRequest(length: lengthIsKnown ? size : nil), from: ChunkedSource(chunks))
           #expect(info.size == size)
           try await expectPattern(store, key, size: size, seed: 3)
         }

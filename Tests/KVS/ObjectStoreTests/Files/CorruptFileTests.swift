@@ -5,14 +5,14 @@ import Testing
 
 @Suite("File store: corrupt files")
 struct CorruptFileTests {
-  enum Damage: String, CaseIterable, Sendable {
+  enum Corruption: String, CaseIterable, Sendable {
     case empty, shorterHeader, shorter, longer, changedHeader, otherKey
   }
 
   @Test(
-    "A corrupt file is never served, and can be overwritten", arguments: Damage.allCases,
+    "A corrupt file is never served, and can be overwritten", arguments: Corruption.allCases,
     [10, 300_000])
-  func damaged(_ damage: Damage, size: Int) async throws {
+  func corrupt(_ damage: Corruption, size: Int) async throws {
     try await withTemporaryDirectory { directory in
       let store = try fileStore(directory)
       let text = String(repeating: "x", count: size)

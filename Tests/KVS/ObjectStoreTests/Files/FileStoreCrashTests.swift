@@ -35,8 +35,8 @@ struct FileStoreCrashTests {
   ) async throws {
     var generator = SeededRandom(seed: UInt64(seed))
     var history = ChangeHistory(log: "\(directory)/log")
-    var (killed, leftovers) = (0, 0)
-    while killed < count || leftovers == 0 {
+    var (killed, orphanedFiles) = (0, 0)
+    while killed < count || orphanedFiles == 0 {
       killed += 1
       let process = try await worker.start(
         "write", "\(directory)/store", history.log, "\(history.nextNumber)")
@@ -45,7 +45,7 @@ struct FileStoreCrashTests {
       // Kill at a random moment.
       try await Task.sleep(for: .microseconds(Int.random(in: 0...20_000, using: &generator)))
       try await process.kill()
-      leftovers += files(below: "\(directory)/store/temporary").count
+      orphanedFiles += files(below: "\(directory)/store/temporary").count
 
       let store = try fileStore("\(directory)/store")
       #expect(files(below: "\(directory)/store/temporary") == [])

@@ -30,13 +30,13 @@ struct FileStoreFullTests {
       let directory = try processes.newDirectory("small")
       let script = """
         if unshare -rm true 2> /dev/null
-        then exec unshare -rm sh -c 'mount -t tmpfs -o size=2m none "$1" && exec "$0" crowd "$1"' "$0" "$1"
+        then exec unshare -rm sh -c 'mount -t tmpfs -o size=2m none "$1" && exec "$0" fill "$1"' "$0" "$1"
         else exec "$0" overfill "$1" key 500000
         fi
         """
       let worker = try await processes.start(
         LocalProcess.Command(
-          name: "crowd", executable: "sh",
+          name: "fill", executable: "sh",
           arguments: ["-c", script, FileStoreProcess.executable, directory]))
       #expect(try await worker.waitForExit() == .exited(0), "\(worker.output)")
       #expect(worker.output.contains("refused: full"), "\(worker.output)")
@@ -45,7 +45,7 @@ struct FileStoreFullTests {
 
   /// The file system runs out of inodes.
   @Test("A store restarts after a killed process has filled the disk")
-  func leftoversFillTheDisk() async throws {
+  func orphanedFilesFillTheDisk() async throws {
     try await withLocalProcesses { processes in
       let directory = try processes.newDirectory("small")
       let script = """

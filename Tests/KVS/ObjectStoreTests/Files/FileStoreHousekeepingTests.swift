@@ -60,7 +60,7 @@ struct FileStoreHousekeepingTests {
   }
 
   @Test("Startup removes orphaned files, but not the uploads of another process")
-  func leftovers() async throws {
+  func orphanedFiles() async throws {
     try await withTemporaryDirectory { directory in
       let left = "\(directory)/temporary/0123"
       var first: FileObjectStore? = try fileStore(directory)

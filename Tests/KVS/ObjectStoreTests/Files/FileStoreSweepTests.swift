@@ -72,7 +72,7 @@ struct FileStoreSweepTests {
   }
 
   @Test("A sweep skips corrupt files")
-  func damaged() async throws {
+  func corrupt() async throws {
     let clock = TestClock()
     try await withTemporaryDirectory { directory in
       let store = try fileStore(directory, clock: clock)

@@ -41,7 +41,7 @@ struct ValuePathTests {
   }
 
   @Test("File names that no key maps to are ignored")
-  func foreignNames() {
+  func unknownNames() {
     for name in [
       "", "a b", "a%2", "a%zz=", "%41", "%2e", "é", "a%", "==", "a=b", "%%", "%-%",
     ] {

@@ -22,7 +22,7 @@ enum SampleKeys {
   static let plainSegments = ["a", "b", "a-b", "a.b", "a0", "a!", "app", "app-web"]
 
   /// Parts of keys that servers reserve, rewrite or refuse.
-  static let oddSegments = [
+  static let reservedSegments = [
     "", "/", "//", ".", "..", "...", ".a", " ", " .", "a\\b", "\\", "%", "%2F", "%25", "+", "?",
     "#",
     "&", "\u{1}", "\t", "\n", "\u{7f}", "é", "e\u{301}", "日本", "\u{10ffff}", "A", "xl.meta",
@@ -33,13 +33,13 @@ enum SampleKeys {
 
   /// Returns a random key that is built from problematic fragments.
   static func random(using generator: inout some RandomNumberGenerator) -> String {
-    let pieces = [
+    let chunks = [
       "a", "b", "/", "/", "-", ".", "=", "%", " ", "é", "0", "~", "%+", "x=", "日",
       String(repeating: "y", count: 100), String(repeating: "%", count: 83), "z",
     ]
     let count = Int.random(in: 1...12, using: &generator)
     var key = ""
-    for _ in 0..<count { key += pieces.randomElement(using: &generator) ?? "a" }
+    for _ in 0..<count { key += chunks.randomElement(using: &generator) ?? "a" }
     return key
   }
 }

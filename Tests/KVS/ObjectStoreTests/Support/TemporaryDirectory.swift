@@ -18,10 +18,10 @@ let diskParent = getenv("TMPDIR").map { String(cString: $0) } ?? "/tmp"
 
 private let scratchParent: String = {
   var information = statvfs()
-  let isRoomy =
+  let hasSpace =
     statvfs("/dev/shm", &information) == 0 && access("/dev/shm", W_OK) == 0
     && information.f_bavail * information.f_frsize >= 8 << 30
-  return isRoomy ? "/dev/shm" : diskParent
+  return hasSpace ? "/dev/shm" : diskParent
 }()
 
 struct TestError: Error, CustomStringConvertible {

@@ -4,13 +4,13 @@ import TestSupport
 
 /// A source that returns the given chunks.
 final class ChunkedSource: ObjectSource {
-  private var pieces: [ByteBuffer]
+  private var chunks: [ByteBuffer]
 
-  init(_ pieces: [ByteBuffer]) { self.pieces = pieces.reversed() }
+  init(_ chunks: [ByteBuffer]) { self.chunks = chunks.reversed() }
 
   convenience init(_ text: String) { self.init([ByteBuffer(string: text)]) }
 
-  func next() async throws -> ByteBuffer? { pieces.popLast() }
+  func next() async throws -> ByteBuffer? { chunks.popLast() }
 }
 
 /// A source of any size that generates ``Pattern`` bytes on demand.
@@ -19,7 +19,7 @@ final class PatternSource: ObjectSource {
   private let size: Int
   private let seed: UInt64
   private var offset = 0
-  private var piece = ByteBuffer()
+  private var chunk = ByteBuffer()
   /// Called before each chunk with the number of bytes returned so far.
   private let before: ((Int) async throws -> Void)?
 
@@ -32,10 +32,10 @@ final class PatternSource: ObjectSource {
   func next() async throws -> ByteBuffer? {
     try await before?(offset)
     guard offset < size else { return nil }
-    piece.clear()
-    Pattern.append(min(Self.chunkSize, size - offset), from: offset, seed: seed, to: &piece)
-    offset += piece.readableBytes
-    return piece
+    chunk.clear()
+    Pattern.append(min(Self.chunkSize, size - offset), from: offset, seed: seed, to: &chunk)
+    offset += chunk.readableBytes
+    return chunk
   }
 }
 

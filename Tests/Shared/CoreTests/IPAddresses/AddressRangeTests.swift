@@ -10,7 +10,7 @@ import Testing
     ("0.0.0.0/0", "1.2.3.4", true), ("0.0.0.0/0", "::1", false), ("::/0", "1.2.3.4", false),
     ("fd00::/8", "fdff::1", true), ("fd00::/8", "fe00::1", false),
     ("1.2.3.4", "1.2.3.4", true), ("1.2.3.4/32", "1.2.3.5", false),
-    // Bits behind the prefix do not count.
+    // Host bits are ignored.
     ("10.9.9.9/8", "10.0.0.1", true),
   ])
   func membership(_ range: String, _ address: String, _ isMember: Bool) throws {

@@ -2,7 +2,7 @@ import Foundation
 import Prometheus
 import Testing
 
-/// An exposition in a file beside the tests.
+/// A scrape response in the fixtures folder.
 struct Fixture: Sendable, CustomTestStringConvertible {
   let name: String
 

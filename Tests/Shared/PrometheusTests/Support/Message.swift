@@ -1,4 +1,4 @@
-/// A protobuf message, put together field by field.
+/// Builds a protobuf message field by field.
 struct Message {
   private(set) var bytes: [UInt8] = []
 
@@ -6,7 +6,7 @@ struct Message {
 
   init(_ body: (inout Message) -> Void) { body(&self) }
 
-  /// Delimited messages `MetricFamily`.
+  /// Encodes length-delimited `MetricFamily` messages.
   static func exposition(_ families: Message...) -> [UInt8] {
     families.flatMap { varint(UInt64($0.bytes.count)) + $0.bytes }
   }
@@ -48,7 +48,7 @@ struct Message {
     bytes += Self.varint(field << 3) + Self.varint(UInt64(bitPattern: Int64(value)))
   }
 
-  /// Zigzag.
+  /// Adds a ZigZag-encoded integer.
   mutating func add(_ field: UInt64, signed value: Int) {
     bytes +=
       Self.varint(field << 3) + Self.varint(UInt64(bitPattern: Int64(value << 1 ^ value >> 63)))

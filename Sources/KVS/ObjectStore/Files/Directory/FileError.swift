@@ -20,11 +20,11 @@ struct FileError: Error, Hashable {
       kind, "\(operation): \(reason); \(advice)", mayHaveRun: mayHaveRun, cause: self)
   }
 
-  /// Stands for a corrupt file, and does not come from a system call.
-  static let damaged = FileError(code: EBADMSG)
+  /// A corrupt file. No system call returns this error.
+  static let corrupt = FileError(code: EBADMSG)
 
   func readError(of key: ObjectKey) -> ObjectStoreError {
-    if self != .damaged { return storeError("cannot read a value") }
+    if self != .corrupt { return storeError("cannot read a value") }
     // Escaping keeps the message on one line.
     let name = key.text.debugDescription
     return ObjectStoreError(.corrupt, "the file of key \(name) is corrupt: overwrite or delete it")

@@ -8,15 +8,15 @@ import Synchronization
 /// locked, which also keeps an eviction from removing a value that has just been replaced.
 final class LRUEvictor: Sendable {
   private let limit: SizeLimit
-  private let tree: ValueTree
+  private let tree: ValueFileTree
   private let ledger: UsageLedger
-  /// What is left of the last scan, oldest first; nil before the first scan. Times of use only
-  /// grow, so every other file is newer than these.
+  /// The remaining eviction candidates of the last scan, oldest first; nil before the first scan.
+  /// Access times only increase, so every other file is newer than these.
   private let candidates = Mutex<ArraySlice<FileUsage>?>(nil)
 
   init(_ limit: SizeLimit, directory: StoreDirectory, timeout: Duration) throws(FileError) {
     self.limit = limit
-    tree = ValueTree(root: directory.values)
+    tree = ValueFileTree(root: directory.values)
     ledger = try UsageLedger(in: directory.root, timeout: timeout)
   }
 

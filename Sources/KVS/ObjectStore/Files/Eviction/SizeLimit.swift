@@ -1,4 +1,4 @@
-/// A limit on the disk space of a file store, kept by evicting the least recently used values.
+/// A limit on the disk space of a file store, enforced by evicting the least recently used values.
 package struct SizeLimit: Sendable {
   /// The space that values may use, each rounded up to a multiple of 4 KiB. Uploads in progress
   /// and directories are not counted.

@@ -3,7 +3,7 @@ import Synchronization
 
 /// The disk space that values use, kept in a file that all processes of a store share.
 ///
-/// The file is not synced, and a process can be killed between a change and its entry. Each scan of
+/// The file is not synced, and a process can be killed between changing a file and recording it. Each scan of
 /// the directory therefore corrects the total.
 final class UsageLedger: Sendable {
   /// The content of the file, in bytes of disk space.

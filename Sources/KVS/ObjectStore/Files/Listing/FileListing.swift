@@ -4,11 +4,11 @@ struct FileListing {
   private let cancellation: CancellationFlag
   private let prefix: [UInt8]
   private var builder: ListPageBuilder
-  private let levelSize: Int
+  private let batchSize: Int
   /// The stack of directories that the walk is in.
-  private var levels: [DirectoryPage] = []
+  private var levels: [DirectoryCursor] = []
   /// The keys that were skipped because their files are corrupt.
-  private(set) var damaged: [ObjectKey] = []
+  private(set) var corrupt: [ObjectKey] = []
 
   init(_ files: BlockingFileStore, _ request: ListRequest, _ cancellation: CancellationFlag) {
     self.files = files
@@ -16,7 +16,7 @@ struct FileListing {
     prefix = Array(request.prefix.utf8)
     builder = ListPageBuilder(request)
     // One more than a page, so that a directory is usually scanned only once.
-    levelSize = min(max(request.limit, 64), ListRequest.maximumLimit) + 1
+    batchSize = min(max(request.limit, 64), ListRequest.maximumLimit) + 1
   }
 
   mutating func page() throws(ObjectStoreError) -> ListPage {
@@ -35,19 +35,19 @@ struct FileListing {
   }
 
   private mutating func enter(_ path: String, below prefix: [UInt8]) throws(ObjectStoreError) {
-    var level = DirectoryPage(path, below: prefix, size: levelSize)
+    var level = DirectoryCursor(path, below: prefix, size: batchSize)
     try read(&level)
     levels.append(level)
   }
 
   /// Returns the next entry that may contribute to the page.
-  private mutating func nextChild() throws(ObjectStoreError) -> DirectoryChild? {
+  private mutating func nextChild() throws(ObjectStoreError) -> DirectoryEntry? {
     while var level = levels.popLast() {
       try cancellation.check()
       if let child = level.next() {
         levels.append(level)
         // A common prefix may have advanced the position since the batch was read.
-        if isWanted(child.kind, child.keyPrefix) { return child }
+        if isIncluded(child.kind, child.keyPrefix) { return child }
       } else if level.hasMore {
         try read(&level)
         levels.append(level)
@@ -56,11 +56,11 @@ struct FileListing {
     return nil
   }
 
-  private func read(_ level: inout DirectoryPage) throws(ObjectStoreError) {
-    try level.read(from: files.directory.values, cancellation) { isWanted($0, $1) }
+  private func read(_ level: inout DirectoryCursor) throws(ObjectStoreError) {
+    try level.read(from: files.directory.values, cancellation) { isIncluded($0, $1) }
   }
 
-  private func isWanted(_ kind: FileName.Kind, _ keyPrefix: [UInt8]) -> Bool {
+  private func isIncluded(_ kind: FileName.Kind, _ keyPrefix: [UInt8]) -> Bool {
     switch kind {
     case .value: keyPrefix.starts(with: prefix) && builder.position.isBefore(keyPrefix)
     case .directory, .continuation:
@@ -70,14 +70,14 @@ struct FileListing {
   }
 
   /// Returns nil if the value was deleted, has expired or is corrupt.
-  private mutating func object(_ child: DirectoryChild) throws(ObjectStoreError) -> ListedObject? {
+  private mutating func object(_ child: DirectoryEntry) throws(ObjectStoreError) -> ListedObject? {
     let key: ObjectKey
     do { key = try ObjectKey(child.keyPrefix) } catch { return nil }
     do throws(ObjectStoreError) {
       return try files.info(key).map { ListedObject(key, $0) }
     } catch {
       guard error.kind == .corrupt else { throw error }
-      damaged.append(key)
+      corrupt.append(key)
       return nil
     }
   }

@@ -1,3 +1,5 @@
+import Core
+
 /// Encodes the segments of keys as file names, and decodes them.
 ///
 /// Unsafe bytes are percent-encoded. A value's file ends in `=`, and `%` alone is an empty segment.
@@ -26,14 +28,18 @@ enum FileName {
         path.append(slash)
         start = path.count
       }
-      if isUnescaped(byte) { path.append(byte) } else { appendEscaped(byte, to: &path) }
+      if isUnescaped(byte) {
+        path.append(byte)
+      } else {
+        PercentEncoding.appendEscape(byte, to: &path)
+      }
     }
     // The last chunk of a split segment could be `.` or `..`.
     let chunk = path[start...]
     if chunk.count <= 2, !chunk.isEmpty, chunk.allSatisfy({ $0 == dot }) {
       let count = chunk.count
       path.removeLast(count)
-      for _ in 0..<count { appendEscaped(dot, to: &path) }
+      for _ in 0..<count { PercentEncoding.appendEscape(dot, to: &path) }
     }
     if isLast {
       path.append(valueSuffix)
@@ -95,13 +101,6 @@ enum FileName {
       UInt8(ascii: ","), UInt8(ascii: ":"), UInt8(ascii: "@"):
       true
     default: false
-    }
-  }
-
-  private static func appendEscaped(_ byte: UInt8, to path: inout [UInt8]) {
-    path.append(percent)
-    for digit in [byte >> 4, byte & 0xf] {
-      path.append(digit < 10 ? UInt8(ascii: "0") + digit : UInt8(ascii: "A") - 10 + digit)
     }
   }
 

@@ -5,23 +5,23 @@ import Synchronization
 final class BlockingFileStore: Sendable {
   let directory: StoreDirectory
   let locks: KeyFileLocks
-  let tree: ValueTree
+  let tree: ValueFileTree
   let clock: WallClock
   /// Nil if the store has no size limit.
   let evictor: LRUEvictor?
   /// Whether the file system supports `RWF_NOWAIT`. If not, small values are still read on the
   /// calling thread, and large ones on the pool.
   let supportsNonblockingReads: Bool
-  private let expiring: Atomic<Bool>
+  private let hasExpiringValues: Atomic<Bool>
 
   init(_ directory: StoreDirectory, evictor: LRUEvictor?, clock: WallClock) throws(FileError) {
     self.evictor = evictor
     self.directory = directory
     self.clock = clock
     locks = try KeyFileLocks(directory.locks)
-    tree = ValueTree(root: directory.values)
+    tree = ValueFileTree(root: directory.values)
     supportsNonblockingReads = try directory.supportsNonblockingReads()
-    expiring = Atomic(directory.hasExpiryMarker)
+    hasExpiringValues = Atomic(directory.hasExpiryMarker)
   }
 
   /// Opens a key's file, even if the value has expired.
@@ -52,7 +52,7 @@ final class BlockingFileStore: Sendable {
   func publish(
     _ file: TemporaryFile, as key: ObjectKey, if condition: WriteCondition
   ) throws(ObjectStoreError) -> Bool {
-    try change(key, "cannot commit a value") {
+    try withLockedKey(key, "cannot commit a value") {
       path throws(ObjectStoreError) in
       try check(condition, for: key)
       try changeFile(at: path, "cannot commit a value") { () throws(FileError) in
@@ -63,7 +63,7 @@ final class BlockingFileStore: Sendable {
 
   /// Deletes a value if the condition holds. Returns false if another process holds the key's lock.
   func remove(_ key: ObjectKey, if condition: WriteCondition) throws(ObjectStoreError) -> Bool {
-    try change(key, "cannot delete a value") { path throws(ObjectStoreError) in
+    try withLockedKey(key, "cannot delete a value") { path throws(ObjectStoreError) in
       try check(condition, for: key)
       try changeFile(at: path, "cannot delete a value") { () throws(FileError) in
         try tree.remove(path)
@@ -87,15 +87,15 @@ final class BlockingFileStore: Sendable {
   }
 
   /// Whether this or another process has ever stored a value with an expiry.
-  var mayExpire: Bool { expiring.load(ordering: .relaxed) || directory.hasExpiryMarker }
+  var mayExpire: Bool { hasExpiringValues.load(ordering: .relaxed) || directory.hasExpiryMarker }
 
   /// Records that the store has values with an expiry. Call it before publishing one.
   func markExpiring() throws(ObjectStoreError) {
-    if expiring.load(ordering: .relaxed) { return }
+    if hasExpiringValues.load(ordering: .relaxed) { return }
     try withStoreError("cannot create the expiry marker") { () throws(FileError) in
       try directory.markExpiring()
     }
-    expiring.store(true, ordering: .relaxed)
+    hasExpiringValues.store(true, ordering: .relaxed)
   }
 
   /// Places or removes a file, and accounts for it if the store has a size limit.
@@ -108,7 +108,7 @@ final class BlockingFileStore: Sendable {
     }
   }
 
-  private func change(
+  private func withLockedKey(
     _ key: ObjectKey, _ operation: String,
     _ body: (ValuePath) throws(ObjectStoreError) -> Void
   ) throws(ObjectStoreError) -> Bool {

@@ -97,13 +97,13 @@ package final class FileObjectStore: ObjectStore {
   }
 
   package func list(_ request: ListRequest) async throws(ObjectStoreError) -> ListPage {
-    let (page, damaged) = try await FileThreadPool.scans.runCancellable {
+    let (page, corrupt) = try await FileThreadPool.scans.runCancellable {
       [files] (cancellation) throws(ObjectStoreError) in
       var listing = FileListing(files, request, cancellation)
-      return (try listing.page(), listing.damaged)
+      return (try listing.page(), listing.corrupt)
     }
-    if !damaged.isEmpty {
-      logger.error("a listing skipped corrupt files", metadata: ["count": "\(damaged.count)"])
+    if !corrupt.isEmpty {
+      logger.error("a listing skipped corrupt files", metadata: ["count": "\(corrupt.count)"])
     }
     return page
   }
@@ -230,13 +230,13 @@ package final class FileObjectStore: ObjectStore {
       var sweep = FileSweep(files, cancellation)
       return try sweep.run()
     }
-    if outcome.damaged > 0 {
-      logger.error("the sweep found corrupt files", metadata: ["count": "\(outcome.damaged)"])
+    if outcome.corrupt > 0 {
+      logger.error("the sweep found corrupt files", metadata: ["count": "\(outcome.corrupt)"])
     }
-    if let reason = outcome.reason {
+    if let firstError = outcome.firstError {
       logger.warning(
         "the sweep could not read some files",
-        metadata: ["count": "\(outcome.unreadable)", "reason": "\(reason)"])
+        metadata: ["count": "\(outcome.unreadable)", "reason": "\(firstError)"])
     }
     if outcome.removed > 0 {
       logger.debug("expired values were removed", metadata: ["count": "\(outcome.removed)"])

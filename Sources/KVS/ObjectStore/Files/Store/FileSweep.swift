@@ -3,15 +3,15 @@ struct FileSweep {
   struct Outcome: Sendable {
     var removed = 0
     /// The number of corrupt files.
-    var damaged = 0
+    var corrupt = 0
     /// The number of files and directories that could not be read.
     var unreadable = 0
     /// The error of the first unreadable one.
-    var reason: ObjectStoreError?
+    var firstError: ObjectStoreError?
   }
 
   /// The maximum number of subdirectories per level that are held in memory.
-  private static let levelSize = 4096
+  private static let batchSize = 4096
 
   private let files: BlockingFileStore
   private let cancellation: CancellationFlag
@@ -47,15 +47,15 @@ struct FileSweep {
   /// Removes the expired values in a directory, and returns its subdirectories.
   private mutating func scan(
     at path: String, below prefix: [UInt8]
-  ) throws(ObjectStoreError) -> DirectoryPage {
-    var level = DirectoryPage(path, below: prefix, size: Self.levelSize)
+  ) throws(ObjectStoreError) -> DirectoryCursor {
+    var level = DirectoryCursor(path, below: prefix, size: Self.batchSize)
     var hasDirectories = false
     var scratch: [UInt8] = []
     do throws(ObjectStoreError) {
       try DirectoryStream.forEach(in: files.directory.values, path) {
         name throws(ObjectStoreError) in
         try cancellation.check()
-        switch DirectoryChild.kind(of: name, below: prefix, &scratch) {
+        switch DirectoryEntry.kind(of: name, below: prefix, &scratch) {
         case .value: removeIfExpired(scratch)
         case .directory, .continuation: hasDirectories = true
         case nil: break
@@ -68,7 +68,7 @@ struct FileSweep {
     return level
   }
 
-  private mutating func read(_ level: inout DirectoryPage) throws(ObjectStoreError) {
+  private mutating func read(_ level: inout DirectoryCursor) throws(ObjectStoreError) {
     do throws(ObjectStoreError) {
       try level.read(from: files.directory.values, cancellation) { kind, _ in kind != .value }
     } catch {
@@ -80,7 +80,7 @@ struct FileSweep {
   private mutating func recordUnreadable(_ error: ObjectStoreError) throws(ObjectStoreError) {
     if error.kind == .cancelled { throw error }
     outcome.unreadable += 1
-    outcome.reason = outcome.reason ?? error
+    outcome.firstError = outcome.firstError ?? error
   }
 
   private mutating func removeIfExpired(_ bytes: [UInt8]) {
@@ -93,10 +93,10 @@ struct FileSweep {
       if try files.removeExpired(key) { outcome.removed += 1 }
     } catch {
       if error.kind == .corrupt {
-        outcome.damaged += 1
+        outcome.corrupt += 1
       } else {
         outcome.unreadable += 1
-        outcome.reason = outcome.reason ?? error
+        outcome.firstError = outcome.firstError ?? error
       }
     }
   }

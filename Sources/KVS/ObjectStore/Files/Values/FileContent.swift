@@ -39,7 +39,7 @@ final class FileContent: ObjectContent {
       }
     }
     guard let buffer, buffer.readableBytes > 0 else {
-      throw FileError.damaged.readError(of: key)
+      throw FileError.corrupt.readError(of: key)
     }
     rest = (offset + buffer.readableBytes)..<rest.upperBound
     return buffer

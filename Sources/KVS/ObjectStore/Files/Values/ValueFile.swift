@@ -42,9 +42,9 @@ struct ValueFile: Sendable {
     let count = buffer.readableBytes
     let header: ValueHeader
     switch ValueHeader.read(from: &buffer) {
-    case .damaged: throw .damaged
+    case .corrupt: throw .corrupt
     // A nonblocking read may be short because only part of the header is cached.
-    case .incomplete: if blocking { throw .damaged } else { return .wouldBlock }
+    case .incomplete: if blocking { throw .corrupt } else { return .wouldBlock }
     case .header(let whole): header = whole
     }
     let start = count - buffer.readableBytes
@@ -52,7 +52,7 @@ struct ValueFile: Sendable {
     // If the read returned all of a small file, `fstat` is not needed.
     let isComplete =
       fileSize == count && count < initialReadSize ? true : try reader.size() == fileSize
-    guard isComplete, !overflow, header.key == key else { throw .damaged }
+    guard isComplete, !overflow, header.key == key else { throw .corrupt }
     return .value(ValueFile(header: header, contentStart: start, first: buffer, reader: reader))
   }
 
@@ -73,7 +73,7 @@ struct ValueFile: Sendable {
           var next = try reader.read(
             at: offset, count: part.count - bytes.readableBytes, blocking: blocking)
         else { return nil }
-        if next.readableBytes == 0 { throw .damaged }
+        if next.readableBytes == 0 { throw .corrupt }
         bytes.writeBuffer(&next)
       }
     } catch {

@@ -63,7 +63,7 @@ struct ValueHeader: Sendable {
     case header(ValueHeader)
     /// The buffer ends before the header does.
     case incomplete
-    case damaged
+    case corrupt
   }
 
   /// Parses the start of a file. On success, the buffer's reader index is at the content.
@@ -79,7 +79,7 @@ struct ValueHeader: Sendable {
         at: start + 56, endianness: .little, as: (UInt16, UInt16).self),
       magic == Self.magic, keyLength <= ObjectKey.maximumLength, let size = Int(exactly: size),
       typeLength == noContentType || typeLength <= maximumContentTypeLength
-    else { return .damaged }
+    else { return .corrupt }
     let typeCount = typeLength == noContentType ? 0 : Int(typeLength)
     let length = fixedLength + Int(keyLength) + typeCount
     guard buffer.readableBytes >= length else { return .incomplete }
@@ -87,9 +87,9 @@ struct ValueHeader: Sendable {
     guard checksum == actualChecksum,
       let keyBytes = buffer.getBytes(at: start + fixedLength, length: Int(keyLength)),
       let type = buffer.getString(at: start + fixedLength + Int(keyLength), length: typeCount)
-    else { return .damaged }
+    else { return .corrupt }
     let key: ObjectKey
-    do { key = try ObjectKey(keyBytes) } catch { return .damaged }
+    do { key = try ObjectKey(keyBytes) } catch { return .corrupt }
     buffer.moveReaderIndex(forwardBy: length)
     return .header(
       ValueHeader(

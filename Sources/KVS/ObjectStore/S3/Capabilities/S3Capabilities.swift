@@ -26,7 +26,7 @@ package struct S3Capabilities: Sendable, Hashable {
     keyRestrictions: S3KeyRestriction.allCases, isVerified: false)
 
   /// Describes what is refused on this server, for the log.
-  var limits: [String] {
+  var unsupportedFeatures: [String] {
     let features = [
       (conditionalWrites, "conditional writes"),
       (conditionalUploads, "conditional multipart writes"),
@@ -39,7 +39,7 @@ package struct S3Capabilities: Sendable, Hashable {
   ///
   /// A listing cannot settle whether an object has an empty segment: servers that ignore the extra
   /// slash may still repeat it in the names that they list.
-  func prohibition(of key: ObjectKey) -> S3KeyRestriction? {
+  func blockingRestriction(of key: ObjectKey) -> S3KeyRestriction? {
     keyRestrictions.first { restriction in
       let isCertain = isVerified && restriction.isAmbiguous && restriction != .trailingSlash
       return (isCertain || restriction == .emptySegment) && restriction.applies(to: key)

@@ -76,12 +76,13 @@ final class S3CapabilityCache: Sendable {
   }
 
   private func log(_ capabilities: S3Capabilities, to logger: Logger) {
-    let limits = capabilities.limits
+    let unsupportedFeatures = capabilities.unsupportedFeatures
     let message: Logger.Message =
       capabilities.isVerified
       ? "probed the S3 server"
       : "the credentials may not write probe objects; assuming the limits of all known S3 servers"
-    let unsupported = limits.isEmpty ? "none" : limits.joined(separator: "; ")
+    let unsupported =
+      unsupportedFeatures.isEmpty ? "none" : unsupportedFeatures.joined(separator: "; ")
     logger.notice(message, metadata: ["unsupported": "\(unsupported)"])
   }
 }

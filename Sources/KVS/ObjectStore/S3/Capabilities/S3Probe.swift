@@ -28,34 +28,38 @@ struct S3Probe {
   func run() async throws(ObjectStoreError) -> S3Capabilities {
     // SeaweedFS would create a missing bucket for the first write.
     _ = try await bucket.mayList(attempts: 3)
-    var found = S3Capabilities.unverified
+    var capabilities = S3Capabilities.unverified
     let first = try put("value")
     let response = try await bucket.client.perform(first)
     if response.status == 403 {
-      found.hasDirectories = response.header("server")?.hasPrefix("SeaweedFS") ?? false
-      return found
+      capabilities.hasDirectories = response.header("server")?.hasPrefix("SeaweedFS") ?? false
+      return capabilities
     }
     guard response.isSuccess else { throw bucket.storeError(for: first, response) }
     do throws(ObjectStoreError) {
-      try await probeConditions(&found)
-      try await probeNames(&found)
+      try await probeConditions(&capabilities)
+      try await probeNames(&capabilities)
     } catch {
       await removeObjects(hasDirectories: false)
       throw error
     }
-    await removeObjects(hasDirectories: found.hasDirectories)
-    found.isVerified = true
-    return found
+    await removeObjects(hasDirectories: capabilities.hasDirectories)
+    capabilities.isVerified = true
+    return capabilities
   }
 
-  private func probeConditions(_ found: inout S3Capabilities) async throws(ObjectStoreError) {
-    found.conditionalWrites = true
-    found.conditionalUploads = true
+  private func probeConditions(_ capabilities: inout S3Capabilities) async throws(ObjectStoreError)
+  {
+    capabilities.conditionalWrites = true
+    capabilities.conditionalUploads = true
     for precondition in [S3Precondition.absent, Self.otherVersion] {
-      if try await !isRejected(put("value"), by: precondition) { found.conditionalWrites = false }
-      if try await !rejectsUpload(by: precondition) { found.conditionalUploads = false }
+      if try await !isRejected(put("value"), by: precondition) {
+        capabilities.conditionalWrites = false
+      }
+      if try await !rejectsUpload(by: precondition) { capabilities.conditionalUploads = false }
     }
-    found.conditionalDeletes = try await isRejected(call(.DELETE, "value"), by: Self.otherVersion)
+    capabilities.conditionalDeletes = try await isRejected(
+      call(.DELETE, "value"), by: Self.otherVersion)
   }
 
   /// Whether the server rejects a request because of a condition that does not hold.
@@ -88,7 +92,7 @@ struct S3Probe {
     return isHonored
   }
 
-  private func probeNames(_ found: inout S3Capabilities) async throws(ObjectStoreError) {
+  private func probeNames(_ capabilities: inout S3Capabilities) async throws(ObjectStoreError) {
     for name in Self.names.dropFirst() {
       do throws(ObjectStoreError) {
         _ = try await bucket.client.perform(put(name))
@@ -97,7 +101,7 @@ struct S3Probe {
         guard error.kind == .unavailable, error.cause == nil else { throw error }
       }
     }
-    found.hasDirectories = try await bucket.client.perform(call(.HEAD, "order/")).isSuccess
+    capabilities.hasDirectories = try await bucket.client.perform(call(.HEAD, "order/")).isSuccess
     let stored: [String]
     let first: [String]
     do throws(ObjectStoreError) {
@@ -112,9 +116,9 @@ struct S3Probe {
     guard stored.contains("order/1"), stored.contains("order-1") else {
       throw ObjectStoreError(.unavailable, "the S3 server did not store the probe's objects")
     }
-    found.nestedKeys = stored.contains("parent") && stored.contains("parent/child")
-    found.sortedListings = first == ["order-1"]
-    found.keyRestrictions.removeAll { stored.contains($0.sample) }
+    capabilities.nestedKeys = stored.contains("parent") && stored.contains("parent/child")
+    capabilities.sortedListings = first == ["order-1"]
+    capabilities.keyRestrictions.removeAll { stored.contains($0.sample) }
   }
 
   /// Returns the names of the probe's objects that were stored with their content.

@@ -9,7 +9,7 @@ import NIOHTTP1
 struct ContainerCredentials: AWSCredentialSource {
   let name = "container"
   let environment: AWSEnvironment
-  let service: CredentialHTTPClient
+  let httpClient: CredentialHTTPClient
 
   /// The endpoints of ECS and EKS. Only these and loopback may receive the token without TLS.
   private static let trustedHosts = [
@@ -22,7 +22,7 @@ struct ContainerCredentials: AWSCredentialSource {
     headers.add(name: "Accept", value: "application/json")
     if let token = try token() { headers.add(name: "Authorization", value: token) }
     let source = "the container credentials endpoint at \(origin)"
-    let response = try await service.send(
+    let response = try await httpClient.send(
       origin, HTTPUpstreamRequest(.GET, target, headers: headers), source: source)
     guard response.status == 200 else {
       throw AWSCredentialError("\(source) responded with status \(response.status)")

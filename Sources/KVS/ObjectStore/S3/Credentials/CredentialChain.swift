@@ -10,14 +10,14 @@ package struct CredentialChain: AWSCredentialSource {
   private let sources: [any AWSCredentialSource]
 
   package init(_ environment: AWSEnvironment, eventLoopGroup: any EventLoopGroup) {
-    let service = CredentialHTTPClient(
+    let httpClient = CredentialHTTPClient(
       eventLoopGroup: eventLoopGroup, authorityFile: environment["AWS_CA_BUNDLE"])
     sources = [
       EnvironmentCredentials(environment: environment),
-      ProfileCredentials(environment: environment, service: service),
-      WebIdentityCredentials(environment: environment, service: service),
-      ContainerCredentials(environment: environment, service: service),
-      InstanceCredentials(environment: environment, service: service),
+      ProfileCredentials(environment: environment, httpClient: httpClient),
+      WebIdentityCredentials(environment: environment, httpClient: httpClient),
+      ContainerCredentials(environment: environment, httpClient: httpClient),
+      InstanceCredentials(environment: environment, httpClient: httpClient),
     ]
   }
 
@@ -27,7 +27,7 @@ package struct CredentialChain: AWSCredentialSource {
     }
     let names = sources.map(\.name).joined(separator: ", ")
     throw AWSCredentialError(
-      "no credentials: looked in \(names). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
+      "no credentials: tried \(names). Set AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, or "
         + "give the Pod a role")
   }
 }

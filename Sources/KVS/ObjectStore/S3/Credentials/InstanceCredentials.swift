@@ -9,7 +9,7 @@ import NIOHTTP1
 struct InstanceCredentials: AWSCredentialSource {
   let name = "instance metadata"
   let environment: AWSEnvironment
-  let service: CredentialHTTPClient
+  let httpClient: CredentialHTTPClient
 
   private static let path = "/latest/meta-data/iam/security-credentials/"
 
@@ -25,7 +25,7 @@ struct InstanceCredentials: AWSCredentialSource {
     let source = "the instance metadata service at \(origin)"
     let token: [UInt8]
     do throws(AWSCredentialError) {
-      let response = try await service.send(
+      let response = try await httpClient.send(
         origin,
         HTTPUpstreamRequest(
           .PUT, "\(base)/latest/api/token",
@@ -39,7 +39,7 @@ struct InstanceCredentials: AWSCredentialSource {
     }
     let sessionToken = String(decoding: token.filter { $0 > 0x20 && $0 < 0x7f }, as: UTF8.self)
     let headers: HTTPHeaders = ["X-aws-ec2-metadata-token": sessionToken]
-    let roles = try await service.send(
+    let roles = try await httpClient.send(
       origin, HTTPUpstreamRequest(.GET, base + Self.path, headers: headers), source: source)
     // The instance has no role.
     if roles.status == 404 { return nil }
@@ -47,7 +47,7 @@ struct InstanceCredentials: AWSCredentialSource {
       let role = String(decoding: roles.body, as: UTF8.self)
         .split(whereSeparator: \.isNewline).first.map({ String($0).trimmingWhitespace() })
     else { throw AWSCredentialError("\(source) returned no role: status \(roles.status)") }
-    let response = try await service.send(
+    let response = try await httpClient.send(
       origin,
       HTTPUpstreamRequest(
         .GET, base + Self.path + PercentEncoding.encode(role), headers: headers), source: source)

@@ -1,7 +1,7 @@
 /// Credentials from a profile in the shared AWS files: access keys, or a web identity role.
 struct ProfileCredentials: AWSCredentialSource {
   let environment: AWSEnvironment
-  let service: CredentialHTTPClient
+  let httpClient: CredentialHTTPClient
 
   var name: String { "profile" }
 
@@ -24,12 +24,12 @@ struct ProfileCredentials: AWSCredentialSource {
     if let role = settings["role_arn"], let file = settings["web_identity_token_file"] {
       return try await WebIdentityCredentials.fetch(
         role: role, tokenFile: file, session: settings["role_session_name"],
-        environment: environment, service: service)
+        environment: environment, httpClient: httpClient)
     }
     let others = ["role_arn", "sso_session", "sso_start_url", "credential_process"]
     if let unknown = others.first(where: { settings[$0] != nil }) {
       throw AWSCredentialError(
-        "profile \(profile.name) gets its credentials by \(unknown), which is not supported here: "
+        "profile \(profile.name) uses \(unknown), which is not supported: "
           + "use keys, or a role with web_identity_token_file")
     }
     return nil

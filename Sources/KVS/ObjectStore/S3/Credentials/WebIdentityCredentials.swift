@@ -10,7 +10,7 @@ import NIOHTTP1
 struct WebIdentityCredentials: AWSCredentialSource {
   let name = "web identity"
   let environment: AWSEnvironment
-  let service: CredentialHTTPClient
+  let httpClient: CredentialHTTPClient
 
   func fetch() async throws(AWSCredentialError) -> AWSCredentials? {
     guard let file = environment["AWS_WEB_IDENTITY_TOKEN_FILE"] else { return nil }
@@ -19,13 +19,13 @@ struct WebIdentityCredentials: AWSCredentialSource {
     }
     return try await Self.fetch(
       role: role, tokenFile: file, session: environment["AWS_ROLE_SESSION_NAME"],
-      environment: environment, service: service)
+      environment: environment, httpClient: httpClient)
   }
 
   /// Assumes a role. The token file is read on every call, because the kubelet rotates it.
   static func fetch(
     role: String, tokenFile: String, session: String?, environment: AWSEnvironment,
-    service: CredentialHTTPClient
+    httpClient: CredentialHTTPClient
   ) async throws(AWSCredentialError) -> AWSCredentials {
     guard let token = try SmallTextFile.read(tokenFile)?.trimmingWhitespace() else {
       throw AWSCredentialError("the web identity token \(tokenFile) does not exist")
@@ -36,7 +36,7 @@ struct WebIdentityCredentials: AWSCredentialSource {
       ("RoleSessionName", session ?? "http-kvs"), ("WebIdentityToken", token),
     ]
     let form = fields.map { "\($0)=\(PercentEncoding.encode($1))" }.joined(separator: "&")
-    let response = try await service.send(
+    let response = try await httpClient.send(
       origin,
       HTTPUpstreamRequest(
         .POST, path + "/",

@@ -4,16 +4,8 @@ struct XMLFields {
   /// The name of the root element.
   private(set) var root = ""
 
-  /// Parses a complete document. Its `Key` element is ignored.
+  /// Parses a complete document.
   init(_ bytes: [UInt8]) throws(XMLError) {
-    // A server may send whitespace first, to keep the connection open during a slow operation.
-    var bytes = Array(bytes.drop { " \t\r\n".utf8.contains($0) })
-    // S3 echoes the key unencoded, even if it has characters that XML 1.0 forbids.
-    if let start = bytes.indices.first(where: { bytes[$0...].starts(with: "<Key>".utf8) }),
-      let end = bytes[start...].indices.first(where: { bytes[$0...].starts(with: "</Key>".utf8) })
-    {
-      bytes.removeSubrange(start..<(end + "</Key>".utf8.count))
-    }
     var path: [String] = []
     for event in try XMLReader().parse(bytes, isFinal: true) {
       switch event {

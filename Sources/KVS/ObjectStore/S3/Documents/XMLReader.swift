@@ -18,6 +18,7 @@ final class XMLReader {
   private static let maximumTokenBytes = 64 << 10
 
   private let parser = XML_ParserCreate("UTF-8")
+  private var sanitizer = XMLSanitizer()
   private var events: [Event] = []
   private var text = ""
   private var depth = 0
@@ -35,6 +36,14 @@ final class XMLReader {
     XML_SetCharacterDataHandler(parser) { context, start, count in
       XMLReader.from(context)?.appendText(UnsafeRawBufferPointer(start: start, count: Int(count)))
     }
+    XML_SetProcessingInstructionHandler(parser) { context, target, data in
+      guard let target, let data, String(cString: target) == XMLSanitizer.target,
+        let scalar = UInt32(String(cString: data)).flatMap({ Unicode.Scalar($0) })
+      else { return }
+      Array(String(scalar).utf8).withUnsafeBytes { bytes -> Void in
+        XMLReader.from(context)?.appendText(bytes)
+      }
+    }
     XML_SetStartDoctypeDeclHandler(parser) { context, _, _, _, _ in
       XMLReader.from(context)?.stop(.malformed("document type declarations are not allowed"))
     }
@@ -45,7 +54,8 @@ final class XMLReader {
   /// Parses the next bytes of the document, which may be split anywhere, and returns their events.
   ///
   /// - Parameter isFinal: Whether the document ends here. If so, it must be complete.
-  func parse(_ bytes: [UInt8], isFinal: Bool = false) throws(XMLError) -> [Event] {
+  func parse(_ chunk: [UInt8], isFinal: Bool = false) throws(XMLError) -> [Event] {
+    let bytes = sanitizer.sanitize(chunk, isFinal: isFinal)
     guard let count = Int32(exactly: bytes.count) else { throw .tooLong }
     defer { events = [] }
     guard XML_Parse(parser, bytes, count, isFinal ? 1 : 0) == XML_STATUS_OK else {
@@ -53,7 +63,7 @@ final class XMLReader {
       throw failure ?? .malformed(reason ?? "unknown error")
     }
     // expat buffers an unfinished tag or comment without a limit of its own.
-    bytesSinceEvent = events.isEmpty ? bytesSinceEvent + bytes.count : 0
+    bytesSinceEvent = events.isEmpty ? bytesSinceEvent + chunk.count : 0
     guard bytesSinceEvent <= Self.maximumTokenBytes else { throw .tooLong }
     return events
   }
@@ -75,6 +85,7 @@ final class XMLReader {
   }
 
   private func appendText(_ bytes: UnsafeRawBufferPointer) {
+    guard depth > 0 else { return stop(.malformed("text outside the root element")) }
     guard text.utf8.count + bytes.count <= Self.maximumTokenBytes else { return stop(.tooLong) }
     text += String(decoding: bytes, as: UTF8.self)
   }

@@ -40,7 +40,9 @@ struct S3Committer: Sendable {
     guard let found = try await makePrecondition(for: write, by: call, after: lookup) else {
       throw .conditionFailed(condition)
     }
-    guard let first = try await avoidingSameETag(found, call, write) else { return .sameETag }
+    guard let first = try await preconditionAvoidingSameETag(found, call, write) else {
+      return .sameETag
+    }
     if case .found = lookup { return try await send(write, by: call, precondition: first) }
     if capabilities.nestedKeys { return try await send(write, by: call, precondition: first) }
     return try await paths.withPath(
@@ -116,7 +118,9 @@ struct S3Committer: Sendable {
         precondition = mismatches == 2 ? .unquotedVersion(etag) : next
         continue
       }
-      guard let safe = try await avoidingSameETag(next, call, write) else { return .sameETag }
+      guard let safe = try await preconditionAvoidingSameETag(next, call, write) else {
+        return .sameETag
+      }
       precondition = safe
     }
     throw ObjectStoreError(.busy, "the value changes faster than it can be written")
@@ -130,7 +134,7 @@ struct S3Committer: Sendable {
   /// succeed.
   ///
   /// - Returns: Nil if the value must be sent as a multipart upload to get a different ETag.
-  private func avoidingSameETag(
+  private func preconditionAvoidingSameETag(
     _ precondition: S3Precondition, _ call: S3Call, _ write: S3Write
   ) async throws(ObjectStoreError) -> S3Precondition? {
     if case .matches = write.request.condition { return precondition }

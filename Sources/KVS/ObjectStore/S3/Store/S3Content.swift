@@ -56,7 +56,7 @@ final class S3Content: ObjectContent {
 
   private func resume(after error: HTTPUpstreamError?) async throws(ObjectStoreError) {
     stream.close()
-    // It does not count if this client closed the connection to free it from a slow reader.
+    // A connection that the pool reclaimed from a slow reader does not count as a failure.
     if error?.kind != .gaveWay {
       resumes = received >= Self.minimumProgressBytes ? 1 : resumes + 1
       received = 0

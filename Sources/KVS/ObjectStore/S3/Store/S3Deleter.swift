@@ -4,7 +4,7 @@ import NIOHTTP1
 /// Deletes values and expired objects, with or without server support for conditional deletes.
 struct S3Deleter: Sendable {
   private static let maximumAttempts = 8
-  /// The seconds for which a removal marker holds off writers if its process fails.
+  /// The seconds for which a removal marker blocks writers if its process crashes.
   private static let removalSeconds: Int64 = 40
   /// The seconds that a delete request may take to reach the server.
   private static let deleteSeconds: Int64 = 20
@@ -15,7 +15,9 @@ struct S3Deleter: Sendable {
   let cleanups: DirectoryCleanups
 
   func delete(_ key: ObjectKey, if condition: WriteCondition) async throws(ObjectStoreError) {
-    if let restriction = try await metadata.ambiguity(of: key) { throw restriction.error }
+    if let restriction = try await metadata.ambiguousKeyRestriction(of: key) {
+      throw restriction.error
+    }
     if condition == .none { return try await deleteAnyVersion(key) }
     guard try await bucket.writeCapabilities().conditionalDeletes else {
       throw ObjectStoreError(

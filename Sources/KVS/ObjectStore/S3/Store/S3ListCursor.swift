@@ -107,7 +107,7 @@ struct S3ListCursor {
   private mutating func open(_ start: [UInt8], delimiter: String?) {
     // A prefix that no key can have must not reach a server that would resolve it to another one.
     guard let key = (try? ObjectKey(start + [1])) ?? (try? ObjectKey(start)),
-      capabilities.prohibition(of: key) == nil, position.mayBeBefore(keysWith: start)
+      capabilities.blockingRestriction(of: key) == nil, position.mayBeBefore(keysWith: start)
     else { return }
     var level = Level(request: ListRequest(prefix: String(decoding: start, as: UTF8.self)))
     // With a delimiter other than a slash, MinIO can return the same page forever.

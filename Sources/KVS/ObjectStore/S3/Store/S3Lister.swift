@@ -61,7 +61,7 @@ struct S3Lister: Sendable {
     _ candidate: S3ListCursor.Candidate, _ capabilities: S3Capabilities
   ) async throws(ObjectStoreError) -> ListPage.Entry? {
     let name: String
-    // What the server listed stands if the object cannot be checked.
+    // The entry to return if the object's expiry cannot be checked.
     var unchecked: ListPage.Entry?
     switch candidate {
     case .prefix(let prefix):

@@ -79,9 +79,11 @@ struct S3MetadataReader: Sendable {
   ///
   /// None applies if the server lists an object with exactly this name, such as a folder marker of
   /// another tool.
-  func ambiguity(of key: ObjectKey) async throws(ObjectStoreError) -> S3KeyRestriction? {
+  func ambiguousKeyRestriction(of key: ObjectKey) async throws(ObjectStoreError)
+    -> S3KeyRestriction?
+  {
     let capabilities = await bucket.readCapabilities
-    if let restriction = capabilities.prohibition(of: key) { return restriction }
+    if let restriction = capabilities.blockingRestriction(of: key) { return restriction }
     let restrictions = capabilities.keyRestrictions
     guard let restriction = restrictions.first(where: { $0.isAmbiguous && $0.applies(to: key) })
     else { return nil }

@@ -42,7 +42,7 @@ struct S3ObjectRecord: Sendable {
   }
 }
 
-/// The result of looking up a key's metadata.
+/// The result of looking up a key's metadata with `HeadObject`.
 enum S3Lookup: Sendable {
   case found(S3ObjectRecord)
   case missing

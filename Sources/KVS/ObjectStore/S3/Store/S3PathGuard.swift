@@ -55,7 +55,8 @@ final class S3PathGuard: Sendable {
     return try await body()
   }
 
-  /// Removes the expired values below a key, and throws at the first value.
+  /// Removes the expired values below a key. Throws `conflict` at the first one that has not
+  /// expired.
   private func clear(below key: ObjectKey) async throws(ObjectStoreError) {
     let request = ListRequest(prefix: key.text + "/", delimiter: "/")
     var continuation: String?
@@ -64,7 +65,7 @@ final class S3PathGuard: Sendable {
       do throws(ObjectStoreError) {
         page = try await deleter.bucket.listPage(request, continuation, limit: 100)
       } catch {
-        // Credentials that may not list cannot be checked, and never see a listing.
+        // Without list permission the check is impossible, but no listing can lose a key either.
         guard error.kind == .denied || error.kind == .invalidKey else { throw error }
         return
       }

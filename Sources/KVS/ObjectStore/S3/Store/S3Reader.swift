@@ -32,10 +32,10 @@ struct S3Reader: Sendable {
     throw ObjectStoreError(.busy, "the value changes faster than it can be read")
   }
 
-  /// Refuses an ambiguous key. One that ends in a slash is only missing: clients request such paths
-  /// to look for directories.
+  /// Throws for an ambiguous key, but returns false for one that ends in a slash, because clients
+  /// request such paths to look for directories.
   private func mayExist(_ key: ObjectKey) async throws(ObjectStoreError) -> Bool {
-    guard let restriction = try await metadata.ambiguity(of: key) else { return true }
+    guard let restriction = try await metadata.ambiguousKeyRestriction(of: key) else { return true }
     guard restriction == .trailingSlash else { throw restriction.error }
     return false
   }

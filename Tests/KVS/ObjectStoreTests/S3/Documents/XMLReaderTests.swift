@@ -9,11 +9,11 @@ struct XMLReaderTests {
 
   /// Returns the events of a document that arrives in chunks, and whether it is complete.
   private static func events(
-    _ pieces: [[UInt8]]
+    _ chunks: [[UInt8]]
   ) throws(XMLError) -> (events: [XMLReader.Event], isComplete: Bool) {
     let reader = XMLReader()
     var events: [XMLReader.Event] = []
-    for piece in pieces { events += try reader.parse(piece) }
+    for chunk in chunks { events += try reader.parse(chunk) }
     guard let last = try? reader.parse([], isFinal: true) else { return (events, false) }
     return (events + last, true)
   }
@@ -94,9 +94,9 @@ struct XMLReaderTests {
     }
   }
 
-  private func outcome(_ pieces: [[UInt8]]) -> [XMLReader.Event]? {
+  private func outcome(_ chunks: [[UInt8]]) -> [XMLReader.Event]? {
     do throws(XMLError) {
-      let (events, isComplete) = try Self.events(pieces)
+      let (events, isComplete) = try Self.events(chunks)
       return isComplete ? events : nil
     } catch {
       return nil
@@ -107,6 +107,19 @@ struct XMLReaderTests {
   func echoedKey() throws {
     let text = " \n<?xml version='1.0'?><Result><Key>a&#x1;</Key><UploadId>7</UploadId></Result>"
     #expect(try XMLFields(Array(text.utf8))["UploadId"] == "7")
+  }
+
+  @Test("Characters that XML 1.0 forbids are preserved at any chunk boundary")
+  func forbiddenCharacters() throws {
+    let text = "\n<?xml version='1.0'?><a>&#x01;b&#2;\u{3}\u{FFFF}\u{FFFD}&amp;#1;&#xD;</a>"
+    let bytes = Array(text.utf8)
+    let expected: [Event] = [
+      .start("a"), .text("\u{1}b\u{2}\u{3}\u{FFFF}\u{FFFD}&#1;\r"), .end("a"),
+    ]
+    for cut in 0...bytes.count {
+      #expect(outcome([Array(bytes[..<cut]), Array(bytes[cut...])]) == expected)
+    }
+    #expect(outcome([Array("<a/>\u{1}".utf8)]) == nil)
   }
 
   @Test("A listing has its keys decoded, and is rejected if incomplete")

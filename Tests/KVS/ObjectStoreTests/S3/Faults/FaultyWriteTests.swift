@@ -104,7 +104,7 @@ struct FaultyWriteTests {
   }
 
   @Test("A 503 from a proxy may follow an applied write")
-  func foreignUnavailable() async throws {
+  func unavailableFromProxy() async throws {
     for (fault, isKnown) in [(Fault.refuseAfter(503, ""), true), (.refuse(503, ""), false)] {
       try await withFaultyStore(Self.first(fault)) { store, direct, _ in
         if isKnown {
@@ -170,7 +170,7 @@ struct FaultyWriteTests {
 
   /// S3 discards an upload that lost a race, and reports that only when completion is retried.
   @Test("A discarded upload fails and can be retried")
-  func forgotten() async throws {
+  func discardedUpload() async throws {
     let answers = Mutex([(409, "ConditionalRequestConflict"), (404, "NoSuchUpload")])
     try await withFaultyStore(partBytes: 5 << 20) { head, _ in
       guard head.method == .POST, !head.uri.contains("uploads") else { return .none }

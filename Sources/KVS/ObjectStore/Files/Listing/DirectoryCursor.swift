@@ -1,13 +1,13 @@
 /// Reads the entries of a directory in key order, one batch at a time.
 ///
 /// A directory may not fit in memory, so it is scanned again for each batch.
-struct DirectoryPage {
+struct DirectoryCursor {
   let path: String
   /// The common prefix of all keys in the directory.
   let prefix: [UInt8]
   /// The maximum number of entries in a batch.
   private let size: Int
-  private var children: [DirectoryChild] = []
+  private var children: [DirectoryEntry] = []
   private var nextIndex = 0
   private(set) var hasMore = false
 
@@ -19,36 +19,36 @@ struct DirectoryPage {
   }
 
   /// Returns the next entry of the current batch.
-  mutating func next() -> DirectoryChild? {
+  mutating func next() -> DirectoryEntry? {
     guard nextIndex < children.count else { return nil }
     defer { nextIndex += 1 }
     return children[nextIndex]
   }
 
-  /// Reads the next batch of entries that satisfy `wanted`. A missing directory counts as empty.
+  /// Reads the next batch of entries that satisfy `isIncluded`. A missing directory counts as empty.
   mutating func read(
     from root: Descriptor, _ cancellation: CancellationFlag,
-    wanted: (FileName.Kind, _ keyPrefix: [UInt8]) -> Bool
+    isIncluded: (FileName.Kind, _ keyPrefix: [UInt8]) -> Bool
   ) throws(ObjectStoreError) {
     let last = children.last?.sortKey
     // Entries from this sort key on cannot be in the batch.
     var bound: [UInt8]?
-    var found: [DirectoryChild] = []
+    var found: [DirectoryEntry] = []
     var scratch: [UInt8] = []
     children = []
     nextIndex = 0
     hasMore = false
     try DirectoryStream.forEach(in: root, path) { name throws(ObjectStoreError) in
       try cancellation.check()
-      guard let kind = DirectoryChild.kind(of: name, below: prefix, &scratch),
-        wanted(kind, scratch)
+      guard let kind = DirectoryEntry.kind(of: name, below: prefix, &scratch),
+        isIncluded(kind, scratch)
       else { return }
       if last != nil || bound != nil {
-        let sortKey = DirectoryChild.sortKey(kind, scratch)
+        let sortKey = DirectoryEntry.sortKey(kind, scratch)
         if let last, !last.lexicographicallyPrecedes(sortKey) { return }
         if let bound, !sortKey.lexicographicallyPrecedes(bound) { return }
       }
-      found.append(DirectoryChild(name, kind, scratch))
+      found.append(DirectoryEntry(name, kind, scratch))
       if found.count == 2 * size {
         Self.sort(&found)
         found.removeLast(size)
@@ -64,13 +64,13 @@ struct DirectoryPage {
     children = found
   }
 
-  private static func sort(_ children: inout [DirectoryChild]) {
+  private static func sort(_ children: inout [DirectoryEntry]) {
     children.sort { $0.sortKey.lexicographicallyPrecedes($1.sortKey) }
   }
 }
 
 /// An entry in a directory of values: a value's file or a subdirectory.
-struct DirectoryChild: Sendable {
+struct DirectoryEntry: Sendable {
   let name: String
   let kind: FileName.Kind
   /// The key of a value, or the common prefix of all keys in a subdirectory.

@@ -5,7 +5,7 @@ import Glibc
 /// Any process may remove an empty directory at any time, so a writer recreates missing directories
 /// and retries. A new directory is durable only once its parent is synced. The process that synced
 /// the parent sets the directory's sticky bit, because others can see the directory before that.
-struct ValueTree: Sendable {
+struct ValueFileTree: Sendable {
   private static let maximumAttempts = 1000
 
   /// The `values/` directory.
