@@ -1,4 +1,4 @@
-"""What the pages of this repository tell people to type, typed by a shell."""
+"""Runs the shell commands in the documentation and checks their output."""
 
 import contextlib
 import fcntl
@@ -15,12 +15,12 @@ from dataclasses import dataclass
 from testbed import PROGRAMS, ROOT
 
 # Seconds after which a shell counts as hung.
-LIMIT = 400
+TIMEOUT = 400
 BLOCK = re.compile(r"^ *```(sh|console|python|js)\n(.*?)^ *```$", re.MULTILINE | re.DOTALL)
-# A command with its further lines, then what it prints.
+# A command with its continuation lines, followed by its output.
 PROMPT = re.compile(r"^\$ (.*(?:\n> .*)*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
-# What is different each time.
-CHANGING = {r"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+Z": "<time>", r"\b([0-9a-f]{32,}|[0-9A-F]{32})\b": "<hash>"}
+# Output that differs between runs.
+VOLATILE_OUTPUT = {r"\d{4}-\d\d-\d\dT\d\d:\d\d:[\d.]+Z": "<time>", r"\b([0-9a-f]{32,}|[0-9A-F]{32})\b": "<hash>"}
 
 
 @dataclass
@@ -28,12 +28,12 @@ class Command:
     page: str
     line: int
     text: str
-    # What the page shows of its output; None if it shows nothing.
+    # The expected output, or None if the page shows none.
     printed: str | None = None
 
 
 def commands(page):
-    """All blocks of code that somebody can run."""
+    """Returns all runnable code blocks."""
     text = (ROOT / page).read_text(encoding="utf-8")
     for block in BLOCK.finditer(text):
         kind, body = block[1], textwrap.dedent(block[2])
@@ -47,9 +47,8 @@ def commands(page):
 
 
 @functools.cache
-def alone():
-    """What to put in front of a command, where the kernel allows that: its ports are nobody else's then, and all that
-    it has started ends with it."""
+def isolation_prefix():
+    """Returns a command prefix that isolates ports and child processes in namespaces, if permitted."""
     for options in ([], ["--map-root-user"]):
         command = ["unshare", *options, "--net", "--pid", "--fork", "--kill-child", "--mount-proc",
                    "sh", "-c", 'ip link set lo up && exec "$@"', "sh"]
@@ -62,60 +61,60 @@ def alone():
 def fixed_ports():
     """Pages use fixed ports. Without network namespaces, concurrent jobs take turns with a file lock."""
     with open(ROOT / ".build/documents.lock", "w") as lock:
-        if not alone():
+        if not isolation_prefix():
             fcntl.flock(lock, fcntl.LOCK_EX)
         yield
 
 
-def follow(test, pages, before="", after="", replaced=None, left_out=None, changing=None):
-    """Types all commands of a page into one shell with its own network, and compares what they print.
+def run_pages(test, pages, before="", after="", substitutions=None, skipped=None, placeholders=None):
+    """Runs all commands of a page in one shell with its own network, and compares what they print.
 
-    - pages: a path, or a dictionary from several paths to the commands to type before each of them.
-    - before, after: commands to type first and last. They can use the functions of typed.sh.
-    - replaced: text in the commands, and what to type instead.
-    - left_out: the beginnings of commands that cannot run here, and the reasons.
-    - changing: patterns for output that differs between runs, and their placeholders.
+    - pages: a path, or a dictionary from several paths to the commands to run before each of them.
+    - before, after: commands to run first and last. They can use the functions of shell_helpers.sh.
+    - substitutions: text in the commands, and what to run instead.
+    - skipped: the beginnings of commands that cannot run here, and the reasons.
+    - placeholders: patterns for output that differs between runs, and their placeholders.
     """
     preparations = {pages: ""} if isinstance(pages, str) else dict(pages)
-    names, left_out = ", ".join(preparations), left_out or {}
+    names, skipped = ", ".join(preparations), skipped or {}
     found = [command for page in preparations for command in commands(page)]
-    for start in left_out:
+    for start in skipped:
         test.assertTrue([each for each in found if each.text.startswith(start)], f"{names}: no command {start}")
-    found = [each for each in found if not each.text.startswith(tuple(left_out))]
-    script = ["set -eu", ". Tests/Documents/typed.sh", before]
+    found = [each for each in found if not each.text.startswith(tuple(skipped))]
+    script = ["set -eu", ". Tests/Documents/shell_helpers.sh", before]
     for number, command in enumerate(found):
         text = command.text
-        for old, new in (replaced or {}).items():
+        for old, new in (substitutions or {}).items():
             text = text.replace(old, new)
         script += [preparations.pop(command.page, ""), f"printf '\\n@@@ {number}\\n'"]
-        # A console shows failures, too.
+        # Console blocks may show failing commands.
         script.append(text if command.printed is None else f"set +e\n{text}\nset -e")
     script += [f"printf '\\n@@@ {len(found)}\\n'", after]
 
-    status, *outputs = _typed("\n".join(script))
+    status, *outputs = _run_in_shell("\n".join(script))
     if status != 0:
         last = found[len(outputs) - 2] if 2 <= len(outputs) <= len(found) + 1 else None
         place = f"{last.page}:{last.line}: {last.text}" if last else f"{names}: before or after its commands"
-        test.fail(f"{place}\nended with {status}:\n{outputs[-1]}")
+        test.fail(f"{place}\nexited with {status}:\n{outputs[-1]}")
     for command, output in zip(found, outputs[1:]):
         if command.printed is not None:
             with test.subTest(f"{command.page}:{command.line}: {command.text}"):
-                _compare(test, command.printed, output, {**CHANGING, **(changing or {})})
+                _compare(test, command.printed, output, {**VOLATILE_OUTPUT, **(placeholders or {})})
 
 
-def _typed(script):
-    """How the shell ended, and what it printed before the first command and after each."""
+def _run_in_shell(script):
+    """Returns the shell's exit status, and its output before the first command and after each one."""
     with fixed_ports(), tempfile.TemporaryDirectory(prefix="documents-") as folder, \
             open(f"{folder}/output", "w+") as output:
-        # On a terminal curl shows no progress.
+        # Hide curl's progress meter, as on a terminal.
         pathlib.Path(folder, ".curlrc").write_text("silent\n")
         environment = {**os.environ, "SCRATCH": folder, "CURL_HOME": folder, "HOME": folder,
                        "PROGRAMS": str(PROGRAMS), "PYTHONPATH": str(ROOT / "Tests/Support/python")}
-        shell = subprocess.Popen([*alone(), "bash", "-c", script], cwd=ROOT, env=environment,
+        shell = subprocess.Popen([*isolation_prefix(), "bash", "-c", script], cwd=ROOT, env=environment,
                                  stdin=subprocess.DEVNULL, stdout=output, stderr=output, start_new_session=True)
         try:
             with contextlib.suppress(subprocess.TimeoutExpired):
-                shell.wait(LIMIT)
+                shell.wait(TIMEOUT)
         finally:
             with contextlib.suppress(ProcessLookupError):
                 os.killpg(shell.pid, signal.SIGKILL)
@@ -123,11 +122,11 @@ def _typed(script):
         return shell.wait(), *re.split(r"\n@@@ \d+\n", output.read())
 
 
-def _compare(test, promised, printed, changing):
-    """By lines that are not empty; `…` on the page stands for anything."""
-    promised, printed = ("\n".join(line.rstrip() for line in text.splitlines() if line.strip())
-                         for text in (promised, printed))
-    for pattern, name in changing.items():
-        promised, printed = (re.sub(pattern, name, text) for text in (promised, printed))
-    if not re.fullmatch(".*".join(map(re.escape, promised.split("…"))), printed, re.DOTALL):
-        test.assertEqual(promised, printed)
+def _compare(test, expected, printed, placeholders):
+    """Compares non-empty lines. `…` in the page matches anything."""
+    expected, printed = ("\n".join(line.rstrip() for line in text.splitlines() if line.strip())
+                         for text in (expected, printed))
+    for pattern, name in placeholders.items():
+        expected, printed = (re.sub(pattern, name, text) for text in (expected, printed))
+    if not re.fullmatch(".*".join(map(re.escape, expected.split("…"))), printed, re.DOTALL):
+        test.assertEqual(expected, printed)

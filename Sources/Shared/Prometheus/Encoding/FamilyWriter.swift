@@ -23,7 +23,7 @@ package struct FamilyWriter {
   /// Whether the sink holds a full chunk.
   package var isFull: Bool { sink.count >= chunk }
 
-  package mutating func begin(_ metadata: FamilyHead) {
+  package mutating func begin(_ metadata: FamilyMetadata) {
     if output.format == .protobuf {
       protobufWriter.begin(metadata)
     } else {

@@ -4,7 +4,7 @@ struct ProtobufFamilyWriter {
   private let normalizesBounds: Bool
   private let sink: ByteSink
   /// The current family, its encoded fields and its number of metrics.
-  private var metadata = FamilyHead(name: "", kind: .unknown)
+  private var metadata = FamilyMetadata(name: "", kind: .unknown)
   private let family = ByteSink()
   private var metrics = 0
   /// Collects the family's text samples from all sources.
@@ -16,12 +16,12 @@ struct ProtobufFamilyWriter {
     self.sink = sink
   }
 
-  mutating func begin(_ metadata: FamilyHead) {
+  mutating func begin(_ metadata: FamilyMetadata) {
     assembler = PointAssembler(metadata.kind)
     open(metadata, name: rules.escaping.escape(metric: metadata.name))
   }
 
-  private mutating func open(_ metadata: FamilyHead, name: String) {
+  private mutating func open(_ metadata: FamilyMetadata, name: String) {
     self.metadata = metadata
     if !metadata.hasUnit(
       atEndOf: metadata.kind == .counter ? metadata.kind.stem(of: name) ?? name : name)
@@ -60,7 +60,7 @@ struct ProtobufFamilyWriter {
     for suffix in SampleSuffix.allCases {
       guard let points = ungrouped[suffix] else { continue }
       let name = rules.escaping.escape(metric: base) + suffix.text
-      open(FamilyHead(name: name, kind: .unknown), name: name)
+      open(FamilyMetadata(name: name, kind: .unknown), name: name)
       for point in points { append(point) }
       close()
     }

@@ -15,7 +15,7 @@ struct TextWriter {
   private var format: ExpositionFormat { output.format }
   private var isOpenMetrics: Bool { format == .openMetrics }
 
-  mutating func writeMetadata(_ metadata: FamilyHead) {
+  mutating func writeMetadata(_ metadata: FamilyMetadata) {
     kind = metadata.kind
     let name = metadata.name(in: output)
     if !metadata.help.isEmpty {

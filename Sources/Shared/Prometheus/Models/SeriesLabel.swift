@@ -9,16 +9,18 @@ package struct SeriesLabel: Hashable, Sendable, Comparable {
   }
 
   package static func == (lhs: SeriesLabel, rhs: SeriesLabel) -> Bool {
-    ExactText(lhs.name) == ExactText(rhs.name) && ExactText(lhs.value) == ExactText(rhs.value)
+    ByteExactString(lhs.name) == ByteExactString(rhs.name)
+      && ByteExactString(lhs.value) == ByteExactString(rhs.value)
   }
 
   package func hash(into hasher: inout Hasher) {
-    hasher.combine(ExactText(name))
-    hasher.combine(ExactText(value))
+    hasher.combine(ByteExactString(name))
+    hasher.combine(ByteExactString(value))
   }
 
   package static func < (lhs: SeriesLabel, rhs: SeriesLabel) -> Bool {
-    let names = (ExactText(lhs.name), ExactText(rhs.name))
-    return names.0 == names.1 ? ExactText(lhs.value) < ExactText(rhs.value) : names.0 < names.1
+    let names = (ByteExactString(lhs.name), ByteExactString(rhs.name))
+    return names.0 == names.1
+      ? ByteExactString(lhs.value) < ByteExactString(rhs.value) : names.0 < names.1
   }
 }

@@ -57,7 +57,7 @@ final class S3Content: ObjectContent {
   private func resume(after error: HTTPUpstreamError?) async throws(ObjectStoreError) {
     stream.close()
     // A connection that the pool reclaimed from a slow reader does not count as a failure.
-    if error?.kind != .gaveWay {
+    if error?.kind != .evicted {
       resumes = received >= Self.minimumProgressBytes ? 1 : resumes + 1
       received = 0
     }

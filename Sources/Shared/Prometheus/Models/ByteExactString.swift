@@ -2,12 +2,12 @@ import Glibc
 
 /// A string that is compared byte by byte, as in Prometheus. `String` treats canonically equivalent
 /// Unicode sequences as equal.
-package struct ExactText: Hashable, Comparable, Sendable {
+package struct ByteExactString: Hashable, Comparable, Sendable {
   package let text: String
 
   package init(_ text: String) { self.text = text }
 
-  package static func == (lhs: ExactText, rhs: ExactText) -> Bool {
+  package static func == (lhs: ByteExactString, rhs: ByteExactString) -> Bool {
     lhs.text.utf8.count == rhs.text.utf8.count && lhs.text.hasBytePrefix(rhs.text)
   }
 
@@ -17,7 +17,7 @@ package struct ExactText: Hashable, Comparable, Sendable {
     hasher.combine(UInt8(0xFF))
   }
 
-  package static func < (lhs: ExactText, rhs: ExactText) -> Bool {
+  package static func < (lhs: ByteExactString, rhs: ByteExactString) -> Bool {
     lhs.text.utf8.lexicographicallyPrecedes(rhs.text.utf8)
   }
 }
