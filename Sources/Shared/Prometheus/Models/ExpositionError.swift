@@ -14,7 +14,7 @@ package struct ExpositionError: Error, Hashable, CustomStringConvertible {
 
   /// Parsing passed its deadline or was cancelled.
   package static let deadlineExceeded = ExpositionError(
-    location: .whole, reason: "it could not be read in time")
+    location: .whole, reason: "parsing timed out")
 
   package var description: String {
     switch location {

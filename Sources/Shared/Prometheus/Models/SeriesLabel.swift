@@ -8,9 +8,9 @@ package struct SeriesLabel: Hashable, Sendable, Comparable {
     self.value = value
   }
 
-  package static func == (one: SeriesLabel, other: SeriesLabel) -> Bool {
-    ByteExactString(one.name) == ByteExactString(other.name)
-      && ByteExactString(one.value) == ByteExactString(other.value)
+  package static func == (lhs: SeriesLabel, rhs: SeriesLabel) -> Bool {
+    ByteExactString(lhs.name) == ByteExactString(rhs.name)
+      && ByteExactString(lhs.value) == ByteExactString(rhs.value)
   }
 
   package func hash(into hasher: inout Hasher) {
@@ -18,9 +18,9 @@ package struct SeriesLabel: Hashable, Sendable, Comparable {
     hasher.combine(ByteExactString(value))
   }
 
-  package static func < (one: SeriesLabel, other: SeriesLabel) -> Bool {
-    let names = (ByteExactString(one.name), ByteExactString(other.name))
+  package static func < (lhs: SeriesLabel, rhs: SeriesLabel) -> Bool {
+    let names = (ByteExactString(lhs.name), ByteExactString(rhs.name))
     return names.0 == names.1
-      ? ByteExactString(one.value) < ByteExactString(other.value) : names.0 < names.1
+      ? ByteExactString(lhs.value) < ByteExactString(rhs.value) : names.0 < names.1
   }
 }
