@@ -45,7 +45,8 @@ struct Release: AsyncParsableCommand {
     var count = 0
     for case .released(let permit) in releases {
       count += 1
-      print("released the permit of \(permit.holder.map { "Pod \($0.displayName)" } ?? "no name")")
+      let holder = permit.holder.map { "Pod \($0.displayName)" } ?? "an unnamed holder";
+      print("released the permit of \(holder)")
     }
     if count == 0 {
       let target = pod.map { "a permit of Pod \($0)" } ?? "that permit"

@@ -45,12 +45,12 @@ struct Webhook: AsyncParsableCommand {
     let claims = PermitClaimProvider(
       semaphore: Semaphore(
         store: permits, locks: locks, name: AtLeastSemaphorePodHook.name, time: SystemTime()),
-      locks: locks, claimTime: configuration.claimTime, heartbeatInterval: heartbeatInterval,
+      locks: locks, claimTTL: configuration.claimTTL, heartbeatInterval: heartbeatInterval,
       gauges: gauges)
     let process = try await WebhookProcess(
       configuration: configuration, cluster: clusterConfiguration, identity: identity,
       template: template, claims: claims,
-      claimTime: min(configuration.claimTime, permits.staleAfter),
+      claimTTL: min(configuration.claimTTL, permits.staleAfter),
       store: .semaphores(permits, locks: locks, history: gauges.history), services: [gauges],
       telemetry: telemetry)
     try await process.run()

@@ -57,7 +57,7 @@ struct Release: AsyncParsableCommand {
     case .tokenMismatch:
       throw FatalError("not released: another token holds \(lockKey)")
     case .taken(let record):
-      let pod = record.holder.map { "Pod \($0.displayName)" } ?? "another"
+      let pod = record.holder.map { "Pod \($0.displayName)" } ?? "another holder"
       throw FatalError("not released: \(pod) took \(lockKey) in the meantime")
     }
   }

@@ -42,11 +42,11 @@ struct Webhook: AsyncParsableCommand {
       clientName: "exactly-one-pod-webhook", eventLoopGroup: MultiThreadedEventLoopGroup.singleton,
       logger: telemetry.logger)
     let claims = LockClaimProvider(
-      store: lockStore, claimTime: template.usesNativeSidecar ? configuration.claimTime : nil,
+      store: lockStore, claimTTL: template.usesNativeSidecar ? configuration.claimTTL : nil,
       releaseDelay: releaseDelay)
     let process = try await WebhookProcess(
       configuration: configuration, cluster: clusterConfiguration, identity: identity,
-      template: template, claims: claims, claimTime: configuration.claimTime,
+      template: template, claims: claims, claimTTL: configuration.claimTTL,
       store: .locks(lockStore), telemetry: telemetry)
     try await process.run()
   }

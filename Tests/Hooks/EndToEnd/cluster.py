@@ -75,7 +75,7 @@ class Cluster:
 
     @functools.cached_property
     def _context(self):
-        """Name and address, as kubectl uses them."""
+        """Returns the name and address of kubectl's current context."""
         found = json.loads(self.kubectl("config", "view", "--minify", "--output=json"))
         return found["current-context"], found["clusters"][0]["cluster"]["server"]
 
@@ -168,7 +168,7 @@ class Cluster:
         if context == "minikube":
             return "host.minikube.internal"
         with socket.socket(socket.AF_INET, socket.SOCK_DGRAM) as probe:
-            # Sends nothing, but chooses the address to come from.
+            # Connecting a UDP socket sends nothing, but selects the source address.
             probe.connect((server.hostname, server.port or 443))
             return probe.getsockname()[0]
 

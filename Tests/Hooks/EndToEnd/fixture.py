@@ -68,7 +68,9 @@ def shared():
 
 
 class Case(unittest.TestCase):
-    """Tests have names and keys of their own, so that they can share the rest."""
+    """The base class of the tests. Each test uses unique names and keys, so that all can share one
+    cluster.
+    """
 
     # Whether the tests need workload controllers to create Pods.
     needs_controllers = False

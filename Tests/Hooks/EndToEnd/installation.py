@@ -1,4 +1,4 @@
-"""The hooks, installed as cluster/manifests renders them. Only what has to be different here is changed."""
+"""Installs the hooks from cluster/manifests, changing only what a local run requires."""
 
 import functools
 import pathlib
@@ -56,7 +56,7 @@ class Installation:
         deployment = rendered(self.name)["Deployment", self.name]
         container = deployment["spec"]["template"]["spec"]["containers"][0]
         environment = {entry["name"]: SERVER.sub(self._redis, entry["value"]) for entry in container["env"]}
-        # In place of what a kubelet mounts.
+        # Replaces the volume that a kubelet would mount.
         environment["KUBECONFIG"] = str(self.kubeconfig)
         environment |= {"REDIS_TIMEOUT": redis_timeout, "CLAIM_SECONDS": "3600"}
         listens = "127.0.0.1" if self.host.startswith("127.") else "0.0.0.0"

@@ -57,7 +57,7 @@ class RunningPod:
             if container["name"].endswith("-sidecar"):
                 sidecar = Sidecar(pod, container)
                 self.sidecars.append(sidecar)
-                # The next one starts when this one's gate is open.
+                # The next sidecar starts when this one's startup probe succeeds.
                 sidecar.wait_until(sidecar.is_open, f"{self.name}: the gate of {container['name']} opens")
         self.report("Running", True)
 
@@ -66,12 +66,12 @@ class RunningPod:
             "phase": phase, "conditions": [{"type": "Ready", "status": str(ready)}], **more})
 
     def finish(self):
-        """Its application ends by itself, as that of a Job does."""
+        """Completes the Pod, as when a Job's application exits."""
         self._release()
         self.report("Succeeded", False)
 
     def end(self):
-        """After the Pod has been deleted: ends what runs, then tells the API server that it is gone."""
+        """Stops the containers of a deleted Pod, then removes it from the API server."""
         self._release()
         self.remove()
 

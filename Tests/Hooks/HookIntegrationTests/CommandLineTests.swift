@@ -36,7 +36,7 @@ import Testing
     #expect(try await run(["sidecar", "-h"]).text == help.text)
   }
 
-  struct WrongOption: Sendable, CustomTestStringConvertible {
+  struct InvalidOptionCase: Sendable, CustomTestStringConvertible {
     let arguments: [String]
     let mentions: [String]
     var environment: [String: String] = [:]
@@ -45,33 +45,33 @@ import Testing
   }
 
   @Test(arguments: [
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["webhook", "--port", "70000"], mentions: ["--port", "'70000'", "0 to 65535"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["status", "key-without-namespace"],
       mentions: ["KEY", "'key-without-namespace'", "<namespace>/<key>"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["status", "--output", "text"],
       mentions: ["--output", "'text'", "table, wide, json"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["status", "--lock-mode", "paper"],
       mentions: ["--lock-mode", "'paper'", "redlock"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["release", "ns/key"], mentions: ["--value TOKEN or --force is missing"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["release", "ns/key", "--value", "x", "--force"],
       mentions: ["--value and --force are mutually exclusive"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["sidecar", "ns/key", "token"], mentions: ["POD_UID"], environment: ["POD_UID": ""]
     ),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["webhook"], mentions: ["--port", "PORT", "'x'", "0 to 65535"],
       environment: ["PORT": "x"]),
-    WrongOption(arguments: ["webhook", "--no-such-option"], mentions: ["--no-such-option"]),
-    WrongOption(arguments: ["no-such-command"], mentions: ["no-such-command"]),
-    WrongOption(arguments: ["sidecar"], mentions: ["unlock-key"]),
+    InvalidOptionCase(arguments: ["webhook", "--no-such-option"], mentions: ["--no-such-option"]),
+    InvalidOptionCase(arguments: ["no-such-command"], mentions: ["no-such-command"]),
+    InvalidOptionCase(arguments: ["sidecar"], mentions: ["unlock-key"]),
   ])
-  func invalidOptionExitsWith64AndOneLine(_ wrong: WrongOption) async throws {
+  func invalidOptionExitsWith64AndOneLine(_ wrong: InvalidOptionCase) async throws {
     let result = try await run(wrong.arguments, environment: wrong.environment)
     #expect(result.status == .exited(64))
     #expect(result.lines.count == 1, "\(result.text)")

@@ -85,7 +85,8 @@ import Testing
       let next = kubelet.apply(try Manifest(guardedPod("next", key: "ungated")))
       _ = try await next.refusal()
       let deleted = ContinuousClock.now
-      // The sidecar goes by the Pod's own grace period. The kubelet waits longer before it kills.
+      // The sidecar uses the Pod's own grace period. The kubelet waits longer before it sends
+      // SIGKILL.
       try await pod.delete(gracePeriod: .seconds(120))
       let stopped = try await pod.wait(for: .appStopped).at
       // The sidecar has one second to release. If that fails, the lease runs out.

@@ -73,7 +73,7 @@ import Testing
     if let lock = try? await lock { #expect(!lock.held && lock.fencingToken == nil) }
     try await pod.wait(for: .sidecarExited(.exited(42)))
     try await pod.wait(for: .appStopped)
-    // Everything starts again, behind a closed gate.
+    // All containers restart, and the application waits for the startup probe.
     try await pod.wait(for: .sidecarStarted, count: 2)
     try await expectWaiting(pod)
     #expect(pod.count(.gateOpen) == 1 && usurper.isAppRunning)

@@ -58,11 +58,11 @@ import Testing
 
   @Test func wrongPasswordOrCAIsReportedWithoutLeakingIt() async throws {
     try await withRedis { processes, certificates, address in
-      let strangers = try TestCertificates(directory: processes.newDirectory("strangers"))
+      let otherCA = try TestCertificates(directory: processes.newDirectory("strangers"))
       let wrong = "not-\(Self.password)"
       for (authority, password, mention) in [
         (certificates.authorityPath, wrong, "WRONGPASS"),
-        (strangers.authorityPath, Self.password, "CERTIFICATE"),
+        (otherCA.authorityPath, Self.password, "CERTIFICATE"),
       ] {
         let status = try await processes.run(
           ["status", "--redis-addresses", address, "--redis-ca-file", authority],

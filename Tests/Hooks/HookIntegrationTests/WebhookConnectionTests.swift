@@ -70,7 +70,7 @@ import Testing
   @Test(arguments: [(["--enable-http2"], HTTPVersion.http2), ([], HTTPVersion.http1_1)])
   func http2IsServedOnlyIfEnabled(_ flags: [String], _ version: HTTPVersion) async throws {
     try await withHook(flags) { hook, certificates, _ in
-      // This client offers both.
+      // This client offers both protocols.
       try await withClient(trusting: certificates.authorityPath) { client in
         let reply = try await client.post(hook.address, plain)
         #expect(reply.version == version)
@@ -87,16 +87,16 @@ import Testing
   @Test func clientCARestrictsClients() async throws {
     try await withLocalProcesses { processes in
       let clients = try TestCertificates(directory: processes.newDirectory("clients"))
-      let strangers = try TestCertificates(directory: processes.newDirectory("strangers"))
+      let otherCA = try TestCertificates(directory: processes.newDirectory("strangers"))
       let friend = try clients.issue(commonName: "kube-apiserver")
-      let stranger = try strangers.issue(commonName: "kube-apiserver")
+      let untrusted = try otherCA.issue(commonName: "kube-apiserver")
       try await withHook(["--client-ca-file", clients.authorityPath]) { hook, certificates, _ in
         let authority = certificates.authorityPath
         let status = try await withClient(
           trusting: authority, identity: (friend.certificate, friend.key)
         ) { try await $0.post(hook.address, plain).status }
         #expect(status == 200)
-        for identity in [nil, (certificate: stranger.certificate, key: stranger.key)] {
+        for identity in [nil, (certificate: untrusted.certificate, key: untrusted.key)] {
           await #expect(throws: (any Error).self) {
             try await withClient(trusting: authority, identity: identity) {
               _ = try await $0.post(hook.address, plain)

@@ -75,7 +75,7 @@ import Testing
   }
 
   /// The user of kubectl gives up while the store is frozen, so that Pod will never start.
-  @Test func aCallerThatHangsUpLeavesNoClaim() async throws {
+  @Test func disconnectedCallerLeavesNoClaim() async throws {
     try await withFrozenMajority { cluster in
       let body = String(decoding: review(guardedPod("gone", key: "gone")).encoded, as: UTF8.self)
       try await RawConnection.with(port: cluster.hook.port) { connection in

@@ -104,7 +104,7 @@ package struct Manifest: Sendable {
   // MARK: - YAML
 
   /// Reads all Deployments, Jobs and Pods of a YAML text with any number of documents; other
-  /// kinds are passed over.
+  /// kinds are skipped.
   package static func all(parsing yaml: String) throws -> [Manifest] {
     var manifests: [Manifest] = []
     do {

@@ -167,7 +167,7 @@ package final class RunningPod: Sendable {
   /// ordinary container), then to the sidecars in reverse order; SIGKILL when the grace period is
   /// over. Returns once nothing of it runs.
   ///
-  /// Without `gracePeriod` the Pod's own counts.
+  /// `gracePeriod` defaults to the Pod's own.
   package func delete(gracePeriod: Duration? = nil) async throws {
     let grace = gracePeriod ?? self.gracePeriod
     state.update { $0.ending = .stop }
@@ -183,8 +183,8 @@ package final class RunningPod: Sendable {
     }
   }
 
-  /// Lets the applications end by themselves, successfully, as those of a Job do; the sidecars get
-  /// SIGTERM, and the Pod stops.
+  /// Makes the applications exit successfully, as in a Job. The sidecars then get SIGTERM, and the
+  /// Pod stops.
   package func finishApplications() {
     state.update { $0.ending = .stop }
     for process in state.current.applications.values { process.signal(.kill) }
@@ -339,7 +339,7 @@ package final class RunningPod: Sendable {
     return process
   }
 
-  /// Ends every container, so that all start again from the first init container on.
+  /// Stops every container, so that the Pod restarts from its first init container.
   private func restartAll() async {
     let sidecars = state.update { state in
       if state.ending == nil { state.ending = .restart }
@@ -394,8 +394,8 @@ package final class RunningPod: Sendable {
     if allFinished { finishApplications() }
   }
 
-  /// Stops the applications whenever their liveness probe fails, and starts them again (the fence
-  /// `liveness`). All of them, as one lost lock fails all their probes.
+  /// Implements the `liveness` fence: restarts the applications when their liveness probe fails. A
+  /// lost lock fails every probe, so they all restart together.
   private func runLivenessProbe(by probe: Probe) async {
     while !isEnding {
       let isAlive = await probe.succeeds(

@@ -63,7 +63,7 @@ package final class Workload: Sendable {
     }
   }
 
-  /// Deletes the Pod gracefully and makes no other (`replicas: 0`).
+  /// Deletes the Pod gracefully without replacing it (`replicas: 0`).
   package func scaleDown() async throws {
     state.update { $0.isWanted = false }
     try await pods.last?.delete()
@@ -77,7 +77,7 @@ package final class Workload: Sendable {
   // MARK: The controller
 
   /// Creates a Pod whenever one is wanted and none exists. A Pod whose node died still exists: it
-  /// takes minutes until Kubernetes gives it up.
+  /// takes minutes until Kubernetes evicts it.
   func control() async {
     while !Task.isCancelled {
       guard (try? await state.first(where: { $0.isWanted ? true : nil })) != nil else { return }

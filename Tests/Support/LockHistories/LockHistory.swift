@@ -93,7 +93,7 @@ package struct LockHistory: Sendable {
   private var contradictions: [LockFinding] {
     let completed = statements.sorted { $0.answered < $1.answered }
     var next = completed.startIndex
-    // For each holder the first statement of its greatest token.
+    // Each holder's first report of its greatest token.
     var greatest: [String: Statement] = [:]
     var seen: Set<Write> = []
     var findings: [LockFinding] = []

@@ -16,12 +16,12 @@ final class Demonstration {
   private struct Run {
     let pod: RunningPod
     let key: String
-    /// Nil for a Pod with a permit of a semaphore.
+    /// The fencing token; `nil` for a Pod that holds a permit.
     let token: Int?
     var end: String
   }
 
-  /// - Parameter examples: the folder of the applications, each with its examples.
+  /// - Parameter examples: The `cluster/applications` directory.
   init(executables: HookExecutables, examples: String) {
     self.executables = executables
     self.examples = examples
@@ -39,7 +39,7 @@ final class Demonstration {
   /// Runs all scenarios and returns whether every check passed.
   func run() async -> Bool {
     narrator.plain("exactly-one-pod-hook: of the Pods that share a key, at most one runs.")
-    narrator.plain("at-least-semaphore-pod-hook: N Pods of a key can run, whatever crashes.")
+    narrator.plain("at-least-semaphore-pod-hook: N Pods per key can run, even after crashes.")
     do {
       let locks = "\(examples)/exactly-one-pod-hook/examples"
       // Shorten the leases and the Jobs to keep the demo quick.
@@ -257,7 +257,7 @@ final class Demonstration {
     _ = try await lock(of: next, "is waited for") { _ in
       next.sidecarOutput.contains { $0.contains("waiting for the lock") }
     }
-    narrator.check(!next.isAppRunning, "\(next.name) is admitted too, and waits behind its gate")
+    narrator.check(!next.isAppRunning, "\(next.name) is admitted too, and waits for the lock")
 
     try await active.scaleDown()
     note(end: "graceful stop")
@@ -265,7 +265,7 @@ final class Demonstration {
     let gap = try await opened - holder.wait(for: .sidecarTerminating).at
     narrator.check(
       gap > .zero,
-      "its gate opened \(brief(gap)) after the sidecar of \(active.name) got SIGTERM")
+      "it was allowed to start \(brief(gap)) after the sidecar of \(active.name) got SIGTERM")
     let probes = try await (opened - next.wait(for: .sidecarStarted).at) / Self.probePeriod
     narrator.say(
       "a kubelet, which probes once a second, would have seen that "
@@ -329,7 +329,7 @@ final class Demonstration {
     narrator.check(refusal.code == 403, "the third Pod is refused: \(refusal.message)")
 
     frozen.signalSidecars(.stop)
-    narrator.say("the sidecar of \(frozen.name) freezes (SIGSTOP); its application runs on")
+    narrator.say("the sidecar of \(frozen.name) freezes (SIGSTOP); its application keeps running")
     let newcomer = try await run(third, key)
     narrator.check(
       frozen.isAppRunning && dying.isAppRunning,
@@ -367,7 +367,7 @@ final class Demonstration {
     narrator.check(
       !pod.isAppRunning,
       "the sidecar resumes and finds no free permit, so it stops its Pod's containers "
-        + "(exit 42) \(brief(stopped.at - woken)) later; they wait behind the gate")
+        + "(exit 42) \(brief(stopped.at - woken)) later; they wait for a permit")
     let answer = try await status(key, in: cluster, output: "json").joined()
     let overLength = try JSONValue(parsing: answer).array?.first?["overLengthMilliseconds"]?.integer
     narrator.check(
@@ -442,8 +442,8 @@ final class Demonstration {
       return false
     }
     narrator.plain(
-      "Never two Pods of a lock at once, and the fencing tokens only grew; never fewer permits of "
-        + "the semaphore than promised. \(seconds(.now - narrator.start)) in all.")
+      "No two Pods held the same lock at once, fencing tokens only increased, and the semaphore "
+        + "lost no permits. Total time: \(seconds(.now - narrator.start)).")
     return true
   }
 

@@ -1,7 +1,7 @@
 import Glibc
 import LocalKubelet
 
-// Shows the hooks at work: `demo [EXECUTABLES [APPLICATIONS]]`, both folders.
+// Usage: `demo [EXECUTABLES [APPLICATIONS]]`. Both arguments are directories.
 let arguments = CommandLine.arguments.dropFirst()
 let demonstration = Demonstration(
   executables: HookExecutables(directory: arguments.first ?? Demonstration.ownDirectory),

@@ -5,7 +5,7 @@ package struct LockClaimProvider: ClaimProvider {
   private let store: any LockStore
   /// How long a claim lasts if no sidecar takes it over. `nil` uses the Pod's `expiration`, for
   /// sidecars that start together with the application.
-  private let claimTime: Duration?
+  private let claimTTL: Duration?
   /// How long a lock stays held after its sidecar releases it.
   private let releaseDelay: Duration
   /// Returns Unix time in seconds.
@@ -16,11 +16,11 @@ package struct LockClaimProvider: ClaimProvider {
   private static let minimumSafeExpiration = 10
 
   package init(
-    store: any LockStore, claimTime: Duration?, releaseDelay: Duration = .zero,
+    store: any LockStore, claimTTL: Duration?, releaseDelay: Duration = .zero,
     wallClock: @escaping @Sendable () -> Int = { WallClock.now.seconds }
   ) {
     self.store = store
-    self.claimTime = claimTime
+    self.claimTTL = claimTTL
     self.releaseDelay = releaseDelay
     self.wallClock = wallClock
   }
@@ -33,7 +33,7 @@ package struct LockClaimProvider: ClaimProvider {
   package func acquire(
     _ key: NamespacedKey, _ annotations: PodAnnotations, for holder: Holder, deadline: Duration
   ) async throws -> ClaimResult {
-    let ttl = claimTime ?? .seconds(annotations.expiration)
+    let ttl = claimTTL ?? .seconds(annotations.expiration)
     switch try await store.acquire(key, as: holder, ttl: ttl, deadline: deadline) {
     case .granted(let lease): return .granted(lease.token, fencingToken: lease.fencingToken)
     case .taken(let owner): return taken(owner, holder)
@@ -73,22 +73,22 @@ package struct LockClaimProvider: ClaimProvider {
     // Each container needs time to stop, but the margin may use at most a third of the lease.
     let desiredMargin = 3 + 2 * otherContainers
     let margin = min(desiredMargin, max(expiration / 3, 0))
-    var terms = SidecarArguments(arguments: [
+    var sidecar = SidecarArguments(arguments: [
       "--expiration-seconds", String(expiration), "--fence-margin-seconds", String(margin),
     ])
     if releaseDelay > .zero {
-      terms.arguments += ["--release-delay-seconds", String(releaseDelay.components.seconds)]
+      sidecar.arguments += ["--release-delay-seconds", String(releaseDelay.components.seconds)]
     }
     if expiration < Self.minimumSafeExpiration {
-      terms.warnings.append(
+      sidecar.warnings.append(
         "expiration \(expiration) is below \(Self.minimumSafeExpiration): "
           + "a slow node or store can cost a healthy Pod its lock")
     }
     if margin < desiredMargin {
-      terms.warnings.append(
-        "expiration \(expiration) is short for \(otherContainers + 1) containers: the lock is "
-          + "given up only \(margin) s before it could run out")
+      sidecar.warnings.append(
+        "expiration \(expiration) is short for \(otherContainers + 1) containers: they have only "
+          + "\(margin) s to stop before the lock can expire")
     }
-    return terms
+    return sidecar
   }
 }

@@ -5,7 +5,7 @@ package struct PermitClaimProvider: ClaimProvider {
   private let semaphore: Semaphore
   private let locks: any LockStore
   /// How long a claim lasts if no sidecar takes it over.
-  private let claimTime: Duration
+  private let claimTTL: Duration
   private let heartbeatInterval: Duration
   private let gauges: SemaphoreGauges
 
@@ -16,12 +16,12 @@ package struct PermitClaimProvider: ClaimProvider {
   ///   - locks: The lock store that `semaphore` uses.
   ///   - gauges: Notified of each semaphore for which a permit is requested.
   package init(
-    semaphore: Semaphore, locks: any LockStore, claimTime: Duration, heartbeatInterval: Duration,
+    semaphore: Semaphore, locks: any LockStore, claimTTL: Duration, heartbeatInterval: Duration,
     gauges: SemaphoreGauges
   ) {
     self.semaphore = semaphore
     self.locks = locks
-    self.claimTime = claimTime
+    self.claimTTL = claimTTL
     self.heartbeatInterval = heartbeatInterval
     self.gauges = gauges
   }
@@ -37,7 +37,7 @@ package struct PermitClaimProvider: ClaimProvider {
     gauges.track(key)
     let result = try await semaphore.take(
       key, length: annotations.length, lockTime: .seconds(annotations.expiration), as: holder,
-      lifetime: min(claimTime, semaphore.store.staleAfter), deadline: deadline)
+      lifetime: min(claimTTL, semaphore.store.staleAfter), deadline: deadline)
     switch result {
     case .granted(let token): return .granted(token, fencingToken: nil)
     case .exhausted(let counts): return exhausted(counts, annotations.length)

@@ -55,7 +55,7 @@ struct PodAdmission: Sendable {
         return refuse(.windows, .denied("windows pods are not supported"), key, pod)
       }
       guard !request.namespace.isEmpty else {
-        return refuse(.ambiguous, .denied("the request names no namespace"), nil, pod)
+        return refuse(.ambiguous, .denied("the request has no namespace"), nil, pod)
       }
       let decision = GuardedPodAdmission(
         admission: self, request: request, pod: guarded, annotations: annotations,

@@ -8,7 +8,7 @@ import Synchronization
 /// supported way to stop a Pod that has lost its lock.
 final class FenceDetector: Service {
   /// The first Kubernetes version that accepts `RestartAllContainers`.
-  static let firstVersion = KubernetesVersion(major: 1, minor: 36)
+  static let restartAllVersion = KubernetesVersion(major: 1, minor: 36)
   private static let interval = Duration.seconds(3600)
   private static let retryInterval = Duration.seconds(10)
 
@@ -16,7 +16,7 @@ final class FenceDetector: Service {
   private let time: any MonotonicTime
   private let logger: Logger
   /// `nil` until the version has been read.
-  private let known = Mutex<Fence?>(nil)
+  private let detected = Mutex<Fence?>(nil)
 
   init(
     time: any MonotonicTime, logger: Logger,
@@ -28,19 +28,19 @@ final class FenceDetector: Service {
   }
 
   /// The detected fence. Defaults to the strongest one while the version is unknown.
-  var current: Fence { known.withLock { $0 } ?? .restartAll }
+  var current: Fence { detected.withLock { $0 } ?? .restartAll }
 
   /// Reads the API server's version and returns whether that succeeded.
   @discardableResult
   func refresh() async -> Bool {
     do {
       let version = try await version()
-      let fence = version < Self.firstVersion ? Fence.liveness : .restartAll
-      let last = known.withLock { known in
-        defer { known = fence }
-        return known
+      let fence = version < Self.restartAllVersion ? Fence.liveness : .restartAll
+      let previous = detected.withLock { detected in
+        defer { detected = fence }
+        return detected
       }
-      if last != fence {
+      if previous != fence {
         logger.notice(
           "fence chosen by the API server's version",
           metadata: ["version": "\(version)", "fence": "\(fence.rawValue)"])
@@ -48,7 +48,7 @@ final class FenceDetector: Service {
       return true
     } catch {
       logger.warning(
-        "the API server's version is not known",
+        "could not read the API server's version",
         metadata: ["fence": "\(current.rawValue)", "reason": "\(error)"])
       return false
     }
@@ -56,7 +56,7 @@ final class FenceDetector: Service {
 
   func run() async throws {
     try? await cancelWhenGracefulShutdown {
-      var isKnown = self.known.withLock { $0 } != nil
+      var isKnown = self.detected.withLock { $0 } != nil
       while true {
         try await self.time.sleep(for: isKnown ? Self.interval : Self.retryInterval)
         isKnown = await self.refresh()

@@ -49,7 +49,7 @@ package struct SidecarTemplate: Sendable {
         "sidecars are ordinary containers: applications can run without their lock"
       )
     } else if fence == .none {
-      logger.warning("there is no fence: nothing stops an application whose lock is lost")
+      logger.warning("fencing is off: an application keeps running after its lock is lost")
     }
   }
 

@@ -46,9 +46,10 @@ extension KeyReport {
 
   /// The display order: keys with waiters first, then by oldest holder, then by name.
   static func isBefore(_ left: Self, _ right: Self) -> Bool {
-    let (isFirst, isSecond) = (left.waitingCount > 0, right.waitingCount > 0)
-    if isFirst != isSecond { return isFirst }
-    let (one, other) = (left.since, right.since)
-    return one == other ? left.key.description < right.key.description : one < other
+    let (leftHasWaiters, rightHasWaiters) = (left.waitingCount > 0, right.waitingCount > 0)
+    if leftHasWaiters != rightHasWaiters { return leftHasWaiters }
+    let (leftSince, rightSince) = (left.since, right.since)
+    return leftSince == rightSince
+      ? left.key.description < right.key.description : leftSince < rightSince
   }
 }

@@ -162,7 +162,7 @@ struct OperatorPage: Sendable {
   private func total(
     _ name: String, _ number: Int, _ html: inout HTMLWriter, isHighlighted: Bool = false
   ) {
-    html.element("div", ["class": isHighlighted ? "loud" : nil]) { html in
+    html.element("div", ["class": isHighlighted ? "highlight" : nil]) { html in
       html.element("dt", name)
       html.element("dd", HumanFormat.count(number))
     }
@@ -174,7 +174,7 @@ struct OperatorPage: Sendable {
       html.markup("<h2 id=\"store\">Store</h2>")
       html.element("ul", ["class": "servers"]) { html in
         for server in servers {
-          html.element("li", ["class": server.error == nil ? "well" : "bad"]) { html in
+          html.element("li", ["class": server.error == nil ? "healthy" : "bad"]) { html in
             html.element("span", server.name)
             html.element("span", ["class": "state"], server.error ?? "healthy")
           }
@@ -241,7 +241,7 @@ struct OperatorPage: Sendable {
     // instead.
     html.element("p", ["role": "status", "id": "error", "class": "error"]) { html in
       if let error {
-        html.element("strong", contents == nil ? "The store is unavailable." : "Old data.")
+        html.element("strong", contents == nil ? "The store is unavailable." : "Stale data.")
         html.text(" " + error, limit: 1000)
       }
     }
@@ -304,7 +304,7 @@ struct OperatorPage: Sendable {
       }
       write(key.holders, as: "ul", named: "Held by", to: &html)
     }
-    html.element("div", ["class": "line"]) { html in
+    html.element("div", ["class": "queue"]) { html in
       if key.waiting.total > 0 {
         html.element("p", ["class": "waiting"], "\(HumanFormat.count(key.waiting.total)) waiting")
         write(key.waiting, as: "ol", named: "Waiting", to: &html)
@@ -325,15 +325,17 @@ struct OperatorPage: Sendable {
 
   private func write(_ pod: Pod, to html: inout HTMLWriter) {
     html.element("span", ["class": "name"], pod.name)
-    let lease = pod.leaseLeft.map { $0 > 0 ? "lease \(HumanFormat.time($0)) left" : "lease over" }
-    let facts = [
+    let lease = pod.leaseLeft.map {
+      $0 > 0 ? "lease \(HumanFormat.time($0)) left" : "lease expired"
+    }
+    let details = [
       pod.isStarting ? "starting" : nil, pod.node, pod.age.map { "for \(HumanFormat.time($0))" },
       lease,
     ].compactMap(\.self)
-    html.element("span", ["class": "facts"]) { html in
-      for fact in facts {
+    html.element("span", ["class": "details"]) { html in
+      for detail in details {
         html.markup(" ")
-        html.element("span", fact)
+        html.element("span", detail)
       }
     }
   }
@@ -348,19 +350,19 @@ struct OperatorPage: Sendable {
       html.text(length > 0 ? " of \(HumanFormat.count(length, "permit", "permits"))" : " permits")
     }
     let known = usage.history.compactMap(\.self)
-    guard let most = known.max(), known.count > 1 else { return }
-    let top = max(most, length, 1)
+    guard let peak = known.max(), known.count > 1 else { return }
+    let maximum = max(peak, length, 1)
     html.element(
       "svg",
       [
         "viewBox": "0 0 \(usage.history.count) 32", "preserveAspectRatio": "none", "role": "img",
-        "aria-label": "In the last hour at most \(HumanFormat.count(most)) in use.",
+        "aria-label": "In the last hour at most \(HumanFormat.count(peak)) in use.",
       ]
     ) { html in
-      html.open("path", ["class": "used", "d": Self.area(usage.history, top: top)])
+      html.open("path", ["class": "used", "d": Self.area(usage.history, maximum: maximum)])
       html.markup("</path>")
       if length > 0 {
-        let height = Self.height(length, top: top)
+        let height = Self.height(length, maximum: maximum)
         html.open("path", ["class": "length", "d": "M0 \(height)H\(usage.history.count)"])
         html.markup("</path>")
       }
@@ -368,15 +370,17 @@ struct OperatorPage: Sendable {
   }
 
   /// The SVG path of the chart: one bar per sample, with gaps for unknown samples.
-  private static func area(_ history: [Int?], top: Int) -> String {
+  private static func area(_ history: [Int?], maximum: Int) -> String {
     history.enumerated().reduce(into: "") { path, sample in
       guard let value = sample.element, value > 0 else { return }
-      path += "M\(sample.offset) 32V\(height(value, top: top))h1V32z"
+      path += "M\(sample.offset) 32V\(height(value, maximum: maximum))h1V32z"
     }
   }
 
   /// The y coordinate of `value` in the 32-unit-high chart, leaving a margin for the limit line.
-  private static func height(_ value: Int, top: Int) -> Int { 31 - 29 * min(value, top) / top }
+  private static func height(_ value: Int, maximum: Int) -> Int {
+    31 - 29 * min(value, maximum) / maximum
+  }
 
   // MARK: - Content Security Policy
 

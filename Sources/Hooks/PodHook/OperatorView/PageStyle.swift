@@ -24,10 +24,10 @@ enum PageStyle {
     a:not(:hover) { text-decoration: none; }
     :focus-visible { outline: 2px solid var(--link); outline-offset: 2px; border-radius: 4px; }
     .quiet { color: var(--quiet); font-weight: 400; }
-    p.quiet, .facts { font-size: .8125rem; }
-    .facts { display: block; color: var(--quiet); }
-    .facts span { white-space: nowrap; }
-    .facts span:not(:last-child)::after { content: " ·"; }
+    p.quiet, .details { font-size: .8125rem; }
+    .details { display: block; color: var(--quiet); }
+    .details span { white-space: nowrap; }
+    .details span:not(:last-child)::after { content: " ·"; }
     .name { font-weight: 600; unicode-bidi: isolate; }
 
     header { display: flex; flex-wrap: wrap; gap: .75rem 2rem; justify-content: space-between; }
@@ -36,7 +36,7 @@ enum PageStyle {
     dl div { display: flex; flex-direction: column-reverse; }
     dd { font-size: 1.625rem; font-weight: 650; line-height: 1.1; }
     dt { color: var(--quiet); font-size: .8125rem; }
-    .loud dd { color: var(--warn); }
+    .highlight dd { color: var(--warn); }
 
     main {
       display: grid; grid-template-columns: minmax(0, 1fr) 21rem; gap: 1.5rem; margin-top: 1.25rem;
@@ -66,14 +66,14 @@ enum PageStyle {
     }
     .list > li + li, .events li + li, .servers li + li { border-top: 1px solid var(--line); }
     h2 { font-size: .9375rem; line-height: inherit; }
-    .holders li + li, .line li + li { margin-top: .25rem; }
-    .line p.waiting {
+    .holders li + li, .queue li + li { margin-top: .25rem; }
+    .queue p.waiting {
       display: inline-block; margin-bottom: .25rem; padding: 0 .5rem; border-radius: 99px;
       background: var(--warn-back); color: var(--warn); font-size: .8125rem; font-weight: 600;
     }
-    .line ol { counter-reset: place; }
-    .line li { counter-increment: place; padding-left: 1.5rem; }
-    .line li::before {
+    .queue ol { counter-reset: place; }
+    .queue li { counter-increment: place; padding-left: 1.5rem; }
+    .queue li::before {
       content: counter(place); float: left; margin-left: -1.5rem; color: var(--quiet);
     }
     svg {
@@ -90,7 +90,7 @@ enum PageStyle {
     .servers li::before { content: "●"; margin-right: .5rem; color: var(--good); }
     .servers .bad::before { content: "▲"; color: var(--bad); }
     .state { display: block; padding-left: 1.25rem; color: var(--quiet); }
-    .well .state { position: absolute; clip-path: inset(50%); }
+    .healthy .state { position: absolute; clip-path: inset(50%); }
     .events time { color: var(--quiet); }
     .events span { display: inline-block; }
     .events b { font-weight: 600; }
@@ -102,7 +102,7 @@ enum PageStyle {
     @media (max-width: 64rem) { main { grid-template-columns: minmax(0, 1fr); } }
     @media (max-width: 40rem) {
       .list > li { grid-template-columns: minmax(0, 1fr); gap: .375rem; }
-      .line:empty { display: none; }
+      .queue:empty { display: none; }
     }
     """
 }

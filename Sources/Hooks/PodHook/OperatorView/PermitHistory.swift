@@ -11,7 +11,7 @@ package final class PermitHistory: Sendable {
   }
 
   static let steps = 120
-  private static let stepTime = Duration.seconds(30)
+  private static let stepDuration = Duration.seconds(30)
 
   private let samples = Mutex<[NamespacedKey: Samples]>([:])
 
@@ -19,17 +19,17 @@ package final class PermitHistory: Sendable {
   func record(_ inUse: Int, of key: NamespacedKey, at now: Duration) {
     let step = Self.step(now)
     samples.withLock { samples in
-      var known = samples[key] ?? Samples(step: step - 1)
-      let missed = min(step - known.step, Self.steps)
+      var series = samples[key] ?? Samples(step: step - 1)
+      let missed = min(step - series.step, Self.steps)
       if missed > 0 {
-        known.values += Array(repeating: -1, count: missed)
-        known.values.removeFirst(max(known.values.count - Self.steps, 0))
-        known.step = step
+        series.values += Array(repeating: -1, count: missed)
+        series.values.removeFirst(max(series.values.count - Self.steps, 0))
+        series.step = step
       }
-      if let last = known.values.indices.last {
-        known.values[last] = max(known.values[last], Int32(clamping: inUse))
+      if let last = series.values.indices.last {
+        series.values[last] = max(series.values[last], Int32(clamping: inUse))
       }
-      samples[key] = known
+      samples[key] = series
     }
   }
 
@@ -37,12 +37,12 @@ package final class PermitHistory: Sendable {
 
   /// One value per step, oldest first. Empty if the key has no samples.
   func values(of key: NamespacedKey, at now: Duration) -> [Int?] {
-    guard let known = samples.withLock({ $0[key] }) else { return [] }
-    let missed = min(max(Self.step(now) - known.step, 0), Self.steps)
-    let values = known.values.map { $0 < 0 ? nil : Int($0) } + Array(repeating: nil, count: missed)
+    guard let series = samples.withLock({ $0[key] }) else { return [] }
+    let missed = min(max(Self.step(now) - series.step, 0), Self.steps)
+    let values = series.values.map { $0 < 0 ? nil : Int($0) } + Array(repeating: nil, count: missed)
     return Array(repeating: nil, count: max(Self.steps - values.count, 0))
       + values.suffix(Self.steps)
   }
 
-  private static func step(_ now: Duration) -> Int { Int(now / stepTime) }
+  private static func step(_ now: Duration) -> Int { Int(now / stepDuration) }
 }

@@ -50,9 +50,9 @@ extension StoreReader<SemaphoreReport> {
       var result = try await StatusResult<Report>.gather(
         planned[...], from: store, deadline: deadline
       ) {
-        known throws(StoreError) in
-        let (key, counts) = (known.report.key, known.report.counts)
-        guard known.listsHolders else { return known.report }
+        plan throws(StoreError) in
+        let (key, counts) = (plan.report.key, plan.report.counts)
+        guard plan.listsHolders else { return plan.report }
         return SemaphoreReport(
           key: key, counts: counts, permits: try await store.permits(key, deadline: deadline),
           waiters: counts.waiting == 0 ? [] : try await store.line(key, deadline: deadline))

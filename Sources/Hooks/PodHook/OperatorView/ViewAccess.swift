@@ -21,7 +21,7 @@ enum ViewAccess: String, CaseIterable, Sendable {
     guard let url, url.user == nil, url.path.isEmpty, url.query == nil, url.fragment == nil,
       ListenAddress.tcp(host: url.host, port: 0).isLoopback
     else {
-      return "open this as http://localhost with the port that is forwarded"
+      return "the Host header must be localhost: open http://localhost with the forwarded port"
     }
     return nil
   }

@@ -12,7 +12,7 @@ package struct InjectionOptions: ParsableArguments {
   package var sidecarImage: String?
 
   @Option(
-    help: "Always, IfNotPresent or Never (default: the cluster's).",
+    help: "The sidecar's pull policy: Always, IfNotPresent or Never (default: the cluster's).",
     completion: .list(InjectionOptions.pullPolicies))
   package var sidecarImagePullPolicy: String?
 
@@ -22,7 +22,7 @@ package struct InjectionOptions: ParsableArguments {
   package var enableSidecarContainers: Bool?
 
   @Option(
-    help: "first or last among the init containers (default: first).",
+    help: "The sidecar's position among the init containers: first or last (default: first).",
     completion: .choices(of: SidecarTemplate.Position.self))
   package var sidecarPosition: String?
 

@@ -5,7 +5,7 @@ package import ServiceKit
 /// The options that the lock sidecar and the permit sidecar share.
 package struct SidecarOptions: ParsableArguments {
   @Option(
-    help: "restart-all, liveness or none (default: restart-all).",
+    help: "How to stop the Pod after a loss: restart-all, liveness or none (default: restart-all).",
     completion: .choices(of: Fence.self))
   package var fence: String?
 

@@ -5,7 +5,7 @@ package import ServiceKit
 /// The output options of the `status` command.
 package struct StatusOptions: ParsableArguments {
   @Option(
-    name: .shortAndLong, help: "table, wide, json, yaml or name (default: table).",
+    name: .shortAndLong, help: "The format: table, wide, json, yaml or name (default: table).",
     completion: .choices(of: OutputFormat.self))
   package var output: String?
 

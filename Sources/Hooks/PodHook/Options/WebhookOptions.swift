@@ -11,17 +11,17 @@ package struct WebhookOptions: ParsableArguments {
 
   @Option(
     name: .customLong("certDir"),
-    help: "Where tls.crt and tls.key are (default: /var/k8s-webhook-server/serving-certs).",
+    help: "The TLS certificate directory (default: /var/k8s-webhook-server/serving-certs).",
     completion: .directory)
   package var certDir: String?
 
-  @Option(help: "Where /metrics is served (default: 0.0.0.0:8080).")
+  @Option(help: "The address for /metrics (default: 0.0.0.0:8080).")
   package var metricsBindAddress: String?
 
   @Flag(inversion: .prefixedNo, help: "Serve /metrics over TLS too (default: no).")
   package var metricsSecure: Bool?
 
-  @Option(help: "Where /healthz and /readyz are served (default: 0.0.0.0:8081).")
+  @Option(help: "The address for /healthz and /readyz (default: 0.0.0.0:8081).")
   package var healthProbeBindAddress: String?
 
   @Option(
@@ -66,7 +66,7 @@ package struct WebhookOptions: ParsableArguments {
       viewAccess: reader.choice("operator-view", flag: operatorView, default: .local),
       isHTTP2Enabled: reader.bool("enable-http2", flag: enableHTTP2, default: false),
       clientCAFile: reader.string("client-ca-file", flag: clientCAFile),
-      claimTime: .seconds(
+      claimTTL: .seconds(
         reader.integer("claim-seconds", flag: claimSeconds, default: 120, in: 1...3600)),
       lameDuck: reader.duration(
         "lameduck", flag: lameduck, default: .seconds(3), in: .zero...(.seconds(300))))
@@ -85,7 +85,7 @@ package struct WebhookConfiguration: Sendable {
   var isHTTP2Enabled: Bool
   var clientCAFile: String?
   /// How long a claim lasts if no sidecar takes it over.
-  package var claimTime: Duration
+  package var claimTTL: Duration
   /// How long to keep serving after SIGTERM.
   var lameDuck: Duration
 }

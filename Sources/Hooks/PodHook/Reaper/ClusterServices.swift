@@ -19,7 +19,7 @@ struct ClusterServices: Sendable {
   ///   - replica: The name of this webhook Pod.
   init(
     _ configuration: ClusterConfiguration, identity: HookIdentity, template: SidecarTemplate,
-    claims: any ClaimProvider, claimTime: Duration, store: HookStore, replica: String,
+    claims: any ClaimProvider, claimTTL: Duration, store: HookStore, replica: String,
     time: any MonotonicTime, logger: Logger
   ) {
     guard let access = configuration.access else {
@@ -60,7 +60,7 @@ struct ClusterServices: Sendable {
     guard template.usesNativeSidecar else { return }
     let label = identity.lockIDLabel
     let collector = OrphanedClaimCollector(
-      claims, lifetime: claimTime,
+      claims, lifetime: claimTTL,
       hasPod: { key, token in
         try await client.hasPod(
           PodSelection(namespace: key.namespace, label: "\(label)=\(token.publicID)"))

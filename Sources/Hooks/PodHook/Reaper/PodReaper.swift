@@ -68,18 +68,18 @@ struct PodReaper: Service {
     let (reason, action, note) =
       switch kind {
       case .acquired:
-        (name + "Acquired", "Start", "The Pod has the \(noun) of \(pod.key): its containers start.")
+        (name + "Acquired", "Start", "Acquired the \(noun) for \(pod.key); starting containers.")
       case .released:
-        (name + "Released", "Release", "The \(noun) of \(pod.key) is no longer held by this Pod.")
+        (name + "Released", "Release", "Released the \(noun) for \(pod.key).")
       case .lost:
         (
           name + "Lost", "Restart",
-          "The \(noun) of \(pod.key) was lost: the containers are stopped."
+          "Lost the \(noun) for \(pod.key); stopping containers."
         )
       case .waiting:
         (
           "WaitingFor" + name, "Wait",
-          "The containers start when the Pod has a \(noun) of \(pod.key)."
+          "Waiting for a \(noun) for \(pod.key) before starting containers."
         )
       }
     events.report(

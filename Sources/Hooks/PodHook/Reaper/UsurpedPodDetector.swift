@@ -23,7 +23,7 @@ struct UsurpedPodDetector: Sendable {
     owner: (NamespacedKey) async -> String?
   ) async -> [ManagedPod] {
     var found: [ManagedPod] = []
-    var seen: [String: Duration?] = [:]
+    var current: [String: Duration?] = [:]
     for (key, pods) in contenders {
       guard let owner = await owner(key) else { continue }
       for pod in pods where pod.reference.uid != owner {
@@ -32,10 +32,10 @@ struct UsurpedPodDetector: Sendable {
           found.append(pod)
           since = nil
         }
-        seen.updateValue(since, forKey: pod.reference.uid)
+        current.updateValue(since, forKey: pod.reference.uid)
       }
     }
-    suspects = seen
+    suspects = current
     return found
   }
 
@@ -66,10 +66,11 @@ struct UsurpedPodDeleter: Sendable {
 
   /// - Returns: Whether the Pod was deleted.
   func delete(_ pod: ManagedPod) async throws(KubernetesError) -> Bool {
-    guard let current = try await client.pod(pod.reference), !current.isBeingDeleted,
-      let seen = try? ManagedPod(current, of: identity), seen.needsLock, seen.key == pod.key,
+    guard let latest = try await client.pod(pod.reference), !latest.isBeingDeleted,
+      let current = try? ManagedPod(latest, of: identity), current.needsLock,
+      current.key == pod.key,
       let owner = await owner(of: pod.key), owner != pod.reference.uid
     else { return false }
-    return try await client.delete(pod.reference, version: current.resourceVersion)
+    return try await client.delete(pod.reference, version: latest.resourceVersion)
   }
 }

@@ -75,7 +75,7 @@ package final class LockSidecar: PodSidecar {
   package func abort(_ service: String, _ error: any Error) {
     let isGateOpen = status.isGateOpen
     status.clear()
-    logger.critical("service stopped", metadata: ["part": "\(service)", "reason": "\(error)"])
+    logger.critical("service stopped", metadata: ["service": "\(service)", "reason": "\(error)"])
     guard configuration.exitRestartsPod, isGateOpen else { return runtime.effects.exit(1) }
     marker?.erase()
     runtime.effects.exit(Fence.exitCode)

@@ -72,7 +72,7 @@ package final class PermitSidecar: PodSidecar {
 
   /// Exits without triggering the fence. The restarted sidecar resumes the permit.
   package func abort(_ service: String, _ error: any Error) {
-    logger.critical("service stopped", metadata: ["part": "\(service)", "reason": "\(error)"])
+    logger.critical("service stopped", metadata: ["service": "\(service)", "reason": "\(error)"])
     runtime.effects.exit(1)
   }
 

@@ -28,7 +28,7 @@ struct ProbeClient: Sendable {
       throw error
     } catch {
       let reason =
-        clock.now - start < timeout ? Self.reason(error) : "nothing within \(timeout.text)"
+        clock.now - start < timeout ? Self.reason(error) : "timed out after \(timeout.text)"
       throw FatalError(
         "no response from the sidecar at \(address): \(reason)", code: .addressUnavailable,
         cause: error)

@@ -11,7 +11,7 @@ package struct SidecarCheckCommand: AsyncParsableCommand {
   @Option(help: "The sidecar's probe address: host:port or unix:@name.")
   var probeAddress: String
 
-  @Option(help: "For example /startupz/<id>.")
+  @Option(help: "The path to request, such as /startupz/<id>.")
   var path: String
 
   package init() {}

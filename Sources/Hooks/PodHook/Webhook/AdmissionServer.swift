@@ -29,9 +29,9 @@ struct AdmissionServer: Service {
     let tls = try certificates.serverConfiguration(
       clientCAFile: configuration.clientCAFile,
       applicationProtocols: isHTTP2Enabled ? ["h2", "http/1.1"] : ["http/1.1"])
-    var quiet = logger
+    var serverLogger = logger
     // Do not log dropped connections.
-    quiet.logLevel = max(logger.logLevel, .warning)
+    serverLogger.logLevel = max(logger.logLevel, .warning)
     do {
       let http1 = HTTP1Channel.Configuration(idleTimeout: Self.idleTimeout)
       let respond: HTTPChannelHandler.Responder = { request, writer, _ in
@@ -48,11 +48,11 @@ struct AdmissionServer: Service {
           tlsConfiguration: tls,
           configuration: .init(idleTimeout: .seconds(120), streamConfiguration: http1),
           responder: respond)
-        server = Self.server(channel, configuration, isListening, quiet)
+        server = Self.server(channel, configuration, isListening, serverLogger)
       } else {
         let channel = try TLSChannel(
           HTTP1Channel(responder: respond, configuration: http1), tlsConfiguration: tls)
-        server = Self.server(channel, configuration, isListening, quiet)
+        server = Self.server(channel, configuration, isListening, serverLogger)
       }
     } catch {
       throw FatalError("the admission server cannot be set up: \(error)", cause: error)

@@ -145,9 +145,9 @@ struct WebhookEndpoint: Sendable {
     }
   }
 
-  private static let defaultTimeLimit = lessMargin(defaultTimeout)
+  private static let defaultTimeLimit = subtractingMargin(defaultTimeout)
 
-  private static func lessMargin(_ timeout: Duration) -> Duration {
+  private static func subtractingMargin(_ timeout: Duration) -> Duration {
     timeout - min(timeout / 10, .milliseconds(500))
   }
 
@@ -158,13 +158,13 @@ struct WebhookEndpoint: Sendable {
     // Fast path for the default.
     if query == "timeout=10s" { return defaultTimeLimit }
     for parameter in (query ?? "").split(separator: "&") where parameter.hasPrefix("timeout=") {
-      if let stated = Duration(text: String(parameter.dropFirst("timeout=".count))),
-        stated > .zero
+      if let requested = Duration(text: String(parameter.dropFirst("timeout=".count))),
+        requested > .zero
       {
-        timeout = min(stated, .seconds(30))
+        timeout = min(requested, .seconds(30))
       }
     }
-    return lessMargin(timeout)
+    return subtractingMargin(timeout)
   }
 
   private static func response(

@@ -21,13 +21,13 @@ package struct WebhookProcess: Sendable {
   /// - Throws: `FatalError` if a port or the certificates cannot be used.
   package init(
     configuration: WebhookConfiguration, cluster: ClusterConfiguration, identity: HookIdentity,
-    template: SidecarTemplate, claims: any ClaimProvider, claimTime: Duration, store: HookStore,
+    template: SidecarTemplate, claims: any ClaimProvider, claimTTL: Duration, store: HookStore,
     services: [any Service] = [], telemetry: Telemetry
   ) async throws {
     let (time, logger) = (SystemTime(), telemetry.logger)
     let replica = ProcessEnvironment.current["HOSTNAME"] ?? ""
     let cluster = ClusterServices(
-      cluster, identity: identity, template: template, claims: claims, claimTime: claimTime,
+      cluster, identity: identity, template: template, claims: claims, claimTTL: claimTTL,
       store: store, replica: replica, time: time, logger: logger)
     // The first admission already needs the right fence.
     await cluster.fenceDetector?.refresh()

@@ -52,8 +52,11 @@ struct EtcdPermitCommandTests {
       ["release", "team-a/released", "--value", try #require(claim.sidecarToken)])
     #expect(byValue.text == "released the permit of Pod claim")
     #expect(try await cluster.rawCounts("released") == RawCounts(queue: 1, inFlight: 1))
-    let nobody = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "nobody"])
-    #expect(nobody.status == .exited(1) && nobody.text.contains("Pod nobody is not in flight"))
+    let unknownPod = try await cluster.runSemaphore([
+      "release", "team-a/released", "--pod", "nobody",
+    ])
+    #expect(
+      unknownPod.status == .exited(1) && unknownPod.text.contains("Pod nobody is not in flight"))
 
     // The Pod notices at its next heartbeat and acquires a free permit.
     let byPod = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])

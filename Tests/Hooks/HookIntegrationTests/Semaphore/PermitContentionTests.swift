@@ -5,7 +5,7 @@ import LocalServers
 import TestSupport
 import Testing
 
-/// Many Pods at once want permits of one semaphore, from two replicas of the webhook.
+/// Many Pods request permits of one semaphore concurrently, through two webhook replicas.
 @Suite(
   .serialized,
   .cluster {

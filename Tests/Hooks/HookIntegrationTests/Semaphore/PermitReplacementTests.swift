@@ -33,7 +33,7 @@ import Testing
     let waiting = try await cluster.kubelet.create(
       permitPod("waiting", key: "returned", length: 1, policy: "wait"))
     try await waiting.log("waiting for a permit")
-    // Its lock keeps our sidecar from taking what is free.
+    // Its lock prevents our sidecar from acquiring the free permit.
     #expect(try await other.takeLock("bare-token", seconds: 600, on: cluster.redis))
     try await other.release(value)
     try await waiting.log("permit could not be requested")

@@ -52,7 +52,7 @@ import Testing
     for text in help.lists { #expect(result.text.contains(text), "\(text): \(result.text)") }
   }
 
-  struct WrongOption: Sendable, CustomTestStringConvertible {
+  struct InvalidOptionCase: Sendable, CustomTestStringConvertible {
     let arguments: [String]
     let mentions: [String]
     var environment: [String: String] = [:]
@@ -60,54 +60,54 @@ import Testing
   }
 
   @Test(arguments: [
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["webhook", "--stale-threshold-seconds", "60"],
       mentions: [
         "--stale-threshold-seconds", "'60'", "more than twice --heartbeat-interval-seconds",
         "which is 30",
       ]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["webhook", "--heartbeat-interval-seconds", "0"],
       mentions: ["--heartbeat-interval-seconds", "'0'", "1 to 3600"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["webhook", "--queue-mode", "paper"],
       mentions: ["--queue-mode", "'paper'", "redis", "memory"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["webhook", "--queue-redis-address", "a:1,b:2"],
       mentions: ["--queue-redis-address", "'a:1,b:2'", "one server"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["webhook"], mentions: ["--queue-mode", "QUEUE_MODE", "'paper'"],
       environment: ["QUEUE_MODE": "paper"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["status", "key-without-namespace"],
       mentions: ["KEY", "'key-without-namespace'", "<namespace>/<key>"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["status", "--output", "text"],
       mentions: ["--output", "'text'", "table, wide, json"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["release", "ns/key"], mentions: ["exactly one of --value PERMIT and --pod NAME"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["release", "ns/key", "--value", "x", "--pod", "y"],
       mentions: ["exactly one of --value PERMIT and --pod NAME"]),
-    WrongOption(arguments: ["release", "key", "--pod", "y"], mentions: ["KEY", "'key'"]),
-    WrongOption(
+    InvalidOptionCase(arguments: ["release", "key", "--pod", "y"], mentions: ["KEY", "'key'"]),
+    InvalidOptionCase(
       arguments: ["resize", "ns/key", "0"], mentions: ["LENGTH", "'0'", "1 to 100000"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["resize", "ns/key", "100001"], mentions: ["LENGTH", "'100001'", "1 to 100000"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["resize", "ns/key", "many"], mentions: ["LENGTH", "'many'", "1 to 100000"]),
-    WrongOption(arguments: ["resize", "ns/key"], mentions: ["length"]),
-    WrongOption(
+    InvalidOptionCase(arguments: ["resize", "ns/key"], mentions: ["length"]),
+    InvalidOptionCase(
       arguments: ["sidecar", "ns/key", "token", "--length", "0"],
       mentions: ["--length", "'0'", "1 to 100000"], environment: ["POD_UID": "uid-1"]),
-    WrongOption(
+    InvalidOptionCase(
       arguments: ["sidecar", "ns/key", "token"], mentions: ["POD_UID"], environment: ["POD_UID": ""]
     ),
-    WrongOption(arguments: ["sidecar"], mentions: ["queue-name"]),
-    WrongOption(arguments: ["webhook", "--no-such-option"], mentions: ["--no-such-option"]),
-    WrongOption(arguments: ["no-such-command"], mentions: ["no-such-command"]),
+    InvalidOptionCase(arguments: ["sidecar"], mentions: ["queue-name"]),
+    InvalidOptionCase(arguments: ["webhook", "--no-such-option"], mentions: ["--no-such-option"]),
+    InvalidOptionCase(arguments: ["no-such-command"], mentions: ["no-such-command"]),
   ])
-  func invalidOptionExitsWith64AndOneLine(_ wrong: WrongOption) async throws {
+  func invalidOptionExitsWith64AndOneLine(_ wrong: InvalidOptionCase) async throws {
     let result = try await run(wrong.arguments, environment: wrong.environment)
     #expect(result.status == .exited(64))
     #expect(result.lines.count == 1, "\(result.text)")

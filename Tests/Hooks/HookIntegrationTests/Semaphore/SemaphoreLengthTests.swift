@@ -21,7 +21,7 @@ import Testing
       refusal.message.contains(text), "\(refusal.message)", sourceLocation: sourceLocation)
   }
 
-  @Test func aLoweredLengthDrainsWithoutStoppingAnyone() async throws {
+  @Test func loweredLengthDrainsWithoutStoppingPods() async throws {
     let cluster = try cluster()
     let pods = [
       try await run("one", key: "drain", length: 3), try await run("two", key: "drain", length: 3),
@@ -77,8 +77,11 @@ import Testing
     #expect(byValue.text == "released the permit of Pod claim")
     #expect(try await cluster.rawCounts("released") == RawCounts(queue: 1, inFlight: 1))
 
-    let nobody = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "nobody"])
-    #expect(nobody.status == .exited(1) && nobody.text.contains("Pod nobody is not in flight"))
+    let unknownPod = try await cluster.runSemaphore([
+      "release", "team-a/released", "--pod", "nobody",
+    ])
+    #expect(
+      unknownPod.status == .exited(1) && unknownPod.text.contains("Pod nobody is not in flight"))
     let byPod = try await cluster.runSemaphore(["release", "team-a/released", "--pod", "robbed"])
     #expect(byPod.text == "released the permit of Pod robbed")
     // The Pod notices at its next heartbeat and acquires a free permit.

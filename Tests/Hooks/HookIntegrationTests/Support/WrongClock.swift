@@ -4,10 +4,11 @@ import LocalServers
 import Testing
 
 extension LocalProcesses {
-  /// The environment of a process whose wall clock is off, and whose other clocks are not.
+  /// The environment of a process whose wall clock is skewed, but whose monotonic clocks are not.
   ///
-  /// `faketime` would not do: it also moves timers that go by other clocks.
-  /// - Parameter jump: how long after the start of the process the clock is set; nil: from the start.
+  /// `faketime` is unsuitable because it also shifts timers that use the other clocks.
+  ///
+  /// - Parameter jump: The delay from process start until the clock jumps; `nil` skews it at once.
   func wrongClock(offBy seconds: Int, after jump: Duration? = nil) async throws -> [String: String]
   {
     let library = "\(try newDirectory("clock"))/wrong-clock.so"

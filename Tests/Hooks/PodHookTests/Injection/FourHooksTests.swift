@@ -116,7 +116,7 @@ import Testing
   }
 
   @Test(arguments: orders)
-  func nothingClashesInAnyOrder(_ order: [Int]) async throws {
+  func noConflictsInAnyOrder(_ order: [Int]) async throws {
     let (installed, pod, tokens) = try await admit(order)
     let names = pod.names(of: "initContainers")
     #expect(names.count == 5 && Set(names).count == 5 && names.last == "migrate")
@@ -168,7 +168,7 @@ import Testing
   }
 
   @Test(arguments: orders)
-  func ungatedAllAreOrdinaryContainers(_ order: [Int]) async throws {
+  func nonNativeSidecarsAreOrdinaryContainers(_ order: [Int]) async throws {
     let (_, pod, _) = try await admit(order) { $0.usesNativeSidecar = false }
     let names = pod.names(of: "containers")
     #expect(names.count == 6 && Set(names).count == 6 && names.prefix(2) == ["app", "log"])

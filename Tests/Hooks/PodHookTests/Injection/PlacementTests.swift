@@ -41,7 +41,7 @@ import Testing
   }
 
   /// An ordinary container has neither gate nor fence.
-  @Test func ungatedItIsAnOrdinaryContainer() async throws {
+  @Test func nonNativeSidecarIsAnOrdinaryContainer() async throws {
     let admitted = try await admit(Self.inits) { $0.usesNativeSidecar = false }
     #expect(admitted.pod.names(of: "initContainers") == ["a", "b"])
     #expect(admitted.pod.names(of: "containers") == ["app", "exactly-one-pod-sidecar"])
@@ -52,7 +52,7 @@ import Testing
     #expect(sidecar["args"]?.array?.contains("--ungated") == true)
   }
 
-  @Test func aCopyOfAnUngatedPodBecomesAGatedOne() async throws {
+  @Test func copyWithAnOrdinarySidecarGetsANativeOne() async throws {
     let ungated = try await admit { $0.usesNativeSidecar = false }
     let gated = try await AdmissionFixture().admit(ungated.pod)
     #expect(gated.pod.names(of: "containers") == ["app"])

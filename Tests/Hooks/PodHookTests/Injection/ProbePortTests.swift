@@ -50,7 +50,7 @@ import Testing
     #expect(try await port(["containers": [other]]) == 65531)
   }
 
-  @Test func theStaleSidecarOfACopyUsesNothing() async throws {
+  @Test func staleSidecarDoesNotReserveAPort() async throws {
     let stale = Pods.container(
       "exactly-one-pod-sidecar",
       ["args": ["sidecar", "demo/k", "t", "--probe-address", "0.0.0.0:65531"]])

@@ -92,7 +92,7 @@ import Testing
       store.fail(.keys)
       time.advance(by: .seconds(30))
       let old = await fetch(page)
-      #expect(old.status == .ok && text(old).contains("Old data."))
+      #expect(old.status == .ok && text(old).contains("Stale data."))
       #expect(text(old).contains("30 s ago") && text(old).contains("other-1"))
       let refused = await fetch(list)
       #expect(refused.status == .serviceUnavailable)

@@ -84,7 +84,7 @@ import Testing
     #expect(never.contains("The store is unavailable.") && never.contains("redis-1 is away"))
     #expect(!never.contains("No lock is held."))
     let old = page(.locks, [key()]) { $0.error = "redis-1 is away" }
-    #expect(old.contains("Old data.") && old.contains("4 s ago") && old.contains("writer-0"))
+    #expect(old.contains("Stale data.") && old.contains("4 s ago") && old.contains("writer-0"))
   }
 
   @Test func permitsInUseAreDrawn() {

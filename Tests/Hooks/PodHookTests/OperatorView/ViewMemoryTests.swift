@@ -41,7 +41,7 @@ import Testing
     #expect(events.all.first?.reason?.hasPrefix("lock already taken by Pod first") == true)
   }
 
-  @Test func anHourOfPermitsIsRemembered() {
+  @Test func permitHistoryCoversOneHour() {
     let history = PermitHistory()
     let key = AdmissionFixture.key
     #expect(history.values(of: key, at: .zero).isEmpty)

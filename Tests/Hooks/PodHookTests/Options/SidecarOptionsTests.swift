@@ -65,7 +65,7 @@ import Testing
   }
 
   @Test(arguments: [[:], ["POD_UID": ""], ["POD_UID": "a b"]])
-  func withoutAPodThereIsNoLock(environment: [String: String]) throws {
+  func podUIDIsRequired(environment: [String: String]) throws {
     let faults = try SidecarCommand.read(["demo/k", "token"], environment).faults
     #expect(faults.count == 1 && faults.first?.variable == "POD_UID")
   }

@@ -75,7 +75,7 @@ import Testing
     #expect(read.webhook.probeAddress == .tcp(host: "0.0.0.0", port: 8081))
     #expect(!read.webhook.isMetricsSecure && !read.webhook.isHTTP2Enabled)
     #expect(read.webhook.clientCAFile == nil)
-    #expect(read.webhook.claimTime == .seconds(120))
+    #expect(read.webhook.claimTTL == .seconds(120))
     let template = read.template
     #expect(template.image == "default:1" && template.imagePullPolicy == nil)
     #expect(
@@ -102,7 +102,7 @@ import Testing
     #expect(read.webhook.port == 1 && read.webhook.certificateDirectory == "/c")
     #expect(!read.template.usesNativeSidecar && read.template.cpuRequest == "1")
     #expect(read.template.position == .last && read.template.fence == .none)
-    #expect(read.webhook.isHTTP2Enabled && read.webhook.claimTime == .seconds(30))
+    #expect(read.webhook.isHTTP2Enabled && read.webhook.claimTTL == .seconds(30))
     #expect(read.webhook.clientCAFile == "/ca" && read.webhook.host == "0.0.0.0")
     #expect(read.variant == "blue")
   }

@@ -53,7 +53,7 @@ struct LeaderElectionTests {
   }
 
   @Test("A leader that cannot renew stops before another can be elected")
-  func cutOff() async throws {
+  func partitionedLeaderStepsDown() async throws {
     try await withThrowingTaskGroup(of: Void.self) { group in
       defer { group.cancelAll() }
       group.addTask { try? await self.run("a") }
@@ -90,7 +90,7 @@ struct LeaderElectionTests {
     let admission = PodAdmission(
       identity: .exactlyOne(variant: nil),
       template: SidecarTemplate(image: "hook:1", fence: .liveness, probePort: 1),
-      claims: LockClaimProvider(store: store, claimTime: nil, wallClock: { 0 }),
+      claims: LockClaimProvider(store: store, claimTTL: nil, wallClock: { 0 }),
       fenceDetector: fence,
       wallClock: { 0 })
     #expect(admission.currentTemplate.fence == .restartAll)

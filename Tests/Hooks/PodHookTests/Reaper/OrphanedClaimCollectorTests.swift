@@ -26,7 +26,7 @@ struct OrphanedClaimCollectorTests {
   ) async throws {
     let requests = Observed(0)
     let claims = LockClaimProvider(
-      store: store, claimTime: .seconds(120), wallClock: { AdmissionFixture.today })
+      store: store, claimTTL: .seconds(120), wallClock: { AdmissionFixture.today })
     let pods = OrphanedClaimCollector(
       claims, lifetime: .seconds(120),
       hasPod: { _, _ in

@@ -44,14 +44,14 @@ struct PodTrackerTests {
     #expect(
       try follow(&tracker, .present(refused), .present(refused), .deleted(refused))
         == [.release(try WatchedPods.managed(refused))])
-    // It ran, and is ended only now.
+    // The Pod has run, and the kubelet terminates it only now.
     #expect(
       try follow(&tracker, .present(refused), .present(stopped))
         == [refused, stopped].map { .release(try WatchedPods.managed($0)) })
   }
 
   @Test("Forced deletions, lost nodes and the garbage collector release nothing")
-  func unproven() throws {
+  func unprovenStopReleasesNothing() throws {
     let lost = try WatchedPods.pod(phase: "Failed", readiness: "ContainersNotReady")
     for last in [try WatchedPods.pod(), lost, try WatchedPods.pod(sidecar: nil, application: nil)] {
       var tracker = tracker
@@ -63,7 +63,7 @@ struct PodTrackerTests {
   }
 
   @Test("A Pod whose deletion was not observed is not released")
-  func vanished() throws {
+  func unobservedDeletionReleasesNothing() throws {
     var tracker = tracker
     let (kept, gone) = (try WatchedPods.pod("a"), try WatchedPods.unscheduled("b"))
     #expect(try follow(&tracker, .present(kept), .present(gone)) == [])

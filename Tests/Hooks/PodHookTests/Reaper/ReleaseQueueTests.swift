@@ -15,7 +15,7 @@ struct ReleaseQueueTests {
   init() { store = ScriptedStore(time: time) }
 
   /// Runs `body` while the queue runs. `gone` names the Pods that the API server does not have.
-  private func freeing(
+  private func withRunningQueue(
     gone: [String] = [], _ body: (ReleaseQueue) async throws -> Void
   ) async throws {
     let done = done
@@ -49,7 +49,7 @@ struct ReleaseQueueTests {
   @Test("A lock is free within a second after its Pod's end")
   func inTime() async throws {
     let pod = try WatchedPods.managed(try WatchedPods.stopped(claim: try await acquire("app-0")))
-    try await freeing { stopped in
+    try await withRunningQueue { stopped in
       let start = time.now
       stopped.add(pod)
       await wake()
@@ -64,7 +64,7 @@ struct ReleaseQueueTests {
   func again() async throws {
     let pod = try WatchedPods.managed(try WatchedPods.stopped(claim: try await acquire("app-0")))
     store.script.fail([.inspect])
-    try await freeing { stopped in
+    try await withRunningQueue { stopped in
       stopped.add(pod)
       await time.step(3)
       #expect(done.current == [])
@@ -81,7 +81,7 @@ struct ReleaseQueueTests {
     let pods = try ["a", "b"].map {
       try WatchedPods.managed(try WatchedPods.unscheduled($0, claim: claim))
     }
-    try await freeing(gone: ["b"]) { stopped in
+    try await withRunningQueue(gone: ["b"]) { stopped in
       stopped.add(pods[0])
       await wake()
       stopped.add(pods[1])

@@ -20,7 +20,7 @@ struct ResourceReleaserTests {
       let store = MemoryLockStore(time: time)
       let result = try await store.acquire(
         key, as: holder("a", isBound: isBound), ttl: .seconds(60), deadline: deadline)
-      guard case .granted(let lease) = result else { throw Ungranted() }
+      guard case .granted(let lease) = result else { throw NotGranted() }
       let mine = try WatchedPods.managed(try WatchedPods.stopped("a", claim: lease.token))
       // A copy of the Pod has the same claim, but a bound lock belongs only to its UID.
       let copy = try WatchedPods.managed(try WatchedPods.stopped("b", claim: lease.token))
@@ -42,7 +42,7 @@ struct ResourceReleaserTests {
       let holder = holder("a", isBound: isBound)
       let locks = MemoryLockStore(time: time)
       let result = try await locks.acquire(key, as: holder, ttl: .seconds(60), deadline: deadline)
-      guard case .granted(let lease) = result else { throw Ungranted() }
+      guard case .granted(let lease) = result else { throw NotGranted() }
       var pod = try WatchedPods.managed(try WatchedPods.refused("a", claim: lease.token))
       var released = try await LockReleaser(store: locks)
         .release(key, heldBy: [pod], deadline: deadline)
@@ -89,5 +89,5 @@ struct ResourceReleaserTests {
     #expect(left.map(\.token) == [tokens[2]])
   }
 
-  private struct Ungranted: Error {}
+  private struct NotGranted: Error {}
 }

@@ -77,7 +77,7 @@ import Testing
         #expect(try await original.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
         await copyGroup.triggerGracefulShutdown()
       }
-      // Its end does not release what it never held.
+      // On shutdown, it does not release a lock that it never held.
       #expect(original.isReady)
       #expect(try await original.owner()?.record.holder?.podUID == LockSidecarFixture.uid)
       await group.triggerGracefulShutdown()

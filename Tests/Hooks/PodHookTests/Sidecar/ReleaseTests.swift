@@ -66,7 +66,7 @@ import Testing
   }
 
   @Test(arguments: [60, 90])
-  func aDelayBeyondTheExpirationLeavesAllOfIt(delay: Int) async throws {
+  func releaseDelayIsCappedAtTheExpiration(delay: Int) async throws {
     let fixture = try await LockSidecarFixture.claimed(releaseDelay: .seconds(delay))
     _ = try await fixture.run { group async throws in
       await fixture.time.settle()

@@ -36,7 +36,7 @@ import Testing
     #expect(try await fixture.owner() == nil)
   }
 
-  /// The application ran on without a lock: it has to stop before the lock may be had again.
+  /// The application kept running without the lock, so it must stop before the lock is reacquired.
   @Test(arguments: [true, false])
   func fencesFirstIfTheLeaseExpired(isTaken: Bool) async throws {
     let fixture = try await crashed()
@@ -47,7 +47,7 @@ import Testing
     #expect(fixture.store.calls.dropFirst(calls) == [.forgetOpened])
     #expect(!fixture.isHeld)
     #expect(try await !fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
-    // All containers have been restarted: now it takes part again.
+    // All containers have been restarted: the sidecar competes for the lock again.
     let next = LockSidecarFixture(beside: fixture)
     _ = try await next.run { group async throws in
       await next.time.settle()
@@ -86,7 +86,7 @@ import Testing
     #expect(ending == .returned)
     if isTaken { try await fixture.occupy(ttl: .seconds(5)) }
     #expect(try await LockSidecarFixture(beside: fixture).run { _ in } == .exited(42))
-    // All containers have been restarted: now it takes part again.
+    // All containers have been restarted: the sidecar competes for the lock again.
     let next = LockSidecarFixture(beside: fixture)
     _ = try await next.run { group async throws in
       await next.time.settle()

@@ -23,7 +23,7 @@ import Testing
     #expect(fixture.marker.read() == fixture.time.now)
   }
 
-  @Test func aSidecarThatNeverOpenedLeavesNone() async throws {
+  @Test func noMarkerIfTheApplicationNeverStarted() async throws {
     let fixture = LockSidecarFixture()
     try await fixture.occupy()
     _ = try await fixture.run { group async throws in
@@ -33,7 +33,7 @@ import Testing
     #expect(fixture.marker.read() == nil)
   }
 
-  @Test func aSidecarThatCannotReachTheStoreFencesWhenTheLeaseBeforeItEnds() async throws {
+  @Test func withoutTheStoreItFencesWhenThePreviousLeaseEnds() async throws {
     let fixture = LockSidecarFixture()
     let giveUpAt = fixture.time.now + .seconds(7)
     fixture.marker.write(giveUpAt: giveUpAt)
@@ -52,7 +52,7 @@ import Testing
     #expect(fixture.marker.read() == nil)
   }
 
-  @Test func withoutItASidecarWaitsForTheStoreAsLongAsItTakes() async throws {
+  @Test func withoutAMarkerItWaitsForTheStoreIndefinitely() async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.fail(.inspect)
     let ending = try await fixture.run { group async throws in
@@ -89,7 +89,7 @@ import Testing
     for seconds in [30, 8, 3600] {
       let start = ContinuousClock.now
       marker.write(giveUpAt: .seconds(5 + seconds))
-      // Another process counts from another origin; some time passes between the two.
+      // Each process has its own clock origin, and some time passes between the write and the read.
       let other = SharedMemoryMarker(
         directory: "/dev/shm", name: name, time: ManualTime(.seconds(1_000_000)))
       let left = (other.read() ?? .zero) - .seconds(1_000_000)

@@ -33,7 +33,7 @@ struct AdmissionFixture {
     self.identity = identity
     store = other?.store ?? ScriptedStore(time: time)
     let claims = LockClaimProvider(
-      store: store, claimTime: template.usesNativeSidecar ? .seconds(120) : nil,
+      store: store, claimTTL: template.usesNativeSidecar ? .seconds(120) : nil,
       releaseDelay: releaseDelay,
       wallClock: { Self.today })
     hook = PodAdmission(

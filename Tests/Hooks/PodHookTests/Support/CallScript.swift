@@ -8,10 +8,10 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
   private struct State {
     var failing: Set<Operation> = []
     /// Operations that take effect but whose responses are lost.
-    var unheard: Set<Operation> = []
+    var lostResponses: Set<Operation> = []
     /// Operations that block until they are unblocked.
     var held: Set<Operation> = []
-    var parked: [Waiter] = []
+    var blockedCalls: [Waiter] = []
     var calls: [Operation] = []
     var callers: [(operation: Operation, count: Int, resume: Waiter)] = []
     var cancelled: Set<Operation> = []
@@ -25,12 +25,12 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
 
   func fail(_ operations: [Operation]) { state.withLock { $0.failing.formUnion(operations) } }
   func loseResponses(to operations: [Operation]) {
-    state.withLock { $0.unheard.formUnion(operations) }
+    state.withLock { $0.lostResponses.formUnion(operations) }
   }
   func recover() {
     state.withLock {
       $0.failing = []
-      $0.unheard = []
+      $0.lostResponses = []
     }
   }
   func before(_ hook: @escaping @Sendable (Operation) -> Void) {
@@ -39,12 +39,12 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
 
   func hold(_ operation: Operation) { state.withLock { _ = $0.held.insert(operation) } }
   func unblock() {
-    let parked = state.withLock { state in
+    let blockedCalls = state.withLock { state in
       state.held = []
-      defer { state.parked = [] }
-      return state.parked
+      defer { state.blockedCalls = [] }
+      return state.blockedCalls
     }
-    for waiter in parked { waiter.resume() }
+    for waiter in blockedCalls { waiter.resume() }
   }
 
   // MARK: - Waiting
@@ -87,7 +87,7 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
       await withCheckedContinuation { continuation in
         let isHeld = state.withLock { state in
           guard state.held.contains(operation) else { return false }
-          state.parked.append(continuation)
+          state.blockedCalls.append(continuation)
           return true
         }
         if !isHeld { continuation.resume() }
@@ -107,7 +107,7 @@ final class CallScript<Operation: Hashable & Sendable>: Sendable {
 
   /// Call this at the end of an operation whose response can be lost.
   func finish(_ operation: Operation) throws(StoreError) {
-    if state.withLock({ $0.unheard.contains(operation) }) { throw ScriptedStore.unavailable }
+    if state.withLock({ $0.lostResponses.contains(operation) }) { throw ScriptedStore.unavailable }
   }
 
   private func note(_ operation: Operation) {

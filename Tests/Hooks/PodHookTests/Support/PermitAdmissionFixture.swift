@@ -20,7 +20,7 @@ struct PermitAdmissionFixture {
   /// - Parameter locks: A shared lock store; `nil` creates one.
   init(
     _ template: SidecarTemplate = Self.template, variant: String? = nil,
-    claimTime: Duration = .seconds(120), heartbeatInterval: Duration = .seconds(30),
+    claimTTL: Duration = .seconds(120), heartbeatInterval: Duration = .seconds(30),
     staleAfter: Duration = .seconds(120), time: ManualTime = ManualTime(),
     locks: ScriptedStore? = nil
   ) {
@@ -32,7 +32,7 @@ struct PermitAdmissionFixture {
       store: queue, time: time, logger: Logger(label: "gauges") { _ in SwiftLogNoOpLogHandler() })
     let claims = PermitClaimProvider(
       semaphore: Semaphore(store: queue, locks: self.locks, name: "at-least", time: time),
-      locks: self.locks, claimTime: claimTime, heartbeatInterval: heartbeatInterval,
+      locks: self.locks, claimTTL: claimTTL, heartbeatInterval: heartbeatInterval,
       gauges: gauges)
     hook = PodAdmission(
       identity: identity, template: template, claims: claims, wallClock: { AdmissionFixture.today })

@@ -13,7 +13,7 @@ struct ReaperCluster {
   let client: KubernetesClient
   let locks = MemoryLockStore()
   private let time = SystemTime()
-  private static let home = "/api/v1/namespaces/default/pods"
+  private static let podsPath = "/api/v1/namespaces/default/pods"
 
   /// Runs `body` with a new control plane.
   static func with(_ body: (ReaperCluster) async throws -> Void) async throws {
@@ -40,7 +40,7 @@ struct ReaperCluster {
   func create(_ name: String, node: String) async throws -> PodReference {
     let result = try await locks.acquire(
       key(name), as: Holder(pod: name, since: 0), ttl: .seconds(3600), deadline: deadline)
-    guard case .granted(let lease) = result else { throw Ungranted() }
+    guard case .granted(let lease) = result else { throw NotGranted() }
     let identity = WatchedPods.identity
     var pod: JSONValue = ["apiVersion": "v1", "kind": "Pod"]
     pod["metadata"] = [
@@ -56,8 +56,8 @@ struct ReaperCluster {
       "containers": [["name": "app", "image": "app:1"]],
     ]
     pod["spec"]?["nodeName"] = .string(node)
-    let answer = try await send(.POST, Self.home, pod)
-    guard let uid = answer["metadata"]?["uid"]?.string else { throw Ungranted() }
+    let response = try await send(.POST, Self.podsPath, pod)
+    guard let uid = response["metadata"]?["uid"]?.string else { throw NotGranted() }
     // The sidecar takes over the claim.
     _ = try await locks.extend(
       key(name), .init(token: lease.token), as: Holder(pod: name, podUID: uid, since: 0),
@@ -69,7 +69,7 @@ struct ReaperCluster {
   /// Releases the lock as the Pod's sidecar would.
   func giveBack(_ name: String) async throws {
     let record = try await locks.inspect(key(name), podUID: nil, deadline: deadline).owner?.record
-    guard let record else { throw Ungranted() }
+    guard let record else { throw NotGranted() }
     _ = try await locks.release(
       key(name), token: record.token, podUID: record.holder?.podUID, deadline: deadline)
   }
@@ -87,7 +87,7 @@ struct ReaperCluster {
   func report(_ name: String, _ phase: String, _ state: JSONValue) async throws {
     let container: JSONValue = ["name": "app", "containerID": "containerd://1", "state": state]
     _ = try await send(
-      .PATCH, "\(Self.home)/\(name)/status",
+      .PATCH, "\(Self.podsPath)/\(name)/status",
       ["status": ["phase": .string(phase), "containerStatuses": [container]]])
   }
 
@@ -110,5 +110,5 @@ struct ReaperCluster {
           contentType: isPatch ? "application/merge-patch+json" : "application/json")))
   }
 
-  private struct Ungranted: Error {}
+  private struct NotGranted: Error {}
 }

@@ -35,7 +35,7 @@ final class Contenders: Sendable {
   var violations: [String] { state.current.violations }
   /// The Pods that have not stopped.
   var livePods: [RunningPod] { state.current.pods.filter { $0.events.last?.event != .stopped } }
-  /// Those that a nemesis may harm. That excludes the guardian and, in a normal run, frozen Pods.
+  /// The Pods that faults may target. Excludes the guardian and, in a normal run, frozen Pods.
   var victims: [RunningPod] {
     livePods.filter { $0.isAppRunning && $0.name.hasPrefix("pod-") && (Soak.isOn || !isFrozen($0)) }
   }
@@ -115,7 +115,7 @@ final class Contenders: Sendable {
     }
   }
 
-  /// Freezes a Pod's sidecar, while its application goes on.
+  /// Freezes a Pod's sidecar while its application keeps running.
   func freeze(_ pod: RunningPod, for time: Duration) async {
     let isNew = state.update { $0.frozen.insert(pod.uid).inserted }
     guard isNew else { return }

@@ -52,5 +52,5 @@ struct FaultSchedule<Fault: CaseIterable & Sendable>: Sendable {
 
 extension Array {
   /// The element at an index modulo the count; `nil` if the collection is empty.
-  func around(_ place: Int) -> Element? { isEmpty ? nil : self[place % count] }
+  func wrapping(_ index: Int) -> Element? { isEmpty ? nil : self[index % count] }
 }

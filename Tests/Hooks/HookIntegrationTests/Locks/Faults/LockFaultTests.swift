@@ -29,8 +29,8 @@ private struct LockFaultRun: Sendable {
 
   private var members: Int { store == .fiveRedis ? 5 : 3 }
 
-  /// The sidecar gives up a third of the lease before its end, and the kubelet ends an application that
-  /// does not end by itself after two seconds. Only a soak run holds them to those two seconds.
+  /// The sidecar fences when a third of the lease is left, and the kubelet kills the application
+  /// two seconds later. Only a soak run enforces those two seconds.
   private static let bound = FreezeBound(
     margin: .seconds(Contenders.expiration) / 3, stopping: .seconds(Soak.size(120, soaking: 2)))
 
@@ -42,7 +42,7 @@ private struct LockFaultRun: Sendable {
         $0.etcdCount = store == .threeEtcd ? members : 0
         $0.redis.appendOnly = true
         $0.storePort = { port in relays.first { $0.lead(to: port) }?.port ?? port }
-        // Keeps short the claim of a Pod that dies before its sidecar starts.
+        // Limits how long a Pod that dies before its sidecar starts can block the lock.
         $0.hooks = [.init(.exactlyOne, arguments: ["--claim-seconds", "5"], replicas: 2)]
         // The default timeouts, so that the hooks give up on servers that fail.
         $0.hookEnvironment = [:]
@@ -51,7 +51,7 @@ private struct LockFaultRun: Sendable {
       } _: { cluster in
         let clock = try await cluster.processes.wrongClock(offBy: 3600, after: .seconds(1))
         let contenders = Contenders(cluster, jumpingClock: clock)
-        try await disturb(contenders, relays)
+        try await runUnderFaults(contenders, relays)
         await #expect(throws: Never.self) { try await expectSuccessor(contenders) }
         let history = contenders.history
         #expect(history.findings(Self.bound).isEmpty, "FAULT_SEED=\(faultSeed)")
@@ -62,7 +62,7 @@ private struct LockFaultRun: Sendable {
 
   /// Runs the contenders under fault injection. Afterwards all faults are healed and no Pod is
   /// left.
-  private func disturb(
+  private func runUnderFaults(
     _ contenders: Contenders, _ relays: [ConnectionRelay]
   ) async throws {
     try await withThrowingDiscardingTaskGroup { group in
@@ -81,7 +81,7 @@ private struct LockFaultRun: Sendable {
             .run()
         }
       }
-      // A history without writes would show nothing.
+      // A history without writes would prove nothing.
       try await waitUntil("enough Pods have written") {
         contenders.writerCount >= Soak.size(5, soaking: 50)
       }

@@ -26,15 +26,15 @@ struct PodNemesis: Sendable {
       while let step = schedule.next() {
         try await Task.sleep(for: step.pause)
         // A normal run has few faults, so it waits until there is a Pod to hit.
-        var victim = contenders.victims.around(step.victim)
+        var victim = contenders.victims.wrapping(step.victim)
         while victim == nil, !Soak.isOn {
           try await waitUntil("a Pod runs") { !contenders.victims.isEmpty }
-          victim = contenders.victims.around(step.victim)
+          victim = contenders.victims.wrapping(step.victim)
         }
         let lease = Duration.seconds(Contenders.expiration)
         switch (step.fault, victim) {
         case (.webhookRestarts, _):
-          try await contenders.cluster.hooks.around(step.victim)?.restart()
+          try await contenders.cluster.hooks.wrapping(step.victim)?.restart()
         case (.nodeDies, let pod?): try await pod.killNode()
         case (.sidecarDies, let pod?): pod.killSidecar()
         case (.sidecarFreezes, let pod?):

@@ -21,10 +21,10 @@ extension RedisServer: StoreMember {
 struct StoreNemesis: Sendable {
   enum Fault: CaseIterable, Sendable {
     case killed, frozen
-    case cutOff, silent, slow
-    /// Comes back without its data.
+    case partitioned, silent, slow
+    /// The server restarts without its data.
     case emptied
-    /// All are killed at once, and come back with their data.
+    /// All servers are killed at once and restart with their data.
     case outage
   }
 
@@ -41,16 +41,17 @@ struct StoreNemesis: Sendable {
   func run() async throws {
     var schedule = FaultSchedule<Fault>(
       soaking: [
-        .killed, .killed, .frozen, .frozen, .cutOff, .silent, .slow, .emptied, .emptied, .outage,
+        .killed, .killed, .frozen, .frozen, .partitioned, .silent, .slow, .emptied, .emptied,
+        .outage,
       ],
       pauses: 100...1500, seed: seed)
     while let step = schedule.next() {
       try await Task.sleep(for: step.pause)
-      try await act(step)
+      try await injectFault(step)
     }
   }
 
-  private func act(_ step: FaultSchedule<Fault>.Step) async throws {
+  private func injectFault(_ step: FaultSchedule<Fault>.Step) async throws {
     // A minority: one of three, one or two of five.
     let count = step.fault == .outage ? members.count : 1 + step.victim % (members.count / 2)
     let victims = (0..<count).map { (step.victim + $0) % members.count }
@@ -68,12 +69,12 @@ struct StoreNemesis: Sendable {
       for victim in victims { try await members[victim].pause() }
       try await Task.sleep(for: time)
       for victim in victims { try members[victim].resume() }
-    case .cutOff: try await set(.cut, at: victims, for: time)
+    case .partitioned: try await set(.cut, at: victims, for: time)
     case .silent: try await set(.silent, at: victims, for: time)
     case .slow: try await set(.slow(.milliseconds(200)), at: victims, for: time)
     case .emptied:
       // Redis only: an etcd member that lost its data must be re-added by an operator.
-      guard let server = contenders.cluster.redis.around(step.victim) else { return }
+      guard let server = contenders.cluster.redis.wrapping(step.victim) else { return }
       try await contenders.empty(server)
     }
   }

@@ -22,12 +22,14 @@ struct PermitNemesis: Sendable {
       group.addTask { try await pod.delete(gracePeriod: .seconds(5)) }
       for _ in 0..<count {
         try await Task.sleep(for: .milliseconds(Int.random(in: 50...350, using: &random)))
-        try await act(in: &group)
+        try await injectFault(in: &group)
       }
     }
   }
 
-  private mutating func act(in group: inout ThrowingDiscardingTaskGroup<any Error>) async throws {
+  private mutating func injectFault(in group: inout ThrowingDiscardingTaskGroup<any Error>)
+    async throws
+  {
     // Usually pick a permit holder.
     let victims =
       Int.random(in: 0..<4, using: &random) == 0 ? contenders.livePods : contenders.running

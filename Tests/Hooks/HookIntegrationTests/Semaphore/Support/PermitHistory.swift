@@ -26,12 +26,12 @@ struct PermitHistory: Sendable {
   private let reclaimedKey: String
 
   private(set) var spans: [String: PermitSpan] = [:]
-  private var flight: Set<String> = []
+  private var inFlight: Set<String> = []
   private var free = 0
   /// Permits that have ended, but whose end time is not known yet.
   private var leaving: [String] = []
   private var isInTransaction = false
-  /// The most permits that ever were in flight, and in flight or free, after any atomic step.
+  /// The peak numbers of permits in flight, and in flight or free, after any atomic step.
   private(set) var peakInFlight = 0
   private(set) var peak = 0
 
@@ -44,14 +44,14 @@ struct PermitHistory: Sendable {
     for command in commands {
       apply(command)
       if !isInTransaction {
-        peakInFlight = max(peakInFlight, flight.count)
-        peak = max(peak, flight.count + free)
+        peakInFlight = max(peakInFlight, inFlight.count)
+        peak = max(peak, inFlight.count + free)
       }
     }
   }
 
   /// The Pods that have a permit at the end.
-  var holders: [String?] { flight.map { spans[$0]?.podUID } }
+  var holders: [String?] { inFlight.map { spans[$0]?.podUID } }
 
   /// The permits that were reclaimed after missed heartbeats.
   var reclaimed: [PermitSpan] { spans.values.filter(\.isReclaimed) }
@@ -74,9 +74,9 @@ struct PermitHistory: Sendable {
     case ("LPOP", queueKey): free -= 1
     case ("LTRIM", queueKey): free = min(free, (Int(command[3]) ?? 0) + 1)
     case ("DEL", queueKey), ("UNLINK", queueKey): free = 0
-    case ("ZADD", flightKey): beat(command[3], at: Double(command[2]) ?? 0)
+    case ("ZADD", flightKey): recordHeartbeat(command[3], at: Double(command[2]) ?? 0)
     case ("ZREM", flightKey):
-      for token in values where flight.remove(token) != nil { leaving.append(token) }
+      for token in values where inFlight.remove(token) != nil { leaving.append(token) }
     case ("ZADD", reclaimedKey): recordReclaims(Array(values))
     case ("HSET", holderKey):
       for place in stride(from: 2, to: command.count - 1, by: 2) {
@@ -87,9 +87,9 @@ struct PermitHistory: Sendable {
     }
   }
 
-  private mutating func beat(_ token: String, at time: Double) {
+  private mutating func recordHeartbeat(_ token: String, at time: Double) {
     tick(time)
-    if flight.insert(token).inserted {
+    if inFlight.insert(token).inserted {
       spans[token] = PermitSpan(from: time, lastHeartbeat: time)
     } else {
       spans[token]?.lastHeartbeat = time

@@ -76,7 +76,7 @@ import Testing
     let windows = Pods.permitPod(annotations: notes, spec: spec)
     try await expectDenied(windows, "windows pods are not supported", .windows)
     try await expectDenied(
-      Pods.permitPod(), "the request names no namespace", .ambiguous, ["namespace": ""])
+      Pods.permitPod(), "the request has no namespace", .ambiguous, ["namespace": ""])
   }
 
   @Test(arguments: [("1", "1", 1, 1), ("100000", "3600", 100_000, 3600), ("007", "010", 7, 10)])

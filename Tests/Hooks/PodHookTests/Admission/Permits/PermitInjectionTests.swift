@@ -64,7 +64,7 @@ import Testing
 
   @Test func webhookSettingsArePassedToTheSidecar() async throws {
     let webhookFixture = PermitAdmissionFixture(
-      template, claimTime: .seconds(20), heartbeatInterval: .seconds(7), staleAfter: .seconds(50))
+      template, claimTTL: .seconds(20), heartbeatInterval: .seconds(7), staleAfter: .seconds(50))
     let admitted = try await webhookFixture.admit(Pods.permitPod(length: "9", expiration: "300"))
     let expected = try sidecar(
       admitted.token, length: 9, lockSeconds: 300, interval: 7, stale: 50)
@@ -87,7 +87,7 @@ import Testing
   /// A claim that is never taken over expires after the claim time, regardless of the threshold.
   @Test(arguments: [20, 120, 3600])
   func claimExpiresAfterTheClaimTime(seconds: Int) async throws {
-    let webhookFixture = PermitAdmissionFixture(claimTime: .seconds(seconds))
+    let webhookFixture = PermitAdmissionFixture(claimTTL: .seconds(seconds))
     _ = try await webhookFixture.admit(Pods.permitPod(length: "1"))
     webhookFixture.time.advance(by: .seconds(min(seconds, 120)))
     #expect(try await webhookFixture.create(Pods.permitPod(length: "1")).outcome == .exhausted)

@@ -9,7 +9,7 @@ import Testing
   @Test func theWebhooksDefaults() throws {
     let read = try PermitWebhookCommand.read([])
     #expect(read.faults == [])
-    #expect(read.webhook.claimTime == .seconds(120) && read.webhook.port == 9443)
+    #expect(read.webhook.claimTTL == .seconds(120) && read.webhook.port == 9443)
     #expect(read.heartbeatInterval == .seconds(30) && read.queue.staleAfter == .seconds(120))
     #expect(read.template.probePort == 65530 && read.template.fence == .restartAll)
     #expect(read.queue.mode == .redis && read.store.mode == .redlock)
@@ -119,7 +119,7 @@ import Testing
   }
 
   @Test(arguments: ["", "to ken"])
-  func aPermitIsOneWordAndNotShown(token: String) throws {
+  func tokenWithWhitespaceIsRejectedAndNotEchoed(token: String) throws {
     let faults = try PermitSidecarCommand.read(["demo/k", token]).faults
     #expect(faults.count == 1 && faults.first?.option == "QUEUE_VALUE")
     #expect(faults.first?.value == nil)

@@ -34,7 +34,8 @@ import Testing
     #expect(try await fixture.queue.numbers().inFlight == 0)
   }
 
-  /// `policy: wait`, or a permit that was reclaimed once: the manifest knows another token.
+  /// With `policy: wait`, or after a reclaim, the token in the manifest is not the one that is
+  /// held.
   @Test func findsThePreviousSidecarsPermit() async throws {
     let before = PermitSidecarFixture(length: 1)
     await before.crash()

@@ -44,7 +44,7 @@ import Testing
       #expect(await fetch(fixture, "/startupz/\(id)") == (200, "open\n"))
       #expect(await fetch(fixture, "/held/\(id)") == (200, "held\n"))
       fixture.time.advance(by: .milliseconds(1500))
-      // From the last heartbeat on, others respect the permit for 120 s.
+      // The permit cannot be reclaimed for 120 s after the last heartbeat.
       #expect(
         try await lock(fixture)
           == [

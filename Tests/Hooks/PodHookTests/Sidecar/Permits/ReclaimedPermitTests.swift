@@ -23,7 +23,7 @@ import Testing
       let own = try await fixture.own()
       #expect(own.count == 1 && own[0].token != fixture.configuration.token)
       #expect(own[0].holder?.owner == "ReplicaSet/app")
-      // The new one is kept as the first one was.
+      // The new permit gets heartbeats like the first one.
       await fixture.time.step(2)
       #expect(try await fixture.own() == own)
       fixture.queue.before { _ in }
@@ -72,7 +72,7 @@ import Testing
     try await expectNoLock(fixture)
   }
 
-  /// All containers have been restarted behind the gate: it waits like a Pod that starts.
+  /// After all containers have restarted, the sidecar waits like that of a new Pod.
   @Test func afterTheFenceTheNextSidecarWaitsForItsTurn() async throws {
     let fixture = try await PermitSidecarFixture.claimed(length: 1)
     var others: [Token] = []
