@@ -73,7 +73,7 @@ package struct LockHistory: Sendable {
 
   private func overlaps(_ bound: FreezeBound) -> [LockViolation] {
     let runs = runs.sorted { $0.from < $1.from }
-    var findings: [LockViolation] = []
+    var violations: [LockViolation] = []
     for (place, run) in runs.enumerated() {
       for next in runs[(place + 1)...] {
         guard next.from < run.until else { break }
@@ -82,11 +82,11 @@ package struct LockHistory: Sendable {
           $0.holder == run.holder && bound.allows($0, from: next.from, until: end)
         }
         if next.holder == run.holder || isAllowed { continue }
-        findings.append(
+        violations.append(
           LockViolation(.twoRan, "\(run.holder) and \(next.holder) from \(next.from) to \(end)"))
       }
     }
-    return findings
+    return violations
   }
 
   /// Compares each report with those that completed before it was requested.
@@ -96,9 +96,9 @@ package struct LockHistory: Sendable {
     // Each holder's first report of its greatest token.
     var greatest: [String: HolderReport] = [:]
     var seen: Set<Write> = []
-    var findings: [LockViolation] = []
-    for statement in reports.sorted(by: { $0.requestedAt < $1.requestedAt }) {
-      while next < completed.endIndex, completed[next].respondedAt < statement.requestedAt {
+    var violations: [LockViolation] = []
+    for report in reports.sorted(by: { $0.requestedAt < $1.requestedAt }) {
+      while next < completed.endIndex, completed[next].respondedAt < report.requestedAt {
         let earlier = completed[next]
         next += 1
         if let known = greatest[earlier.holder], known.token >= earlier.token { continue }
@@ -106,37 +106,37 @@ package struct LockHistory: Sendable {
       }
       let greater = greatest.values.filter {
         // A holder may repeat its own token, but two holders must not share one.
-        $0.token > statement.token || $0.token == statement.token && $0.holder != statement.holder
+        $0.token > report.token || $0.token == report.token && $0.holder != report.holder
       }
       guard let other = greater.max(by: { $0.token < $1.token }),
-        seen.insert(Write(statement.holder, token: statement.token)).inserted
+        seen.insert(Write(report.holder, token: report.token)).inserted
       else { continue }
       // A previous holder must not report the lock again after its successor.
-      let isOld = greatest[statement.holder].map {
-        $0.token == statement.token && $0.respondedAt < other.requestedAt
+      let isOld = greatest[report.holder].map {
+        $0.token == report.token && $0.respondedAt < other.requestedAt
       }
-      findings.append(
+      violations.append(
         LockViolation(
           isOld == true ? .twoHeld : .tokenDidNotGrow,
-          "\(statement.holder) has \(statement.token) at \(statement.requestedAt), "
+          "\(report.holder) has \(report.token) at \(report.requestedAt), "
             + "\(other.holder) had \(other.token) at \(other.respondedAt)"))
     }
-    return findings
+    return violations
   }
 
   /// A holder's writes with one token must be contiguous.
   private var staleWrites: [LockViolation] {
-    var findings: [LockViolation] = []
+    var violations: [LockViolation] = []
     var over: Set<Write> = []
     for (write, next) in zip(writes, writes.dropFirst()) where write != next {
       over.insert(write)
       guard over.contains(next) else { continue }
-      findings.append(
+      violations.append(
         LockViolation(
           .staleWrite,
           "\(next.holder) wrote with \(next.token) after \(write.holder) with \(write.token)"))
     }
-    return findings
+    return violations
   }
 
   private var losses: [LockViolation] {

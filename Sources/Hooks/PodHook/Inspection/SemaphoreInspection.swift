@@ -9,7 +9,7 @@ package struct SemaphoreInspection: Sendable {
   /// The timeout for a whole operation.
   private static let timeout = Duration.seconds(10)
   /// The TTL of the lock that protects the permit queue, in case the command crashes.
-  private static let lockTime = Duration.seconds(10)
+  private static let lockTTL = Duration.seconds(10)
 
   package init(semaphore: Semaphore, time: any MonotonicTime = SystemTime()) {
     self.semaphore = semaphore
@@ -74,6 +74,6 @@ package struct SemaphoreInspection: Sendable {
   /// Sets the number of permits. The next admitted Pod overwrites it with its annotation.
   package func resize(_ key: NamespacedKey, to length: Int) async throws -> SemaphoreCounts {
     try await semaphore.resize(
-      key, to: length, lockTTL: Self.lockTime, deadline: time.now + Self.timeout)
+      key, to: length, lockTTL: Self.lockTTL, deadline: time.now + Self.timeout)
   }
 }

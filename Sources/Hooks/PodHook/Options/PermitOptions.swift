@@ -20,7 +20,7 @@ package struct PermitOptions: ParsableArguments {
     PermitSettings(
       length: reader.integer(
         "length", flag: length, default: 1, in: PermitClaimProvider.lengthRange),
-      lockTime: .seconds(
+      lockTTL: .seconds(
         reader.integer(
           "lock-seconds", flag: lockSeconds, default: 60, in: PermitClaimProvider.expirationRange)),
       heartbeatInterval: heartbeats.resolve(&reader, queue: queue))

@@ -3,7 +3,7 @@ package struct PermitSettings: Sendable, Hashable {
   /// The number of permits according to this Pod's annotation.
   var length: Int
   /// The TTL of the lock that protects the permit queue, in case its holder crashes.
-  var lockTime: Duration
+  var lockTTL: Duration
   var heartbeatInterval: Duration
 
   /// - Parameter jitter: From -1 to 1, for up to 10 % of the interval. It spreads the heartbeats of

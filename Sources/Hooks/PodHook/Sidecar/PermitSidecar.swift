@@ -261,7 +261,7 @@ package final class PermitSidecar: PodSidecar {
     guard free > ahead else { return (nil, counts) }
     let result = try await runtime.retrier.retry("permit could not be requested", until: limit) {
       try await semaphore.acquire(
-        key, length: length(counts), lockTTL: settings.lockTime, as: holder,
+        key, length: length(counts), lockTTL: settings.lockTTL, as: holder,
         lifetime: store.staleAfter, ahead: ahead, deadline: $0)
     }
     switch result {

@@ -14,8 +14,8 @@ import ServiceLifecycle
 struct SidecarRuntime: Sendable {
   /// The store's operations on the wait queue of the sidecar's key.
   struct WaitQueue: Sendable {
-    /// Calls `onTurn` whenever the waiter should poll again. Runs until cancelled.
-    let watch: @Sendable (Waiter, _ onTurn: @escaping @Sendable () -> Void) async -> Void
+    /// Calls `onWakeup` whenever the waiter should poll again. Runs until cancelled.
+    let watch: @Sendable (Waiter, _ onWakeup: @escaping @Sendable () -> Void) async -> Void
     let leave: @Sendable (Waiter, _ deadline: Duration) async throws -> Void
   }
 

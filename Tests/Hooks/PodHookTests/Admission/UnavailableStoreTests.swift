@@ -76,7 +76,7 @@ import Testing
     #expect(verdict.outcome == .ambiguous && verdict.response.denial?.code == 403)
     #expect(
       verdict.response.denial?.message.contains("terminationGracePeriodSeconds") == true)
-    #expect(webhookFixture.store.calls == [.acquire, .giveBack])
+    #expect(webhookFixture.store.calls == [.acquire, .releaseInBackground])
     #expect(try await webhookFixture.store.owner(AdmissionFixture.key) == nil)
   }
 }

@@ -48,7 +48,7 @@ import Testing
   @Test func showsAnUnusedSemaphoreIfNamed() async throws {
     let reports = try await inspection.status(.one(key)).reports
     #expect(reports.count == 1 && reports[0].counts.length == nil && reports[0].permits == [])
-    #expect(!queue.calls.contains(.keys) && !queue.calls.contains(.settle))
+    #expect(!queue.calls.contains(.keys) && !queue.calls.contains(.reconcile))
   }
 
   @Test func oldestHeartbeatComesFirst() async throws {
@@ -138,11 +138,11 @@ import Testing
   }
 
   @Test func unavailableStoreHasAReadableError() async throws {
-    for operation in [ScriptedQueue.Operation.keys, .permits, .settle] {
+    for operation in [ScriptedQueue.Operation.keys, .permits, .reconcile] {
       queue.fail(operation)
       let error = await #expect(throws: FatalError.self) {
         try await withRunningStores([queue, locks]) { [inspection, key] in
-          if operation == .settle {
+          if operation == .reconcile {
             _ = try await inspection.resize(key, to: 1)
           } else {
             _ = try await inspection.status(operation == .keys ? .all : .one(key))

@@ -60,7 +60,7 @@ struct OrphanedClaimCollectorTests {
       let owner = try await store.owner(AdmissionFixture.key)
       #expect(owner != nil)
       time.advance(by: .seconds(1))
-      await store.script.called(.giveBack, times: 1)
+      await store.script.called(.releaseInBackground, times: 1)
     }
     #expect(try await store.owner(AdmissionFixture.key) == nil)
   }
@@ -99,7 +99,7 @@ struct OrphanedClaimCollectorTests {
       let owner = try await store.owner(AdmissionFixture.key)
       #expect(owner != nil)
       time.advance(by: .seconds(5))
-      await store.script.called(.giveBack, times: 1)
+      await store.script.called(.releaseInBackground, times: 1)
       #expect(requests.current == 2)
     }
   }

@@ -10,11 +10,11 @@ import Testing
     fixture.store.before { operation in
       // The application must not start before the store has recorded the start.
       if operation == .extend { #expect(!fixture.isHeld) }
-      if operation == .recordOpened { #expect(fixture.isHeld && !fixture.isReady) }
+      if operation == .writeStartRecord { #expect(fixture.isHeld && !fixture.isReady) }
     }
     let ending = try await fixture.run { group async throws in
       await fixture.time.settle()
-      #expect(fixture.store.calls == [.inspect, .extend, .recordOpened])
+      #expect(fixture.store.calls == [.inspect, .extend, .writeStartRecord])
       #expect(fixture.isReady)
       let owner = try await fixture.owner()
       #expect(owner?.record.token == fixture.configuration.token)
@@ -23,7 +23,8 @@ import Testing
       #expect(holder?.podUID == LockSidecarFixture.uid && holder?.node == "node-1")
       // The owner and start time are kept from admission.
       #expect(holder?.owner == "ReplicaSet/app" && holder?.since == LockSidecarFixture.today - 5)
-      #expect(try await fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
+      #expect(
+        try await fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
       await group.triggerGracefulShutdown()
     }
     #expect(ending == .returned)
@@ -84,7 +85,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [ScriptedStore.Operation.inspect, .extend, .recordOpened])
+  @Test(arguments: [ScriptedStore.Operation.inspect, .extend, .writeStartRecord])
   func gateStaysClosedUntilTheStoreResponds(operation: ScriptedStore.Operation) async throws {
     let fixture = try await LockSidecarFixture.claimed()
     fixture.store.fail(operation)
@@ -105,14 +106,14 @@ import Testing
     let fixture = try await LockSidecarFixture.claimed()
     let (key, token, store) = (LockSidecarFixture.key, fixture.configuration.token, fixture.store)
     store.before { operation in
-      guard operation == .recordOpened else { return }
+      guard operation == .writeStartRecord else { return }
       store.memory.releaseInBackground(key, token: token, podUID: LockSidecarFixture.uid)
     }
     _ = try await fixture.run { group async throws in
       await fixture.time.settle()
       // The start is refused once, and the lock is then reacquired with another token.
       #expect(
-        store.calls == [.inspect, .extend, .recordOpened, .extend, .acquire, .recordOpened])
+        store.calls == [.inspect, .extend, .writeStartRecord, .extend, .acquire, .writeStartRecord])
       #expect(fixture.isReady)
       #expect(fixture.sidecar.status.lease(at: fixture.time.now)?.fencingToken == 2)
       await group.triggerGracefulShutdown()

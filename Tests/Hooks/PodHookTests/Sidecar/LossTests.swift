@@ -27,7 +27,7 @@ import Testing
     // The application may still be running, so the lock stays held until the margin ends.
     #expect(!fixture.store.calls.contains(.release))
     #expect(try await fixture.owner()?.timeLeft == .seconds(5))
-    #expect(try await fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
+    #expect(try await fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
   }
 
   @Test func aFrozenSidecarGivesUpWhenItWakes() async throws {
@@ -38,7 +38,7 @@ import Testing
       #expect(!fixture.isHeld)
     }
     #expect(ending == .exited(42))
-    #expect(fixture.store.calls == [.inspect, .extend, .recordOpened])
+    #expect(fixture.store.calls == [.inspect, .extend, .writeStartRecord])
   }
 
   @Test func lockIsLostWhenTheStoreReportsAnotherHolder() async throws {

@@ -79,12 +79,14 @@ import Testing
         }
       ),
       (
-        .recordOpened,
+        .writeStartRecord,
         { _ = try await $0.writeStartRecord(key, token: token, podUID: "u", deadline: deadline) }
       ),
-      (.forgetOpened, { try await $0.deleteStartRecord(key, podUID: "u", deadline: deadline) }),
+      (
+        .deleteStartRecord, { try await $0.deleteStartRecord(key, podUID: "u", deadline: deadline) }
+      ),
       (.release, { _ = try await $0.release(key, token: token, podUID: "u", deadline: deadline) }),
-      (.giveBack, { $0.releaseInBackground(key, token: token, podUID: "u") }),
+      (.releaseInBackground, { $0.releaseInBackground(key, token: token, podUID: "u") }),
       (.inspect, { _ = try await $0.inspect(key, podUID: nil, deadline: deadline) }),
       (.keys, { _ = try await $0.keys(deadline: deadline) }),
       (.check, { try await $0.check(deadline: deadline) }),

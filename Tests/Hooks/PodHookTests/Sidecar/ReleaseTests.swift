@@ -15,7 +15,7 @@ import Testing
     #expect(fixture.time.now == .seconds(1000))
     #expect(!fixture.isHeld)
     #expect(try await fixture.owner() == nil)
-    #expect(try await !fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
+    #expect(try await !fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
     #expect(fixture.store.calls.last == .release)
   }
 
@@ -61,7 +61,7 @@ import Testing
     let owner = try await fixture.owner()
     #expect(owner?.record.token == fixture.configuration.token)
     #expect(owner?.timeLeft == .seconds(2))
-    #expect(try await !fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
+    #expect(try await !fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
     #expect(!fixture.store.calls.contains(.release))
   }
 
@@ -105,7 +105,7 @@ import Testing
     let ending = try await fixture.run { group async throws in
       await fixture.time.settle()
       #expect(fixture.isHeld && !fixture.sidecar.status.isGateOpen)
-      #expect(!fixture.store.calls.contains(.recordOpened))
+      #expect(!fixture.store.calls.contains(.writeStartRecord))
       await group.triggerGracefulShutdown()
       await fixture.time.settle(2)
       // Renewals go on: the lease alone would have run out by then.

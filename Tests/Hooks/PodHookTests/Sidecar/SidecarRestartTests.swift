@@ -44,9 +44,9 @@ import Testing
     if isTaken { try await fixture.occupy(ttl: .seconds(5)) }
     let calls = fixture.store.calls.count
     #expect(try await fixture.run { _ in } == .exited(42))
-    #expect(fixture.store.calls.dropFirst(calls) == [.forgetOpened])
+    #expect(fixture.store.calls.dropFirst(calls) == [.deleteStartRecord])
     #expect(!fixture.isHeld)
-    #expect(try await !fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
+    #expect(try await !fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
     // All containers have been restarted: the sidecar competes for the lock again.
     let next = LockSidecarFixture(beside: fixture)
     _ = try await next.run { group async throws in
@@ -115,7 +115,7 @@ import Testing
   @Test func theFenceDoesNotWaitForTheRecord() async throws {
     let fixture = try await crashed()
     fixture.time.advance(by: .seconds(60))
-    fixture.store.fail(.forgetOpened)
+    fixture.store.fail(.deleteStartRecord)
     #expect(try await fixture.run { _ in } == .exited(42))
     // Without the start marker, the store's record decides.
     let next = LockSidecarFixture(beside: fixture)
@@ -123,6 +123,6 @@ import Testing
     fixture.store.recover()
     let last = LockSidecarFixture(beside: fixture)
     #expect(try await last.run { _ in } == .exited(42))
-    #expect(try await !fixture.store.isOpened(LockSidecarFixture.key, LockSidecarFixture.uid))
+    #expect(try await !fixture.store.hasStartRecord(LockSidecarFixture.key, LockSidecarFixture.uid))
   }
 }

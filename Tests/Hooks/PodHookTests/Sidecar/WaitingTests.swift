@@ -14,10 +14,10 @@ import Testing
       await first.time.settle()
       _ = try await second.run { secondGroup async throws in
         await first.time.settle(2)
-        let line = try await first.store.inspect(
+        let waiters = try await first.store.inspect(
           LockSidecarFixture.key, podUID: nil, deadline: .zero
         ).waiters
-        #expect(line.map(\.podUID) == ["uid-1", "uid-2"])
+        #expect(waiters.map(\.podUID) == ["uid-1", "uid-2"])
         #expect(second.logs.lines.contains { $0.contains("ahead=1") })
 
         first.store.memory.releaseInBackground(

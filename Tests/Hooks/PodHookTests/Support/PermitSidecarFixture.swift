@@ -53,7 +53,7 @@ struct PermitSidecarFixture: CustomTestStringConvertible {
       PermitSidecar(
         configuration: configuration,
         settings: PermitSettings(
-          length: length, lockTime: .seconds(10), heartbeatInterval: .seconds(30)),
+          length: length, lockTTL: .seconds(10), heartbeatInterval: .seconds(30)),
         semaphore: Semaphore(store: queue, locks: locks, name: "at-least", time: clock),
         time: clock, wallClock: { LockSidecarFixture.today }, effects: settled,
         logger: Logger(label: "test") { _ in capture.handler })

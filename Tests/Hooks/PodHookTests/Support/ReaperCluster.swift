@@ -67,7 +67,7 @@ struct ReaperCluster {
   }
 
   /// Releases the lock as the Pod's sidecar would.
-  func giveBack(_ name: String) async throws {
+  func release(_ name: String) async throws {
     let record = try await locks.inspect(key(name), podUID: nil, deadline: deadline).owner?.record
     guard let record else { throw NotGranted() }
     _ = try await locks.release(
@@ -76,7 +76,7 @@ struct ReaperCluster {
 
   /// Makes another Pod the holder of this Pod's lock.
   func usurp(_ name: String) async throws {
-    try await giveBack(name)
+    try await release(name)
     _ = try await locks.acquire(
       key(name), as: Holder(pod: "other", podUID: "other", since: 0), ttl: .seconds(3600),
       deadline: deadline)

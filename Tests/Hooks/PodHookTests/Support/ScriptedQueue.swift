@@ -4,7 +4,8 @@ import Synchronization
 /// An in-memory semaphore store with scripted failures.
 final class ScriptedQueue: SemaphoreStore, Scripted {
   enum Operation: Hashable, Sendable {
-    case settle, pop, heartbeat, release, giveBack, counts, permit, permits, keys, check
+    case reconcile, pop, heartbeat, release, releaseInBackground, counts, permit, permits, keys,
+      check
   }
 
   let staleAfter: Duration
@@ -28,7 +29,7 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
   func reconcile(
     _ key: NamespacedKey, length: Int, deadline: Duration
   ) async throws(StoreError) -> SemaphoreCounts {
-    try await script.pass(.settle)
+    try await script.pass(.reconcile)
     return try await memory.reconcile(key, length: length, deadline: deadline)
   }
 
@@ -91,7 +92,7 @@ final class ScriptedQueue: SemaphoreStore, Scripted {
   }
 
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
-    try? script.enter(.giveBack)
+    try? script.enter(.releaseInBackground)
     memory.releaseInBackground(key, token: token, podUID: podUID)
   }
 

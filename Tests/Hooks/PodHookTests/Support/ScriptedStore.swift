@@ -3,7 +3,8 @@ import Coordination
 /// An in-memory lock store with scripted failures.
 final class ScriptedStore: LockStore, Scripted {
   enum Operation: Hashable, Sendable {
-    case acquire, extend, recordOpened, forgetOpened, release, giveBack, inspect, keys, check, run
+    case acquire, extend, writeStartRecord, deleteStartRecord, release, releaseInBackground,
+      inspect, keys, check, run
   }
 
   let memory: MemoryLockStore
@@ -53,14 +54,14 @@ final class ScriptedStore: LockStore, Scripted {
   func writeStartRecord(
     _ key: NamespacedKey, token: Token, podUID: String, deadline: Duration
   ) async throws(StoreError) -> Bool {
-    try script.enter(.recordOpened)
+    try script.enter(.writeStartRecord)
     return try await memory.writeStartRecord(key, token: token, podUID: podUID, deadline: deadline)
   }
 
   func deleteStartRecord(
     _ key: NamespacedKey, podUID: String, deadline: Duration
   ) async throws(StoreError) {
-    try script.enter(.forgetOpened)
+    try script.enter(.deleteStartRecord)
     try await memory.deleteStartRecord(key, podUID: podUID, deadline: deadline)
   }
 
@@ -72,7 +73,7 @@ final class ScriptedStore: LockStore, Scripted {
   }
 
   func releaseInBackground(_ key: NamespacedKey, token: Token, podUID: String?) {
-    try? script.enter(.giveBack)
+    try? script.enter(.releaseInBackground)
     memory.releaseInBackground(key, token: token, podUID: podUID)
   }
 
@@ -100,7 +101,7 @@ final class ScriptedStore: LockStore, Scripted {
     try await memory.inspect(key, podUID: nil, deadline: .zero).owner
   }
 
-  func isOpened(_ key: NamespacedKey, _ podUID: String) async throws -> Bool {
+  func hasStartRecord(_ key: NamespacedKey, _ podUID: String) async throws -> Bool {
     try await memory.inspect(key, podUID: podUID, deadline: .zero).hasStartRecord
   }
 }

@@ -38,7 +38,7 @@ package struct QueueConfiguration: Sendable {
           configuration: store.etcd.configuration, eventLoopGroup: eventLoopGroup, logger: logger),
         configuration: configuration, time: time, logger: logger)
     case .redis:
-      let lanes = eventLoopGroup.makeIterator().map { eventLoop in
+      let clients = eventLoopGroup.makeIterator().map { eventLoop in
         RedisSemaphoreStore.EventLoopClient(
           eventLoop: eventLoop,
           client: store.redis.client(
@@ -50,7 +50,7 @@ package struct QueueConfiguration: Sendable {
       configuration.keyPrefix = store.keyPrefix
       configuration.commandTimeout = store.redis.timeout
       return RedisSemaphoreStore(
-        clients: Array(lanes), configuration: configuration, time: time, logger: logger)
+        clients: Array(clients), configuration: configuration, time: time, logger: logger)
     }
   }
 

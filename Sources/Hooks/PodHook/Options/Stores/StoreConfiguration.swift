@@ -33,7 +33,7 @@ package struct StoreConfiguration: Sendable {
           configuration: etcd.configuration, eventLoopGroup: eventLoopGroup, logger: logger),
         configuration: configuration, time: time, logger: logger)
     case .redlock:
-      let lanes = eventLoopGroup.makeIterator().map { eventLoop in
+      let clients = eventLoopGroup.makeIterator().map { eventLoop in
         RedlockStore.EventLoopClients(
           eventLoop: eventLoop,
           clients: redis.addresses.map {
@@ -44,7 +44,7 @@ package struct StoreConfiguration: Sendable {
       configuration.keyPrefix = keyPrefix
       configuration.nodeTimeout = redis.timeout
       return RedlockStore(
-        clients: Array(lanes), configuration: configuration, time: time, logger: logger)
+        clients: Array(clients), configuration: configuration, time: time, logger: logger)
     }
   }
 

@@ -72,8 +72,8 @@ import Testing
     let lowered = try await webhookFixture.create(Pods.permitPod(length: "1"))
     #expect(lowered.response.denial?.message.contains("3 of 1 permit is in flight") == true)
     #expect(try await webhookFixture.queue.inFlight().count == 3)
-    for (place, token) in others.enumerated() {
-      webhookFixture.queue.releaseOccupied(token, of: place + 1)
+    for (index, token) in others.enumerated() {
+      webhookFixture.queue.releaseOccupied(token, of: index + 1)
     }
     #expect(try await webhookFixture.create(Pods.permitPod(length: "1")).outcome == .exhausted)
     _ = try await webhookFixture.admit(Pods.permitPod(length: "2"))

@@ -23,7 +23,7 @@ import Testing
     #expect(second.outcome == .reinvoked && second.claim == nil)
     #expect(second.response.denial == nil && second.response.patch == nil)
     #expect(try await webhookFixture.queue.inFlight().map(\.token) == [first.token])
-    #expect(webhookFixture.queue.calls == [.settle, .pop, .permit])
+    #expect(webhookFixture.queue.calls == [.reconcile, .pop, .permit])
   }
 
   /// The Pod's own claim is recognized even if it is the last permit.

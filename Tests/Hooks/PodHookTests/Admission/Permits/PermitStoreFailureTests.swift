@@ -21,7 +21,7 @@ import Testing
     try await webhookFixture.expectNoLock()
   }
 
-  @Test(arguments: [ScriptedQueue.Operation.settle, .pop], ["deny", "wait"])
+  @Test(arguments: [ScriptedQueue.Operation.reconcile, .pop], ["deny", "wait"])
   func unavailablePermitStoreRefuses(operation: ScriptedQueue.Operation, policy: String)
     async throws
   {
@@ -47,7 +47,7 @@ import Testing
     let webhookFixture = PermitAdmissionFixture()
     webhookFixture.locks.fail(.release)
     #expect(try await webhookFixture.create(Pods.permitPod()).outcome == .granted)
-    #expect(webhookFixture.locks.calls == [.acquire, .release, .giveBack])
+    #expect(webhookFixture.locks.calls == [.acquire, .release, .releaseInBackground])
     try await webhookFixture.expectNoLock()
   }
 
@@ -130,7 +130,7 @@ import Testing
     let verdict = await webhookFixture.hook.review(
       try .init(parsing: Array(text.utf8)), deadline: .seconds(2000))
     #expect(verdict.outcome == .ambiguous && verdict.response.denial?.code == 403)
-    #expect(webhookFixture.queue.calls == [.settle, .pop, .giveBack])
+    #expect(webhookFixture.queue.calls == [.reconcile, .pop, .releaseInBackground])
     let numbers = try await webhookFixture.queue.numbers()
     #expect(numbers.inFlight == 0 && numbers.free == 1)
   }

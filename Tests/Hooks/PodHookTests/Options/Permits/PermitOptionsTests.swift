@@ -31,7 +31,7 @@ import Testing
     #expect(
       read.terms
         == PermitSettings(
-          length: 1, lockTime: .seconds(60), heartbeatInterval: .seconds(30)))
+          length: 1, lockTTL: .seconds(60), heartbeatInterval: .seconds(30)))
     #expect(read.queue.staleAfter == .seconds(120))
     #expect(read.configuration.fence == .restartAll && read.configuration.usesNativeSidecar)
     #expect(read.configuration.gracePeriod == .seconds(10))

@@ -45,7 +45,7 @@ import Testing
     #expect(
       read.terms
         == PermitSettings(
-          length: 12, lockTime: .seconds(90), heartbeatInterval: .seconds(7)))
+          length: 12, lockTTL: .seconds(90), heartbeatInterval: .seconds(7)))
     #expect(read.queue.staleAfter == .seconds(50) && read.queue.address.port == 4)
     #expect(read.store.redis.addresses.map(\.port) == [1, 2, 3])
     let id = admitted.token.publicID

@@ -28,7 +28,7 @@ import Testing
   @Test(arguments: [(-1.0, 127), (0.0, 130), (1.0, 133)])
   func jitterIsATenth(jitter: Double, seconds: Int) {
     let terms = PermitSettings(
-      length: 1, lockTime: .seconds(10), heartbeatInterval: .seconds(30))
+      length: 1, lockTTL: .seconds(10), heartbeatInterval: .seconds(30))
     #expect(terms.nextHeartbeat(after: .seconds(100), jitter: jitter) == .seconds(seconds))
     #expect(terms.nextAttempt(after: .seconds(100)) == .seconds(103))
   }

@@ -13,7 +13,7 @@ import Testing
     #expect(try await fixture.locks.owner(PermitSidecarFixture.key) == nil)
   }
 
-  @Test(arguments: [ScriptedQueue.Operation.settle, .pop], [true, false])
+  @Test(arguments: [ScriptedQueue.Operation.reconcile, .pop], [true, false])
   func shutdownDuringThePopLeaksNothing(
     operation: ScriptedQueue.Operation, isGraceful: Bool
   ) async throws {
@@ -144,11 +144,11 @@ import Testing
     try await withThrowingTaskGroup(of: Void.self) { group in
       for fixture in all { group.addTask { try await fixture.sidecar.run() } }
       await first.time.settle(all.count)
-      for (place, token) in others.enumerated() {
-        first.queue.releaseOccupied(token, of: place + 1)
+      for (index, token) in others.enumerated() {
+        first.queue.releaseOccupied(token, of: index + 1)
         first.time.advance(by: .seconds(2))
         await first.time.settle(all.count)
-        #expect(all.count { $0.isReady } == place + 1)
+        #expect(all.count { $0.isReady } == index + 1)
       }
       #expect(try await first.queue.numbers().inFlight == 2)
       group.cancelAll()

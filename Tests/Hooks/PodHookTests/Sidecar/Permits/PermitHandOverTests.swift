@@ -98,7 +98,7 @@ import Testing
     }
   }
 
-  @Test(arguments: [ScriptedQueue.Operation.permit, .heartbeat, .settle, .pop, .counts])
+  @Test(arguments: [ScriptedQueue.Operation.permit, .heartbeat, .reconcile, .pop, .counts])
   func gateStaysClosedUntilTheStoreResponds(operation: ScriptedQueue.Operation) async throws {
     let fixture = PermitSidecarFixture(length: 1)
     let others = try await fixture.queue.occupy(length: 1)

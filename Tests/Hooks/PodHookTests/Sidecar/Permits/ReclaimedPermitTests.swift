@@ -128,7 +128,7 @@ import Testing
   }
 
   /// The store fails again after reporting the loss, so it is unknown whether a permit is free.
-  @Test(arguments: [ScriptedQueue.Operation.counts, .settle, .pop])
+  @Test(arguments: [ScriptedQueue.Operation.counts, .reconcile, .pop])
   func applicationKeepsRunningWhileNoPermitCanBeRequested(
     operation: ScriptedQueue.Operation
   ) async throws {
