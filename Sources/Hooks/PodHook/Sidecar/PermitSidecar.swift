@@ -72,7 +72,7 @@ package final class PermitSidecar: PodSidecar {
 
   /// Exits without triggering the fence. The restarted sidecar resumes the permit.
   package func abort(_ service: String, _ error: any Error) {
-    logger.critical("service stopped", metadata: ["part": "\(service)", "reason": "\(error)"])
+    logger.critical("service stopped", metadata: ["service": "\(service)", "reason": "\(error)"])
     runtime.effects.exit(1)
   }
 
@@ -261,7 +261,7 @@ package final class PermitSidecar: PodSidecar {
     guard free > ahead else { return (nil, counts) }
     let result = try await runtime.retrier.retry("permit could not be requested", until: limit) {
       try await semaphore.acquire(
-        key, length: length(counts), lockTTL: settings.lockTime, as: holder,
+        key, length: length(counts), lockTTL: settings.lockTTL, as: holder,
         lifetime: store.staleAfter, ahead: ahead, deadline: $0)
     }
     switch result {

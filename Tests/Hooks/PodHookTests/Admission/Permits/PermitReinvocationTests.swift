@@ -8,9 +8,9 @@ import Testing
 @Suite struct PermitReinvocationTests {
   private func bind(_ admitted: Admitted, in webhookFixture: PermitAdmissionFixture) async throws {
     let holder = Holder(pod: "app-0", podUID: "uid-0", node: "node-1", since: 1)
-    let answer = try await webhookFixture.queue.memory.heartbeat(
+    let result = try await webhookFixture.queue.memory.heartbeat(
       AdmissionFixture.key, token: admitted.token, as: holder, deadline: .zero)
-    try #require(answer == .alive)
+    try #require(result == .alive)
   }
 
   @Test(arguments: ["app-0", nil])
@@ -23,7 +23,7 @@ import Testing
     #expect(second.outcome == .reinvoked && second.claim == nil)
     #expect(second.response.denial == nil && second.response.patch == nil)
     #expect(try await webhookFixture.queue.inFlight().map(\.token) == [first.token])
-    #expect(webhookFixture.queue.calls == [.settle, .pop, .permit])
+    #expect(webhookFixture.queue.calls == [.reconcile, .pop, .permit])
   }
 
   /// The Pod's own claim is recognized even if it is the last permit.
